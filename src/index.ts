@@ -7,6 +7,7 @@
 export type { CommandCodec } from './common/codec/command-codec.ts';
 export { msgpackCodec } from './common/codec/command-codec.ts';
 export {
+  ActivationRefused,
   BackupFailed,
   Closed,
   CommandRefused,
@@ -76,12 +77,14 @@ export {
   type ApplyMeta,
   hooks,
   type Migration,
+  type RestoreMeta,
   type StateMachine,
   type StateMachineHooks,
   type VersionRange,
 } from './node/state-machine.ts';
 export type { DamageStatus } from './node/storage/log-repair.ts';
 export type { RepairFailure } from './node/storage/repairer.ts';
+export type { VersionStatus } from './node/versions/applied-versions.ts';
 export type { MissingEntries } from './raft/effect.ts';
 export type { MembershipProgress, Stalled } from './raft/event.ts';
 export type { ClusterId, GroupId, Incarnation, NodeId } from './raft/identity.ts';
@@ -92,4 +95,5 @@ export type { JoinOutcome } from './raft/message.ts';
 export { defaultRaftOptions, type RaftOptions } from './raft/options.ts';
 export { InvariantViolation } from './raft/raft.ts';
 export { StorageFailed, StorageRefused } from './storage/errors.ts';
+export type { ActiveVersions } from './storage/library-format.ts';
 export { TransportFailed } from './transport/errors.ts';

@@ -46,6 +46,7 @@ it('an option set to undefined is treated as omitted', async () => {
     pendingRequestsMax: undefined,
     commandBytesMax: undefined,
     forwardProposals: undefined,
+    versionActivation: undefined,
     readConsistency: undefined,
     storageStallMs: undefined,
     applyStallMs: undefined,

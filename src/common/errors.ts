@@ -298,9 +298,10 @@ export class MembershipRefused extends KontikiError {
   readonly outcomeKnown = true;
   /**
    * Why the membership change was refused. `newcomer-not-heard` means that a server to be added did not send
-   * its join request while the membership call was waiting for one.
+   * its join request while the membership call was waiting for one. `unsupported-version` means that it
+   * lacks the cluster's active version, or did not report its versions.
    */
-  readonly reason: MembershipRefusal | 'newcomer-not-heard';
+  readonly reason: MembershipRefusal | 'newcomer-not-heard' | 'unsupported-version';
   /**
    * The leader to retry on, if this replica is not the leader. Null if no leader is known, or if the refusal
    * does not name one.
@@ -324,6 +325,24 @@ export class MembershipRefused extends KontikiError {
 export class MembershipAborted extends ErrorWithReason<InterruptionReason | 'requested' | 'member-problem'> {
   readonly code = 'KONTIKI_MEMBERSHIP_ABORTED';
   readonly outcomeKnown = true;
+}
+
+/** `activateVersion` appended nothing to the log, so the call did not change the active version. */
+export class ActivationRefused extends ErrorWithReason<
+  InterruptionReason | 'unsupported-version' | 'older-version'
+> {
+  readonly code = 'KONTIKI_ACTIVATION_REFUSED';
+  readonly outcomeKnown = true;
+  /** The members known to lack the version or, after a timeout or an abort, those that had not reported. */
+  readonly members: readonly NodeId[];
+  constructor(
+    message: string,
+    members: readonly NodeId[],
+    options?: ReasonOptions<ActivationRefused['reason']>,
+  ) {
+    super(message, options);
+    this.members = members;
+  }
 }
 
 /** This replica was removed from the cluster configuration and has stopped. This is not a failure. */
@@ -370,10 +389,15 @@ export class Retired extends ErrorWithReason<'replaced' | 'rolled-back' | 'quara
 
 /**
  * The state machine threw or rejected with an error other than `CommandRefused`, or lacks a required method
- * such as `restore`. The replica stops, as does every other replica that fails on the same entry.
+ * such as `restore`, or the active version. The replica stops, as does every other replica that fails on the same entry.
  */
 export class StateMachineFailed extends ErrorWithReason<
-  'apply-failed' | 'restore-failed' | 'no-restore-method' | 'snapshot-lost'
+  | 'apply-failed'
+  | 'restore-failed'
+  | 'no-restore-method'
+  | 'snapshot-lost'
+  | 'migrate-failed'
+  | 'unsupported-version'
 > {
   readonly code = 'KONTIKI_STATE_MACHINE_FAILED';
   readonly outcomeKnown = false;

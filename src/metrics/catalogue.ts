@@ -146,6 +146,18 @@ export const metricCatalogue = {
     help: 'Pending proposals plus pending reads; pendingRequestsMax limits each kind separately.',
   },
 
+  // ---- versions
+  raft_state_machine_version: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'The active version of the state machine, according to the entries applied on this replica.',
+  },
+  raft_state_machine_version_max: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'The highest version of the state machine that the code of this replica supports.',
+  },
+
   // ---- client sessions
   raft_sessions: {
     kind: 'gauge',

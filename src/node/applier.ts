@@ -8,16 +8,19 @@ import { isInstance } from '../platform/thrown-value.ts';
 import type { Entry, Index } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import { StorageRefused } from '../storage/errors.ts';
+import { initialVersions, isLibraryRecord } from '../storage/library-format.ts';
 import type { PendingRequests } from './requests/pending-requests.ts';
 import type { AppliedSessions } from './sessions/applied-sessions.ts';
 import { ChunkReader } from './sessions/chunk-reader.ts';
+import { verifiedHead } from './sessions/snapshot-head.ts';
 import type { SnapshotContent } from './snapshots/snapshot-content.ts';
 import type { StateMachine } from './state-machine.ts';
+import { type Activated, AppliedVersions } from './versions/applied-versions.ts';
 
 /**
  * The outcome of applying an entry. Undefined for an entry that is neither a command nor a session record.
  */
-type Outcome = ApplyOutcome | SessionOutcome | undefined;
+type Outcome = ApplyOutcome | SessionOutcome | Activated | undefined;
 
 /**
  * The applier's place in a batch: the entry being applied, its position in the batch, and when the current
@@ -33,7 +36,7 @@ type ApplyingStateMachine<Command, Result> = Pick<
 
 /**
  * Applies committed entries to the state machine, in order and once each, or restores its state from a
- * snapshot. Keeps the session table in sync with the state machine. Like the running state machine, the
+ * snapshot. Keeps the session table and the active versions in sync with the state machine. Like the running state machine, the
  * applier survives a reopening of the storage.
  */
 export class Applier<Command, Result> {
@@ -41,6 +44,7 @@ export class Applier<Command, Result> {
   readonly #codec: CommandCodec<Command>;
   readonly #pending: PendingRequests;
   readonly #sessions: AppliedSessions;
+  readonly #versions: AppliedVersions;
   readonly #clock: Pick<Clock, 'now' | 'endOfTurn'>;
   readonly #onApplied: (entry: Entry, result: unknown) => void;
   #appliedIndex: Index = 0;
@@ -66,11 +70,13 @@ export class Applier<Command, Result> {
     sessions: AppliedSessions,
     clock: Pick<Clock, 'now' | 'endOfTurn'>,
     onApplied: (entry: Entry, result: unknown) => void,
+    versions: AppliedVersions = new AppliedVersions(),
   ) {
     this.#stateMachine = stateMachine;
     this.#codec = codec;
     this.#pending = pending;
     this.#sessions = sessions;
+    this.#versions = versions;
     this.#clock = clock;
     this.#onApplied = onApplied;
   }
@@ -186,11 +192,11 @@ export class Applier<Command, Result> {
     this.#replayIndex = Math.max(this.#replayIndex, this.#appliedIndex);
     this.#midCommand = true;
     this.#isTorn = true;
-    let adoptSessions: (() => void) | undefined;
+    let adoptHead: (() => void) | StateMachineFailed | undefined;
     try {
       // A `restore` that never settles must not prevent the node from closing.
       const stopped = this.#whenStopped.then(() => undefined);
-      adoptSessions = await Promise.race([this.#restoreFrom(content), stopped]);
+      adoptHead = await Promise.race([this.#restoreFrom(index, content), stopped]);
     } catch (cause) {
       if (content.failure !== null) throw content.failure.error;
       if (isInstance(cause, StorageRefused)) throw cause;
@@ -202,25 +208,34 @@ export class Applier<Command, Result> {
     } finally {
       this.#midCommand = false;
     }
-    if (this.#stopped || adoptSessions === undefined) return;
+    if (this.#stopped || adoptHead === undefined) return;
+    // The digest is verified first, so that a corrupt snapshot is not mistaken for one of another version.
     await content.finish();
-    adoptSessions();
+    if (typeof adoptHead !== 'function') throw adoptHead;
+    adoptHead();
     this.#isTorn = false;
     this.#appliedIndex = index;
     this.#pending.onRestored({ index, term });
   }
 
   /**
-   * Reads the client session table from the start of the snapshot, then passes the remaining chunks to the
+   * Reads the head of the snapshot, then passes the remaining chunks to the
    * state machine's `restore`.
    *
-   * @returns a function that installs the restored session table.
+   * @returns a function that installs the head's tables, or the error to stop with if this replica lacks the
+   *   snapshot's versions.
    */
-  async #restoreFrom(content: SnapshotContent): Promise<() => void> {
+  async #restoreFrom(index: Index, content: SnapshotContent): Promise<(() => void) | StateMachineFailed> {
     const reader = new ChunkReader(content.chunks());
-    const adoptSessions = await this.#sessions.read(reader, content);
-    await this.#stateMachine.restore?.(reader.rest());
-    return adoptSessions;
+    const head = await verifiedHead(reader, content);
+    const { versions = initialVersions } = head;
+    const refusal = this.#versions.refusalOf('the snapshot of entry', index, versions);
+    if (refusal !== null) return refusal;
+    await this.#stateMachine.restore?.(reader.rest(), ...this.#versions.restoreArguments(versions));
+    return () => {
+      this.#sessions.restore(head);
+      this.#versions.adopt(versions);
+    };
   }
 
   /**
@@ -272,7 +287,7 @@ export class Applier<Command, Result> {
           return this.#applyAtEndOfTurn(entries, position + 1);
         return this.#applyFrom(entries, position + 1, beganAt);
       },
-      (error: unknown) => Promise.reject(applyFailed(entry, error)),
+      (error: unknown) => Promise.reject(isLibraryRecord(entry) ? error : applyFailed(entry, error)),
     );
   }
 
@@ -293,21 +308,20 @@ export class Applier<Command, Result> {
   }
 
   #applyEntry(entry: Entry): Outcome | Promise<Outcome> {
+    if (entry.kind !== 'command' && entry.kind !== 'session') return undefined;
+    if (entry.kind === 'session' && isLibraryRecord(entry)) return this.#versions.apply(entry);
+    if (!this.#versions.isSupported) throw this.#versions.refusalOf('entry', entry.index);
     try {
       if (entry.kind === 'command') return this.#applyCommand(entry.payload, entry);
-      if (entry.kind !== 'session') return undefined;
       return this.#sessions.apply(entry, this.#applyCommand);
     } catch (error) {
       throw applyFailed(entry, error);
     }
   }
 
-  readonly #applyCommand = (
-    command: Uint8Array,
-    { index, term }: Entry,
-  ): ApplyOutcome | Promise<ApplyOutcome> => {
+  readonly #applyCommand = (command: Uint8Array, entry: Entry): ApplyOutcome | Promise<ApplyOutcome> => {
     try {
-      const result = this.#stateMachine.apply(this.#codec.decode(command), { index, term });
+      const result = this.#stateMachine.apply(this.#codec.decode(command), this.#versions.metaOf(entry));
       return isPromiseLike(result) ? Promise.resolve(result).then(resultOf, refusalOf) : resultOf(result);
     } catch (error) {
       return refusalOf(error);

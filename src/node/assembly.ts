@@ -24,8 +24,9 @@ import { NodeSessions } from './sessions/node-sessions.ts';
 import { withSnapshotHead } from './sessions/snapshot-head.ts';
 import { snapshotPolicy } from './snapshots/snapshot-policy.ts';
 import { SnapshotTaker } from './snapshots/snapshot-taker.ts';
-import type { StateMachine } from './state-machine.ts';
+import { hooks, type StateMachine } from './state-machine.ts';
 import { DiskSpace } from './storage/disk-space.ts';
+import { AppliedVersions } from './versions/applied-versions.ts';
 
 /** The default request timeout, in milliseconds. */
 export const REQUEST_TIMEOUT_MS = 10_000;
@@ -53,6 +54,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly leadership: LeadershipRequests;
   readonly queue: ProposalQueue<Command, Result>;
   readonly sessions: NodeSessions<Command, Result>;
+  readonly versions: AppliedVersions;
   readonly applier: Applier<Command, Result>;
   readonly taker: SnapshotTaker;
   readonly reads: ReadQueue<Query, Answer>;
@@ -88,14 +90,20 @@ export class NodeParts<Command, Result, Query, Answer> {
       observer,
       storageStallMs: options.storageStallMs ?? 2 * raft.electionTimeoutMaxMs,
       applyStallMs: options.applyStallMs ?? 10 * raft.electionTimeoutMaxMs,
+      versionActivation: options.versionActivation ?? 'explicit',
       onSpace: (space) => this.disk.update(space),
     };
     this.replica = new Replica(this);
     this.lifecycle = new Lifecycle(this);
-    this.membership = new MembershipRequests(clock, this.replica.withCore);
+    this.membership = new MembershipRequests(
+      clock,
+      this.replica.withCore,
+      (server, change) => this.replica.running?.admission.obstacleTo(server, change) ?? null,
+    );
     this.leadership = new LeadershipRequests(clock, this.replica);
     this.queue = new ProposalQueue(this, limits, codec);
     this.sessions = new NodeSessions(this, options, limits, codec);
+    this.versions = new AppliedVersions(stateMachine[hooks]);
     const observed = observedStateMachine(stateMachine, this.instruments);
     this.applier = new Applier(
       observed,
@@ -109,11 +117,16 @@ export class NodeParts<Command, Result, Query, Answer> {
         this.taker.onApplied(applied);
         this.reads.answerReady();
       },
+      this.versions,
     );
     this.taker = new SnapshotTaker(
       stateMachine.snapshot === undefined ? null : () => this.#snapshotOf(stateMachine),
       options.snapshots ?? snapshotPolicy(),
-      () => ({ index: this.applier.appliedIndex, midCommand: this.applier.midCommand }),
+      // A state machine that lacks the active version could not restore a snapshot of it.
+      () => ({
+        index: this.applier.appliedIndex,
+        midCommand: this.applier.midCommand || !this.versions.isSupported,
+      }),
       (index, error) => emit('snapshot-failed', { index, origin: 'taken', error }),
     );
     this.reads = new ReadQueue(this, limits, stateMachine);
@@ -128,6 +141,9 @@ export class NodeParts<Command, Result, Query, Answer> {
     // An async `snapshot()` can read the state at any time before it settles, so applying is paused until
     // then.
     if (isPromiseLike(chunks)) this.applier.holdUntil(chunks);
-    return withSnapshotHead(this.sessions.applied.table.content(), chunks);
+    return withSnapshotHead(
+      { ...this.sessions.applied.table.content(), versions: this.versions.active },
+      chunks,
+    );
   }
 }

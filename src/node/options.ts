@@ -22,6 +22,7 @@ import type { Observer } from './observing/observation.ts';
 import { type SessionSettings, validateSessionSettings } from './sessions/session-limits.ts';
 import type { SnapshotPolicy } from './snapshots/snapshot-policy.ts';
 import type { StateMachine } from './state-machine.ts';
+import { validateVersioning } from './versions/support.ts';
 
 /** The options of `RaftNode.open`. */
 export interface RaftNodeOptions<Command, Result, Query, Answer> extends SessionSettings {
@@ -122,6 +123,11 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
    * `forward` option of a call overrides this setting. Default: false.
    */
   readonly forwardProposals?: boolean | undefined;
+  /**
+   * When a new version of the state machine becomes active: `'explicit'` waits for `activateVersion`, and
+   * `'automatic'` switches once every member supports it. Afterwards, no replica can be rolled back. Default: `'explicit'`.
+   */
+  readonly versionActivation?: 'explicit' | 'automatic' | undefined;
   /** The consistency level of reads that do not set `consistency`. Default: `'linearizable'`. */
   readonly readConsistency?: ReadConsistency | undefined;
   /**
@@ -176,6 +182,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof AnyOptions, true>> = {
   doors: true,
   observer: true,
   forwardProposals: true,
+  versionActivation: true,
   readConsistency: true,
   storageStallMs: true,
   applyStallMs: true,
@@ -205,6 +212,7 @@ export function resolveRaftOptions(options: AnyOptions): RaftOptions {
     ...(options.group === undefined ? [] : validateId('group', options.group)),
     ...validateMethods('stateMachine', options.stateMachine, ['apply', 'query']),
     ...validateSnapshotMethods(options.stateMachine),
+    ...validateVersioning(options),
     ...validateCodecs(options),
     ...validateServeClients(options),
     ...(options.snapshots === undefined ? [] : validateMethods('snapshots', options.snapshots, ['due'])),

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
-import { InvalidOptions, type LeaderAddress } from '../common/errors.ts';
+import { InvalidOptions, type LeaderAddress, NotLeader } from '../common/errors.ts';
 import { type Anything, type ReadOptions, validateReadConsistency } from '../common/requests/read-options.ts';
 import type { ProposeOptions, RequestLimits, RequestOptions } from '../common/requests/request.ts';
 import type { Metrics } from '../metrics/catalogue.ts';
@@ -28,6 +28,7 @@ import { validateChange } from './requests/validate-change.ts';
 import type { ClientSession } from './sessions/client-session.ts';
 import type { SessionOptions } from './sessions/node-sessions.ts';
 import { streamBackup } from './snapshots/backup.ts';
+import { validateVersion } from './versions/support.ts';
 
 /**
  * One replica of a replicated state machine, running in this process. Create it with `RaftNode.open`.
@@ -253,6 +254,24 @@ export class RaftNode<Command, Result, Query, Answer>
   async abortMembershipChange(options: RequestOptions = {}): Promise<Configuration> {
     this.#parts.replica.refuseWhenStopped();
     return this.#parts.membership.abort(options);
+  }
+
+  /**
+   * Switches the cluster to a later version of the state machine, and resolves once this replica has migrated.
+   * Must be called on the leader. Every member, learners included, must report that it supports the version.
+   * Afterwards, no replica can run code that lacks it. Resolves at once if the version is already active.
+   *
+   * @throws ActivationRefused, NotLeader, InvalidOptions or Closed if nothing was proposed.
+   * @throws ProposalDropped if a later leader overwrote the entry.
+   * @throws OutcomeUnknown if the version may still become active. It is safe to repeat the call.
+   */
+  async activateVersion(version: number, options: RequestOptions = {}): Promise<void> {
+    const { replica } = this.#parts;
+    replica.refuseWhenStopped();
+    const problems = validateVersion('version', version);
+    if (problems.length > 0) throw new InvalidOptions(problems);
+    if (replica.running === null) throw new NotLeader(null);
+    return replica.running.agreement.activate(version, this.#limitsOf(options));
   }
 
   /**

@@ -35,6 +35,7 @@ export interface ReplicaSettings
   readonly storage: Storage;
   readonly transport: Transport;
   readonly observer: Observer | null;
+  readonly versionActivation: 'explicit' | 'automatic';
 }
 
 /** The components that the replica's event loop drives. */
@@ -325,7 +326,8 @@ export class Replica implements ReplicaHandle {
       this.#timer.arm(core.deadline);
       // Queued proposals were waiting for a leader or for a leadership transfer to end. They can now be
       // proposed, forwarded or refused.
-      if (!this.#parts.queue.isEmpty && mayBeProposed(core.state)) this.wake();
+      if (!this.#parts.queue.isEmpty && mayBeProposed(core.state) && !running.agreement.holdsProposals)
+        this.wake();
     } catch (error) {
       this.#parts.lifecycle.stop(error);
       return;
@@ -345,7 +347,7 @@ export class Replica implements ReplicaHandle {
 
   #takeEffects(running: RunningBoot): void {
     const { core } = running.boot;
-    if (!this.#parts.queue.isEmpty) this.#flushProposals(core);
+    if (!this.#parts.queue.isEmpty && !running.agreement.holdsProposals) this.#flushProposals(core);
     this.#parts.reads.flush();
     const effects = core.takeEffects();
     this.#parts.instruments.observe(core.state);

@@ -11,13 +11,15 @@ import type { ProposalQueue } from './requests/proposal-queue.ts';
 import type { SessionStamps } from './sessions/session-stamps.ts';
 import { LogRepair } from './storage/log-repair.ts';
 import type { StallLimits } from './storage/stall-watch.ts';
+import { VersionAdmission, type VersionAdmissionParts } from './versions/version-admission.ts';
+import { VersionAgreement, type VersionAgreementParts } from './versions/version-agreement.ts';
 
 /**
  * The components that survive a reopening of the storage. The components created for each opening (boot) use
  * them.
  */
-export interface RunningBootParts extends EffectRunnerParts {
-  readonly settings: ClusterStartupSettings & StallLimits;
+export interface RunningBootParts extends EffectRunnerParts, VersionAgreementParts, VersionAdmissionParts {
+  readonly settings: ClusterStartupSettings & StallLimits & VersionAgreementParts['settings'];
   readonly queue: ProposalQueue<unknown, unknown>;
   readonly instruments: Instruments;
   readonly sessions: { readonly stamps: SessionStamps };
@@ -25,12 +27,14 @@ export interface RunningBootParts extends EffectRunnerParts {
 
 /**
  * The components that live for one boot (one opening of the storage): cluster bootstrap or join, log repair,
- * feature negotiation, proposal forwarding, and the runner of the core's storage and state machine effects.
+ * feature negotiation, version agreement, proposal forwarding, and the runner of the core's storage and state machine effects.
  */
 export class RunningBoot {
   readonly boot: Boot;
   readonly state: RaftState;
   readonly negotiation: Negotiation;
+  readonly agreement: VersionAgreement;
+  readonly admission: VersionAdmission;
   readonly startup: ClusterStartup;
   readonly repair: LogRepair;
   readonly forwarding: Forwarding;
@@ -44,13 +48,20 @@ export class RunningBoot {
     this.#clock = new BootClock(parts.settings.clock);
     const settings = { ...parts.settings, clock: this.#clock };
     this.negotiation = new Negotiation(this.state, actions.send);
+    this.agreement = new VersionAgreement(this.state, this.#clock, this.negotiation, parts, actions);
+    this.admission = new VersionAdmission(this.state, this.negotiation, this.agreement, parts, actions);
     this.startup = new ClusterStartup(boot, settings, actions);
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
     this.forwarding = new Forwarding(
       boot,
       this.#clock,
       queue.outgoing,
-      { instruments, stamps: parts.sessions.stamps, negotiation: this.negotiation },
+      {
+        instruments,
+        stamps: parts.sessions.stamps,
+        negotiation: this.negotiation,
+        agreement: this.agreement,
+      },
       actions,
     );
     this.effects = new EffectRunner(boot, settings, parts, actions);
@@ -73,6 +84,7 @@ export class RunningBoot {
       envelope.message.kind === 'HostWord' ||
       this.startup.receive(envelope) ||
       this.negotiation.receive(envelope) ||
+      this.admission.receive(envelope) ||
       this.forwarding.receive(envelope) ||
       this.repair.receive(envelope)
     );
@@ -86,10 +98,13 @@ export class RunningBoot {
     this.repair.afterDrain();
     this.forwarding.afterDrain();
     this.effects.afterDrain();
+    this.admission.afterDrain();
+    this.agreement.afterDrain();
   }
 
   end(): void {
     this.forwarding.stop();
+    this.agreement.stop();
     this.#clock.end();
     this.startup.stop();
     this.repair.stop();

@@ -4,6 +4,17 @@ import type { Index, Term } from '../raft/log/entry.ts';
 export interface ApplyMeta {
   readonly index: Index;
   readonly term: Term;
+  /**
+   * The version that was active at this entry. Present only if the state machine declares `versions` in its
+   * hooks.
+   */
+  readonly version?: number;
+}
+
+/** Describes the snapshot that `restore` receives. */
+export interface RestoreMeta {
+  /** The version that was active when the snapshot was taken. The state must stay in that version. */
+  readonly version: number;
 }
 
 /**
@@ -20,13 +31,15 @@ export interface StateMachineHooks {
    */
   digest?(): string | Uint8Array | Promise<string | Uint8Array>;
   /**
-   * The versions of the state machine's behavior that this code implements, as an inclusive range of positive
-   * integers. A state machine that declares none has only version 1.
+   * The versions of the state machine's behavior that this code implements, as an inclusive range of integers
+   * from 1 to 65,535. A state machine that declares none has only version 1. A fresh instance must start with
+   * the state of version `min`.
    */
   readonly versions?: VersionRange;
   /**
-   * Converts the state when the cluster activates a new version. Like `apply`, it runs at the same log index
-   * on every replica and must be deterministic. Any error stops the replica.
+   * Converts the state when the cluster activates a new version. It is called once per step, so `to` is
+   * always `from + 1`. Like `apply`, it runs at the same log index on every replica and must be deterministic.
+   * Any error stops the replica.
    */
   migrate?(migration: Migration): void | Promise<void>;
 }
@@ -86,8 +99,10 @@ export interface StateMachine<Command, Result, Query, Answer> {
    *
    * Without this method, a replica that has to restore a snapshot, its own or the leader's, stops with
    * `StateMachineFailed`.
+   *
+   * @param meta - Present only if the state machine declares `versions` in its hooks.
    */
-  restore?(chunks: AsyncIterable<Uint8Array>): void | Promise<void>;
+  restore?(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): void | Promise<void>;
   /** The optional hooks. See `StateMachineHooks`. */
   readonly [hooks]?: StateMachineHooks;
 }

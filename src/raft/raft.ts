@@ -32,7 +32,7 @@ import { canLeadAlone, configurationAt } from './membership/membership.ts';
 import type { MembershipChange } from './membership/membership-change.ts';
 import { onNewcomersTimeout } from './membership/newcomer-list.ts';
 import { resumeReplacement } from './membership/newcomers.ts';
-import type { Envelope } from './message.ts';
+import type { Envelope, JoinOutcome } from './message.ts';
 import type { RandomSource } from './options.ts';
 import { type IdleState, quiesce, quiesceUnder, wake, wakeIfBusy } from './quiescence.ts';
 import { stalenessMs } from './reads/freshness.ts';
@@ -133,13 +133,14 @@ export class Raft {
     return cachedRange(this.state.log, from, to);
   }
 
-  receive(now: number, envelope: Envelope): void {
+  /** @param heldAs - For a join request: the answer to give instead of replacing a wiped member with the sender. */
+  receive(now: number, envelope: Envelope, heldAs?: JoinOutcome): void {
     const { kind } = envelope.message;
     // Resume an idle group's suspended heartbeats if a peer is looking for a leader. That peer was
     // disconnected, and needs a heartbeat to find the leader.
     const campaigns = kind === 'RequestPreVote' || kind === 'RequestVote';
     const seeksLeader = kind === 'JoinRequest' || (campaigns && this.state.role === 'leader');
-    if (seeksLeader ? this.#beginAwake(now) : this.#begin(now)) receive(this.#context, envelope);
+    if (seeksLeader ? this.#beginAwake(now) : this.#begin(now)) receive(this.#context, envelope, heldAs);
   }
 
   /**

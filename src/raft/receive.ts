@@ -11,7 +11,7 @@ import { handleTimeoutNow } from './election/leadership-transfer.ts';
 import { becomeFollower } from './election/roles.ts';
 import type { ReplicaId } from './identity.ts';
 import { handleJoinRequest } from './membership/newcomers.ts';
-import type { Envelope, RaftMessage } from './message.ts';
+import type { Envelope, JoinOutcome, RaftMessage } from './message.ts';
 import { handleReadIndexRequest, handleReadIndexResponse } from './reads/read-index.ts';
 import {
   handleAppendEntries,
@@ -27,12 +27,12 @@ import { handleInstallSnapshot, refuseStaleSnapshot } from './replication/snapsh
 import { handleInstallSnapshotResponse } from './replication/snapshot-transfer.ts';
 
 /** Validates a message from a peer, and either drops it with a reason or passes it to its handler. */
-export function receive(context: Context, envelope: Envelope): void {
+export function receive(context: Context, envelope: Envelope, heldAs?: JoinOutcome): void {
   const { state } = context;
   const { from, message } = envelope;
   if (message.kind === 'JoinRequest') {
     const reason = joinDropReason(state, envelope, message);
-    if (reason === null) handleJoinRequest(context, envelope, message);
+    if (reason === null) handleJoinRequest(context, envelope, message, heldAs);
     else drop(context, from.id, reason);
     return;
   }

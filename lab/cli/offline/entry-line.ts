@@ -2,6 +2,7 @@ import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import { parseSessionRecord } from '../../../src/common/sessions/session-record.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { encodeEntryPayload } from '../../../src/raft/log/entry-codec.ts';
+import { parseActivation } from '../../../src/storage/library-format.ts';
 import type { FoundEntry } from '../../../src/storage/offline/found-entries.ts';
 import { formatCount, formatCounted } from '../../report/quantities.ts';
 
@@ -40,6 +41,9 @@ function formatContent(entry: Entry): string {
 }
 
 function formatSession(payload: Uint8Array): string {
+  const activated = parseActivation(payload);
+  if (activated !== null)
+    return `activates state machine version ${activated.stateMachine}, format ${activated.format}`;
   const record = parseSessionRecord(payload);
   if (record.kind === 'malformed') return `${record.reason}: ${formatHex(payload)}`;
   if (record.kind !== 'command') return truncate(JSON.stringify(record));

@@ -121,9 +121,13 @@ function formatBlocks({ count, entries, bytes, codecs }: BlockSummary): string {
   return `${formatCounted(count, 'block')}${codecsOf}, ${formatCounted(entries, 'entry', 'entries')}, ${formatCounted(bytes, 'byte')}`;
 }
 
-function formatSnapshot({ index, term, size, damage }: SnapshotSummary): string {
+function formatSnapshot({ index, term, size, damage, versions }: SnapshotSummary): string {
+  const version =
+    versions === undefined
+      ? ''
+      : `, state machine version ${versions.stateMachine}, format ${versions.format}`;
   const bytes = size === null ? 'size unknown' : formatCounted(size, 'byte');
-  return `snapshot at entry ${index} (term ${term}), ${bytes}, ${damage === null ? 'intact' : 'DAMAGED'}`;
+  return `snapshot at entry ${index} (term ${term}), ${bytes}${version}, ${damage === null ? 'intact' : 'DAMAGED'}`;
 }
 
 function formatFinding({ kind, shard, group, what }: Finding): string {

@@ -96,6 +96,8 @@ export interface MalformedRecord {
  *     command  index 8, salt 8, sequence 8, lowestUnanswered 8, then the command to the end
  *     close    index 8, salt 8
  *     time     nothing
+ *
+ * A payload of version 2 is not a session record, but a library record (see `storage/library-format.ts`).
  */
 const VERSION = 1;
 const HEAD_BYTES = 10;
@@ -171,7 +173,7 @@ export function parseSessionRecord(bytes: Uint8Array): SessionRecord | Malformed
 export class UnknownRecordVersion extends Error {
   constructor(version: number) {
     super(
-      `the session entry has version ${version}, but this release supports only up to ${VERSION}; upgrade this replica`,
+      `the session entry has version ${version}, which this release does not support; upgrade this replica`,
     );
     this.name = 'UnknownRecordVersion';
   }

@@ -16,6 +16,7 @@ interface ForwardingParts {
   readonly instruments: Pick<Instruments, 'appended'>;
   readonly stamps: Pick<SessionStamps, 'catchUp'>;
   readonly negotiation: Negotiation;
+  readonly agreement: { readonly holdsProposals: boolean };
 }
 
 /**
@@ -32,7 +33,7 @@ export class Forwarding {
     boot: Boot,
     clock: Clock,
     outgoing: OutgoingProposals,
-    { instruments, stamps, negotiation }: ForwardingParts,
+    { instruments, stamps, negotiation, agreement }: ForwardingParts,
     actions: BootActions,
   ) {
     const { state } = boot.core;
@@ -43,6 +44,8 @@ export class Forwarding {
     this.#forwarded = new ForwardedProposals(state, {
       send,
       propose: (proposals, forwardedBy) => {
+        // This refusal makes the sender try again after a pause.
+        if (agreement.holdsProposals) return { accepted: false, reason: 'transferring-leadership' };
         if (proposals.some(({ kind }) => kind === 'session')) stamps.catchUp();
         let result: ReturnType<Raft['propose']> | null = null;
         actions.input((now, core) => {

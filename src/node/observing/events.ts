@@ -5,6 +5,7 @@ import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import type { Configuration } from '../../raft/membership/configuration.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
 import type { CoveredDamage, LogDamage, Quarantine, StorageSpace } from '../../storage/contract.ts';
+import type { ActiveVersions } from '../../storage/library-format.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
 import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
 
@@ -66,6 +67,8 @@ export interface RaftNodeEvents {
   /** Reports the progress of sending a snapshot to a peer. Emitted on the leader. */
   'snapshot-transfer': [CoreEventPayload<'snapshot-transfer'>];
   'log-compacted': [CoreEventPayload<'log-compacted'>];
+  /** This replica applied an activation or restored a snapshot with other versions, also after a restart. */
+  'version-activated': [{ readonly before: ActiveVersions; readonly active: ActiveVersions }];
   /** This leader began to transfer leadership to `to`, and accepts no proposals in the meantime. */
   'leadership-transfer-begun': [CoreEventPayload<'leadership-transfer-begun'>];
   /**

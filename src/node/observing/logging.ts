@@ -80,6 +80,12 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
     logger.info(event, `sending a snapshot to ${event.peer}: ${event.phase}`),
   );
   node.on('log-compacted', (event) => logger.info(event, 'log compacted'));
+  node.on('version-activated', (event) =>
+    logger.info(
+      event,
+      `version ${event.active.stateMachine} of the state machine is active since entry ${event.active.index}`,
+    ),
+  );
   node.on('leadership-transfer-begun', (event) =>
     logger.info(event, `transferring leadership to ${event.to}: ${event.reason}`),
   );

@@ -101,6 +101,8 @@ export function metricsOf(parts: AnyNodeParts, counters: EventCounters): Metrics
     raft_reads_failed_total: byReason(requests.read.failedBy),
     raft_requests_pending: parts.queue.unsettled + parts.reads.unsettled,
 
+    raft_state_machine_version: parts.versions.active.stateMachine,
+    raft_state_machine_version_max: parts.versions.support.stateMachine.max,
     raft_sessions: sessions.table.size,
     raft_session_result_bytes: sessions.table.resultBytes,
     raft_session_retries_answered_total: sessions.counts.repeated,

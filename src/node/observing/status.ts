@@ -23,6 +23,7 @@ import { latestConfiguration, leaderOf } from '../leader.ts';
 import type { Replica } from '../replica.ts';
 import { whyNoLeader } from '../requests/why-no-leader.ts';
 import type { DamageStatus } from '../storage/log-repair.ts';
+import type { VersionStatus } from '../versions/applied-versions.ts';
 import { noQuorum, type QuorumStatus, quorumOf } from './quorum-status.ts';
 
 /** A replica's view of its own state at one moment, as plain data. */
@@ -52,6 +53,8 @@ export interface NodeStatus {
   readonly snapshot: { readonly index: Index; readonly term: Term; readonly size: number } | null;
   /** The number of client sessions that are open as of `appliedIndex`. */
   readonly sessions: number;
+  /** The active and the supported versions, of the state machine and of Kontiki's replicated format. */
+  readonly versions: VersionStatus;
   readonly configuration: Configuration;
   /**
    * An upper bound, in milliseconds, on how stale this replica's state machine is: it reflects every command
@@ -108,7 +111,7 @@ export interface NewcomerStatus {
   readonly askedMsAgo: number;
 }
 
-export function statusOf({ replica, applier, sessions, disk, settings }: AnyNodeParts): NodeStatus {
+export function statusOf({ replica, applier, sessions, versions, disk, settings }: AnyNodeParts): NodeStatus {
   // Call `staleness()` first, because it also brings the Raft core's clock up to date, and other status
   // fields depend on that clock. On an idle replica nothing else would update it.
   const stalenessMs = replica.staleness();
@@ -128,6 +131,7 @@ export function statusOf({ replica, applier, sessions, disk, settings }: AnyNode
     commitIndex: last?.commitIndex ?? 0,
     appliedIndex: applier.appliedIndex,
     sessions: sessions.applied.table.size,
+    versions: { active: { ...versions.active }, supported: versions.support },
     lastIndex: last?.log.lastIndex ?? 0,
     durableIndex: last?.durable.index ?? 0,
     floorIndex: last?.log.floorIndex ?? 0,
@@ -140,7 +144,7 @@ export function statusOf({ replica, applier, sessions, disk, settings }: AnyNode
     peers: state === null ? [] : peersOf(state, state.now),
     damage: running?.repair.damage ?? null,
     disk: disk.last,
-    notReady: whyNotReady(replica, stalenessMs, applier.unfinishedReplay),
+    notReady: whyNotReady(replica, stalenessMs, applier.unfinishedReplay ?? versions.whyWaiting),
     ...(bootstrap === null ? {} : { bootstrap }),
     ...(certificates === undefined ? {} : { certificates }),
   };

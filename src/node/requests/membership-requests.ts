@@ -14,13 +14,14 @@ import {
 } from '../../common/requests/request.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { MembershipProgress, RaftEvent } from '../../raft/event.ts';
-import type { NodeId, RequestId } from '../../raft/identity.ts';
+import type { MemberId, NodeId, RequestId } from '../../raft/identity.ts';
 import type { Configuration, ConfigurationId } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { MembershipChange } from '../../raft/membership/membership-change.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { leaderOf } from '../leader.ts';
+import type { AdmissionObstacle } from '../versions/version-admission.ts';
 import { type RequestedChange, resolveChange } from './requested-change.ts';
 
 /** The options of `changeMembership`. */
@@ -41,6 +42,9 @@ export interface MembershipOptions extends RequestOptions {
  * Runs `act` immediately on the current Raft core and returns its result. Returns null if no core is running.
  */
 export type WithCore = <T>(act: (now: number, core: Raft) => T) => T | null;
+
+/** See `VersionAdmission.obstacleTo`. */
+type AdmissionCheck = (server: MemberId, change: object) => AdmissionObstacle | null;
 
 interface PendingChange {
   readonly change: RequestedChange;
@@ -64,10 +68,15 @@ interface PendingChange {
  * A precondition of a membership change:
  *
  * - `newcomers`: these servers must first ask to join.
+ * - `unreported`: a new server must first report that it supports the active versions.
  * - `own-term`: a new leader must first commit an entry of its own term.
  * - `note`: an automatic update of a member's own details, such as its address, must first commit.
  */
-type Precondition = { readonly newcomers: readonly NodeId[] } | 'own-term' | 'note';
+type Precondition =
+  | { readonly newcomers: readonly NodeId[] }
+  | { readonly unreported: string }
+  | 'own-term'
+  | 'note';
 
 const TIMEOUT_MS = 60_000;
 const NOT_SERVING = 'this replica is not the leader; its storage is being reopened';
@@ -83,13 +92,15 @@ const NOT_SERVING = 'this replica is not the leader; its storage is being reopen
 export class MembershipRequests {
   readonly #clock: Clock;
   readonly #withCore: WithCore;
+  readonly #obstacleTo: AdmissionCheck;
   /** The changes that have not been submitted to the core yet, in call order. */
   #waiting: PendingChange[] = [];
   readonly #running = new Map<string, PendingChange>();
   readonly #aborting = new Map<string, AwaitedRequest<Configuration>[]>();
   #stopped: { readonly cause: Error | null } | null = null;
 
-  constructor(clock: Clock, withCore: WithCore) {
+  constructor(clock: Clock, withCore: WithCore, obstacleTo: AdmissionCheck = () => null) {
+    this.#obstacleTo = obstacleTo;
     this.#clock = clock;
     this.#withCore = withCore;
   }
@@ -160,8 +171,13 @@ export class MembershipRequests {
     } else if (event.kind === 'membership-ended') {
       this.#onEnded(event.changeId, event.outcome, event.reason);
     } else if (['newcomer', 'role-changed', 'commit-advanced'].includes(event.kind)) {
-      for (const pending of this.#waiting.splice(0)) this.#propose(pending);
+      this.reconsider();
     }
+  }
+
+  /** Checks the preconditions of the waiting changes again. */
+  reconsider(): void {
+    for (const pending of this.#waiting.splice(0)) this.#propose(pending);
   }
 
   /** Rejects all pending `changeMembership` and `abortMembershipChange` calls. Called when the node stops. */
@@ -201,6 +217,13 @@ export class MembershipRequests {
         if ('refused' in resolved) return new MembershipRefused(resolved.refused, resolved.why);
         if ('missing' in resolved) {
           return this.#wait(pending, { newcomers: resolved.missing });
+        }
+        for (const server of addedBy(resolved.change)) {
+          const obstacle = this.#obstacleTo(server, pending);
+          if (obstacle?.kind === 'unsupported')
+            return new MembershipRefused('unsupported-version', obstacle.why);
+          if (obstacle !== null)
+            return this.#wait(pending, 'why' in obstacle ? { unreported: obstacle.why } : 'own-term');
         }
       }
       const named = 'change' in resolved ? resolved.change : {};
@@ -351,15 +374,25 @@ function preconditionError(
     const message = `nothing was proposed; this leader has not committed an entry of its own term yet: ${why}`;
     return new MembershipRefused('term-not-committed', message, { cause });
   }
+  if ('unreported' in waitsFor) {
+    const message = `nothing was proposed; ${waitsFor.unreported}: ${why}`;
+    return new MembershipRefused('unsupported-version', message, { cause });
+  }
   const { newcomers } = waitsFor;
   const message = `nothing was proposed; ${newcomers.join(', ')} did not ask to join: ${why}`;
   return new MembershipRefused('newcomer-not-heard', message, { cause });
 }
 
 function hasOtherIncarnations(change: MembershipChange, before: MembershipChange | null): boolean {
-  const incarnations = ({ add = [], replace = [] }: MembershipChange): string =>
-    [...add, ...replace.map(({ by }) => by)].map(({ id, incarnation }) => `${id} ${incarnation}`).join();
+  const incarnations = (one: MembershipChange): string =>
+    addedBy(one)
+      .map(({ id, incarnation }) => `${id} ${incarnation}`)
+      .join();
   return before !== null && incarnations(change) !== incarnations(before);
+}
+
+function addedBy({ add = [], replace = [] }: MembershipChange): MemberId[] {
+  return [...add, ...replace.map(({ by }) => by)];
 }
 
 function keyOf({ boot, sequence }: RequestId): string {

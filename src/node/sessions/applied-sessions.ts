@@ -6,15 +6,12 @@ import { parseSessionRecord } from '../../common/sessions/session-record.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import { asError, messageOf } from '../../platform/thrown-value.ts';
 import type { Index, SessionEntry } from '../../raft/log/entry.ts';
-import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
-import type { ChunkReader } from './chunk-reader.ts';
 import {
   type KeptAnswer,
   type SessionCounts,
   SessionTable,
   type SessionTableContent,
 } from './session-table.ts';
-import { readSnapshotHead } from './snapshot-head.ts';
 
 /**
  * Holds the table of client sessions and keeps it in step with the state machine: both advance entry by
@@ -113,24 +110,8 @@ export class AppliedSessions {
     }
   }
 
-  /**
-   * Reads the session table at the start of a snapshot, and returns a function that installs it. Call that
-   * function once the state machine is restored too and the snapshot's digest has been verified.
-   *
-   * @throws StorageRefused if the snapshot has no valid table, or the error from reading its content.
-   */
-  async read(reader: ChunkReader, content: Pick<SnapshotContent, 'finish' | 'bytes'>): Promise<() => void> {
-    let found: SessionTableContent;
-    try {
-      found = await readSnapshotHead(reader, content.bytes);
-    } catch (error) {
-      // The session table could not be read. Verify the snapshot's digest first and prefer that error,
-      // because corrupt bytes could otherwise be misreported as an unknown format version.
-      await content.finish();
-      throw error;
-    }
-    return () => {
-      this.#table = SessionTable.restored(found, this.counts);
-    };
+  /** Replaces the table with that of a snapshot, once the state machine is restored and the digest verified. */
+  restore(content: SessionTableContent): void {
+    this.#table = SessionTable.restored(content, this.counts);
   }
 }

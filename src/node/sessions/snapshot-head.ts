@@ -1,6 +1,16 @@
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import { readIntegerLE } from '../../platform/read-integer.ts';
 import { StorageRefused } from '../../storage/errors.ts';
+import {
+  type ActiveVersions,
+  encodeTablesPrefix,
+  FORMAT_MAX,
+  parseTablesPrefix,
+  SNAPSHOT_MAGIC,
+  TABLES_HEAD_VERSION,
+  VERSIONS_PREFIX_BYTES,
+} from '../../storage/library-format.ts';
+import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 import type { KeptResult, SessionContent, SessionTableContent } from './session-table.ts';
 
@@ -18,8 +28,14 @@ import type { KeptResult, SessionContent, SessionTableContent } from './session-
  * only version 1 can still receive the snapshot. Numbers are little-endian doubles. Sessions and results are
  * written in the table's own order, which is part of its state. Equal tables therefore give equal bytes, so
  * an interrupted transfer can resume from another leader.
+ *
+ * Once a version has been activated, the library tables precede this header (see `storage/library-format.ts`).
  */
-const MAGIC = 'KTKS';
+export interface SnapshotHead extends SessionTableContent {
+  /** Absent, or the initial ones, if no version has been activated. */
+  readonly versions?: ActiveVersions;
+}
+
 const VERSIONS = [1, 2];
 const HEAD_BYTES = 13;
 const TABLE_BYTES = 32;
@@ -34,7 +50,7 @@ const PIECE_BYTES = 64 * 1024;
  *   snapshot rather than producing an empty one.
  */
 export function withSnapshotHead(
-  content: SessionTableContent,
+  content: SnapshotHead,
   chunks: Chunks | Promise<Chunks> | undefined,
 ): AsyncGenerator<Uint8Array> {
   // If `chunks` rejects, the consumer gets the error only after it has read the header. Attach a handler now,
@@ -44,7 +60,7 @@ export function withSnapshotHead(
 }
 
 async function* headAndChunks(
-  content: SessionTableContent,
+  content: SnapshotHead,
   chunks: Chunks | Promise<Chunks> | undefined,
 ): AsyncGenerator<Uint8Array> {
   yield* inPieces(encodeHead(content));
@@ -67,28 +83,74 @@ function isIterable(given: unknown): given is Chunks {
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /**
- * Reads the session table from a snapshot's header, and leaves `reader` at the first byte of the user's data.
+ * Like `readSnapshotHead`, but verifies the snapshot's digest before it refuses the head. Corrupt bytes could
+ * otherwise be misreported as an unknown format version.
+ *
+ * @throws StorageRefused, or the error from reading the content.
+ */
+export async function verifiedHead(
+  reader: ChunkReader,
+  content: Pick<SnapshotContent, 'finish' | 'bytes'>,
+): Promise<SnapshotHead> {
+  try {
+    return await readSnapshotHead(reader, content.bytes);
+  } catch (error) {
+    await content.finish();
+    throw error;
+  }
+}
+
+/**
+ * Reads a snapshot's head, and leaves `reader` at the first byte of the user's data.
  *
  * @param contentBytes - The size of the complete snapshot, including the header.
  * @throws StorageRefused
  */
-export async function readSnapshotHead(
-  reader: ChunkReader,
-  contentBytes: number,
-): Promise<SessionTableContent> {
+export async function readSnapshotHead(reader: ChunkReader, contentBytes: number): Promise<SnapshotHead> {
+  const head = await takeHead(reader);
+  if (head[4] !== TABLES_HEAD_VERSION) return readSessionTable(head, reader, contentBytes);
+  const rest = await reader.take(VERSIONS_PREFIX_BYTES - HEAD_BYTES);
+  const versions = rest === null ? null : parseTablesPrefix(Buffer.concat([head, rest]));
+  if (versions === null) throw damaged('the active versions before it are invalid');
+  if (versions.format > FORMAT_MAX) {
+    throw new StorageRefused(
+      'other-format',
+      `the snapshot has version ${versions.format} of Kontiki's replicated format, but this release supports only up to ` +
+        `${FORMAT_MAX}. Upgrade this replica.`,
+    );
+  }
+  if (readIntegerLE(head, 5) !== rest?.length)
+    throw damaged('the library tables before it have the wrong length');
+  const sessions = await readSessionTable(
+    await takeHead(reader),
+    reader,
+    contentBytes - VERSIONS_PREFIX_BYTES,
+  );
+  return { ...sessions, versions };
+}
+
+async function takeHead(reader: ChunkReader): Promise<Buffer> {
   const head = await reader.take(HEAD_BYTES);
-  if (head === null || head.toString('latin1', 0, 4) !== MAGIC) {
+  if (head === null || head.toString('latin1', 0, 4) !== SNAPSHOT_MAGIC) {
     throw new StorageRefused(
       'other-format',
       'the snapshot does not begin with a session table, so it was written by another program or version. ' +
         'Use the version that wrote it, or start with an empty directory so that the replica recovers from the others.',
     );
   }
+  return head;
+}
+
+async function readSessionTable(
+  head: Buffer,
+  reader: ChunkReader,
+  contentBytes: number,
+): Promise<SessionTableContent> {
   const version = head.readUInt8(4);
   if (!VERSIONS.includes(version)) {
     throw new StorageRefused(
       'other-format',
-      `the snapshot's session table has version ${version}, but this release reads only ${VERSIONS.join(' and ')}. ` +
+      `the snapshot's session table has version ${version}, but this release reads only up to ${TABLES_HEAD_VERSION}. ` +
         'Use the version that wrote it, or start with an empty directory so that the replica recovers from the others.',
     );
   }
@@ -99,10 +161,11 @@ export async function readSnapshotHead(
   return new TableReader(reader, length, version).table();
 }
 
-function* encodeHead(content: SessionTableContent): Generator<Uint8Array> {
-  const { timeMs, timeStepMaxMs, resultBytesMax, sessions } = content;
+function* encodeHead(content: SnapshotHead): Generator<Uint8Array> {
+  const { timeMs, timeStepMaxMs, resultBytesMax, sessions, versions } = content;
+  if (versions !== undefined && versions.index > 0) yield encodeTablesPrefix(versions);
   const head = Buffer.alloc(HEAD_BYTES);
-  head.write(MAGIC, 'latin1');
+  head.write(SNAPSHOT_MAGIC, 'latin1');
   const hasRefusals = sessions.some(({ results }) => results.some(({ isRefusal }) => isRefusal));
   head.writeUInt8(hasRefusals ? 2 : 1, 4);
   head.writeDoubleLE(tableLength(sessions), 5);

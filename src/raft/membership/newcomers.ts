@@ -24,11 +24,16 @@ import { recordNewcomer } from './newcomer-list.ts';
  * The leader infers from silence that the old incarnation is gone. A wrong guess removes a live member but
  * cannot violate safety, because votes are only ever counted against the configuration in effect.
  */
-export function handleJoinRequest(context: Context, envelope: Envelope, request: JoinRequest): void {
+export function handleJoinRequest(
+  context: Context,
+  envelope: Envelope,
+  request: JoinRequest,
+  heldAs?: JoinOutcome,
+): void {
   const { state } = context;
   const { from } = envelope;
   const isOtherCluster = envelope.clusterId !== null && envelope.clusterId !== state.clusterId;
-  const answer = isOtherCluster ? 'other-cluster' : decideJoin(context, from, request);
+  const answer = isOtherCluster ? 'other-cluster' : decideJoin(context, from, request, heldAs);
   recordJoinRequest(context, from, request, answer);
   send(context, from, { kind: 'JoinAnswer', answer, boot: from.boot, leader: leaderContact(state) });
 }
@@ -59,7 +64,12 @@ export function resumeReplacement(context: Context): void {
   }
 }
 
-function decideJoin(context: Context, from: ReplicaId, request: JoinRequest): JoinOutcome {
+function decideJoin(
+  context: Context,
+  from: ReplicaId,
+  request: JoinRequest,
+  heldAs?: JoinOutcome,
+): JoinOutcome {
   const { state } = context;
   if (state.role !== 'leader') return 'ask-leader';
   const configuration = currentConfiguration(state);
@@ -76,6 +86,7 @@ function decideJoin(context: Context, from: ReplicaId, request: JoinRequest): Jo
   if (sameIdMembers.some((member) => isInContact(state, member))) return 'member-is-alive';
   if (state.options.replacement === 'approved') return 'waiting-for-operator';
   if (!sameIdMembers.every((member) => isSilent(state, member))) return 'waiting-for-change';
+  if (heldAs !== undefined) return heldAs;
   return replace(context, memberOf(from, request));
 }
 

@@ -1,7 +1,13 @@
 import type { GroupId } from '../../raft/identity.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../contract.ts';
-import { checkSnapshot, isSnapshotName, parseSnapshotName } from '../disk/snapshots/snapshot-format.ts';
+import {
+  checkSnapshot,
+  contentOffset,
+  isSnapshotName,
+  parseSnapshotName,
+} from '../disk/snapshots/snapshot-format.ts';
+import { type ActiveVersions, parseTablesPrefix, VERSIONS_PREFIX_BYTES } from '../library-format.ts';
 import type { Finding } from './finding.ts';
 import { namesIn } from './folder-tree.ts';
 import type { StoppedDirectory } from './stopped-directory.ts';
@@ -16,6 +22,8 @@ export interface SnapshotSummary {
   readonly size: number | null;
   /** A description of the damage, or null if the snapshot is intact. */
   readonly damage: string | null;
+  /** The versions that were active at `index`. Absent if none had been activated, or the snapshot is damaged. */
+  readonly versions?: ActiveVersions;
 }
 
 /** Reads and verifies every snapshot of a group in full, in index order. */
@@ -67,8 +75,11 @@ async function summarizeSnapshot(
       return opened.read(offset, length);
     });
     const damage = checked.isIntact ? null : checked.why;
+    const versions = checked.isIntact
+      ? parseTablesPrefix(await opened.read(contentOffset(checked.meta), VERSIONS_PREFIX_BYTES))
+      : null;
     return {
-      summary: { file, index, term, size: checked.meta?.size ?? null, damage },
+      summary: { file, index, term, size: checked.meta?.size ?? null, damage, ...(versions && { versions }) },
       meta: checked.isIntact ? checked.meta : null,
     };
   } finally {

@@ -264,7 +264,7 @@ describe('invalid or unsupported client-session entries in the log', () => {
 
   it('stop the replica before it can diverge if they have a later version', () => {
     const { instance } = applier();
-    expect(() => instance.apply([session(1, Buffer.from([2, 0]))])).toThrow(/entry has version 2.*upgrade/);
+    expect(() => instance.apply([session(1, Buffer.from([3, 0]))])).toThrow(/entry has version 3.*upgrade/);
     expect(instance.appliedIndex).toBe(0);
   });
 

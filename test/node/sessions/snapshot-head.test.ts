@@ -90,10 +90,10 @@ describe("the snapshot header, which stores the client sessions ahead of the use
 
   it('is refused as `other-format` if it has an unknown version or is missing', async () => {
     const later = Buffer.from(encoded);
-    later.writeUInt8(3, 4);
+    later.writeUInt8(4, 4);
     await expect(read(later)).rejects.toMatchObject({
       reason: 'other-format',
-      message: expect.stringMatching(/has version 3, but this release reads only 1 and 2/),
+      message: expect.stringMatching(/has version 4, but this release reads only up to 3/),
     });
     for (const none of [Buffer.from('{"keys":3}, and more of it'), Buffer.from('KT'), Buffer.alloc(0)]) {
       await expect(read(none)).rejects.toMatchObject({ reason: 'other-format' });

@@ -1,0 +1,91 @@
+import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
+import { FORMAT_MAX, VERSION_MAX, type Versions } from '../../storage/library-format.ts';
+import type { Features } from '../negotiation/feature-report.ts';
+import type { Negotiation } from '../negotiation/negotiation.ts';
+import { hooks, type StateMachineHooks, type VersionRange } from '../state-machine.ts';
+
+/** The versions that one replica's code supports. */
+export type Support = { readonly [Name in keyof Versions]: VersionRange };
+
+const onlyFirst: VersionRange = { min: 1, max: 1 };
+const FORMAT = 'format';
+const STATE_MACHINE = 'state-machine';
+
+export function supportOf({ versions: { min, max } = onlyFirst }: StateMachineHooks): Support {
+  return { format: { min: 1, max: FORMAT_MAX }, stateMachine: { min, max } };
+}
+
+export function offerSupport(negotiation: Negotiation, support: Support): void {
+  negotiation.offer(FORMAT, support.format);
+  negotiation.offer(STATE_MACHINE, support.stateMachine);
+}
+
+/** Returns the versions that a peer reported. A peer that names none supports only the first. */
+export function supportIn(features: Features): Support {
+  return {
+    format: features.get(FORMAT) ?? onlyFirst,
+    stateMachine: features.get(STATE_MACHINE) ?? onlyFirst,
+  };
+}
+
+/**
+ * Returns null if `support` covers `versions`. Otherwise returns a phrase that names both, to follow the name
+ * of a replica.
+ */
+export function whyUnsupported(support: Support, versions: Versions): string | null {
+  return (
+    whyOutside("Kontiki's replicated format", support.format, versions.format) ??
+    whyOutside('the state machine', support.stateMachine, versions.stateMachine)
+  );
+}
+
+function whyOutside(what: string, { min, max }: VersionRange, version: number): string | null {
+  if (version >= min && version <= max) return null;
+  const supported = min === max ? `only version ${min}` : `versions ${min} to ${max}`;
+  return `supports ${supported} of ${what}, not version ${version}`;
+}
+
+/** Returns the problems of a value that must be a version. */
+export function validateVersion(name: string, version: unknown): string[] {
+  const isValid =
+    typeof version === 'number' && Number.isInteger(version) && version >= 1 && version <= VERSION_MAX;
+  return isValid
+    ? []
+    : [`${name}: expected an integer from 1 to ${VERSION_MAX}, found ${formatValue(version)}`];
+}
+
+/** Validates the state machine's hooks and the `versionActivation` option. */
+export function validateVersioning(options: {
+  readonly stateMachine: unknown;
+  readonly versionActivation?: unknown;
+}): string[] {
+  const { stateMachine, versionActivation: mode = 'explicit' } = options;
+  const given = (stateMachine as { readonly [hooks]?: unknown } | null | undefined)?.[hooks];
+  return [
+    ...(given === undefined ? [] : validateHooks('stateMachine[hooks]', given)),
+    ...(mode === 'explicit' || mode === 'automatic'
+      ? []
+      : [`versionActivation: expected 'explicit' or 'automatic', found ${formatValue(mode)}`]),
+  ];
+}
+
+function validateHooks(at: string, given: unknown): string[] {
+  if (!isOptions(given)) return [`${at}: expected an object, found ${formatValue(given)}`];
+  const problems = ['digest', 'migrate']
+    .filter((name) => given[name] !== undefined && typeof given[name] !== 'function')
+    .map((name) => `${at}.${name}: expected a function, found ${formatValue(given[name])}`);
+  if (given.versions !== undefined) problems.push(...validateRange(`${at}.versions`, given.versions));
+  else if (given.migrate !== undefined) problems.push(`${at}.migrate: would never run without \`versions\``);
+  return problems;
+}
+
+function validateRange(at: string, range: unknown): string[] {
+  if (!isOptions(range)) return [`${at}: expected { min, max }, found ${formatValue(range)}`];
+  const problems = [
+    ...unknownOptions(range, ['min', 'max'], `${at}.`),
+    ...validateVersion(`${at}.min`, range.min),
+    ...validateVersion(`${at}.max`, range.max),
+  ];
+  if (problems.length > 0 || Number(range.min) <= Number(range.max)) return problems;
+  return [`${at}: min ${range.min} is greater than max ${range.max}`];
+}

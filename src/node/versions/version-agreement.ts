@@ -1,0 +1,273 @@
+import { ActivationRefused, Closed, NotLeader } from '../../common/errors.ts';
+import type { RequestLimits } from '../../common/requests/request.ts';
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import { type MemberId, sameMember } from '../../raft/identity.ts';
+import type { Position } from '../../raft/log/entry.ts';
+import { members } from '../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../raft/membership/membership.ts';
+import type { RaftState } from '../../raft/state.ts';
+import { encodeActivation, FORMAT_MAX, type Versions } from '../../storage/library-format.ts';
+import type { BootActions } from '../boot.ts';
+import { leaderOf } from '../leader.ts';
+import type { Negotiation } from '../negotiation/negotiation.ts';
+import type { PendingRequests } from '../requests/pending-requests.ts';
+import { type ActivationRequest, newActivationRequest } from './activation-request.ts';
+import type { AppliedVersions } from './applied-versions.ts';
+import { offerSupport, supportIn, whyUnsupported } from './support.ts';
+
+export interface VersionAgreementParts {
+  readonly versions: AppliedVersions;
+  readonly pending: PendingRequests;
+  readonly settings: { readonly clock: Clock; readonly versionActivation: 'explicit' | 'automatic' };
+  readonly replica: { readonly stopped: Error | null | undefined };
+}
+
+/** One round of asking all members whether they support `version`. */
+interface Poll {
+  readonly version: number;
+  readonly round: number;
+  readonly beganAt: number;
+  /** How often the silent members have been asked. */
+  queries: number;
+}
+
+/** The longest pause between two queries of an automatic activation, in heartbeat intervals. */
+const BACKOFF_MAX = 32;
+
+/**
+ * The leader's side of a version switch. It polls the members, and appends the activation entry once all of
+ * them, learners included, have reported support in their current boot. Waiting for a mere quorum would make the
+ * other members stop at the entry. The aim is that no member is listed at the entry without having reported.
+ *
+ * - **A member is added before the entry.** The reports are checked against the latest configuration in the
+ *   leader's log, in the same step in which the entry is appended. The entry commits only together with that
+ *   configuration. An abort restores the configuration from before the change, so those members count too.
+ * - **A member is added after the entry.** `VersionAdmission` checks it against `required`, which includes an
+ *   entry that is not applied yet.
+ * - **A member is removed.** The members are listed anew after every step, so it stops holding up the switch.
+ * - **The leader changes.** A poll never outlives a term. The next leader may have inherited an activation
+ *   entry, so it neither activates nor admits until it has applied the first entry of its own term. A deposed
+ *   leader's entry survives only with the log that preceded it, and so with the configuration that was polled.
+ * - **A member restarts.** Its report is void once the leader hears from the new boot, and a poll that took
+ *   longer than an election timeout is repeated. No protocol can prevent a rollback just after a member has
+ *   reported. That member stops at the entry (`AppliedVersions`), and runs again once it is upgraded.
+ *
+ * Versions play no part in elections, so a switch cannot cost the cluster its leader.
+ */
+export class VersionAgreement {
+  readonly #state: RaftState;
+  readonly #clock: Clock;
+  readonly #negotiation: Negotiation;
+  readonly #parts: VersionAgreementParts;
+  readonly #actions: BootActions;
+  /** The calls whose entries have not been appended, in call order. */
+  #requests: ActivationRequest[] = [];
+  #poll: Poll | null = null;
+  #timer: TimerHandle | null = null;
+  /** True from the Raft core's refusal of the entry until the timer fires. Retrying in every drain would spin. */
+  #isRefused = false;
+  #term = 0;
+  /** The latest activation entry that this replica appended in `#term`. */
+  #appended: (Position & { readonly versions: Versions }) | null = null;
+
+  /** @param clock - The clock of the boot. */
+  constructor(
+    state: RaftState,
+    clock: Clock,
+    negotiation: Negotiation,
+    parts: VersionAgreementParts,
+    actions: BootActions,
+  ) {
+    this.#state = state;
+    this.#clock = clock;
+    this.#negotiation = negotiation;
+    this.#parts = parts;
+    this.#actions = actions;
+    offerSupport(negotiation, parts.versions.support);
+    negotiation.onReport(() => this.#advance());
+  }
+
+  /** The versions at the end of this leader's log. Null if it is not the leader, or does not know them yet. */
+  get required(): Versions | null {
+    const { role, hardState, appliedIndex, termStartIndex } = this.#state;
+    if (role !== 'leader' || appliedIndex < termStartIndex) return null;
+    return this.#appended?.term === hardState.term ? this.#appended.versions : this.#parts.versions.active;
+  }
+
+  /**
+   * Whether proposals must wait, because this leader's state machine lacks the version that they would have. The
+   * leader of a new cluster then activates its lowest version. Any other such leader is about to stop.
+   */
+  get holdsProposals(): boolean {
+    return !this.#parts.versions.isSupported && this.#state.role === 'leader';
+  }
+
+  /** See `RaftNode.activateVersion`. */
+  activate(version: number, limits: RequestLimits): Promise<void> {
+    if (this.#state.role !== 'leader') throw new NotLeader(leaderOf(this.#state));
+    const silent = (): string[] => this.#silentMembers().map(({ id }) => id);
+    const request = newActivationRequest(this.#parts.settings.clock, version, limits, silent);
+    // The members may have been upgraded since an earlier poll, so the call gets a new one.
+    if (this.#requests.every(({ call }) => call.settled)) this.#endPoll();
+    this.#requests.push(request);
+    this.#advance();
+    return request.call.promise;
+  }
+
+  /** Called after each batch of the Raft core's effects. */
+  afterDrain(): void {
+    this.#advance();
+    const { versions } = this.#parts;
+    const before = versions.takeChange();
+    if (before !== null) this.#actions.emit('version-activated', { before, active: versions.active });
+  }
+
+  stop(): void {
+    const { stopped } = this.#parts.replica;
+    this.#endPoll();
+    this.#failAll(stopped === undefined ? new NotLeader(null) : new Closed(stopped));
+  }
+
+  #advance(): void {
+    if (this.#requests.length === 0 && this.#poll === null && !this.#mayActivateUnasked()) return;
+    const { role, hardState, appliedIndex } = this.#state;
+    if (role !== 'leader' || hardState.term !== this.#term) {
+      this.#endPoll();
+      this.#term = hardState.term;
+      this.#appended = null;
+    }
+    if (role !== 'leader') {
+      if (this.#requests.length > 0) this.#failAll(new NotLeader(leaderOf(this.#state)));
+      return;
+    }
+    if (this.required === null || appliedIndex < (this.#appended?.index ?? 0)) return;
+    this.#requests = this.#requests.filter((request) => !this.#settleIfDecided(request));
+    const version = this.#requests[0]?.version ?? this.#versionToActivateUnasked();
+    if (version === null) this.#endPoll();
+    else this.#pollFor(version);
+  }
+
+  #mayActivateUnasked(): boolean {
+    const { versions, settings } = this.#parts;
+    const hasLater = versions.support.stateMachine.max > versions.active.stateMachine;
+    return hasLater && (settings.versionActivation === 'automatic' || !versions.isSupported);
+  }
+
+  /** Returns the highest later version that no member is known to lack, or null. */
+  #versionToActivateUnasked(): number | null {
+    if (!this.#mayActivateUnasked()) return null;
+    const { versions, settings } = this.#parts;
+    const { min, max } = versions.support.stateMachine;
+    const reports = this.#members().flatMap((member) => this.#negotiation.reportOf(member) ?? []);
+    const supports = reports.map(({ features }) => supportIn(features));
+    const limit = settings.versionActivation === 'automatic' ? max : min;
+    const version = Math.min(limit, ...supports.map(({ stateMachine }) => stateMachine.max));
+    const isSupported = supports.every((support) => whyUnsupported(support, versionsOf(version)) === null);
+    return isSupported && version > versions.active.stateMachine ? version : null;
+  }
+
+  /** @returns true if the call has ended. */
+  #settleIfDecided({ version, call }: ActivationRequest): boolean {
+    const active = this.#parts.versions.active.stateMachine;
+    if (version === active) call.succeed();
+    else if (version < active) {
+      const why = `version ${version} was not activated: version ${active} is active, and versions never decrease`;
+      call.fail(new ActivationRefused(why, [], { reason: 'older-version' }));
+    } else if (!call.settled && this.#poll?.version === version) {
+      const lacking = this.#membersLacking(this.#poll);
+      const why = `version ${version} was not activated: ${lacking.map(({ id, why }) => `${id} ${why}`).join('; ')}`;
+      const ids = lacking.map(({ id }) => id);
+      if (ids.length > 0) call.fail(new ActivationRefused(why, ids, { reason: 'unsupported-version' }));
+    }
+    return call.settled;
+  }
+
+  #pollFor(version: number): void {
+    const poll = this.#poll;
+    const isComplete = poll !== null && this.#silentMembers().length === 0;
+    const isOutdated =
+      isComplete && this.#clock.now() - poll.beganAt > this.#state.options.electionTimeoutMaxMs;
+    if (poll?.version !== version || isOutdated) {
+      this.#endPoll();
+      this.#poll = { version, round: this.#negotiation.beginRound(), beganAt: this.#clock.now(), queries: 0 };
+      this.#askSilentMembers(this.#poll);
+      // This replica's own report is already there, and may decide the poll.
+      this.#advance();
+    } else if (isComplete && this.#membersLacking(poll).length === 0) {
+      this.#append(version);
+    }
+  }
+
+  /** Asks until the poll ends. The timer also repeats an append that the Raft core refused. */
+  #askSilentMembers(poll: Poll): void {
+    for (const member of this.#silentMembers()) this.#negotiation.ask(member);
+    const isAwaited = this.#requests.length > 0 || this.holdsProposals;
+    const intervals = isAwaited ? 1 : Math.min(2 ** poll.queries, BACKOFF_MAX);
+    poll.queries += 1;
+    this.#timer = this.#clock.setTimer(intervals * this.#state.options.heartbeatIntervalMs, () => {
+      this.#timer = null;
+      this.#isRefused = false;
+      this.#advance();
+      if (this.#poll === poll) this.#askSilentMembers(poll);
+    });
+  }
+
+  #append(version: number): void {
+    if (this.#isRefused) return;
+    const versions = versionsOf(version);
+    this.#actions.input((now, core) => {
+      const result = core.propose(now, [{ kind: 'session', payload: encodeActivation(versions) }]);
+      this.#isRefused = !result.accepted;
+      if (!result.accepted) return;
+      this.#endPoll();
+      this.#appended = { index: result.from, term: result.term, versions };
+      const calls = this.#requests.filter((one) => one.version === version).map(({ call }) => call);
+      this.#requests = this.#requests.filter((one) => one.version !== version);
+      for (const call of calls) call.inLog = true;
+      this.#parts.pending.register(result.from, result.term, {
+        succeed: () => {
+          for (const call of calls) call.succeed();
+        },
+        fail: (error) => {
+          for (const call of calls) call.fail(error);
+        },
+      });
+    });
+  }
+
+  #members(): MemberId[] {
+    const listed = members(currentConfiguration(this.#state));
+    const before = this.#state.change === null ? [] : members(this.#state.change.before);
+    return [...listed, ...before.filter((member) => !listed.some((one) => sameMember(one, member)))];
+  }
+
+  /** Returns the members that have not answered the current poll in their current boot. */
+  #silentMembers(): MemberId[] {
+    const round = this.#poll?.round;
+    if (round === undefined) return [];
+    return this.#members().filter((member) => (this.#negotiation.reportOf(member)?.round ?? 0) < round);
+  }
+
+  #membersLacking({ version, round }: Poll): { readonly id: string; readonly why: string }[] {
+    return this.#members().flatMap((member) => {
+      const report = this.#negotiation.reportOf(member);
+      if (report === null || report.round < round) return [];
+      const why = whyUnsupported(supportIn(report.features), versionsOf(version));
+      return why === null ? [] : [{ id: member.id, why }];
+    });
+  }
+
+  #endPoll(): void {
+    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
+    this.#timer = null;
+    this.#poll = null;
+    this.#isRefused = false;
+  }
+
+  #failAll(error: Error): void {
+    for (const { call } of this.#requests.splice(0)) call.fail(error);
+  }
+}
+
+/** A state machine version is stored in a library table, so activating one also activates that format. */
+const versionsOf = (stateMachine: number): Versions => ({ format: FORMAT_MAX, stateMachine });

@@ -1,0 +1,109 @@
+import { bufferOf } from '../platform/buffer-of.ts';
+import { readIntegerLE } from '../platform/read-integer.ts';
+import type { Entry, Index } from '../raft/log/entry.ts';
+
+/**
+ * The stored form of Kontiki's own replicated state, other than sessions. That state consists of numbered
+ * tables, which *library records* in the log change and which a prefix of the snapshot head stores. Table 0
+ * holds the active versions. A later table takes the next number, and needs a new `format` to be activated
+ * first. All numbers are little-endian, and sizes are in bytes.
+ *
+ * A library record is the payload of a session entry, so storages and transports need no new entry kind. Its
+ * first byte is where a session record has its version, so earlier releases stop at it and ask for an upgrade.
+ *
+ *     2, table 1, then for table 0: format 2, state machine version 2
+ *
+ * The prefix precedes the session table, and starts like it, so earlier releases refuse it as version 3.
+ *
+ *     magic 4, 3, length of the tables 8 (a double), and for each table in order: table 1, length 8, content
+ *     table 0: format 2, state machine version 2, index 8
+ *
+ * Neither is written before the first activation, so until then the cluster can return to an earlier release.
+ */
+export interface Versions {
+  /** The version of Kontiki's replicated formats: 1 in the first two releases, and 2 with library tables. */
+  readonly format: number;
+  /** The version of the user's state machine. */
+  readonly stateMachine: number;
+}
+
+export interface ActiveVersions extends Versions {
+  /** The index of the entry that activated these versions, or 0 if they are the initial ones. */
+  readonly index: Index;
+}
+
+/** The versions of a log without an activation. */
+export const initialVersions: ActiveVersions = { format: 1, stateMachine: 1, index: 0 };
+/** The highest `format` that this release supports. */
+export const FORMAT_MAX = 2;
+/** The highest version that can be stored. */
+export const VERSION_MAX = 0xffff;
+
+export const SNAPSHOT_MAGIC = 'KTKS';
+/** The version of a snapshot head that starts with library tables. */
+export const TABLES_HEAD_VERSION = 3;
+/** The length of a prefix that holds only table 0. A longer prefix starts with the same fields. */
+export const VERSIONS_PREFIX_BYTES = 34;
+
+const RECORD_VERSION = 2;
+const VERSIONS_TABLE = 0;
+const RECORD_BYTES = 6;
+const HEAD_BYTES = 13;
+const CONTENT_AT = HEAD_BYTES + 9;
+
+export function isLibraryRecord(entry: Entry): boolean {
+  return entry.kind === 'session' && entry.payload[0] === RECORD_VERSION;
+}
+
+export function encodeActivation(versions: Versions): Uint8Array {
+  const bytes = Buffer.alloc(RECORD_BYTES);
+  bytes.set([RECORD_VERSION, VERSIONS_TABLE]);
+  writeVersions(bytes, 2, versions);
+  return bytes;
+}
+
+/** Returns the versions that a session entry's payload activates, or null if it is no activation. */
+export function parseActivation(payload: Uint8Array): Versions | null {
+  const isActivation = payload[0] === RECORD_VERSION && payload[1] === VERSIONS_TABLE;
+  return isActivation && payload.length === RECORD_BYTES ? readVersions(bufferOf(payload), 2) : null;
+}
+
+export function encodeTablesPrefix(versions: ActiveVersions): Uint8Array {
+  const bytes = Buffer.alloc(VERSIONS_PREFIX_BYTES);
+  bytes.write(SNAPSHOT_MAGIC, 'latin1');
+  bytes.writeUInt8(TABLES_HEAD_VERSION, 4);
+  bytes.writeDoubleLE(VERSIONS_PREFIX_BYTES - HEAD_BYTES, 5);
+  bytes.writeUInt8(VERSIONS_TABLE, HEAD_BYTES);
+  bytes.writeDoubleLE(VERSIONS_PREFIX_BYTES - CONTENT_AT, HEAD_BYTES + 1);
+  writeVersions(bytes, CONTENT_AT, versions);
+  bytes.writeDoubleLE(versions.index, CONTENT_AT + 4);
+  return bytes;
+}
+
+/**
+ * Reads the active versions from the first `VERSIONS_PREFIX_BYTES` of a snapshot, whichever other tables follow.
+ * Returns null if the snapshot does not start with a valid table 0.
+ */
+export function parseTablesPrefix(start: Uint8Array): ActiveVersions | null {
+  const bytes = bufferOf(start);
+  const isValid =
+    bytes.length >= VERSIONS_PREFIX_BYTES &&
+    bytes.toString('latin1', 0, 4) === SNAPSHOT_MAGIC &&
+    bytes[4] === TABLES_HEAD_VERSION &&
+    bytes[HEAD_BYTES] === VERSIONS_TABLE &&
+    readIntegerLE(bytes, HEAD_BYTES + 1) === VERSIONS_PREFIX_BYTES - CONTENT_AT;
+  if (!isValid) return null;
+  const versions = readVersions(bytes, CONTENT_AT);
+  const index = readIntegerLE(bytes, CONTENT_AT + 4);
+  return versions !== null && Number.isSafeInteger(index) && index > 0 ? { ...versions, index } : null;
+}
+
+function writeVersions(bytes: Buffer, offset: number, { format, stateMachine }: Versions): void {
+  bytes.writeUInt16LE(format, offset);
+  bytes.writeUInt16LE(stateMachine, offset + 2);
+}
+
+function readVersions(bytes: Buffer, offset: number): Versions | null {
+  const versions = { format: bytes.readUInt16LE(offset), stateMachine: bytes.readUInt16LE(offset + 2) };
+  return versions.format > initialVersions.format && versions.stateMachine > 0 ? versions : null;
+}

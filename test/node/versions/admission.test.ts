@@ -1,0 +1,118 @@
+import { describe, expect, it } from 'vitest';
+import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
+import { Deployment } from './deployment.ts';
+
+const oneToTwo = { min: 1, max: 2 };
+const addD = { add: [{ id: 'd' }] };
+const lacking = {
+  code: 'KONTIKI_MEMBERSHIP_REFUSED',
+  reason: 'unsupported-version',
+  message: expect.stringMatching(/d supports only version 1 of the state machine, not version 2/),
+};
+
+describe('a server that lacks the active version', () => {
+  it(
+    'cannot be added until it is upgraded',
+    Deployment.test(oneToTwo, async (cluster) => {
+      const { leader } = cluster;
+      await leader.propose(1);
+      await leader.activateVersion(2);
+      const { lastIndex } = leader.status();
+      await cluster.start('d');
+      await expect(leader.changeMembership(addD)).rejects.toMatchObject(lacking);
+      expect(leader.status().lastIndex).toBe(lastIndex);
+      const upgraded = await cluster.start('d', oneToTwo);
+      await leader.changeMembership(addD);
+      expect(await upgraded.read('')).toBe(10);
+    }),
+  );
+
+  it(
+    'cannot be added on the strength of a report from its earlier boot, or without a report',
+    Deployment.test(oneToTwo, async (cluster) => {
+      await cluster.leader.activateVersion(2);
+      await cluster.start('d', oneToTwo);
+      await cluster.sleep(2_000);
+      cluster.fate = (message) => (extensionIn(message) === null ? undefined : 0);
+      await cluster.start('d');
+      await expect(cluster.leader.changeMembership(addD, { timeoutMs: 2_000 })).rejects.toMatchObject({
+        reason: 'unsupported-version',
+        message: expect.stringMatching(/d did not report support for version 2/),
+      });
+    }),
+  );
+
+  it.each([
+    ['the leader that appended it', false],
+    ['a new leader that inherited it', true],
+  ])('cannot be added while the activation is not yet applied by %s', (_name, isInherited) =>
+    Deployment.test(oneToTwo, async (cluster) => {
+      const { leader, followers } = cluster;
+      await cluster.start('d');
+      await cluster.sleep(1_000);
+      const { lastIndex } = leader.status();
+      let finish = (): void => {};
+      const held = new Promise<void>((resolve) => {
+        finish = resolve;
+      });
+      // The activation entry commits, but waits behind a command on the replica that is asked to add the server.
+      const asked = isInherited ? followers[0] : leader;
+      Object.assign(cluster.machines.get(asked.id) ?? {}, { apply: () => held });
+      const calls = Promise.allSettled([leader.propose(1), leader.activateVersion(2)]);
+      await cluster.until(() => asked.status().commitIndex === lastIndex + 2);
+      if (isInherited) await leader.transferLeadership(asked.id);
+      const outcome = asked.changeMembership(addD).catch((error: unknown) => error);
+      await cluster.sleep(1_000);
+      finish();
+      expect(await outcome).toMatchObject(lacking);
+      await calls;
+    })(),
+  );
+
+  it(
+    'blocks the activation if it was added first',
+    Deployment.test(oneToTwo, async (cluster) => {
+      await cluster.start('d');
+      await cluster.sleep(1_000);
+      const activation = cluster.leader.activateVersion(2).catch((error: unknown) => error);
+      await cluster.leader.changeMembership(addD);
+      expect(await activation).toMatchObject({ reason: 'unsupported-version', members: ['d'] });
+    }),
+  );
+
+  it(
+    'does not replace the member whose disk was wiped until it is upgraded',
+    Deployment.test(oneToTwo, async (cluster) => {
+      const { leader } = cluster;
+      const { id } = cluster.followers[0];
+      await leader.activateVersion(2);
+      const { configuration } = leader.status();
+      cluster.storages.delete(id);
+      await cluster.start(id);
+      await cluster.until(() => leader.status().newcomers[0]?.answer === 'waiting-for-operator');
+      expect(leader.status().configuration).toEqual(configuration);
+      await cluster.start(id, oneToTwo);
+      await cluster.settle();
+      expect(cluster.active).toEqual([2, 2, 2]);
+    }),
+  );
+
+  it(
+    'stops while it catches up if no version has been activated, so it never becomes a voter',
+    Deployment.test(
+      undefined,
+      async (cluster) => {
+        await cluster.leader.propose(1);
+        const phases = new Set<string>();
+        await cluster.start('d', { min: 2, max: 2 });
+        const change = cluster.leader.changeMembership(addD, {
+          onProgress: ({ phase }) => phases.add(phase),
+        });
+        await expect(change).rejects.toMatchObject({ reason: 'member-problem' });
+        expect([...phases]).toEqual(['catching-up', 'aborting']);
+        expect(cluster.failures.get('d')).toMatchObject({ reason: 'unsupported-version' });
+      },
+      { raft: { catchUpTimeoutMs: 3_000 } },
+    ),
+  );
+});
