@@ -4,6 +4,7 @@ export const callProperties = {
     'Every call ends by its timeout or when it is aborted, with a result or a documented error.',
   'outcome-is-true': 'The result or error of a call agrees with what the replicas did.',
   'only-what-was-asked': 'A call changes what it was asked to change, and nothing else.',
+  'names-the-cause': 'A wrong call or setup is refused or diagnosed at once, with its real cause.',
   'serves-own-callers': 'A healthy member that can reach a stable leader serves the calls made on it.',
 } as const;
 

@@ -8,6 +8,7 @@ import type { KvCommand } from '../workload/kv.ts';
 import type { Checker } from './checker.ts';
 import { MetadataKept } from './history/metadata-kept.ts';
 import { MonotonicReads } from './history/monotonic-reads.ts';
+import { SessionLifetime } from './history/session-lifetime.ts';
 import { LogBounded } from './liveness/log-bounded.ts';
 import { MemoryBounded } from './liveness/memory-bounded.ts';
 import { CoreInvariants } from './raft/core-invariants.ts';
@@ -43,6 +44,7 @@ export function clusterCheckers(
     }).filter((checker) => !(hasOldClients && checker instanceof MonotonicReads)),
     new DeposedLeaders(),
     ...(workload.calls === undefined ? [] : [new MetadataKept()]),
+    ...(hasSessions && !timeline.some(({ fault }) => fault.kind === 'clock') ? [new SessionLifetime()] : []),
     ...(isDriftWithinBound ? [new LeaseExclusive()] : []),
   ];
 }

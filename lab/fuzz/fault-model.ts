@@ -114,7 +114,7 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
   return timeline.filter(({ fault }) => {
     if (!losesServer(fault)) return true;
     const isMove = has(fault.crash, 'moves');
-    const isWipe = 'wipe' in fault || isGroupFault(fault, 'remove');
+    const isWipe = 'wipe' in fault || isGroupFault(fault, 'remove', 'leave');
     const isTolerated =
       mayLose &&
       !('every' in fault) &&
@@ -127,15 +127,20 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
 
 /**
  * Whether a fault makes the cluster lose a server, rather than just interrupting it: its disk is wiped or
- * corrupted, a group is removed from it, or it restarts at an address that its peers do not know.
+ * corrupted, a group is removed from it or takes its vote away, or it restarts at an address that its peers do
+ * not know.
  */
 export function losesServer(fault: Settings): boolean {
   return (
-    'wipe' in fault || has(fault.disk, 'rot') || has(fault.crash, 'moves') || isGroupFault(fault, 'remove')
+    'wipe' in fault ||
+    has(fault.disk, 'rot') ||
+    has(fault.crash, 'moves') ||
+    isGroupFault(fault, 'remove', 'leave', 'demote')
   );
 }
 
-const isGroupFault = ({ group }: Settings, action: string): boolean => Object(group).do === action;
+const isGroupFault = ({ group }: Settings, ...actions: string[]): boolean =>
+  actions.includes(Object(group).do);
 
 /**
  * With a network latency above this, a message sent before a server's disk was wiped could arrive after that

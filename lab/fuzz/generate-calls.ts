@@ -16,7 +16,7 @@ export function withCalls(parent: SimulatedRandom, document: ScenarioDocument): 
   const kinds = callKinds.filter((kind) => {
     if (kind === 'visit') return 'outside' in workload;
     if (kind === 'abort-change') return random.chance(changesMembers ? 800 : 100);
-    return random.chance(600);
+    return random.chance(kind === 'set-up' ? 200 : 600);
   });
   if (kinds.length === 0) return document;
   return {
@@ -24,5 +24,6 @@ export function withCalls(parent: SimulatedRandom, document: ScenarioDocument): 
     // With a latency, the state machine awaits in the middle of every command.
     cluster: { ...cluster, ...(random.chance(250) ? { 'apply-latency': '0ms..4ms' } : {}) },
     workload: { ...workload, calls: { 'per-second': pick(random, [3, 5, 10]), kinds } },
+    expect: { ...document.expect, ...(random.chance(400) ? { telemetry: true } : {}) },
   };
 }

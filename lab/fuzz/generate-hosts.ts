@@ -11,8 +11,8 @@ const OPERATIONS_PER_SECOND_MAX = 10;
 
 /**
  * Turns a share of the generated scenarios into ones in which every process is a `RaftHost` with several
- * groups, and adds faults of single groups. Scenarios with membership changes are left alone, because those
- * need a single group.
+ * groups, and adds faults of single groups. Scenarios that change the members of the first group are left
+ * alone, because those changes start and stop whole processes.
  */
 export function withHosts(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
@@ -28,6 +28,8 @@ export function withHosts(parent: SimulatedRandom, document: ScenarioDocument): 
     generateGroupSteps(random, document, groups),
   );
   const rot = cluster.replicas >= 3 && random.chance(250) ? generateRot(random, document) : [];
+  const changes =
+    cluster.replicas >= 3 && random.chance(350) ? [generateChange(random, document, groups)] : [];
   return {
     ...document,
     cluster: {
@@ -37,7 +39,7 @@ export function withHosts(parent: SimulatedRandom, document: ScenarioDocument): 
       ...(rot.length > 0 ? { scrub: '1s' } : {}),
     },
     workload: { ...workload, 'operations-per-second': rate },
-    timeline: [...rot, ...ofGroups.flat(), ...others],
+    timeline: [...rot, ...changes, ...ofGroups.flat(), ...others],
   };
 }
 
@@ -51,6 +53,17 @@ function generateHostSettings(random: SimulatedRandom, { sessions, snapshots }: 
     // With a short timeout, sessions expire while their group is quiescent.
     ...(random.chance(800) ? { sessions: { ...Object(sessions), timeout: pick(random, ['2s', '8s']) } } : {}),
   };
+}
+
+/** Generates a membership change of one group, which is reversed when the step ends. */
+function generateChange(
+  random: SimulatedRandom,
+  { duration }: ScenarioDocument,
+  groups: number,
+): StepDocument {
+  const name = `g${random.integer(2, groups + 1)}`;
+  const group = { name, do: pick(random, ['leave', 'leave', 'demote']), on: '1 random' };
+  return { at: random.integer(0, duration * 1_000 - 2_000), for: random.integer(1, 2_000), fault: { group } };
 }
 
 /**

@@ -3,6 +3,7 @@ import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 import { type Family, families, pick, themes, timingFaults } from './families.ts';
 import { driftPercent, restrictToFaultModel } from './fault-model.ts';
 import { withCalls } from './generate-calls.ts';
+import { withDivergence } from './generate-divergence.ts';
 import { withDrills } from './generate-drills.ts';
 import { withHosts } from './generate-hosts.ts';
 import { withSmallLimits } from './generate-limits.ts';
@@ -50,7 +51,7 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
     expect: {},
   };
   const extended = withSmallLimits(random, withCalls(random, withHosts(random, document)));
-  return restrictToFaultModel(withDrills(random, withTcp(random, extended)));
+  return restrictToFaultModel(withDivergence(random, withDrills(random, withTcp(random, extended))));
 }
 
 /**

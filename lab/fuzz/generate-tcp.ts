@@ -1,5 +1,5 @@
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
-import type { ScenarioDocument } from './candidate.ts';
+import type { ScenarioDocument, Settings } from './candidate.ts';
 import { pick } from './families.ts';
 
 /** The share of scenarios, in thousandths, that run the production TCP transport. */
@@ -28,5 +28,51 @@ export function withTcp(parent: SimulatedRandom, document: ScenarioDocument): Sc
     !('spares' in document.cluster) && random.chance(600)
       ? { outside: pick(random, ['half', 'all']), 'local-reads': true }
       : {};
-  return { ...document, network: { ...network, tcp }, workload: { ...clients, ...workload } };
+  const dns = random.chance(300) ? { 'dns-timeout': pick(random, ['1s', '5s']) } : {};
+  const chosen = {
+    ...document,
+    network: { ...network, tcp: { ...tcp, ...dns } },
+    workload: { ...clients, ...workload },
+  };
+  const framed = random.chance(300) ? withSmallFrames(chosen) : chosen;
+  return random.chance(300) ? withFewConnections(framed) : framed;
+}
+
+/**
+ * Sets the smallest `frameBytesMax` that a node accepts for commands of 32 KiB. The `large` calls fill such a
+ * frame, and exceed it.
+ */
+function withSmallFrames(document: ScenarioDocument): ScenarioDocument {
+  const { cluster, workload } = document;
+  const options = Object(cluster.options);
+  const { kinds = [], ...calls } = Object(workload.calls);
+  return {
+    ...withTcpSettings(document, { frame: '96KiB' }),
+    cluster: {
+      ...cluster,
+      limits: { message: '32KiB', ...Object(cluster.limits) },
+      snapshots: { chunk: '32KiB', ...Object(cluster.snapshots) },
+      options: { ...options, node: { commandBytesMax: 32 * 1024, ...options.node } },
+    },
+    workload: { ...workload, calls: { ...calls, kinds: [...new Set([...kinds, 'large'])] } },
+  };
+}
+
+/**
+ * Leaves room for the connections of the permanent clients only. Visitors are refused, and so is a client that
+ * reconnects before the replica has noticed that its old connection is dead.
+ */
+function withFewConnections(document: ScenarioDocument): ScenarioDocument {
+  const { cluster, network, workload } = document;
+  if (!('outside' in workload)) return document;
+  const { 'old-clients': old, 'stalled-clients': stalled = 0 } = Object(network.tcp);
+  const processes = Math.ceil(Number(workload.clients) / (workload.outside === 'half' ? 2 : 1));
+  // A client of protocol version 1001 needs a connection for each group.
+  const each = old === undefined ? 1 : Number(cluster.groups ?? 1);
+  return withTcpSettings(document, { 'client-connections': processes * each + stalled });
+}
+
+function withTcpSettings(document: ScenarioDocument, settings: Settings): ScenarioDocument {
+  const { network } = document;
+  return { ...document, network: { ...network, tcp: { ...Object(network.tcp), ...settings } } };
 }

@@ -2,7 +2,14 @@ import { z } from 'zod';
 import type { Fault, GroupAction } from './scenario.ts';
 import { expecting, keyword, section, selector } from './settings.ts';
 
-const actions = ['close', 'remove', 'recreate', 'fail-snapshots'] as const satisfies readonly GroupAction[];
+const actions = [
+  'close',
+  'remove',
+  'recreate',
+  'fail-snapshots',
+  'leave',
+  'demote',
+] as const satisfies readonly GroupAction[];
 const nameExpected = 'the name of a group after the first, such as g2';
 
 /** The schema of a fault that affects one of the groups of a host. */
@@ -14,7 +21,9 @@ export const group = section({
   do: keyword(actions).describe(
     '`close` closes the replica, and opens it again when the fault ends. `remove` also deletes its data, so that it rejoins as a new server. ' +
       '`recreate` removes the group from all hosts, and creates an empty group of the same name when the fault ends. ' +
-      "`fail-snapshots` fails every access to the replica's snapshot folder.",
+      "`fail-snapshots` fails every access to the replica's snapshot folder. " +
+      '`leave` removes the first of the hosts from the membership and deletes its replica, and adds it again when the fault ends. ' +
+      '`demote` makes it a learner until then. Both need three voters.',
   ),
   on: selector.optional().describe('The hosts whose replica of the group is affected. Default: all.'),
 })

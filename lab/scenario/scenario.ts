@@ -181,6 +181,9 @@ export const callKinds = [
   'abort-change',
   'update',
   'probe',
+  'large',
+  'misuse',
+  'set-up',
 ] as const;
 
 export type CallKind = (typeof callKinds)[number];
@@ -351,7 +354,7 @@ export interface Drill {
 }
 
 /** The action that a `group` fault takes on one of the groups of a host. */
-export type GroupAction = 'close' | 'remove' | 'recreate' | 'fail-snapshots';
+export type GroupAction = 'close' | 'remove' | 'recreate' | 'fail-snapshots' | 'leave' | 'demote';
 
 export type StateMachineFaultSpec =
   /** A fault that makes the state machine hang: no command finishes applying until the fault ends. */
@@ -468,6 +471,8 @@ export interface Expectations {
   readonly snapshotResumed: boolean;
   /** Requires that no replica ever holds more in memory than its limits allow. */
   readonly memoryBounded: boolean;
+  /** Requires that traces and log lines agree with what the replicas do. Default: false. */
+  readonly telemetry?: boolean;
   /**
    * Requires that, during the period of extra client load, some of the extra operations are refused as
    * overloaded and some are acknowledged.

@@ -392,6 +392,11 @@ export const sections = {
     'memory-bounded': flag()
       .default(false)
       .describe('No replica may ever hold more in memory than its limits allow.'),
+    telemetry: flag()
+      .default(false)
+      .describe(
+        'Gives the replicas a logger, subscribes to their diagnostics channels, and checks both. Only in the simulator.',
+      ),
     'overload-refused': flag()
       .default(false)
       .describe(
@@ -424,6 +429,7 @@ export const sections = {
       staleRead: expect['stale-read'],
       snapshotResumed: expect['snapshot-resumed'],
       memoryBounded: expect['memory-bounded'],
+      ...(expect.telemetry ? { telemetry: true } : {}),
       overloadRefused: expect['overload-refused'],
       membershipWithinMs: expect['membership-within'] ?? null,
       logAtMost: expect['log-at-most'] ?? null,

@@ -14,6 +14,12 @@ export const tcp = section({
   'stalled-clients': integer(0, 100)
     .default(0)
     .describe('The number of extra clients that send requests and then hang without reading the answers.'),
+  'dns-timeout': duration({ positive: true })
+    .optional()
+    .describe(
+      'Makes connections look up host names. The lookup of a replica that is down fails after this time.',
+    ),
+  frame: size('65KiB').prefault('64MiB').describe("The transport's `frameBytesMax`."),
   queue: size('1KiB').prefault('16MiB').describe("The transport's `queueBytesMax`."),
   'client-connections': integer(1, 100_000).default(896).describe("The transport's `clientConnectionsMax`."),
   'handshake-timeout': duration({ positive: true })
@@ -28,7 +34,9 @@ export const tcp = section({
       resetsPerMille: given.resets,
       oldClientsPerMille: given['old-clients'],
       stalledClients: given['stalled-clients'],
+      ...(given['dns-timeout'] === undefined ? {} : { dnsTimeoutMs: given['dns-timeout'] }),
       transport: {
+        frameBytesMax: given.frame,
         queueBytesMax: given.queue,
         clientConnectionsMax: given['client-connections'],
         handshakeTimeoutMs: given['handshake-timeout'],

@@ -7,8 +7,11 @@ export interface TcpSpec {
   /** The share of client processes, in thousandths, that speak protocol version 1001. */
   readonly oldClientsPerMille: number;
   readonly stalledClients: number;
+  /** How long the lookup of a replica that is down takes. If absent, host names are not looked up. */
+  readonly dnsTimeoutMs?: number;
   /** The options of each replica's `tcpTransport`. */
   readonly transport: {
+    readonly frameBytesMax: number;
     readonly queueBytesMax: number;
     readonly clientConnectionsMax: number;
     readonly handshakeTimeoutMs: number;

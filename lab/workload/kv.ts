@@ -9,14 +9,29 @@ import { decodeKvSnapshot, encodeKvSnapshot } from './kv-snapshot.ts';
  * An operation that modifies the key-value map (a write or a compare-and-set), and so is replicated through
  * the log.
  */
-export type KvCommand = Exclude<KvCall, { kind: 'read' }>;
+export type KvCommand = Exclude<KvCall, { kind: 'read' }> & {
+  /** Makes the command large. It must be `paddingOf` the command's value, and is not stored. */
+  readonly padding?: Uint8Array;
+};
 /** A read of one key from the key-value map. */
-export type KvQuery = Extract<KvCall, { kind: 'read' }>;
+export type KvQuery = Extract<KvCall, { kind: 'read' }> & {
+  /** Asks for a large answer, whose `padding` is `paddingOf` this number and has this length. */
+  readonly paddingBytes?: number;
+};
 
 /** The state machine refuses every command for this key. */
 export const READ_ONLY_KEY = 'read-only';
 /** The value of a key while a command for it is half applied. No command writes this value. */
 const HALF_APPLIED = -1;
+
+/** Returns bytes whose content depends on `seed` and on their position, so that misplaced pieces are noticed. */
+export function paddingOf(seed: number, length: number): Uint8Array {
+  return new Uint8Array(Buffer.alloc(length, `padding of ${seed};`));
+}
+
+export function hasPadding(seed: number, padding: Uint8Array): boolean {
+  return Buffer.compare(padding, paddingOf(seed, padding.length)) === 0;
+}
 
 export function isRefused({ key }: KvCommand): boolean {
   return key === READ_ONLY_KEY;
@@ -89,8 +104,10 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
     return command.kind === 'cas' ? { kind: 'cas', swapped: true, index } : { kind: 'write', index };
   }
 
-  query(query: KvQuery): KvResult {
-    return { kind: 'read', value: query.key === this.#halfAppliedKey ? HALF_APPLIED : this.#get(query.key) };
+  query({ key, paddingBytes }: KvQuery): KvResult {
+    const value = key === this.#halfAppliedKey ? HALF_APPLIED : this.#get(key);
+    const padding = paddingBytes === undefined ? null : { padding: paddingOf(paddingBytes, paddingBytes) };
+    return { kind: 'read', value, ...padding };
   }
 
   /**
@@ -140,4 +157,6 @@ function requireCommand(command: unknown, meta: ApplyMeta): asserts command is K
       `entry ${meta.index} of term ${meta.term} is not a command of the key-value workload: ${JSON.stringify(command)}`,
     );
   }
+  if (command.padding !== undefined && !hasPadding(command.value, command.padding))
+    throw new TypeError(`the padding of entry ${meta.index} of term ${meta.term} is corrupt`);
 }

@@ -12,7 +12,7 @@ import type { Machine } from './machine.ts';
  *   that id) that the request refers to. Returns undefined for any other id.
  */
 export function requestMembershipChange(
-  machine: Machine,
+  machine: Pick<Machine, 'call'>,
   change: ResolvedChange,
   timeoutMs: number,
   incarnationOf: (id: NodeId) => string | undefined = () => undefined,

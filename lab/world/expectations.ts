@@ -10,6 +10,7 @@ import { Cluster } from './cluster.ts';
 export const staleRead = 'stale-read';
 export const connectionsBounded = 'connections-bounded';
 export const framesIntact = 'frames-intact';
+export const namesIsolated = 'names-isolated';
 export const eventsAtMost = 'events-at-most';
 
 /**
@@ -22,6 +23,10 @@ export function expectationsOf({
   timeline,
   workload,
 }: Scenario): { name: string; property: string }[] {
+  const changesMembers = timeline.some(
+    ({ fault }) =>
+      fault.kind === 'membership' || (fault.kind === 'group' && ['leave', 'demote'].includes(fault.action)),
+  );
   const has = (kind: Fault['kind']): boolean => timeline.some(({ fault }) => fault.kind === kind);
   // Maps each property's name to its description, or to false if this scenario does not check it.
   const properties: Record<string, string | false> = {
@@ -33,10 +38,10 @@ export function expectationsOf({
     [Cluster.closes]:
       has('close') && 'A replica that is asked to close does so in time, and its process exits.',
     [Cluster.membership]:
-      has('membership') &&
+      changesMembers &&
       'A membership change that is reported as complete is applied and committed, and no valid change is refused.',
     [Cluster.membershipWithin]:
-      has('membership') && 'Every membership change that the operator requests completes in time.',
+      changesMembers && 'Every membership change that the operator requests completes in time.',
     [LeadershipBounds.newLeader]:
       expect.newLeaderWithinMs !== null &&
       `A majority that loses its leader elects a new one within ${expect.newLeaderWithinMs} ms.`,
@@ -55,7 +60,11 @@ export function expectationsOf({
       network.tcp !== undefined &&
       'Once the faults and the load have ended, no client holds a slot, and no connection is left over.',
     [framesIntact]:
-      network.tcp !== undefined && 'No replica rejects a frame, however its bytes are split or joined.',
+      network.tcp !== undefined &&
+      'No replica rejects or skips a frame, however its bytes are split or joined.',
+    [namesIsolated]:
+      network.tcp?.dnsTimeoutMs !== undefined &&
+      'A host name that is slow to resolve does not hold up the lookups of others.',
     [eventsAtMost]:
       expect.eventsAtMost !== undefined && `A simulated run ends within ${expect.eventsAtMost} events.`,
     'unavailable-at-most':

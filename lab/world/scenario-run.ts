@@ -218,9 +218,8 @@ export class ScenarioRun<AnyStage extends Stage> {
       nowMs: this.#nowMs,
     };
     for (const monitor of this.#monitors) monitor.runFinalChecks(evidence);
-    await stage.checkHostsAtRest?.();
     const vacuous = this.#findVacuousRun();
-    await stage.checkConnections?.();
+    await stage.checkAtRest?.();
     if (vacuous !== null) stage.found(vacuous);
     await stage.finishDrills?.();
   }

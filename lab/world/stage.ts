@@ -60,10 +60,8 @@ export interface Stage {
    * if any.
    */
   finish(): Violation | null | Promise<Violation | null>;
-  /** Keeps the cluster running after the clients have stopped, and checks that its hosts come to rest. */
-  checkHostsAtRest?(): Promise<void>;
-  /** Runs on after the final checks, to check the frames and connections of the TCP transport. */
-  checkConnections?(): Promise<void>;
+  /** Keeps the cluster running after the clients have stopped, and checks that everything returns to its bound. */
+  checkAtRest?(): Promise<void>;
   /** Runs the offline tools on the data that the scenario's drills took. This may replace the cluster. */
   finishDrills?(): Promise<void>;
   readonly results: readonly CheckerResult[];

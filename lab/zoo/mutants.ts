@@ -2,12 +2,14 @@ import type { Mutant } from './mutant.ts';
 import { callMutants } from './mutants/calls.ts';
 import { clientMutants } from './mutants/clients.ts';
 import { connectionMutants } from './mutants/connections.ts';
+import { diagnosticMutants } from './mutants/diagnostics.ts';
 import { electionMutants } from './mutants/election.ts';
 import { hostMutants } from './mutants/hosts.ts';
 import { livelockMutants } from './mutants/livelocks.ts';
 import { membershipMutants } from './mutants/membership.ts';
 import { readMutants } from './mutants/reads.ts';
 import { replicationMutants } from './mutants/replication.ts';
+import { resourceMutants } from './mutants/resources.ts';
 import { restartMutants } from './mutants/restart.ts';
 import { sessionMutants } from './mutants/sessions.ts';
 import { snapshotMutants } from './mutants/snapshots.ts';
@@ -21,12 +23,14 @@ export const mutants: readonly Mutant[] = [
   ...callMutants,
   ...clientMutants,
   ...connectionMutants,
+  ...diagnosticMutants,
   ...electionMutants,
   ...hostMutants,
   ...livelockMutants,
   ...membershipMutants,
   ...readMutants,
   ...replicationMutants,
+  ...resourceMutants,
   ...restartMutants,
   ...sessionMutants,
   ...snapshotMutants,

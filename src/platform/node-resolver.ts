@@ -12,6 +12,13 @@ export interface Resolution {
   release(): void;
 }
 
+/** The system calls of a `Resolver`, which the simulator replaces. */
+export interface ResolverSystem {
+  lookUp(host: string, options: Name['options']): Promise<Addresses>;
+  /** Starts a timer that does not keep the process alive, and returns a function that cancels it. */
+  after(delayMs: number, callback: () => void): () => void;
+}
+
 /**
  * Resolves host names so that a slow name delays no other. `dns.lookup` cannot be cancelled, and by default
  * libuv runs only two lookups at a time in the whole process. Three rules keep one of the two free:
@@ -25,12 +32,17 @@ export interface Resolution {
  */
 export class Resolver {
   readonly #names = new Map<string, Name>();
-  /** The names without a connection, least recently used first, with the timers that remove them. */
-  readonly #unused = new Map<Name, NodeJS.Timeout>();
+  /** The names without a connection, least recently used first, with the functions that cancel their removal. */
+  readonly #unused = new Map<Name, () => void>();
   /** The slow names that wait for their turn, oldest first. */
   readonly #queue = new Set<Name>();
   /** The number of lookups in flight for slow names. */
   #slowLookups = 0;
+  readonly #system: ResolverSystem;
+
+  constructor(system: ResolverSystem = { lookUp, after }) {
+    this.#system = system;
+  }
 
   /** The number of names in memory. */
   get size(): number {
@@ -89,13 +101,16 @@ export class Resolver {
 
   #expireIfUnused(name: Name): void {
     if (name.connections > 0 || name.isInFlight) return;
-    this.#unused.set(name, setTimeout(() => this.#remove(name), UNUSED_FOR_MS).unref());
+    this.#unused.set(
+      name,
+      this.#system.after(UNUSED_FOR_MS, () => this.#remove(name)),
+    );
     const [oldest] = this.#unused.size > UNUSED_NAMES_MAX ? this.#unused.keys() : [];
     if (oldest !== undefined) this.#remove(oldest);
   }
 
   #cancelExpiry(name: Name): void {
-    clearTimeout(this.#unused.get(name));
+    this.#unused.get(name)?.();
     this.#unused.delete(name);
   }
 
@@ -117,9 +132,9 @@ export class Resolver {
 
   /** Gives a name that was slow the usual time to answer, because its name server may have recovered. */
   #useLastKnownLater(name: Name, waiter: Waiter): void {
-    setTimeout(() => {
+    this.#system.after(SLOW_AFTER_MS, () => {
       if (name.addresses !== null && name.waiters.delete(waiter)) waiter(name.addresses, UNFINISHED);
-    }, SLOW_AFTER_MS).unref();
+    });
   }
 
   /**
@@ -139,14 +154,14 @@ export class Resolver {
     name.isInFlight = true;
     if (name.isSlow) this.#slowLookups += 1;
     let isOverdue = false;
-    const timer = setTimeout(() => {
+    const cancelTimer = this.#system.after(SLOW_AFTER_MS, () => {
       isOverdue = true;
       if (!name.isSlow) this.#slowLookups += 1;
       name.isSlow = true;
       if (name.addresses !== null) answer(name, name.addresses, UNFINISHED);
-    }, SLOW_AFTER_MS).unref();
+    });
     const finish = (result: Addresses | NodeJS.ErrnoException): void => {
-      clearTimeout(timer);
+      cancelTimer();
       if (name.isSlow) this.#slowLookups -= 1;
       name.isSlow = isOverdue;
       name.isInFlight = false;
@@ -159,7 +174,7 @@ export class Resolver {
         answer(name, name.addresses, `failed (${result.code ?? result.message})`);
       } else answer(name, result);
     };
-    lookUp(name).then(finish, finish);
+    this.#system.lookUp(name.host, name.options).then(finish, finish);
   }
 }
 
@@ -194,7 +209,7 @@ function answer(name: Name, addresses: Addresses | NodeJS.ErrnoException, staleB
 }
 
 /** Calls `dns.lookup` through the module object, as `net.connect` does, so that a replacement applies. */
-function lookUp({ host, options }: Name): Promise<Addresses> {
+function lookUp(host: string, options: Name['options']): Promise<Addresses> {
   return new Promise((resolve, reject) => {
     dns.lookup(host, options, (error, addresses) => {
       const [first, ...others] = error ? [] : addresses;
@@ -202,6 +217,11 @@ function lookUp({ host, options }: Name): Promise<Addresses> {
       else resolve([first, ...others]);
     });
   });
+}
+
+function after(delayMs: number, callback: () => void): () => void {
+  const timer = setTimeout(callback, delayMs).unref();
+  return () => clearTimeout(timer);
 }
 
 const UNFINISHED = 'has not finished';

@@ -8,7 +8,7 @@ import { hasExternalClients } from '../../workload/external-clients.ts';
 const MIN_BYTES_PER_SECOND = 1000;
 
 /** Lists the features of a scenario that cannot be reproduced on real processes, with one phrase for each. */
-export function notExpressed({ cluster, network, timeline, workload }: Scenario): string[] {
+export function notExpressed({ cluster, expect, network, timeline, workload }: Scenario): string[] {
   const faults = timeline.map(({ fault }) => fault);
   const links = [network, ...faults.filter((fault) => fault.kind === 'network')];
   const isLevel = cluster.backend === 'level';
@@ -17,6 +17,7 @@ export function notExpressed({ cluster, network, timeline, workload }: Scenario)
     'the settings under `network.tcp`: real processes use TCP with its defaults': network.tcp !== undefined,
     'the calls of `workload.calls`: they are not made': workload.calls !== undefined,
     'recovery drills: they are skipped': faults.some(({ kind }) => kind === 'drill'),
+    '`expect.telemetry`: it is not checked': expect.telemetry === true,
     'lost messages: TCP retransmits them': links.some(({ lossPerMille }) => (lossPerMille ?? 0) > 0),
     'duplicated messages: TCP discards the duplicates': links.some(
       ({ duplicatePerMille }) => (duplicatePerMille ?? 0) > 0,

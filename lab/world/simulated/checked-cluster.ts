@@ -4,6 +4,9 @@ import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Checker, Violation, WorldObservation } from '../../checkers/checker.ts';
 import type { CheckerResult } from '../../checkers/checker-set.ts';
 import { hostsAtRest } from '../../checkers/hosts/hosts-at-rest.ts';
+import { clusterAtRest } from '../../checkers/liveness/cluster-at-rest.ts';
+import { Telemetry } from '../../checkers/telemetry.ts';
+import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { groupName, scenarioOfGroup } from '../../workload/group-scenario.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
@@ -20,6 +23,7 @@ import { findExcessConnections } from './network/tcp/connection-bounds.ts';
 import { startStalledClients } from './network/tcp/stalled-client.ts';
 import { OtherGroup } from './other-group.ts';
 import { firstGroup } from './program.ts';
+import { whyNotAtRest } from './rest-checks.ts';
 
 export interface CheckedClusterOptions {
   /** The scenario whose cluster and clients are set up. This class does not inject the scenario's faults. */
@@ -45,6 +49,7 @@ export class CheckedCluster implements Stage {
   readonly #hosts: HostChecks | null;
   readonly #drills: Drills;
   readonly #lateContact: LateContact;
+  readonly #telemetry: Telemetry | null;
   readonly #observer: ((observation: WorldObservation) => void) | null;
   readonly #endsAtMs: number;
   readonly #eventsMax: number;
@@ -62,7 +67,17 @@ export class CheckedCluster implements Stage {
     const simulation = new Simulation({ seed });
     this.simulation = simulation;
     const others = Array.from({ length: (scenario.cluster.groups ?? 1) - 1 }, (_, at) => groupName(at + 1));
+    this.#telemetry =
+      scenario.expect.telemetry === true
+        ? new Telemetry({
+            group: firstGroup,
+            machineIds: idsUpTo(scenario.cluster.replicas + scenario.cluster.spares),
+            isHosted: (id) =>
+              others.length > 0 && this.cluster.machine(id).hostUsage.groups.includes(firstGroup),
+          })
+        : null;
     this.cluster = new SimulatedCluster({
+      logger: this.#telemetry?.logger,
       simulation,
       scenario,
       stateMachine: (machine) => this.#first.newStateMachine(machine),
@@ -114,7 +129,11 @@ export class CheckedCluster implements Stage {
       name: firstGroup,
       scenario,
       replicas: cluster,
-      checkers: [...checkers, ...(hosts?.checkersOf(firstGroup) ?? [])],
+      checkers: [
+        ...checkers,
+        ...(hosts?.checkersOf(firstGroup) ?? []),
+        ...(this.#telemetry === null ? [] : [this.#telemetry]),
+      ],
     });
     this.otherGroups = others.map(
       (name, at) =>
@@ -176,8 +195,9 @@ export class CheckedCluster implements Stage {
     const [first, ...others] = this.#groups.map(({ scenarioCheckers }) => scenarioCheckers.results());
     const hasPassed = (name: string): boolean =>
       others.every((results) => results.every((one) => one.name !== name || one.passed));
-    const all = [...(first ?? []), ...(this.#hosts === null ? [] : [{ ...hostsAtRest, passed: true }])];
-    // The drills and some checks of hosts report their violations directly, not through a group's checkers.
+    const atRest = this.#hosts === null ? [clusterAtRest] : [clusterAtRest, hostsAtRest];
+    const all = [...(first ?? []), ...atRest.map((one) => ({ ...one, passed: true }))];
+    // Some checks report their violations directly, not through a group's checkers.
     const reported = this.#violation?.checker;
     return all.map((one) => ({ ...one, passed: one.passed && hasPassed(one.name) && one.name !== reported }));
   }
@@ -204,10 +224,11 @@ export class CheckedCluster implements Stage {
    * simulation counts as a violation.
    */
   runUntil(atMs: number, when: () => boolean, onSlice: () => void = () => {}): Promise<void> {
+    const unsubscribe = this.#telemetry?.subscribe();
     return this.#run(atMs, when, () => {
       this.#sampleHosts();
       onSlice();
-    });
+    }).finally(unsubscribe);
   }
 
   get #isOver(): boolean {
@@ -244,8 +265,20 @@ export class CheckedCluster implements Stage {
     return this.#first.checkers.finish(this.nowMs);
   }
 
-  async checkHostsAtRest(): Promise<void> {
+  async checkAtRest(): Promise<void> {
+    // The operator gives up on a change that takes too long, and reports it.
+    await this.runUntil(Infinity, () => this.otherGroups.every(({ membership }) => !membership.isChanging));
     if (this.#violation === null) await this.#hosts?.checkAtRest((atMs, when) => this.runUntil(atMs, when));
+    await this.#checkConnections();
+    const { scenario } = this.#first;
+    const withinMs = scenario.expect.recoveryWithinMs;
+    const groups = this.#groups.map(({ name }) => name);
+    const whyNot = (): string | null => whyNotAtRest(scenario, this.cluster, groups);
+    await this.runUntil(this.nowMs + withinMs, () => whyNot() === null);
+    const why = this.nowMs < this.#endsAtMs ? whyNot() : null;
+    if (why === null) return;
+    const message = `${withinMs} ms after the last request, ${why}`;
+    this.found({ checker: clusterAtRest.name, message, atMs: this.nowMs });
   }
 
   async finishDrills(): Promise<void> {
@@ -259,7 +292,7 @@ export class CheckedCluster implements Stage {
     this.#hosts.sample();
   }
 
-  async checkConnections(): Promise<void> {
+  async #checkConnections(): Promise<void> {
     const { tcp } = this.cluster;
     if (tcp === undefined) return;
     const bad = tcp.findBadFrames();
@@ -307,8 +340,8 @@ export class CheckedCluster implements Stage {
 
   #observeOtherGroup(group: OtherGroup, machine: NodeId, observation: Observation): void {
     group.observe({ atMs: this.nowMs, replica: machine, kind: 'replica', observation });
-    const isClosed = observation.kind === 'stopped' && observation.error === null;
-    if (!(isClosed && this.cluster.machine(machine).hasClosed(group.name)))
+    if (observation.kind !== 'stopped' || group.membership.explainsStop(machine, observation.error)) return;
+    if (observation.error !== null || !this.cluster.machine(machine).hasClosed(group.name))
       this.#checkForStop(machine, observation);
   }
 

@@ -1,3 +1,4 @@
+import type { Logger } from 'pino';
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { Removed, Retired } from '../../../src/common/errors.ts';
 import type { StateMachine } from '../../../src/node/state-machine.ts';
@@ -26,6 +27,7 @@ export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly codec?: CommandCodec<Command> | undefined;
   /** Additional Raft groups on the same machines. Default: none. */
   readonly groups?: readonly GroupOfCluster<Command, Result, Query, Answer>[];
+  readonly logger?: Logger | undefined;
   readonly observe: (observation: WorldObservation) => void;
   /** Called when a recovery drill takes its data. Default: drills are skipped. */
   readonly beginDrill?: (drill: Drill, on: readonly NodeId[]) => void;
@@ -73,7 +75,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   constructor(options: SimulatedClusterOptions<Command, Result, Query, Answer>) {
     const { simulation, scenario, stateMachine, codec, groups, observe, found } = options;
     const network = networkOf(simulation, scenario);
-    const tcp = scenario.network.tcp && new TcpNetwork(network, scenario.network.tcp);
+    const tcp = scenario.network.tcp && new TcpNetwork(network, scenario.network.tcp, found);
     const nowMs = (): number => simulation.nowUs / 1000;
     const build: Build<Command, Result, Query, Answer> = (identity, hooks) =>
       new SimulatedMachine({
@@ -85,6 +87,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
         stateMachine,
         codec,
         groups,
+        logger: options.logger,
         servesClients: tcp !== undefined || hasExternalClients(scenario.workload) || hasDrills(scenario),
         ...identity,
         ...hooks,

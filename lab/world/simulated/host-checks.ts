@@ -43,6 +43,7 @@ export class HostChecks {
       wakesWithinMs: 2 * scenario.cluster.electionTimeout.toMs + messageDelayMaxMs(scenario),
       isRunning: (id) => cluster.machine(id).running,
       keepsTime: (id) => cluster.machine(id).keepsTime,
+      areConnected: (one, other) => cluster.areConnected(one, other),
     });
     const forMs = undisturbedForMs(scenario, group);
     const isolated = new GroupsIsolated({

@@ -1,3 +1,4 @@
+import type { Logger } from 'pino';
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { GroupOptions, RaftHostOptions } from '../../../src/host/host-options.ts';
@@ -62,6 +63,7 @@ export interface MachineOptions<Command, Result, Query, Answer> extends MachineH
   readonly groups?: readonly GroupOnMachines<Command, Result, Query, Answer>[] | undefined;
   /** Whether the replica accepts connections from external clients. */
   readonly servesClients?: boolean;
+  readonly logger?: Logger | undefined;
   /** Called when a replica fails to open. Default: the simulation fails. */
   readonly refused?: (error: unknown) => void;
 }
@@ -457,6 +459,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     });
     return {
       id,
+      logger: this.#options.logger,
       platform: { clock, random: random.stream('node') },
       storage: cluster.deletesLogs === false ? withoutDeleteLog(storage) : storage,
       transport:

@@ -10,6 +10,7 @@ import { Holds } from '../holds.ts';
 import type { GroupUnderTest } from '../stage.ts';
 import { CheckedGroup, type CheckedGroupOptions } from './checked-group.ts';
 import type { GroupFaults } from './group-faults.ts';
+import { GroupMembership } from './group-membership.ts';
 import { HostedGroup } from './hosted-group.ts';
 
 const POLL_INTERVAL_MS = 10;
@@ -27,6 +28,7 @@ export type OtherGroupOptions = Omit<CheckedGroupOptions<Replicas>, 'replicas'>;
 export class OtherGroup implements GroupUnderTest {
   readonly name: GroupId;
   readonly scenario: Scenario;
+  readonly membership: GroupMembership<KvCommand, KvResult, KvQuery, KvResult>;
   readonly #options: OtherGroupOptions;
   #current: CheckedGroup<Replicas>;
   #generation = 0;
@@ -40,6 +42,13 @@ export class OtherGroup implements GroupUnderTest {
     this.name = options.name;
     this.scenario = options.scenario;
     this.#current = this.#newGeneration();
+    this.membership = new GroupMembership({
+      ...options,
+      replicas: () => this.replicas,
+      keepClosed: (id) => this.#faultsOn(id).keepClosed(),
+      remove: (id, onRemoved) => this.#remove(id, onRemoved),
+      found: (violation) => this.found(violation),
+    });
   }
 
   get current(): CheckedGroup<Replicas> {
@@ -86,7 +95,10 @@ export class OtherGroup implements GroupUnderTest {
 
   /** Injects a fault into the group's replicas on these machines, until the returned function is called. */
   disrupt(action: GroupAction, on: readonly NodeId[]): () => void {
-    if (action === 'recreate') return this.#recreate();
+    // A membership change cannot follow the group into a new generation, so the two exclude each other.
+    if (action === 'recreate') return this.membership.isChanging ? () => {} : this.#recreate();
+    if (action === 'leave' || action === 'demote')
+      return on[0] === undefined || this.#reopen !== null ? () => {} : this.membership.begin(action, on[0]);
     const faults = on.map((id) => this.#faultsOn(id));
     if (action === 'fail-snapshots') return healAll(faults.map((one) => one.failSnapshots()));
     if (action === 'remove') for (const id of on) this.#remove(id, () => {});

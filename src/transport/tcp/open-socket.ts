@@ -1,6 +1,6 @@
 import { connect, type Server, type ServerOpts, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { nodeResolver } from '../../platform/node-resolver.ts';
+import { nodeResolver, type Resolver } from '../../platform/node-resolver.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
 import type { TlsLinks } from './tls.ts';
@@ -8,6 +8,7 @@ import type { LoadedTls } from './tls-options.ts';
 
 /** The functions of `node:net` that create sockets. The simulator replaces them, and users cannot. */
 export interface Net {
+  readonly resolver?: Resolver | undefined;
   connect(options: TcpNetConnectOpts): Socket;
   createServer(options: ServerOpts, onConnection: (socket: Socket) => void): Server;
 }
@@ -32,7 +33,7 @@ export function openSocket(
   onConnected: () => void,
   credentials?: LoadedTls,
 ): OpeningSocket {
-  const { lookup, problem, release } = nodeResolver.resolution();
+  const { lookup, problem, release } = (net?.resolver ?? nodeResolver).resolution();
   const target = { ...address, lookup };
   const socket =
     tls?.dial(target, id, credentials) ??

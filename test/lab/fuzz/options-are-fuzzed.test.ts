@@ -36,12 +36,6 @@ const apis: readonly Api[] = [
   {
     declared: ['TcpTransportOptions', 'transport/tcp-settings.ts'],
     passed: ({ network }) => network.tcp?.transport ?? null,
-    exempt: {
-      frameBytesMax:
-        'A message above the limit can never be delivered, so a cluster that hits it makes no progress.',
-      clientConnectionsMax:
-        'Clients beyond the limit are refused for as long as the others stay, but a run requires that all are served.',
-    },
   },
 ];
 

@@ -5,10 +5,13 @@ import type { CallKind, CallsSpec } from '../../../scenario/scenario.ts';
 import type { ExtraCalls } from '../../stage.ts';
 import { abortChange, stepDown, transfer, updateMember } from './admin-calls.ts';
 import { Caller, type CallerOptions } from './caller.ts';
+import { large } from './large-calls.ts';
 import { OwnCallers } from './own-callers.ts';
 import { localRead, pipeline, wait } from './request-calls.ts';
 import { useSession, visit } from './session-calls.ts';
+import { setUp } from './setup-calls.ts';
 import { backup, snapshot } from './snapshot-calls.ts';
+import { misuse } from './wrong-calls.ts';
 
 const codec = msgpackCodec<unknown>();
 /** The chance, in thousandths, that a step of a membership change is followed by an attempt to abort it. */
@@ -32,10 +35,14 @@ export class ApiCalls implements ExtraCalls {
     'abort-change': abortChange,
     update: updateMember,
     probe: () => this.#ownCallers.probeOne(),
+    large,
+    misuse,
+    'set-up': (caller) => this.#setUpOnce(caller),
   };
   /** The time after which no call starts. */
   #endsAtMs = 0;
   #running = 0;
+  #hasSetUp = false;
 
   constructor(spec: CallsSpec, options: CallerOptions) {
     this.#spec = spec;
@@ -74,6 +81,13 @@ export class ApiCalls implements ExtraCalls {
       world.observation.event.kind === 'membership-progress' && this.#spec.kinds.includes('abort-change');
     if (mayAbort && caller.chance(ABORT_PER_MILLE))
       this.#after(caller.options.random.integer(0, 10), () => this.#run(abortChange(caller)));
+  }
+
+  /** A side cluster costs as much to simulate as a short run. */
+  async #setUpOnce(caller: Caller): Promise<void> {
+    if (this.#hasSetUp) return;
+    this.#hasSetUp = true;
+    await setUp(caller);
   }
 
   #scheduleNext(): void {

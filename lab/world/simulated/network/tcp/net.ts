@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import type { Server, ServerOpts, Socket, TcpNetConnectOpts } from 'node:net';
+import type { Resolver } from '../../../../../src/platform/node-resolver.ts';
 import type { NodeId } from '../../../../../src/raft/identity.ts';
 import type { Net } from '../../../../../src/transport/tcp/open-socket.ts';
 import type { SimulatedProcess } from '../../engine/process.ts';
@@ -14,6 +15,8 @@ export interface NetOptions {
   readonly machine: NodeId;
   readonly bufferBytes: number;
   readonly resetsPerMille: number;
+  /** If set, a connection waits for this resolver to look up its host. */
+  readonly resolver?: Resolver | undefined;
 }
 
 /** The simulated `node:net` of one process. */
@@ -44,9 +47,15 @@ export class TcpStacks {
     this.#off.delete(machine);
   }
 
-  forProcess({ process, machine, bufferBytes, resetsPerMille }: NetOptions): SimulatedNet {
+  /** Whether a process listens at this `host:port`. */
+  isListening(address: string): boolean {
+    return this.#servers.get(address)?.server.listening === true;
+  }
+
+  forProcess({ process, machine, bufferBytes, resetsPerMille, resolver }: NetOptions): SimulatedNet {
     const net: SimulatedNet = {
       process,
+      resolver,
       bufferBytes,
       resetsPerMille,
       random: this.#random,
@@ -56,7 +65,7 @@ export class TcpStacks {
       connect: (options) => this.#connect(net, machine, options) as unknown as Socket,
       createServer: (options, onConnection) => {
         const server: SimulatedServer = new SimulatedServer(net, options, (address) => {
-          if (this.#servers.get(address)?.server.listening === true) return false;
+          if (this.isListening(address)) return false;
           this.#servers.set(address, { server, machine });
           return true;
         });
@@ -70,8 +79,8 @@ export class TcpStacks {
     return net;
   }
 
-  #connect(owner: SocketOwner, from: NodeId, options: TcpNetConnectOpts): SimulatedSocket {
-    const { host = '', port, keepAlive = false } = options;
+  #connect(owner: SimulatedNet, from: NodeId, options: TcpNetConnectOpts): SimulatedSocket {
+    const { host = '', port, keepAlive = false, lookup } = options;
     const address = `${host}:${port}`;
     const to = this.#servers.get(address)?.machine ?? host;
     this.#lastPort += 1;
@@ -101,6 +110,18 @@ export class TcpStacks {
       remoteAddress: host,
       remotePort: port,
     });
+    if (owner.resolver === undefined) dialled.dial();
+    else {
+      // A lookup can outlast the fault that made it slow, and the link is of no use until it ends.
+      const endStall = this.#network.noteStall({ from, to });
+      dialled.once('close', endStall);
+      owner.process.onKill(endStall);
+      lookup?.(host, {}, (error) => {
+        endStall();
+        if (error === null) dialled.dial();
+        else dialled.destroy(error);
+      });
+    }
     return dialled.setKeepAlive(keepAlive);
   }
 }

@@ -14,6 +14,8 @@ export interface SocketOwner {
   /** The probability, in thousandths, that a connection is reset when data arrives on it. */
   readonly resetsPerMille: number;
   readonly isReading: boolean;
+  /** Wraps the delivery of each chunk to the process, in order to check what the process makes of it. */
+  aroundRead?: (socket: SimulatedSocket, chunk: Uint8Array, read: () => void) => void;
 }
 
 /** A listening socket that has answered the first step of a handshake. */
@@ -68,7 +70,11 @@ export class SimulatedSocket extends EventEmitter {
     if (typeof options.opener === 'function') return;
     this.owner = options.opener;
     this.owner.sockets.add(this);
-    options.out.send('syn');
+  }
+
+  /** Starts the handshake, unless the process has already closed the socket. */
+  dial(): void {
+    if (!this.#isDestroyed) this.#options.out.send('syn');
   }
 
   get peer(): SimulatedSocket {
@@ -212,7 +218,9 @@ export class SimulatedSocket extends EventEmitter {
       const { peer } = this;
       peer.#unreadBytes -= chunk.length;
       if (peer.#writes.length > 0 && this.#state === 'open') this.#options.out.send('window');
-      this.emit('data', chunk);
+      const read = (): void => void this.emit('data', chunk);
+      if (this.owner?.aroundRead === undefined) read();
+      else this.owner.aroundRead(this, chunk, read);
     }
     if (inbox.includes('reset')) this.destroy(new Error('the connection was refused or reset'));
     else if (inbox.includes('fin')) this.destroySoon();

@@ -1,5 +1,6 @@
 import { dialTiming } from '../../../../../src/client/options.ts';
 import type { Clock } from '../../../../../src/platform/clock.ts';
+import type { Resolver } from '../../../../../src/platform/node-resolver.ts';
 import type { NodeId } from '../../../../../src/raft/identity.ts';
 import { parseAddress } from '../../../../../src/transport/address.ts';
 import type { Dial } from '../../../../../src/transport/client-channel.ts';
@@ -8,11 +9,16 @@ import { tcpDial } from '../../../../../src/transport/tcp/dial.ts';
 import { SoleConnection, type TcpDialSettings } from '../../../../../src/transport/tcp/dialled-connection.ts';
 import { TcpEndpoint } from '../../../../../src/transport/tcp/transport.ts';
 import { tcpSettings } from '../../../../../src/transport/tcp-settings.ts';
+import type { Violation } from '../../../../checkers/checker.ts';
 import type { TcpSpec } from '../../../../scenario/tcp-spec.ts';
+import { connectionsBounded, framesIntact, namesIsolated } from '../../../expectations.ts';
 import { SimulatedClock } from '../../engine/clock.ts';
 import { SimulatedProcess } from '../../engine/process.ts';
 import type { SimulatedNetwork } from '../network.ts';
+import { FrameCount } from './frame-count.ts';
+import { simulatedResolver } from './name-service.ts';
 import { type NetOptions, type SimulatedNet, TcpStacks } from './net.ts';
+import type { SimulatedSocket, SocketOwner } from './socket.ts';
 
 /** The process of a replica, or of a host with several replicas. */
 export interface ServingProcess {
@@ -44,8 +50,10 @@ export class TcpNetwork {
   readonly #stacks: TcpStacks;
   readonly #servers: ServingProcess[] = [];
   readonly #clients = new Map<string, ClientProcess>();
+  readonly #found: (violation: Violation) => void;
 
-  constructor(network: SimulatedNetwork, spec: TcpSpec) {
+  constructor(network: SimulatedNetwork, spec: TcpSpec, found: (violation: Violation) => void) {
+    this.#found = found;
     this.spec = spec;
     this.#network = network;
     this.#stacks = new TcpStacks(network);
@@ -77,10 +85,12 @@ export class TcpNetwork {
     const { bufferBytes, resetsPerMille, transport: options } = this.spec;
     const random = process.simulation.random.stream(`transport of ${process.name}`);
     this.#stacks.powerOn(machine);
-    const net = this.#stacks.forProcess({ process, machine, bufferBytes, resetsPerMille });
+    const resolver = this.#resolverOf(process);
+    const net = this.#stacks.forProcess({ process, machine, bufferBytes, resetsPerMille, resolver });
     const settings = tcpSettings({ ...options, listen, platform: { clock, random } });
     const transport = new TcpEndpoint({ ...settings, net });
     this.#servers.push({ net, transport });
+    net.aroundRead = this.#checkReads({ net, transport });
     return transport;
   }
 
@@ -95,12 +105,56 @@ export class TcpNetwork {
     const { bufferBytes, resetsPerMille, oldClientsPerMille } = this.spec;
     const process = new SimulatedProcess(simulation, name);
     const clock = new SimulatedClock({ simulation, name }).forProcess(process);
-    const net = this.#stacks.forProcess({ process, bufferBytes, resetsPerMille, ...options });
+    const resolver = this.#resolverOf(process);
+    const net = this.#stacks.forProcess({ process, bufferBytes, resetsPerMille, resolver, ...options });
     const isOld = simulation.random.stream(`protocol of ${name}`).chance(oldClientsPerMille);
     const dial = (isOld ? firstVersionDial : tcpDial)({ clock, tls: null, net, ...dialTiming });
     const client = { net, clock, dial, stalls };
     this.#clients.set(name, client);
     return client;
+  }
+
+  #resolverOf(process: SimulatedProcess): Resolver | undefined {
+    const timeoutMs = this.spec.dnsTimeoutMs;
+    if (timeoutMs === undefined) return undefined;
+    return simulatedResolver({
+      process,
+      timeoutMs,
+      isUp: (host) => this.#stacks.isListening(tcpAddress(host)),
+      onStarved: (message) => this.#report(namesIsolated, message),
+    });
+  }
+
+  /** Checks that a server delivers every message from a peer, and admits no more clients than its limit. */
+  #checkReads({ net, transport }: ServingProcess): NonNullable<SocketOwner['aroundRead']> {
+    const counts = new WeakMap<SimulatedSocket, FrameCount | null>();
+    const { name } = net.process;
+    const { clientConnectionsMax } = this.spec.transport;
+    return (socket, chunk, read) => {
+      if (!counts.has(socket)) {
+        const isFromPeer = socket.isAccepted && this.#servers.some((one) => one.net === socket.peer.owner);
+        counts.set(socket, isFromPeer ? new FrameCount() : null);
+      }
+      const arrived = counts.get(socket)?.messagesIn(chunk) ?? 0;
+      const before = transport.stats().messagesReceived;
+      read();
+      const { messagesReceived, clientConnections = 0 } = transport.stats();
+      const delivered = messagesReceived - before;
+      if (delivered !== arrived && net.sockets.has(socket))
+        this.#report(
+          framesIntact,
+          `${name} read ${arrived} messages in one chunk, but delivered ${delivered}`,
+        );
+      if (clientConnections > clientConnectionsMax)
+        this.#report(
+          connectionsBounded,
+          `${name} has ${clientConnections} client connections; at most ${clientConnectionsMax} were allowed`,
+        );
+    };
+  }
+
+  #report(checker: string, message: string): void {
+    this.#found({ checker, message, atMs: this.#network.simulation.nowUs / 1000 });
   }
 }
 

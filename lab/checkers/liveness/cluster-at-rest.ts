@@ -1,0 +1,61 @@
+import type { Metrics } from '../../../src/metrics/catalogue.ts';
+import type { NodeStatus } from '../../../src/node/observing/status.ts';
+import type { ClusterSpec } from '../../scenario/scenario.ts';
+
+/**
+ * The property of every group whose faults have healed and whose clients have stopped.
+ *
+ * Does not check: the heap, the size of the log's segments, or sessions with a long timeout.
+ */
+export const clusterAtRest = {
+  name: 'cluster-at-rest',
+  property:
+    'Without faults or load, the requests, queues, log, snapshots, sessions, timers and files of every member return to their bounds (docs/bounds.md).',
+} as const;
+
+/** The gauges that are zero on a replica without work. */
+const gauges = [
+  'raft_proposals_pending',
+  'raft_reads_pending',
+  'raft_requests_pending',
+  'raft_uncommitted_bytes',
+  'raft_apply_backlog',
+  'raft_log_incomplete',
+  'raft_snapshot_transfers',
+  'raft_snapshot_receiving',
+  'raft_membership_joint',
+  'raft_membership_changing',
+  'raft_peer_match_lag',
+  'raft_peer_inflight_messages',
+  'raft_peer_inflight_bytes',
+  'storage_writes_pending',
+] as const satisfies readonly (keyof Metrics)[];
+
+/** The run waits for sessions to expire only if their timeout is at most this long. */
+const SESSION_TIMEOUT_MS_MAX = 2_000;
+
+/** Describes what a replica at rest has too much of, or returns null if it is within its bounds. */
+export function findUnfinishedWork(
+  { snapshots, sessions }: ClusterSpec,
+  status: NodeStatus,
+  metrics: Metrics,
+): string | null {
+  const { id, appliedIndex, floorIndex } = status;
+  for (const name of gauges) {
+    const value = metrics[name];
+    const found = (typeof value === 'number' ? [{ value }] : value).find((sample) => sample.value !== 0);
+    if (found !== undefined) return `${name} is ${found.value} on ${id}`;
+  }
+  const snapshotIndex = status.snapshot?.index ?? 0;
+  const dueIndex = appliedIndex - (appliedIndex % snapshots.entries);
+  if (snapshotIndex < dueIndex)
+    return `a snapshot of ${id} was due at entry ${dueIndex}, but its latest is at ${snapshotIndex}`;
+  const kept = snapshotIndex - floorIndex;
+  if (kept > snapshots.keepEntries)
+    return `${id} keeps ${kept} entries that its snapshot covers; at most ${snapshots.keepEntries} were allowed`;
+  if (sessions.timeoutMs <= SESSION_TIMEOUT_MS_MAX && status.sessions > 0)
+    return `${id} has ${status.sessions} sessions that have not expired`;
+  if (status.sessions === 0 && metrics.raft_session_result_bytes !== 0)
+    return `${id} holds ${metrics.raft_session_result_bytes} bytes of results, but no session`;
+  return null;
+}

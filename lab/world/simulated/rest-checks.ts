@@ -1,0 +1,34 @@
+import type { GroupId } from '../../../src/raft/identity.ts';
+import { findExcess, findLeftovers } from '../../checkers/hosts/hosts-at-rest.ts';
+import { findUnfinishedWork } from '../../checkers/liveness/cluster-at-rest.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
+import type { KvCluster } from './checked-group.ts';
+import { firstGroup } from './program.ts';
+
+/**
+ * Describes a bound to which a member has not returned, or returns null. `HostChecks` checks the timers and
+ * files of hosts, which their groups share.
+ */
+export function whyNotAtRest(
+  scenario: Scenario,
+  cluster: KvCluster,
+  groups: readonly GroupId[],
+): string | null {
+  for (const id of cluster.members) {
+    for (const group of groups) {
+      const node = cluster.machine(id).nodeOf(group);
+      const why =
+        node === null ? `${id} is down` : findUnfinishedWork(scenario.cluster, node.status(), node.metrics());
+      if (why !== null) return groups.length === 1 ? why : `${why}, in group ${group}`;
+    }
+    if (groups.length > 1) continue;
+    const machine = cluster.machine(id);
+    const usage = { ...machine.hostUsage, groups };
+    const connections = cluster.tcp === undefined ? 0 : 2 * (cluster.members.length - 1);
+    const why =
+      findExcess(id, groups, usage, connections) ??
+      findLeftovers(id, usage, () => machine.hadStorageFault(firstGroup));
+    if (why !== null) return why;
+  }
+  return null;
+}
