@@ -180,7 +180,8 @@ async function adopt(
       `${into} already holds group ${group}. Set the replace option to delete its data for that group and adopt this one`,
     );
   }
-  const log = registry.isTaken(group) || hasUnregisteredLog ? newLogName(group, random) : group;
+  const isFree = !registry.isTaken(group) && !hasUnregisteredLog && registry.claimName(group);
+  const log = isFree ? group : newLogName(group, random);
   const record: LogRecord = { group, log, use: 'live', incarnation, clusterId };
   await registry.append([{ ...record, use: 'gone' }]);
   const beginning = initialStateOf(copy, { term: hardState.term, signal });

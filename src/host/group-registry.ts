@@ -1,4 +1,5 @@
 import type { Clock, TimerHandle } from '../platform/clock.ts';
+import { foldName } from '../platform/file-names.ts';
 import type { GroupId, Incarnation } from '../raft/identity.ts';
 import type { CommandEntry, Index } from '../raft/log/entry.ts';
 import { emptyConfiguration } from '../raft/membership/configuration.ts';
@@ -40,6 +41,8 @@ export class GroupRegistry {
   readonly #records: LogRecords;
   /** The logs without a record that the storage held when it was opened, or null if it cannot list its logs. */
   readonly #unregistered: Set<GroupId> | null;
+  /** The logs that are named after their groups, by the key that similar file names share. */
+  readonly #plainNames = new Map<string, GroupId>();
   /** The forgotten records that the log may still mention, each with the log's last index at the time. */
   #forgotten: { readonly record: LogRecord; readonly index: Index }[] = [];
   readonly #snapshots: SnapshotStorage;
@@ -72,6 +75,8 @@ export class GroupRegistry {
     this.#boot = instance.identity.boot;
     this.#unregistered =
       groups === undefined ? null : new Set(groups.filter((name) => records.of(name) === null));
+    for (const name of [REGISTRY, ...(this.#unregistered ?? [])]) this.claimName(name);
+    for (const { log, group } of records.all) if (log === group) this.claimName(log);
     this.#records = records;
     this.#snapshots = snapshots;
     this.#snapshot = snapshot;
@@ -127,6 +132,17 @@ export class GroupRegistry {
   /** Whether the registry has a record of a current or former log with this name. */
   isTaken(name: GroupId): boolean {
     return this.#records.of(name) !== null;
+  }
+
+  /**
+   * Reserves a group's name for its log. Returns false if the name ends in a dot, or differs from another
+   * log's only in case. Such names are not portable as file names, so the log then needs a generated name.
+   */
+  claimName(group: GroupId): boolean {
+    const key = foldName(group);
+    const owner = this.#plainNames.get(key) ?? group;
+    this.#plainNames.set(key, owner);
+    return owner === group && !group.endsWith('.');
   }
 
   /** Whether the storage may hold a log of this name that has no record, as a standalone node leaves it. */

@@ -105,7 +105,8 @@ export class GroupStorage implements Storage {
     if (registry.mayBeUnregistered(group) || (isFree && opened.has(group))) return plain;
     const needsOwnName = registry.hasRetired && storage.deleteLog !== undefined && group !== DEFAULT_GROUP;
     this.#isNew = true;
-    return isFree && !needsOwnName ? plain : this.#newIncarnation(instance, { clusterId: null });
+    const isPlain = isFree && !needsOwnName && registry.claimName(group);
+    return isPlain ? plain : this.#newIncarnation(instance, { clusterId: null });
   }
 
   async #newIncarnation(instance: SharedInstance, { before, ...fields }: NewIncarnation): Promise<LogRecord> {

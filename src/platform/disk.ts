@@ -1,3 +1,5 @@
+import type { NameFolding } from './file-names.ts';
+
 /**
  * The platform interface for disk access: a minimal file system with POSIX durability guarantees and no more.
  * File contents are durable after `sync`, and directory entries are durable after `syncDirectory` on their
@@ -50,6 +52,11 @@ export interface Disk {
    * `Infinity` if it reports no limit.
    */
   space(directory: string): Promise<DiskSpace>;
+  /**
+   * Finds out which other spellings reach an existing file, whose name must be in lower case. If the method is
+   * absent, all names are distinct.
+   */
+  nameFolding?(directory: string, name: string): Promise<NameFolding>;
   /**
    * Locks a directory exclusively until the lock is released or the process exits for any reason. Rejects
    * with code `ELOCKED` if another process, or this one, holds the lock.

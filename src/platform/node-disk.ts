@@ -66,6 +66,14 @@ function systemDisk(): Disk {
     removeDirectory: (directory) => fs.promises.rmdir(directory),
     syncDirectory,
     space: async (directory) => spaceOf(await fs.promises.statfs(directory)),
+    async nameFolding(directory, name) {
+      const reaches = (spelling: string): Promise<boolean> =>
+        fs.promises.stat(`${directory}/${spelling}`).then(Boolean, () => false);
+      return {
+        ignoresCase: await reaches(name.toUpperCase()),
+        ignoresTrailingDots: await reaches(`${name}.`),
+      };
+    },
     lock,
   };
 }

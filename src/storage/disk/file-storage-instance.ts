@@ -21,6 +21,7 @@ import type { GroupLog } from './log/group-log.ts';
 import { Scrub } from './log/scrub.ts';
 import type { Commit, ShardHost } from './log/shard-host.ts';
 import { MetadataEraser, removeSnapshotFolder } from './log-deletion.ts';
+import { LogFileNames } from './log-file-names.ts';
 import { type FloorRecord, writeFloor } from './metadata/floor-file.ts';
 import { HardStateFiles } from './metadata/hard-state-file.ts';
 import { type IdentityRecord, seedOf, writeIdentity } from './metadata/identity-file.ts';
@@ -168,7 +169,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
 
   async deleteLog(group: GroupId, onErased: () => void): Promise<void> {
     refuseBadName('group', group);
-    const { logs, hardStates, marks, eraser } = this.#files();
+    const { logs, hardStates, marks, eraser, fileNames } = this.#files();
     const { shard, found, lostNumbers } = logs.shardOf(group);
     const log = this.logOf(group);
     log?.failWith(deleted(group));
@@ -183,6 +184,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const erase = (): Promise<void> =>
       eraser.erase(group, () => {
         this.#opened.delete(group);
+        if (!this.#snapshots.has(group)) fileNames.release(group);
         onErased();
       });
     if (!mayHaveBlocks) {
@@ -275,7 +277,12 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
 
   async saveFloor(group: GroupId, floor: FloorRecord): Promise<void> {
     const { directory, platform } = this.#settings;
-    await writeFloor(platform.disk, { directory, group }, floor, this.seed);
+    await writeFloor(
+      platform.disk,
+      { directory, name: this.#files().fileNames.floor(group) },
+      floor,
+      this.seed,
+    );
     this.#files().marks.set(group, { lowestNumber: floor.lowestNumber });
   }
 
@@ -373,7 +380,18 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       this.#shards.push(await openShard(shardOptions, this.#marks, this));
     }
     await disk.syncDirectory(directory);
-    const files = { disk, directory, seed: this.seed, hardStates: this.#hardStates, marks: this.#marks };
+    const fileNames = new LogFileNames(
+      names,
+      disk.nameFolding && (await disk.nameFolding(directory, 'mark')),
+    );
+    const files = {
+      disk,
+      directory,
+      seed: this.seed,
+      fileNames,
+      hardStates: this.#hardStates,
+      marks: this.#marks,
+    };
     const logs = new FoundLogs(settings, { files, shards: this.#shards, hasHardState }, (group) =>
       this.#snapshotsOf(group),
     );
@@ -439,7 +457,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   }
 
   #snapshotFolder(group: GroupId): string {
-    return `${this.#settings.directory}/snapshots-${group}`;
+    return `${this.#settings.directory}/${this.#files().fileNames.snapshots(group)}`;
   }
 
   #files(): OpenFiles {
@@ -454,6 +472,7 @@ interface ClosedLog {
 }
 
 interface OpenFiles {
+  readonly fileNames: LogFileNames;
   readonly hardStates: HardStateFiles;
   readonly marks: WatermarkFile;
   readonly logs: FoundLogs;

@@ -1,5 +1,6 @@
-import { dirname, resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import type { DirectoryLock } from '../../platform/disk.ts';
+import { fileNameProblem } from '../../platform/file-names.ts';
 import { nodeVersionsWithZstd } from '../../platform/work.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import { formatValue, isOptions, platformKey, unknownOptions } from '../../raft/option-validation.ts';
@@ -274,8 +275,12 @@ function validateOptions(options: FileStorageOptions): string[] {
   if (platform !== undefined && !isOptions(platform)) {
     problems.push(`- ${key}: found ${formatValue(platform)}, expected an object`);
   }
-  if (typeof directory !== 'string' || directory === '')
+  if (typeof directory !== 'string' || directory === '') {
     problems.push(`- directory: found ${formatValue(directory)}, expected a path`);
+  } else if (platform === undefined) {
+    const problem = fileNameProblem(basename(directory));
+    if (problem !== null) problems.push(`- directory: found ${formatValue(directory)}, but ${problem}`);
+  }
   if (backend !== undefined && backend !== 'files' && backend !== 'level') {
     problems.push(`- backend: found ${formatValue(backend)}, expected "files" or "level"`);
   }

@@ -40,14 +40,14 @@ export class MetadataEraser {
   }
 
   async #pass(): Promise<void> {
-    const { disk, directory, marks, hardStates } = this.#files;
+    const { disk, directory, fileNames, marks, hardStates } = this.#files;
     const logs = this.#waiting;
     this.#waiting = new Map();
     if (this.#host.failure !== null) return;
     await marks.erase([...logs.keys()]);
     // A floor file that cannot be removed concerns only its own log, which keeps its hard state for now.
     for (const group of logs.keys())
-      await removeFloor(disk, directory, group).catch(() => logs.delete(group));
+      await removeFloor(disk, directory, fileNames.floor(group)).catch(() => logs.delete(group));
     await disk.syncDirectory(directory);
     await hardStates.erase([...logs.keys()]);
     for (const onErased of logs.values()) onErased();

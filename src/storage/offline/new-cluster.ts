@@ -1,3 +1,4 @@
+import type { Disk } from '../../platform/disk.ts';
 import type { ClusterId, GroupId, Incarnation } from '../../raft/identity.ts';
 import type { Entry, Index, Term } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
@@ -6,6 +7,8 @@ import type { StorageInstance } from '../contract.ts';
 import { offlineSettings, openDirectory } from '../disk/file-storage.ts';
 import type { FileStorageInstance } from '../disk/file-storage-instance.ts';
 import type { StoragePlatform } from '../disk/storage-platform.ts';
+import { RecoveryRefused } from '../errors.ts';
+import { namesIn } from './folder-tree.ts';
 import type { NewMember } from './new-members.ts';
 import type { OpenedCopy } from './survivor.ts';
 
@@ -73,6 +76,7 @@ export async function writeNewCluster(
   try {
     for (const { id } of options.members) {
       const directory = `${options.folder}/${id}`;
+      await refuseSharedDirectory(platform.disk, options.folder, id);
       opened.push(await openDirectory({ ...offlineSettings, directory, backend, shards, platform }, { id }));
     }
     const members = options.members.map(({ id, address }, position) => {
@@ -91,6 +95,15 @@ export async function writeNewCluster(
     // durable.
     await Promise.allSettled(opened.map((instance) => instance.close()));
   }
+}
+
+/** Refuses an id that reaches the directory of an earlier member, as `A` reaches `a` on macOS and Windows. */
+async function refuseSharedDirectory(disk: Disk, folder: string, id: string): Promise<void> {
+  if ((await namesIn(disk, `${folder}/${id}`)) === null) return;
+  throw new RecoveryRefused(
+    'wrong-options',
+    `members: this file system does not distinguish ${id} from the id of another member, so they would share a directory`,
+  );
 }
 
 /**

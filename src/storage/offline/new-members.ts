@@ -1,3 +1,4 @@
+import { fileNameProblem } from '../../platform/file-names.ts';
 import { RecoveryRefused } from '../errors.ts';
 
 /** A member of the cluster that is being created. */
@@ -29,6 +30,8 @@ export function refuseBadMembers(members: readonly NewMember[]): void {
         `- ${at}.id: ${JSON.stringify(id)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`,
       );
     } else if (before.some((one) => one.id === id)) problems.push(`- ${at}.id: ${id} is listed twice`);
+    const problem = fileNameProblem(id);
+    if (problem !== null) problems.push(`- ${at}.id: ${id} cannot name its directory, because ${problem}`);
     if (typeof address !== 'string' || address === '') {
       problems.push(`- ${at}.address: expected the address on which its transport will listen`);
     } else if (before.some((one) => one.address === address)) {

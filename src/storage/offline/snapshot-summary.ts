@@ -36,7 +36,7 @@ export async function summarizeSnapshots(
   readonly latest: SnapshotMeta | null;
   readonly findings: Finding[];
 }> {
-  const folder = `snapshots-${group}`;
+  const folder = stopped.snapshotFolder(group);
   const snapshots: SnapshotSummary[] = [];
   const findings: Finding[] = [];
   let latest: SnapshotMeta | null = null;

@@ -8,6 +8,7 @@ import { loadBackend, makeBackend } from '../disk/backends/make-backend.ts';
 import { unreadableShard } from '../disk/backends/unreadable.ts';
 import { SEGMENT_BYTES } from '../disk/file-storage.ts';
 import { entriesOf, type StoredBlock } from '../disk/log/stored-block.ts';
+import { LogFileNames } from '../disk/log-file-names.ts';
 import type { FloorRecord } from '../disk/metadata/floor-file.ts';
 import { HardStateFiles, hardStateNames } from '../disk/metadata/hard-state-file.ts';
 import { FORMAT_VERSION, type IdentityRecord, readIdentity, seedOf } from '../disk/metadata/identity-file.ts';
@@ -98,7 +99,7 @@ export async function withStoppedDirectory<T>(
       if (typeof identity === 'string') return use({ directory, identity: null, damage: identity });
       const stopped = new StoppedDirectory(directory, identity, disk, options);
       try {
-        await stopped.read();
+        await stopped.read(names);
         return await use(stopped);
       } finally {
         await stopped.close();
@@ -127,13 +128,18 @@ export class StoppedDirectory {
     this.#options = options;
   }
 
-  async read(): Promise<void> {
+  /** @param names - The listing of the directory. */
+  async read(names: readonly string[]): Promise<void> {
     const { directory, disk, seed } = this;
     await loadBackend({ backend: this.identity.backend, platform: this.#options.platform });
     const hardStates = await HardStateFiles.open(disk, directory, seed);
     const { clock } = this.#options.platform;
     const marks = await WatermarkFile.open(disk, `${directory}/mark`, seed, { clock, onFailed: () => {} });
-    this.#sources = { disk, directory, seed, hardStates, marks };
+    const fileNames = new LogFileNames(
+      names,
+      await this.#options.platform.disk.nameFolding?.(directory, 'identity'),
+    );
+    this.#sources = { disk, directory, seed, fileNames, hardStates, marks };
     const { shards } = this.identity;
     for (let number = 0; number < shards; number += 1) {
       this.step({ doing: 'reading shards', done: number, all: shards });
@@ -144,6 +150,11 @@ export class StoppedDirectory {
   /** The groups that have any data on disk, sorted. */
   get groups(): GroupId[] {
     return groupsIn(this.#opened(), this.shards);
+  }
+
+  /** Returns the name of a group's snapshot folder. */
+  snapshotFolder(group: GroupId): string {
+    return this.#opened().fileNames.snapshots(group);
   }
 
   async classify(group: GroupId): Promise<ClassifiedGroup> {

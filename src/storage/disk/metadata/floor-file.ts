@@ -1,5 +1,4 @@
 import { type Disk, nullWhenMissing } from '../../../platform/disk.ts';
-import type { GroupId } from '../../../raft/identity.ts';
 import type { LogFloor } from '../../contract.ts';
 import { readRecordFile, replaceRecordFile } from '../format/record.ts';
 
@@ -22,29 +21,24 @@ export interface FloorRecord extends LogFloor {
 export async function readFloor(
   disk: Disk,
   directory: string,
-  group: GroupId,
+  name: string,
   seed: number,
 ): Promise<FloorRecord | null | 'damaged'> {
-  const record = await readRecordFile(disk, `${directory}/${nameOf(group)}`, seed);
+  const record = await readRecordFile(disk, `${directory}/${name}`, seed);
   if (record.kind === 'blank') return null;
   return record.kind === 'invalid' ? 'damaged' : (record.value as FloorRecord);
 }
 
 export function writeFloor(
   disk: Disk,
-  target: { readonly directory: string; readonly group: GroupId },
+  target: { readonly directory: string; readonly name: string },
   floor: FloorRecord,
   seed: number,
 ): Promise<void> {
-  return replaceRecordFile(disk, { directory: target.directory, name: nameOf(target.group) }, floor, seed);
+  return replaceRecordFile(disk, target, floor, seed);
 }
 
 /** Removes a group's floor file, and the remains of an interrupted write. The caller must sync the directory. */
-export async function removeFloor(disk: Disk, directory: string, group: GroupId): Promise<void> {
-  for (const suffix of ['~', ''])
-    await disk.remove(`${directory}/${nameOf(group)}${suffix}`).catch(nullWhenMissing);
-}
-
-function nameOf(group: GroupId): string {
-  return `floor-${group}`;
+export async function removeFloor(disk: Disk, directory: string, name: string): Promise<void> {
+  for (const suffix of ['~', '']) await disk.remove(`${directory}/${name}${suffix}`).catch(nullWhenMissing);
 }

@@ -4,6 +4,7 @@ import type { Scan, ScannedBlock } from '../backends/backend.ts';
 import type { StrayBytes } from '../backends/stray-bytes.ts';
 import type { BlockHeader } from '../format/block-header.ts';
 import type { StoredBlock } from '../log/stored-block.ts';
+import type { LogFileNames } from '../log-file-names.ts';
 import { type FloorRecord, readFloor } from '../metadata/floor-file.ts';
 import type { HardStateFiles } from '../metadata/hard-state-file.ts';
 import type { WatermarkFile } from '../metadata/watermark-file.ts';
@@ -14,6 +15,7 @@ export interface RecordSources {
   readonly disk: Disk;
   readonly directory: string;
   readonly seed: number;
+  readonly fileNames: LogFileNames;
   readonly hardStates: HardStateFiles;
   readonly marks: WatermarkFile;
 }
@@ -36,11 +38,11 @@ export function groupsIn(
  */
 export async function readRecords(
   group: GroupId,
-  { disk, directory, seed, hardStates, marks }: RecordSources,
+  { disk, directory, seed, fileNames, hardStates, marks }: RecordSources,
   found: FoundBlocks,
 ): Promise<{ readonly records: Records; readonly floor: FloorRecord | null }> {
   const mark = marks.find(group);
-  const record = await readFloor(disk, directory, group, seed);
+  const record = await readFloor(disk, directory, fileNames.floor(group), seed);
   // The `mark` file also records the lowest block kept by the last compaction. If that is higher than in the
   // compaction point (floor) file, the floor file is lost or stale.
   const isLost = record !== 'damaged' && (record?.lowestNumber ?? 0) < mark.lowestNumber;

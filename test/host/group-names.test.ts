@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+import { HostWorld } from './world.ts';
+
+it('a host gives its groups portable file names, and keeps the plain name where it can', async () => {
+  const world = new HostWorld();
+  const groups = ['Orders', 'orders', 'users.', 'Kontiki.Groups'];
+  for (const added of [groups, ['ORDERS']]) {
+    const host = await world.host('a');
+    for (const group of added) {
+      const [node] = await world.bootstrap(group, [host]);
+      await world.settle(node?.propose(1).then(() => node.snapshot()) ?? Promise.reject());
+    }
+    await world.settle(host.close());
+  }
+  const names = await world.settle(world.machine('a').platform().disk.list('/data'));
+  const logs = names.flatMap((name) => /^snapshots-(.*)/.exec(name)?.slice(1) ?? []);
+  expect(logs.map((log) => log.replace(/[0-9a-f]{16}$/, '*'))).toEqual([
+    'Kontiki.Groups.*',
+    'ORDERS.*',
+    'Orders',
+    'kontiki.groups',
+    'orders.*',
+    'users..*',
+  ]);
+});
