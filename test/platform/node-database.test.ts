@@ -2,7 +2,7 @@ import { mkdtemp, readdir, rm, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { AbstractBatchOptions } from 'abstract-level';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Database } from '../../src/platform/database.ts';
 import { nodeOpenDatabase } from '../../src/platform/node-database.ts';
 
@@ -83,4 +83,23 @@ it('a read of a truncated LevelDB table fails with LEVEL_CORRUPTION instead of c
   await expect(database.clear({ gte: key(0x61), lt: key(0x62) })).rejects.toMatchObject({
     code: 'LEVEL_CORRUPTION',
   });
+});
+
+it.each([
+  ['darwin', 1],
+  ['linux', 0],
+])('warns that LevelDB is not durable only on macOS: %s', async (value, count) => {
+  const platform = Object.getOwnPropertyDescriptor(process, 'platform') ?? {};
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => {
+    Object.defineProperty(process, 'platform', platform);
+    warn.mockRestore();
+  });
+  Object.defineProperty(process, 'platform', { value });
+  const { load } = nodeOpenDatabase();
+  await load?.();
+  await load?.();
+  expect(warn.mock.calls.map(([, options]) => options)).toEqual(
+    Array(count).fill({ type: 'KontikiWarning', code: 'KONTIKI_LEVEL_NOT_DURABLE' }),
+  );
 });

@@ -1,0 +1,126 @@
+/**
+ * Checks the library on the system that runs this file: the storage conformance suite with both backends, the
+ * offline functions, and a cluster of three processes. It needs nothing but Node and the build.
+ */
+
+import { deepStrictEqual, ok, rejects } from 'node:assert/strict';
+import { createWriteStream } from 'node:fs';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { RaftHost, RaftNode } from '../../src/index.ts';
+import { fileStorage, recoverCluster, restoreBackup, storageConformance } from '../../src/storage/index.ts';
+import { memoryNetwork } from '../../src/transport/index.ts';
+import { checkCluster } from './cluster-check.ts';
+
+const root = await mkdtemp(join(tmpdir(), 'kontiki-platform-'));
+const newFolder = (): Promise<string> => mkdtemp(join(root, 'case é '));
+const members = [{ id: 'a', address: 'a' }];
+const counts = { passed: 0, failed: 0 };
+
+async function check(name: string, body: () => Promise<void>): Promise<void> {
+  try {
+    await body();
+    counts.passed += 1;
+  } catch (error) {
+    counts.failed += 1;
+    console.log(`FAILED: ${name}\n`, error);
+  }
+}
+
+async function checkConformance(backend: 'files' | 'level'): Promise<void> {
+  const cases: [string, () => Promise<void>][] = [];
+  const hooks = {
+    describe: (_: string, body: () => void) => body(),
+    it: (...one: (typeof cases)[0]) => cases.push(one),
+  };
+  storageConformance(hooks, backend, async () => {
+    const directory = await newFolder();
+    return {
+      storage: () => fileStorage({ directory, backend }),
+      dispose: () => rm(directory, { recursive: true }),
+    };
+  });
+  console.log(`Storage conformance, backend ${backend}: ${cases.length} cases`);
+  for (const [name, body] of cases) await check(`${backend}: ${name}`, body);
+}
+
+function register() {
+  let value = '';
+  return {
+    apply: (next: string) => (value = next),
+    query: () => value,
+    snapshot: () => [Buffer.from(value)],
+    async restore(chunks: AsyncIterable<Uint8Array>) {
+      value = '';
+      for await (const chunk of chunks) value += Buffer.from(chunk).toString();
+    },
+  };
+}
+
+const placeOf = (directory: string) => ({
+  id: 'a',
+  storage: fileStorage({ directory }),
+  transport: memoryNetwork().transport('a'),
+});
+
+async function checkGroupNames(): Promise<void> {
+  const directory = await newFolder();
+  for (const isRestart of [false, true]) {
+    const host = await RaftHost.open(placeOf(directory));
+    try {
+      for (const group of ['Orders', 'orders', 'orders.', 'con', 'x'.repeat(64)]) {
+        const node = await host.open(group, { stateMachine: register(), bootstrap: { members } });
+        await node.waitForLeader();
+        if (!isRestart) await node.propose(group).then(() => node.snapshot());
+        deepStrictEqual(await node.read(), group);
+      }
+    } finally {
+      await host.close();
+    }
+  }
+}
+
+async function checkOfflineFunctions(): Promise<void> {
+  const folder = await newFolder();
+  const [first, backup, restored, recovered] = ['first', 'backup', 'restored', 'recovered'].map((name) =>
+    join(folder, name),
+  ) as [string, string, string, string];
+  const open = async (directory: string) => {
+    const node = await RaftNode.open({
+      ...placeOf(directory),
+      stateMachine: register(),
+      bootstrap: { members },
+    });
+    await node.waitForLeader();
+    return node;
+  };
+  const node = await open(first);
+  await node.propose('kept');
+  await pipeline(await node.backup(), createWriteStream(backup)).finally(() => node.close());
+  // An empty output folder may exist already, and its path may end in a separator.
+  await mkdir(restored);
+  await restoreBackup({ backup, out: join(restored, '/'), members });
+  const options = { survivors: [join(restored, 'a')], out: recovered, members };
+  await rejects(recoverCluster({ ...options, out: join(restored, 'a', 'out') }), /is inside/);
+  const { account } = await recoverCluster(options);
+  ok((await recoverCluster({ ...options, confirm: account.phrase })).cluster);
+  const last = await open(join(recovered, 'a'));
+  deepStrictEqual(await last.read().finally(() => last.close()), 'kept');
+}
+
+console.log(`Node ${process.version} on ${process.platform}`);
+await checkConformance('files');
+await checkConformance('level');
+for (const [name, body] of [
+  ['Groups with similar and reserved names keep their own state', checkGroupNames],
+  ['A backup is restored, and the cluster is recovered', checkOfflineFunctions],
+  ['Three processes on disk and TCP', async () => checkCluster(await newFolder())],
+] as const) {
+  console.log(name);
+  await check(name, body);
+}
+await check('All files are closed', () => rm(root, { recursive: true }));
+console.log(`${counts.passed} passed, ${counts.failed} failed`);
+process.exit(counts.failed === 0 ? 0 : 1);
