@@ -1,4 +1,5 @@
 import type { DiskSpace } from './disk.ts';
+import { codeOf } from './thrown-value.ts';
 
 /** The file system statistics that Node's `statfs` returns. */
 export interface FileSystemCounts {
@@ -47,6 +48,6 @@ function likelyBlockBytes({ type, bsize }: FileSystemCounts): number {
 
 /** Returns whether the error means that the disk is full or a quota is exceeded. */
 export function isOutOfSpaceError(error: unknown): boolean {
-  const code = error instanceof Error && 'code' in error ? error.code : undefined;
+  const code = codeOf(error);
   return code === 'ENOSPC' || code === 'EDQUOT';
 }

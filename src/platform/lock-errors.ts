@@ -1,4 +1,4 @@
-import { asError, codeOf } from './thrown-value.ts';
+import { asError, codeOf, isError } from './thrown-value.ts';
 
 export function locked(directory: string, cause?: unknown): Error {
   const message = `${directory} is locked by another process, or by this one`;
@@ -48,6 +48,6 @@ const systemErrors = [
 /** Unwraps the underlying error, because abstract-level wraps errors from `open`. */
 function causeOf(error: unknown): Error & { readonly code?: string } {
   const { cause } = error as { cause?: unknown };
-  if (cause instanceof Error) return cause;
+  if (isError(cause)) return cause;
   return asError(error);
 }

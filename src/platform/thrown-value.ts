@@ -3,7 +3,7 @@
  * `instanceof` or a property read throws in turn, such as an object without a prototype or a revoked proxy.
  * Nothing in this file throws.
  */
-import { inspect } from 'node:util';
+import { inspect, types } from 'node:util';
 
 /** Describes a thrown value in well-formed text of at most 4,096 characters. */
 export function messageOf(thrown: unknown): string {
@@ -23,9 +23,17 @@ export function isInstance<T>(thrown: unknown, type: abstract new (...args: neve
   return attempt(() => thrown instanceof type) === true;
 }
 
+/**
+ * Whether the value is an `Error` of any realm. Jest runs programs in a `node:vm` context, where the errors of
+ * Node's own modules fail `instanceof Error`.
+ */
+export function isError(thrown: unknown): thrown is Error {
+  return types.isNativeError(thrown) || isInstance(thrown, Error);
+}
+
 /** Returns the thrown value if it is an `Error`, and otherwise an `Error` that has it as its cause. */
 export function asError(thrown: unknown): Error {
-  return isInstance(thrown, Error) ? thrown : new Error(messageOf(thrown), { cause: thrown });
+  return isError(thrown) ? thrown : new Error(messageOf(thrown), { cause: thrown });
 }
 
 const CHARACTERS_MAX = 4096;

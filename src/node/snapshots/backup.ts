@@ -1,6 +1,6 @@
 import { BackupFailed } from '../../common/errors.ts';
 import { sha256 } from '../../platform/digest.ts';
-import { isInstance, messageOf } from '../../platform/thrown-value.ts';
+import { isError, messageOf } from '../../platform/thrown-value.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { encodeBackupHead, encodeBackupTrailer } from '../../storage/backup-format.ts';
@@ -100,7 +100,7 @@ async function holdSnapshot(
  * a successful end.
  */
 function rethrowAsError(cause: unknown): never {
-  if (isInstance(cause, Error)) throw cause;
+  if (isError(cause)) throw cause;
   throw new BackupFailed(`the state machine could not take a snapshot: it failed with ${messageOf(cause)}`, {
     reason: 'snapshot-failed',
     cause,

@@ -1,7 +1,6 @@
 import type { PeerCertificate, TLSSocket } from 'node:tls';
-import { types } from 'node:util';
 import { isPromiseLike } from '../../platform/promise-like.ts';
-import { isInstance, messageOf } from '../../platform/thrown-value.ts';
+import { isError, messageOf } from '../../platform/thrown-value.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import { type Authorities, peerChain } from './authorities.ts';
 import { dateOf } from './tls-expiry.ts';
@@ -108,8 +107,7 @@ function runCertificateCallback(name: 'isOf' | 'isClient', callback: () => unkno
     const answer = callback();
     // Node's `checkServerIdentity` takes the same arguments and returns an Error to reject, so an Error must
     // not count as true.
-    if (isInstance(answer, Error) || types.isNativeError(answer))
-      return `tls.${name} returned ${textOf(answer)}`;
+    if (isError(answer)) return `tls.${name} returned ${textOf(answer)}`;
     if (!isPromiseLike(answer)) return Boolean(answer);
     // A promise is always truthy and would accept every certificate, so refuse it whatever it resolves to.
     Promise.resolve(answer).catch(() => {});
@@ -123,7 +121,7 @@ const namesOf = ({ subjectaltname = 'no subject alternative name' }: PeerCertifi
   `it has ${subjectaltname}`;
 
 const textOf = (error: unknown): string =>
-  isInstance(error, Error) ? `${messageOf(error.name)}: ${messageOf(error)}` : messageOf(error);
+  isError(error) ? `${messageOf(error.name)}: ${messageOf(error)}` : messageOf(error);
 
 /**
  * DNS names ignore case, and some authorities change it. Member ids do not ignore case, so an id that differs

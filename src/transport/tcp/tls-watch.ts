@@ -1,6 +1,7 @@
 import { Duplex } from 'node:stream';
 import { connect, type TLSSocket } from 'node:tls';
 import type { TimerHandle } from '../../platform/clock.ts';
+import { isError } from '../../platform/thrown-value.ts';
 import type { CertificateProblem } from '../contract.ts';
 import { peerChain } from './authorities.ts';
 import type { TcpContext } from './context.ts';
@@ -61,8 +62,7 @@ export class CertificateWatch {
     this.#checkValidity();
     connectToSelf(credentials, (outcome) => {
       if (this.#timer === null || credentials !== this.#tested) return;
-      const refusal =
-        outcome instanceof Error ? handshakeFailure(outcome) : this.#judge(credentials, outcome);
+      const refusal = isError(outcome) ? handshakeFailure(outcome) : this.#judge(credentials, outcome);
       const isValid = this.#checkValidity();
       // A certificate that is not valid now has just been reported, and would fail for that reason.
       if (refusal !== null && isValid)

@@ -1,3 +1,4 @@
+import { codeOf, isError } from '../../../platform/thrown-value.ts';
 import type { Backend, Scan } from './backend.ts';
 import { StrayBytes } from './stray-bytes.ts';
 
@@ -27,7 +28,7 @@ export async function retryOnIoError<T>(read: () => Promise<T>): Promise<{ value
  * when a LevelDB fails to open.
  */
 function isIoError(error: unknown): error is Error {
-  return error instanceof Error && 'code' in error && error.code === 'EIO';
+  return isError(error) && codeOf(error) === 'EIO';
 }
 
 /**

@@ -1,4 +1,5 @@
 import { isDamagedDatabase } from '../../../platform/database.ts';
+import { isError } from '../../../platform/thrown-value.ts';
 import { StorageRefused } from '../../errors.ts';
 import type { Backend, Scan, ScanOptions } from '../backends/backend.ts';
 import { unreadableShard } from '../backends/unreadable.ts';
@@ -60,6 +61,6 @@ async function closingOnFailure<T>(backend: Backend, body: () => Promise<T>): Pr
 /** Returns the innermost cause of an error, because abstract-level wraps the errors of LevelDB. */
 export function rootCause(error: unknown): Error & { readonly code?: string } {
   let root = error as Error;
-  while (root.cause instanceof Error) root = root.cause;
+  while (isError(root.cause)) root = root.cause;
   return root;
 }

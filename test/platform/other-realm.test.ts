@@ -1,0 +1,29 @@
+import { runInNewContext } from 'node:vm';
+import { describe, expect, it } from 'vitest';
+import { isOutOfSpaceError } from '../../src/platform/free-space.ts';
+import { asError } from '../../src/platform/thrown-value.ts';
+import { retryOnIoError } from '../../src/storage/disk/backends/unreadable.ts';
+import { rootCause } from '../../src/storage/disk/recovery/scan-shard.ts';
+
+const foreignError = (code: string): Error => Object.assign(runInNewContext('new Error("failed")'), { code });
+
+describe('an error from another realm, as Node.js throws them under Jest', () => {
+  it('is not wrapped', () => {
+    const error = foreignError('EACCES');
+    expect(asError(error)).toBe(error);
+  });
+
+  it('is recognized as a full disk', () => {
+    expect(isOutOfSpaceError(foreignError('ENOSPC'))).toBe(true);
+  });
+
+  it('is recognized as an unreadable disk', async () => {
+    const error = foreignError('EIO');
+    expect(await retryOnIoError(() => Promise.reject(error))).toEqual({ error });
+  });
+
+  it('is found as the cause of another error', () => {
+    const cause = foreignError('LEVEL_CORRUPTION');
+    expect(rootCause(new Error('cannot open', { cause }))).toBe(cause);
+  });
+});
