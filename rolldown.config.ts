@@ -1,10 +1,36 @@
+import { posix } from 'node:path';
 import { defineConfig, type Plugin } from 'rolldown';
+import manifest from './package.json' with { type: 'json' };
 
-/**
- * Bundles the scripts of the report viewer and the playground. Each is one file that is inlined into its HTML
- * page, so that the page needs no other file.
- */
+const entryPoints = Object.values(manifest.exports).filter((entry) => typeof entry !== 'string');
+
 export default defineConfig([
+  // The CommonJS build is for Jest, which cannot `require` an ES module. All other loaders must get the ES
+  // modules, or a program could have two copies of each class. In the package's `exports`, `module-sync` and
+  // `bun` match the runtimes first, and bundlers do not set `node-addons`, the condition that selects this build.
+  {
+    input: Object.fromEntries(
+      entryPoints.map((entry) => [
+        posix.basename(entry.require['node-addons'], '.cjs'),
+        entry.default.replace('dist/', '').replace(/\.js$/, '.ts'),
+      ]),
+    ),
+    platform: 'node',
+    external: /^(node:|@|[\w-]+(\/|$))/,
+    transform: { target: 'es2023' },
+    output: {
+      dir: 'dist/cjs',
+      format: 'cjs',
+      entryFileNames: '[name].cjs',
+      chunkFileNames: 'shared/[name].cjs',
+      keepNames: true,
+      comments: false,
+      // Jest refuses `import()` unless it runs with an experimental flag.
+      dynamicImportInCjs: false,
+    },
+  },
+  // The scripts of the report viewer and the playground are each one file that is inlined into its HTML page,
+  // so that the page needs no other file.
   {
     input: 'lab/report/viewer/main.ts',
     platform: 'browser',

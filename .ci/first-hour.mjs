@@ -88,8 +88,30 @@ function compileAndLint() {
     }
   }
   runShell('npx publint --strict ../kontiki/kontiki-*.tgz', folder);
-  // The package contains only ES modules, which every supported Node.js version can also `require`.
+  // The declarations describe ES modules, which every supported Node.js version can also `require`.
   runShell('npx attw --profile esm-only ../kontiki/kontiki-*.tgz', folder);
+}
+
+/**
+ * Compiles, tests and runs a CommonJS project that has the configuration of NestJS and none for Kontiki. Then
+ * bundles its program into one file, and runs that in a folder without `node_modules`.
+ */
+function tryCommonJsAndBundle() {
+  const folder = join(work, 'commonjs');
+  cpSync(join(checkout, '.ci', 'commonjs-project'), folder, { recursive: true });
+  runShell('npm install --ignore-scripts --prefer-offline --no-audit ../kontiki/kontiki-*.tgz', folder);
+  runShell('npx tsc && npx jest', folder);
+  expectIn(runShell('node dist/main.js', folder).stdout, 'total: 21');
+  runShell('node one-copy.cjs', folder);
+
+  const deployed = join(work, 'deployed');
+  runShell(
+    'npx esbuild src/main.ts one-copy.cjs --bundle --platform=node --entry-names="[name]" --outdir=../deployed',
+    folder,
+  );
+  expectIn(runShell('node main.js', deployed).stdout, 'total: 21');
+  expectIn(runShell('node main.js', deployed).stdout, 'total: 42');
+  runShell('node one-copy.js', deployed);
 }
 
 function installFromGit() {
@@ -107,6 +129,7 @@ try {
   await tryOperations(join(checkout, 'docs'), project);
   await tryStateMachines(join(checkout, 'docs'), first);
   compileAndLint();
+  tryCommonJsAndBundle();
   installFromGit();
   console.log('all steps in the README and the guides work as documented');
 } finally {
