@@ -1,5 +1,11 @@
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { DiskFaultSpec, Fault, RotTarget, StateMachineFaultSpec } from '../scenario/scenario.ts';
+import type {
+  DiskFaultSpec,
+  Fault,
+  RotPlaces,
+  RotTarget,
+  StateMachineFaultSpec,
+} from '../scenario/scenario.ts';
 import { type ActiveFault, healAll } from './active-fault.ts';
 import type { World } from './world.ts';
 
@@ -18,7 +24,7 @@ export function injectDiskFault(fault: DiskFaultSpec, on: readonly NodeId[], wor
     case 'rots': {
       const { what, places } = fault;
       for (const id of on) world.rotDisk(id, what, places);
-      const where = places === 1 ? 'one location in' : places === 'all' ? 'all of' : `${places} locations in`;
+      const where = EXTENTS[places] ?? `${places} locations in`;
       return { what: `disk: ${where} the ${NAMES[what]} of ${on.join(', ')} hit by bit rot`, heal: () => {} };
     }
     case 'fills': {
@@ -44,9 +50,18 @@ export function injectDiskFault(fault: DiskFaultSpec, on: readonly NodeId[], wor
   }
 }
 
+const EXTENTS: Readonly<Partial<Record<RotPlaces, string>>> = {
+  1: 'one location in',
+  all: 'all of',
+  'missing-file': 'one file, now missing, of',
+  'unreadable-file': 'one file, now unreadable, of',
+};
+
 const NAMES: Readonly<Record<RotTarget, string>> = {
   blocks: 'blocks',
   'hard-state': 'hard state',
+  'hard-state-copy': 'first copy of the hard state',
+  indexes: 'segment indexes',
   identity: 'identity',
   mark: 'mark',
   floor: 'floor',

@@ -1,6 +1,13 @@
 import type { GroupId, NodeId } from '../../src/raft/identity.ts';
 import type { Metadata } from '../../src/raft/membership/configuration.ts';
-import type { DiskOperation, Drill, DurationRange, GroupAction, RotTarget } from '../scenario/scenario.ts';
+import type {
+  DiskOperation,
+  Drill,
+  DurationRange,
+  GroupAction,
+  RotPlaces,
+  RotTarget,
+} from '../scenario/scenario.ts';
 
 /** The effect of a network fault on a link. A null field leaves that property unchanged. */
 export interface LinkDegradation {
@@ -43,7 +50,7 @@ export interface World {
    * Simulates bit rot on a replica's disk: corrupts the durable data of the kind of file that `what` names,
    * at `places` locations or (with `'all'`) everywhere. The replica need not be running.
    */
-  rotDisk(replica: NodeId, what: RotTarget, places: number | 'all'): void;
+  rotDisk(replica: NodeId, what: RotTarget, places: RotPlaces): void;
   /** Asks the leader, once, to transfer leadership to this replica. */
   transferLeadership(replica: NodeId): void;
   /**

@@ -1,4 +1,5 @@
 import { MIN_VOTERS } from '../faults/legal-change.ts';
+import { isRedundant } from '../scenario/fault-traits.ts';
 import { parseDuration, parseDurationRange } from '../scenario/values/durations.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 
@@ -34,7 +35,8 @@ const RESTART_WITHIN_S = 4;
  *
  * - At most one server is lost, once, and only in a cluster of three or more. A server is lost when its disk
  *   is wiped or corrupted, or when it moves to a new address. A moved server is unreachable until it contacts
- *   a leader, which it must find among the members that it knows.
+ *   a leader, which it must find among the members that it knows. Bit rot that names its replicas may instead
+ *   hit a minority of them, any number of times.
  * - With lease reads, clock rates stay within the configured drift. Clocks also do not jump undetectably,
  *   that is, while a process is paused, or by so little that the process does not read the clock in between.
  * - No single link of the leader is cut while a disk hangs or is full. If that disk is the leader's, the
@@ -111,8 +113,16 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
   const hasLateMessages = timeline.some(
     ({ fault }) => has(fault.network, 'latency') && isLate(fault.network),
   );
+  const damaged = new Set<string>();
+  const damagedMax = changes.length > 0 ? 1 : Math.floor((replicas - 1) / 2);
   return timeline.filter(({ fault }) => {
     if (!losesServer(fault)) return true;
+    const { on, rot } = Object(fault.disk);
+    if (rot !== undefined && /^n\d+$/.test(on) && !('every' in fault) && (mayLose || damaged.size > 0)) {
+      mayLose = false;
+      if (damaged.size < damagedMax) damaged.add(on);
+      return damaged.has(on);
+    }
     const isMove = has(fault.crash, 'moves');
     const isWipe = 'wipe' in fault || isGroupFault(fault, 'remove', 'leave');
     const isTolerated =
@@ -131,9 +141,10 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
  * not know.
  */
 export function losesServer(fault: Settings): boolean {
+  const losesData = has(fault.disk, 'rot') && !isRedundant(Object(fault.disk).rot);
   return (
     'wipe' in fault ||
-    has(fault.disk, 'rot') ||
+    losesData ||
     has(fault.crash, 'moves') ||
     isGroupFault(fault, 'remove', 'leave', 'demote')
   );

@@ -3,6 +3,7 @@ import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 import { type Family, families, pick, themes, timingFaults } from './families.ts';
 import { driftPercent, restrictToFaultModel } from './fault-model.ts';
 import { withCalls } from './generate-calls.ts';
+import { withDamage } from './generate-damage.ts';
 import { withDivergence } from './generate-divergence.ts';
 import { withDrills } from './generate-drills.ts';
 import { withHosts } from './generate-hosts.ts';
@@ -50,7 +51,10 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
     timeline,
     expect: {},
   };
-  const extended = withSmallLimits(random, withCalls(random, withHosts(random, document)));
+  const extended = withSmallLimits(
+    random,
+    withCalls(random, withDamage(random, withHosts(random, document))),
+  );
   return restrictToFaultModel(withDivergence(random, withDrills(random, withTcp(random, extended))));
 }
 

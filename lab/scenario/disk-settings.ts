@@ -3,7 +3,7 @@ import type { Fault } from './scenario.ts';
 import { durationRange, expecting, flag, integer, keyword, section, selector, size } from './settings.ts';
 
 const failureModes = ['fail', 'hang', 'latency', 'full', 'rot'] as const;
-const placesExpected = 'an integer from 1 to 1000, or all';
+const placesExpected = 'an integer from 1 to 1000, all, missing-file or unreadable-file';
 const fullExpected = 'true, or the remaining free space, such as 64KiB';
 
 /**
@@ -24,18 +24,27 @@ export const disk = section({
     .union([flag(), size()], { error: fullExpected })
     .optional()
     .describe('The disk has no free space (`true`), or only this much, until the fault ends.'),
-  rot: keyword(['blocks', 'hard-state', 'identity', 'mark', 'floor', 'snapshots'])
+  rot: keyword([
+    'blocks',
+    'hard-state',
+    'identity',
+    'mark',
+    'floor',
+    'snapshots',
+    'hard-state-copy',
+    'indexes',
+  ])
     .optional()
     .describe(
       'Which stored files are corrupted at random positions: bits flip and sectors read as zeros; LevelDB loses records, ' +
         'reverts to older ones or opens empty. The corruption is permanent, so this fault takes no `for`.',
     ),
   places: z
-    .union([integer(1, 1000), z.literal('all')], { error: placesExpected })
+    .union([integer(1, 1000), z.enum(['all', 'missing-file', 'unreadable-file'])], { error: placesExpected })
     .optional()
     .describe(
       'How many positions `rot` corrupts on each disk. `all` destroys the files entirely, and a LevelDB no longer opens. ' +
-        'Default: 1.',
+        '`missing-file` deletes one of the files, and `unreadable-file` makes every read of one fail; with LevelDB, both damage `blocks` like `all`. Default: 1.',
     ),
 })
   .refine(

@@ -35,6 +35,23 @@ export function holdsDurableState(files: RotTarget): boolean {
   return files === 'hard-state' || files === 'identity' || files === 'floor';
 }
 
+/** Whether the storage has another copy of everything in this kind of file, so that its loss costs nothing. */
+export function isRedundant(files: unknown): boolean {
+  return files === 'hard-state-copy' || files === 'indexes';
+}
+
+/** Whether the scenario damages blocks and nothing else that matters, and scrubs them every few seconds. */
+export function scrubFindsAllRot({ cluster, timeline }: Scenario): boolean {
+  const rots = timeline.flatMap(({ fault }) =>
+    'places' in fault && !isRedundant(fault.what) ? [fault] : [],
+  );
+  const isFast = cluster.options?.storage?.scrubBytesPerSecond === undefined;
+  const isFrequent = cluster.scrubIntervalMs > 0 && cluster.scrubIntervalMs <= 2_000;
+  // A scrub does not notice that a file is missing while the storage has it open.
+  const areFound = rots.every(({ what, places }) => what === 'blocks' && places !== 'missing-file');
+  return isFast && isFrequent && rots.length > 0 && areFound;
+}
+
 /** Whether the fault makes disk operations fail, which forces the replica to reopen its storage. */
 export function failsWrites(fault: Fault): boolean {
   return fillsDisk(fault) || (fault.kind === 'disk' && fault.how === 'fails');

@@ -376,7 +376,7 @@ export type DiskFaultSpec =
    * Permanently corrupts the stored files of the kind `what`, at `places` random positions, or entirely if
    * `places` is `all`.
    */
-  | { readonly how: 'rots'; readonly what: RotTarget; readonly places: number | 'all' }
+  | { readonly how: 'rots'; readonly what: RotTarget; readonly places: RotPlaces }
   /**
    * A fault that makes the disk hang: its operations are held until the fault ends, and then all complete.
    */
@@ -389,9 +389,21 @@ export type DiskOperation = 'read' | 'write' | 'sync';
 /**
  * The kind of stored file that a `rot` (data corruption) fault damages. `blocks` holds log entries,
  * `hard-state` the term and vote, `mark` the record of the highest acknowledged log block, and `floor` the
- * log's compaction point.
+ * log's compaction point. `hard-state-copy` is the first of the two hard-state files, and `indexes` are the
+ * files that list the blocks of each segment.
  */
-export type RotTarget = 'blocks' | 'hard-state' | 'identity' | 'mark' | 'floor' | 'snapshots';
+export type RotTarget =
+  | 'blocks'
+  | 'hard-state'
+  | 'hard-state-copy'
+  | 'identity'
+  | 'indexes'
+  | 'mark'
+  | 'floor'
+  | 'snapshots';
+
+/** The extent of a `rot` fault: a number of positions, every byte, or one file that is lost as a whole. */
+export type RotPlaces = number | 'all' | 'missing-file' | 'unreadable-file';
 
 /** A membership change requested by a scenario. All its parts are applied as one change. */
 export interface MembershipWish {

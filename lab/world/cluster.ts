@@ -7,7 +7,7 @@ import { newcomersOf } from '../faults/membership.ts';
 import type { Link, LinkDegradation, ResolvedChange, World } from '../faults/world.ts';
 import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import { holdsDurableState } from '../scenario/fault-traits.ts';
-import type { DurationRange, RotTarget, Scenario } from '../scenario/scenario.ts';
+import type { DurationRange, RotPlaces, RotTarget, Scenario } from '../scenario/scenario.ts';
 import { requestLeadershipTransfer, requestMembershipChange, settledConfiguration } from './admin-calls.ts';
 import { GroupView } from './group-view.ts';
 import type { Machine, MachineHooks, StartupFlags } from './machine.ts';
@@ -220,7 +220,7 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
    * commit: the disk may hold the only copy of the log's first entry (the initial configuration), which no
    * peer could then repair.
    */
-  rotDisk(replica: NodeId, what: RotTarget, places: number | 'all'): void {
+  rotDisk(replica: NodeId, what: RotTarget, places: RotPlaces): void {
     if (this.#bootstrapIds.length > 1 && !this.hasCommitted) return;
     const damagedCount = this.machine(replica).rotDisk(what, places);
     if (damagedCount === 0) return;

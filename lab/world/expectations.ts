@@ -4,6 +4,7 @@ import { overloadRefused } from '../checkers/liveness/overload-refused.ts';
 import { serviceChecker } from '../checkers/liveness/service-obligations.ts';
 import { settlingChecker } from '../checkers/liveness/settling.ts';
 import { vacuousRunChecker } from '../checkers/liveness/vacuous-run.ts';
+import { scrubFindsAllRot } from '../scenario/fault-traits.ts';
 import type { Fault, Scenario } from '../scenario/scenario.ts';
 import { Cluster } from './cluster.ts';
 
@@ -11,18 +12,15 @@ export const staleRead = 'stale-read';
 export const connectionsBounded = 'connections-bounded';
 export const framesIntact = 'frames-intact';
 export const namesIsolated = 'names-isolated';
+export const scrubRepairs = 'scrub-repairs';
 export const eventsAtMost = 'events-at-most';
 
 /**
  * Lists the names and descriptions of the properties that the scenario runner verifies itself for this
  * scenario, such as recovery time. The `Checker` objects list theirs separately.
  */
-export function expectationsOf({
-  expect,
-  network,
-  timeline,
-  workload,
-}: Scenario): { name: string; property: string }[] {
+export function expectationsOf(scenario: Scenario): { name: string; property: string }[] {
+  const { expect, network, timeline, workload } = scenario;
   const changesMembers = timeline.some(
     ({ fault }) =>
       fault.kind === 'membership' || (fault.kind === 'group' && ['leave', 'demote'].includes(fault.action)),
@@ -65,6 +63,9 @@ export function expectationsOf({
     [namesIsolated]:
       network.tcp?.dnsTimeoutMs !== undefined &&
       'A host name that is slow to resolve does not hold up the lookups of others.',
+    [scrubRepairs]:
+      scrubFindsAllRot(scenario) &&
+      'Scrubs find damaged blocks that nothing else reads, and the replica repairs them.',
     [eventsAtMost]:
       expect.eventsAtMost !== undefined && `A simulated run ends within ${expect.eventsAtMost} events.`,
     'unavailable-at-most':

@@ -2,7 +2,7 @@ import type { Observation } from '../../src/node/observing/observation.ts';
 import type { RaftNode } from '../../src/node/raft-node.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { FaultableMachine } from '../faults/world.ts';
-import type { RotTarget } from '../scenario/scenario.ts';
+import type { RotPlaces, RotTarget } from '../scenario/scenario.ts';
 import type { SupervisedMachine } from './supervisor.ts';
 
 /**
@@ -59,7 +59,7 @@ export interface Machine extends SupervisedMachine, FaultableMachine {
    * Causes bit rot in the kind of file that `what` names, at `places` locations or (with `'all'`) everywhere.
    * Returns the number of locations damaged.
    */
-  rotDisk(what: RotTarget, places: number | 'all'): number;
+  rotDisk(what: RotTarget, places: RotPlaces): number;
 }
 
 /** Callbacks from a machine to the cluster that owns it. */

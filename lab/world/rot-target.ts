@@ -3,6 +3,8 @@ import type { RotTarget } from '../scenario/scenario.ts';
 const PATHS: Readonly<Record<RotTarget, RegExp>> = {
   blocks: /\.blocks$/,
   'hard-state': /\/hard-state-[12]$/,
+  'hard-state-copy': /\/hard-state-1$/,
+  indexes: /\.index$/,
   identity: /\/identity$/,
   mark: /\/mark$/,
   floor: /\/floor-[^/]*$/,

@@ -221,7 +221,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     const vacuous = this.#findVacuousRun();
     await stage.checkAtRest?.();
     if (vacuous !== null) stage.found(vacuous);
-    await stage.finishDrills?.();
+    await stage.checkDirectories?.();
   }
 
   /**

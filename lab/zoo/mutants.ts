@@ -8,6 +8,7 @@ import { hostMutants } from './mutants/hosts.ts';
 import { livelockMutants } from './mutants/livelocks.ts';
 import { membershipMutants } from './mutants/membership.ts';
 import { readMutants } from './mutants/reads.ts';
+import { recoveryMutants } from './mutants/recovery.ts';
 import { replicationMutants } from './mutants/replication.ts';
 import { resourceMutants } from './mutants/resources.ts';
 import { restartMutants } from './mutants/restart.ts';
@@ -29,6 +30,7 @@ export const mutants: readonly Mutant[] = [
   ...livelockMutants,
   ...membershipMutants,
   ...readMutants,
+  ...recoveryMutants,
   ...replicationMutants,
   ...resourceMutants,
   ...restartMutants,

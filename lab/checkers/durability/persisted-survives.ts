@@ -4,7 +4,7 @@ import { type NodeId, sameMember } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { LogDamage, LogPosition, RecoveredLog } from '../../../src/storage/contract.ts';
-import { holdsDurableState } from '../../scenario/fault-traits.ts';
+import { holdsDurableState, isRedundant } from '../../scenario/fault-traits.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
 import { isLessUpToDate, LogTerms } from '../log-terms.ts';
 import { type ShadowState, ShadowStateChecker } from '../shadow-state.ts';
@@ -50,7 +50,7 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
     let message: string | null = null;
     if (world.kind === 'rolled-back') this.#rolledBack.add(replica);
     else if (world.kind === 'wiped') this.#rot.delete(replica);
-    else if (world.kind === 'rotted') {
+    else if (world.kind === 'rotted' && !isRedundant(world.what)) {
       const before = this.#rot.get(replica);
       const affectsDurableState = holdsDurableState(world.what) || before?.affectsDurableState === true;
       const affectsSnapshots = world.what === 'snapshots' || before?.affectsSnapshots === true;

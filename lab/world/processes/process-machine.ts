@@ -4,7 +4,13 @@ import { StateMachineFailed } from '../../../src/common/errors.ts';
 import type { Observation } from '../../../src/node/observing/observation.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../src/raft/message.ts';
-import type { DiskOperation, DurationRange, RotTarget, Scenario } from '../../scenario/scenario.ts';
+import type {
+  DiskOperation,
+  DurationRange,
+  RotPlaces,
+  RotTarget,
+  Scenario,
+} from '../../scenario/scenario.ts';
 import type { Machine, MachineHooks, OperatedNode, StartupFlags } from '../machine.ts';
 import { SimulatedRandom } from '../simulated/engine/random.ts';
 import type { ClosingProcess } from '../supervisor.ts';
@@ -234,7 +240,7 @@ export class ProcessMachine implements Machine {
     return this.#inject({ kind: 'fillDisk', capacityBytes: bytesIn(this.#storage) + bytesLeft });
   }
 
-  rotDisk(what: RotTarget, places: number | 'all'): number {
+  rotDisk(what: RotTarget, places: RotPlaces): number {
     const { backend } = this.#options.scenario.cluster;
     return rot({ directory: this.#storage, backend }, what, places, this.#random);
   }

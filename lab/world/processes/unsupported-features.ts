@@ -18,6 +18,9 @@ export function notExpressed({ cluster, expect, network, timeline, workload }: S
     'the calls of `workload.calls`: they are not made': workload.calls !== undefined,
     'recovery drills: they are skipped': faults.some(({ kind }) => kind === 'drill'),
     '`expect.telemetry`: it is not checked': expect.telemetry === true,
+    'missing or unreadable files: all files of that kind are corrupted instead': faults.some(
+      (fault) => 'places' in fault && typeof fault.places !== 'number' && fault.places !== 'all',
+    ),
     'lost messages: TCP retransmits them': links.some(({ lossPerMille }) => (lossPerMille ?? 0) > 0),
     'duplicated messages: TCP discards the duplicates': links.some(
       ({ duplicatePerMille }) => (duplicatePerMille ?? 0) > 0,

@@ -11,11 +11,12 @@ import type { Scenario } from '../../scenario/scenario.ts';
 import { groupName, scenarioOfGroup } from '../../workload/group-scenario.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
 import type { ServingCluster } from '../client-target.ts';
-import { connectionsBounded, eventsAtMost, framesIntact } from '../expectations.ts';
+import { connectionsBounded, eventsAtMost, framesIntact, scrubRepairs } from '../expectations.ts';
 import type { ExtraCalls, ObservedReplicas, Stage } from '../stage.ts';
 import { CheckedGroup, type KvCluster } from './checked-group.ts';
 import { SimulatedCluster } from './cluster.ts';
 import { Drills } from './drills/drills.ts';
+import { findUnscrubbed } from './drills/scrubbed.ts';
 import { Simulation, SimulationFailed } from './engine/simulation.ts';
 import { HostChecks } from './host-checks.ts';
 import { LateContact } from './late-contact.ts';
@@ -281,7 +282,13 @@ export class CheckedCluster implements Stage {
     this.found({ checker: clusterAtRest.name, message, atMs: this.nowMs });
   }
 
-  async finishDrills(): Promise<void> {
+  async checkDirectories(): Promise<void> {
+    const runUntil = (atMs: number): Promise<void> => this.runUntil(atMs, () => false);
+    const random = this.simulation.random.stream('scrub');
+    const message = this.#isOver
+      ? null
+      : await findUnscrubbed(this.#first.scenario, this.cluster, random, runUntil);
+    if (message !== null && !this.#isOver) this.found({ checker: scrubRepairs, message, atMs: this.nowMs });
     if (!this.#isOver) await this.#drills.finish();
   }
 

@@ -9,7 +9,7 @@ import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import type { LinkDegradation } from '../../faults/world.ts';
 import { hasDrills } from '../../scenario/fault-traits.ts';
-import type { Drill, GroupAction, RotTarget, Scenario } from '../../scenario/scenario.ts';
+import type { Drill, GroupAction, RotPlaces, RotTarget, Scenario } from '../../scenario/scenario.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
 import { Cluster, type Links } from '../cluster.ts';
 import type { MachineHooks, StartupFlags } from '../machine.ts';
@@ -125,7 +125,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   }
 
   /** Does nothing until every group has committed an entry, for the same reason as with a single group. */
-  override rotDisk(replica: NodeId, what: RotTarget, places: number | 'all'): void {
+  override rotDisk(replica: NodeId, what: RotTarget, places: RotPlaces): void {
     if (!this.#groups.every((group) => group.hasCommitted())) return;
     super.rotDisk(replica, what, places);
     this.#rotted.add(replica);
@@ -133,6 +133,8 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
 
   #needsWipe(replica: NodeId, error: unknown): boolean {
     const isDamaged = error instanceof StorageRefused && error.reason === 'damaged';
+    // A host must quarantine a group that has lost its durable state, and keep the others.
+    if (isDamaged && /group (default|g\d+)/.test(error.lostPromises?.what ?? '')) return false;
     return isDamaged && this.#groups.length > 0 && this.#rotted.has(replica);
   }
 

@@ -17,6 +17,7 @@ import type {
   DiskOperation,
   DiskSpec,
   DurationRange,
+  RotPlaces,
   RotTarget,
 } from '../../scenario/scenario.ts';
 import type { Machine, MachineHooks, StartupFlags } from '../machine.ts';
@@ -352,7 +353,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
    * already moved aside as damaged. Returns the number of locations damaged, which is 0 if nothing is
    * durable.
    */
-  rotDisk(what: RotTarget, places: number | 'all'): number {
+  rotDisk(what: RotTarget, places: RotPlaces): number {
     this.#rots += 1;
     if (what === 'blocks' && this.#options.cluster.backend === 'level') {
       return this.#databases.rot(places, this.#rotRandom, (path) => !path.startsWith(QUARANTINE_PREFIX));

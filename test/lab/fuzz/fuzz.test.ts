@@ -111,6 +111,14 @@ describe('randomly generated scenarios', () => {
     ]);
   });
 
+  it('damage a minority of named replicas any number of times, and redundant files anywhere', () => {
+    const rot = (on: string, what: string): StepDocument => ({ at: 5, fault: { disk: { on, rot: what } } });
+    const tolerated = [rot('n1', 'blocks'), rot('n2', 'floor'), rot('n1', 'identity'), rot('n3', 'indexes')];
+    const timeline = [...tolerated, rot('n3', 'blocks'), { at: 5, for: 5, fault: { wipe: 'leader' } }];
+    const document = { ...generateScenario(SimulatedRandom.fromSeed(1)), cluster: { replicas: 5 }, timeline };
+    expect(restrictToFaultModel(document).timeline).toEqual(tolerated);
+  });
+
   it('never combine two faults that the cluster tolerates only separately', () => {
     const step = (fault: Settings): StepDocument => ({ at: 5, for: 1_000, fault });
     const jump = step({ clock: { on: 'n1', offset: '-3s' } });

@@ -208,7 +208,7 @@ describe('a validation problem is reported with its position, what was found and
     [
       'an unknown kind of file to corrupt',
       'duration: 5s\ntimeline: [{at: 1s, disk: {on: leader, rot: block}}]',
-      '2:45: timeline[0].disk.rot: found "block", expected one of blocks, hard-state, identity, mark, floor, snapshots; did you mean blocks?',
+      '2:45: timeline[0].disk.rot: found "block", expected one of blocks, hard-state, identity, mark, floor, snapshots, hard-state-copy, indexes; did you mean blocks?',
     ],
     [
       'a rot fault with zero places',
@@ -407,8 +407,8 @@ describe('a validation problem is reported with its position, what was found and
     ],
     [
       'a segment smaller than the storage allows',
-      'duration: 5s\ncluster: {segment: 63KiB}',
-      '2:20: cluster.segment: found "63KiB", expected at least 64KiB',
+      'duration: 5s\ncluster: {segment: 511B}',
+      '2:20: cluster.segment: found "511B", expected at least 512B',
     ],
     [
       'a size without a unit',
@@ -629,7 +629,7 @@ describe('conflicting settings are reported', () => {
     ['a partition of all but one', fault('partition: 2 random')],
     ['one of two replicas cut off', fault('partition: minority', 2)],
     ['a crash of all replicas', fault('crash: all')],
-    ['the smallest segment that the storage allows', cluster('segment: 64KiB')],
+    ['the smallest segment that the storage allows', cluster('segment: 512B')],
     [
       'adding a member back after removing it',
       fault('membership: {remove: n3}}, {at: 9s, membership: {add: n3}'),

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterSpec, RotTarget } from '../../../scenario/scenario.ts';
+import type { ClusterSpec, RotPlaces, RotTarget } from '../../../scenario/scenario.ts';
 import { isRotTarget } from '../../rot-target.ts';
 import type { SimulatedRandom } from '../../simulated/engine/random.ts';
 
@@ -14,7 +14,7 @@ const DATABASE = /\/(\d+\.(log|ldb)|MANIFEST-\d+)$/;
 export function rot(
   { directory, backend }: { readonly directory: string; readonly backend: ClusterSpec['backend'] },
   what: RotTarget,
-  places: number | 'all',
+  places: RotPlaces,
   random: SimulatedRandom,
 ): number {
   const isTarget = (path: string): boolean =>
@@ -28,7 +28,7 @@ export function rot(
     .filter(({ size }) => size > 0);
   const total = files.reduce((sum, { size }) => sum + size, 0);
   if (total === 0) return 0;
-  if (places === 'all') {
+  if (typeof places !== 'number') {
     for (const { path, size } of files) invertBytes(path, 0, size);
     return total;
   }

@@ -1,4 +1,5 @@
 import type { OpenDatabase } from '../../../../src/platform/database.ts';
+import type { RotPlaces } from '../../../scenario/scenario.ts';
 import type { SimulatedDevice } from '../disk/device.ts';
 import type { SimulatedDisk } from '../disk/disk.ts';
 import { normalizePath } from '../disk/file-tree.ts';
@@ -109,19 +110,15 @@ export class SimulatedDatabases {
   }
 
   /**
-   * Causes bit rot at `places` random durable locations in the selected databases. With `'all'`, those
+   * Causes bit rot at `places` random durable locations in the selected databases. Without a number, those
    * databases can no longer be opened.
    *
    * @returns the number of locations damaged.
    */
-  rot(
-    places: number | 'all',
-    random: SimulatedRandom,
-    of: (directory: string) => boolean = () => true,
-  ): number {
+  rot(places: RotPlaces, random: SimulatedRandom, of: (directory: string) => boolean = () => true): number {
     const names = [...this.#databases.keys()].filter(of).sort();
     const contents = names.flatMap((name) => this.#databases.get(name) ?? []);
-    if (places === 'all') {
+    if (typeof places !== 'number') {
       for (const content of contents) content.opens = false;
       return contents.length;
     }

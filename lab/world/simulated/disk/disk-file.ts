@@ -55,7 +55,11 @@ export function openFile(
     read: async (offset, length) => {
       checkPosition(offset, 'offset');
       checkPosition(length, 'length');
-      return submit({ kinds: READ, label: labels.read, apply: () => content.read(offset, length) });
+      const apply = (): Uint8Array => {
+        if (content.isUnreadable) throw deviceError('EIO', labels.read);
+        return content.read(offset, length);
+      };
+      return submit({ kinds: READ, label: labels.read, apply });
     },
     append: (data) => write(() => content.size, data),
     write: async (offset, data) => {

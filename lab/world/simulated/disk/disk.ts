@@ -1,8 +1,10 @@
 import type { DirectoryLock, Disk } from '../../../../src/platform/disk.ts';
+import type { RotPlaces } from '../../../scenario/scenario.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import type { SimulatedRandom } from '../engine/random.ts';
 import { deviceError, NAME, READ, type SimulatedDevice, SYNC } from './device.ts';
 import { openFile, readOnlyFile } from './disk-file.ts';
+import type { FileContent } from './file-content.ts';
 import { FileTree, normalizePath, type TreeCopy } from './file-tree.ts';
 
 /**
@@ -177,15 +179,16 @@ export class SimulatedDisk {
 
   /**
    * Causes bit rot at `places` durable locations, chosen uniformly among the bytes of the selected files.
-   * With `'all'`, every byte is corrupted.
+   * With `'all'`, every byte is corrupted. The other extents affect one random file.
    *
    * @returns the number of locations damaged.
    */
-  rot(of: (path: string) => boolean, places: number | 'all', random: SimulatedRandom): number {
+  rot(of: (path: string) => boolean, places: RotPlaces, random: SimulatedRandom): number {
     const files = this.#tree.durableFiles().filter(([path]) => of(path));
     if (places === 'all') {
       return files.reduce((sum, [, content]) => sum + content.rotAll(), 0);
     }
+    if (typeof places !== 'number') return this.#loseFile(files, places, random);
     const bytes = files.reduce((sum, [, { durableSize }]) => sum + durableSize, 0);
     let damagedCount = 0;
     for (let count = 0; count < places && bytes > 0; count += 1) {
@@ -198,6 +201,25 @@ export class SimulatedDisk {
       if (file?.[1].rot(offset, random)) damagedCount += 1;
     }
     return damagedCount;
+  }
+
+  /**
+   * A segment that is still being written never goes missing: the storage may have no other evidence of its
+   * last sync yet, and so could not detect the loss (docs/decisions/0005).
+   */
+  #loseFile(
+    files: readonly [path: string, content: FileContent][],
+    how: 'missing-file' | 'unreadable-file',
+    random: SimulatedRandom,
+  ): number {
+    const isSealed = (path: string): boolean =>
+      !path.endsWith('.blocks') || this.#tree.has(path.replace(/blocks$/, 'index'));
+    const candidates = files.filter(([path]) => how === 'unreadable-file' || isSealed(path));
+    const file = candidates[random.integer(0, Math.max(1, candidates.length))];
+    if (file === undefined) return 0;
+    if (how === 'missing-file') this.#tree.removeDurably(file[0]);
+    else file[1].isUnreadable = true;
+    return 1;
   }
 
   #requireDead(): void {

@@ -8,6 +8,8 @@ import { GrowingBytes } from './growing-bytes.ts';
  * that a change becomes durable.
  */
 export class FileContent {
+  /** Whether every read of the file fails, as on a disk with bad sectors. */
+  isUnreadable = false;
   readonly #cached = new GrowingBytes();
   readonly #durable = new GrowingBytes();
   #unsynced: NumberedChange[] = [];

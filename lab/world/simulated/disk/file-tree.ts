@@ -100,6 +100,13 @@ export class FileTree {
     this.#change([{ folder, name, node: null }]);
   }
 
+  /** Removes a file without a trace, as a damaged file system does. */
+  removeDurably(path: string): void {
+    const { folder, name } = this.#parentAndName(path);
+    folder.names.delete(name);
+    folder.durable.delete(name);
+  }
+
   /**
    * Removes an empty directory.
    *

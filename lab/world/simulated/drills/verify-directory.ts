@@ -49,7 +49,8 @@ export async function findFalseVerdict(
   return findFalseEntry(platform, directory, log, former);
 }
 
-async function whyUnreadable(
+/** Returns why the group's log in a directory cannot be opened and read to its end, or null if it can. */
+export async function whyUnreadable(
   platform: StoragePlatform,
   directory: string,
   group: GroupId,

@@ -97,6 +97,11 @@ export class HardStateFiles {
     return files;
   }
 
+  /** Whether some hard state is damaged in both files, so that not even its group is known. */
+  get hasDamagedSlot(): boolean {
+    return this.#hasDamagedSlot;
+  }
+
   /** The groups that have a readable hard state. */
   get groups(): GroupId[] {
     return [...this.#slotIndexes.keys()];

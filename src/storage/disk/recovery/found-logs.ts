@@ -119,10 +119,13 @@ export class FoundLogs {
       if (isRefused(verdict) && !(isShared && this.#hasHardState))
         throw this.#refusal(group, verdict, await this.#lostPromises(this.groups));
     }
-    if (this.#hasHardState || this.#settings.logOnly === true) return;
-    // Both hard-state files are missing. Refuse even though no group has any data, because a replica can vote
-    // without ever storing an entry.
-    throw damagedLogError(this.#settings.directory, bothFilesMissing, { configurations: [] });
+    if (this.#settings.logOnly === true) return;
+    // A replica can vote without ever storing an entry. Its hard state is then the only record of its group,
+    // so the loop above has not seen the loss. Only a refusal of the whole storage leads to its quarantine.
+    const isOnlyVoteLost = !isShared && this.groups.length === 0 && this.#files.hardStates.hasDamagedSlot;
+    if (this.#hasHardState && !isOnlyVoteLost) return;
+    const what = this.#hasHardState ? bothCopiesDamaged : bothFilesMissing;
+    throw damagedLogError(this.#settings.directory, what, { configurations: [] });
   }
 
   async #lostPromises(groups: readonly GroupId[]): Promise<Omit<LostPromises, 'what'>> {
@@ -197,6 +200,7 @@ export class FoundLogs {
   }
 }
 
+const bothCopiesDamaged = 'term and vote are lost: both copies of the hard state are damaged';
 const bothFilesMissing = 'both hard-state files are missing, so it is not known how this replica voted';
 
 function isRefused(verdict: Verdict): verdict is RefusedVerdict {
