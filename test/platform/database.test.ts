@@ -16,6 +16,13 @@ describe('isDamagedDatabase', () => {
     ['a missing file', missing, true],
     ['a missing file, wrapped', wrapped(missing), true],
     ['a truncated file', truncated, true],
+    [
+      'a missing file on Windows',
+      levelError('LEVEL_IO_ERROR', 'a.ldb: The system cannot find the file specified.'),
+      true,
+    ],
+    ['a missing file under Wine', levelError('LEVEL_IO_ERROR', 'a.ldb: File not found.'), true],
+    ['a truncated file on Windows', levelError('LEVEL_IO_ERROR', 'IO error: shard-0/000005.ldb'), true],
     ['a full disk', full, false],
     ['a full disk, wrapped', wrapped(full), false],
     ['a lock held by another process', wrapped(levelError('LEVEL_LOCKED')), false],

@@ -17,6 +17,7 @@ const NOT_WRITABLE: ReadonlySet<string> = new Set([
 
   'EACCES',
   'EPERM',
+  'EBUSY',
   'EROFS',
   'ENOENT',
   'ENOTDIR',
