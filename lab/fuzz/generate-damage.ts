@@ -44,11 +44,24 @@ export function withDamage(parent: SimulatedRandom, document: ScenarioDocument):
   const settings: Settings = {
     ...(random.chance(800) ? { segment: pick(random, ['1KiB', '4KiB']) } : {}),
     ...(random.chance(500) ? { scrub: pick(random, ['500ms', '2s']) } : {}),
-    ...(random.chance(500) ? { snapshots: { ...Object(cluster.snapshots), 'keep-entries': 100 } } : {}),
+    ...generateSnapshots(random, cluster, steps.flat()),
   };
   // Often keep few of the other faults, because a cluster that serves no requests has little data to damage.
   const others = timeline.slice(0, pick(random, [0, 2, 4, Infinity]));
   return { ...document, cluster: { ...cluster, ...settings }, timeline: [...steps.flat(), ...others] };
+}
+
+/** Snapshots and floors must exist to be damaged, whereas compaction would soon delete a damaged block. */
+function generateSnapshots(
+  random: SimulatedRandom,
+  cluster: Settings,
+  steps: readonly StepDocument[],
+): Settings {
+  const needsSnapshots = steps.some(({ fault }) => ['snapshots', 'floor'].includes(Object(fault.disk).rot));
+  const policy = needsSnapshots
+    ? { entries: random.integer(3, 12), 'keep-entries': pick(random, [0, 0, 5]) }
+    : pick(random, [{}, { 'keep-entries': 100 }, { entries: 10_000 }, { entries: 10_000 }]);
+  return { snapshots: { ...Object(cluster.snapshots), ...policy } };
 }
 
 /** Generates bit rot on one replica, and usually a fault that makes the replica read the damaged data. */

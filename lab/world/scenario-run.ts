@@ -220,8 +220,8 @@ export class ScenarioRun<AnyStage extends Stage> {
     for (const monitor of this.#monitors) monitor.runFinalChecks(evidence);
     const vacuous = this.#findVacuousRun();
     await stage.checkAtRest?.();
-    if (vacuous !== null) stage.found(vacuous);
     await stage.checkDirectories?.();
+    if (vacuous !== null) stage.found(vacuous);
   }
 
   /**

@@ -40,6 +40,7 @@ import { simulatedTransport } from './network/transport.ts';
 import { firstGroup, Program, type ProgramGroup } from './program.ts';
 import { startupOptions } from './startup-options.ts';
 import { StateMachineFaults } from './state-machine-faults.ts';
+import { successiveObservers } from './successive-observers.ts';
 import { withoutDeleteLog } from './without-delete-log.ts';
 
 export interface MachineOptions<Command, Result, Query, Answer> extends MachineHooks {
@@ -485,17 +486,18 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     };
     return new Map(
       [first, ...groups].map((group, position) => {
+        const observerOfNextNode = successiveObservers((observation) => {
+          if (!process.alive) return;
+          if (ENDS_BOOT.has(observation.kind)) this.#intactIncarnations.delete(group.name);
+          group.observe(this.name, observation);
+        });
         const options = (): GroupOptions<Command, Result, Query, Answer> => ({
           stateMachine: this.stateMachineFaults.wrap(group.stateMachine(this.name), process),
           codec,
           ...startupOptions(this, (host) => this.#addressOf(host), this.#flagsOf(group), position),
           serveClients: servesClients,
           ...nodeSettings(cluster),
-          observer: (observation) => {
-            if (!process.alive) return;
-            if (ENDS_BOOT.has(observation.kind)) this.#intactIncarnations.delete(group.name);
-            group.observe(this.name, observation);
-          },
+          observer: observerOfNextNode(),
         });
         return [group.name, { options, faults: this.groups.faultsOf(group.name) }];
       }),

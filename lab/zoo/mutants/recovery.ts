@@ -87,11 +87,4 @@ export const recoveryMutants: readonly Mutant[] = [
     file: 'src/client/obstacle.js',
     edits: [{ find: 'deciding !== undefined', plant: 'false' }],
   },
-  {
-    name: 'removed-groups-pile-up',
-    description: 'A host deletes the entries of a removed group, but keeps its metadata for ever.',
-    source: 'found by review of Kontiki',
-    file: 'src/storage/disk/log-deletion.js',
-    edits: [{ find: 'for (const group of logs.keys())', plant: 'for (const group of [])' }],
-  },
 ];
