@@ -21,6 +21,7 @@ export {
   ProposalDropped,
   ReadFailed,
   Removed,
+  RepairFailed,
   Retired,
   SessionExpired,
   SessionRefused,
@@ -46,6 +47,14 @@ export type { HistogramValue } from './metrics/histogram.ts';
 export type { BootstrapWaiting, DifferingList } from './node/cluster/bootstrap-coordinator.ts';
 export type { KnownBy } from './node/cluster/existing-cluster-detector.ts';
 export type { Obstacle, ObstacleReason } from './node/cluster/peer-reports.ts';
+export type { ConsistencyCheck } from './node/consistency/checks.ts';
+export type { RepairStateOptions } from './node/consistency/state-repair.ts';
+export type {
+  ConsistencyStatus,
+  ConsistencyVerdict,
+  Divergence,
+  StateRepaired,
+} from './node/consistency/verdict.ts';
 export type {
   ApplyMessage,
   EventMessage,

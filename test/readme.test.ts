@@ -10,6 +10,7 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 it.each([
   ['README.md', 1],
   ['docs/clients.md', 3],
+  ['docs/consistency.md', 1],
   ['docs/groups.md', 1],
   ['docs/operations.md', 1],
   ['docs/metrics.md', 2],

@@ -50,6 +50,7 @@ it('an option set to undefined is treated as omitted', async () => {
     readConsistency: undefined,
     storageStallMs: undefined,
     applyStallMs: undefined,
+    isolateDiverged: undefined,
     logger: undefined,
     platform: undefined,
     doors: undefined,

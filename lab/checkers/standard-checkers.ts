@@ -14,6 +14,7 @@ import { LeaderAppendOnly } from './raft/leader-append-only.ts';
 import { LeaderCompleteness } from './raft/leader-completeness.ts';
 import { LogMatching } from './raft/log-matching.ts';
 import { Monotone } from './raft/monotone.ts';
+import { NoFalseAlarm } from './raft/no-false-alarm.ts';
 import { ReplicaEquality, type StateDigest } from './raft/replica-equality.ts';
 import { StateMachineSafety } from './raft/state-machine-safety.ts';
 
@@ -45,6 +46,7 @@ export interface StandardCheckersOptions extends Pick<ExactlyOnceOptions, 'histo
  * | commit-quorum         | a commit needs a durable quorum and current term | paper 5.3, 5.4.2 |
  * | configuration-overlap | quorums overlap; configurations agree everywhere | dissertation 4   |
  * | replica-equality      | equal state at equal index                       | paper 2          |
+ * | no-false-alarm        | equal replicas never report divergence           | paper 2          |
  * | acknowledged-writes   | no acknowledged write is lost or applied twice   | dissertation 6.3 |
  * | exactly-once          | a command retried in a session is applied once   | dissertation 6.3 |
  * | linearizability       | the cluster behaves like a single copy           | Herlihy, Wing    |
@@ -68,6 +70,7 @@ export function standardCheckers(options: StandardCheckersOptions): Checker[] {
     new LeaderCompleteness(),
     new StateMachineSafety(),
     new ReplicaEquality(options.digestOf),
+    new NoFalseAlarm(),
     new AcknowledgedWrites(options.history, options.decodeCommand),
     ...(decodeResult === null ? [] : [new ExactlyOnce({ ...options, decodeResult })]),
     new Linearizability(options.history),

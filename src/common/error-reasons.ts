@@ -65,5 +65,7 @@ export type ReadFailedReason =
   | 'behind'
   /** The replica cannot catch up, because its disk is nearly full. */
   | 'disk-nearly-full'
+  /** The replica's state has diverged from the majority's. */
+  | 'isolated'
   /** The client lost its connection to the replica while the client was closing. */
   | 'connection-lost';

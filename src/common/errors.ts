@@ -259,10 +259,26 @@ export class StepDownRefused extends KontikiError {
 
 /** A backup could not be completed. Discard any chunks already received. No state was changed. */
 export class BackupFailed extends ErrorWithReason<
-  'no-snapshot-method' | 'nothing-applied' | 'storage-reopened' | 'snapshot-failed' | 'unreadable'
+  | 'no-snapshot-method'
+  | 'nothing-applied'
+  | 'storage-reopened'
+  | 'snapshot-failed'
+  | 'unreadable'
+  | 'isolated'
 > {
   readonly code = 'KONTIKI_BACKUP_FAILED';
   readonly outcomeKnown = true;
+}
+
+/**
+ * `repairState` did not complete. The replica still has its old state, unless the reason is `interrupted`. It is
+ * always safe to repair again.
+ */
+export class RepairFailed extends ErrorWithReason<
+  InterruptionReason | 'no-snapshot-method' | 'in-progress' | 'not-saved' | 'source-refused' | 'interrupted'
+> {
+  readonly code = 'KONTIKI_REPAIR_FAILED';
+  readonly outcomeKnown = this.reason !== 'interrupted';
 }
 
 /** The node or client is closed, or the node was stopped by the error in `cause`. Nothing was proposed. */

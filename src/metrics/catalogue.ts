@@ -105,6 +105,24 @@ export const metricCatalogue = {
     help: 'Lost log entries that were restored from peers.',
   },
 
+  // ---- consistency between replicas
+  raft_consistency_verdict: {
+    kind: 'gauge',
+    unit: 'yes=1',
+    labels: ['verdict'],
+    help: 'Whether the comparison of the replicas has this verdict: agreed, diverged or unknown.',
+  },
+  raft_consistency_agreed_index: {
+    kind: 'gauge',
+    unit: 'index',
+    help: 'The last index up to which all members were found to agree.',
+  },
+  raft_consistency_isolated: {
+    kind: 'gauge',
+    unit: 'yes=1',
+    help: 'Whether this replica has stopped serving because its state differs from a majority.',
+  },
+
   // ---- requests made in this process
   raft_proposals_total: {
     kind: 'counter',

@@ -46,7 +46,7 @@ export class Applier<Command, Result> {
   readonly #sessions: AppliedSessions;
   readonly #versions: AppliedVersions;
   readonly #clock: Pick<Clock, 'now' | 'endOfTurn'>;
-  readonly #onApplied: (entry: Entry, result: unknown) => void;
+  readonly #onApplied: (entry: Entry, result: unknown, isRefused: boolean) => void;
   #appliedIndex: Index = 0;
   #replayIndex: Index = 0;
   #running: Promise<void> = Promise.resolve();
@@ -69,7 +69,7 @@ export class Applier<Command, Result> {
     pending: PendingRequests,
     sessions: AppliedSessions,
     clock: Pick<Clock, 'now' | 'endOfTurn'>,
-    onApplied: (entry: Entry, result: unknown) => void,
+    onApplied: (entry: Entry, result: unknown, isRefused: boolean) => void,
     versions: AppliedVersions = new AppliedVersions(),
   ) {
     this.#stateMachine = stateMachine;
@@ -121,19 +121,23 @@ export class Applier<Command, Result> {
     return this.#isTorn;
   }
 
-  /**
-   * Resolves once no call to the user's `apply` or `restore` is in progress, or once the applier is stopped.
-   */
-  async idle(): Promise<void> {
-    await Promise.race([this.#running, this.#whenStopped]);
+  /** Marks the state as one that must be restored from the latest snapshot when the storage is next opened. */
+  discardState(): void {
+    this.#isTorn = true;
   }
 
-  /** Pauses applying until the given promise settles or the node stops. */
+  /** Resolves once no call to the user's state machine is in progress, or once the applier is stopped. */
+  async idle(): Promise<void> {
+    await Promise.race([this.#running, this.#whenStopped]);
+    while (this.#held !== null) await this.#held;
+  }
+
+  /** Pauses applying until the given promise settles and any earlier pause ends, or until the node stops. */
   holdUntil(promise: PromiseLike<unknown>): void {
     const release = (): void => {
       if (this.#held === held) this.#held = null;
     };
-    const held = Promise.race([promise, this.#whenStopped]).then(release, release);
+    const held = Promise.race([Promise.allSettled([promise, this.#held]), this.#whenStopped]).then(release);
     this.#held = held;
   }
 
@@ -332,7 +336,8 @@ export class Applier<Command, Result> {
     this.#appliedIndex = entry.index;
     const refusal = outcome?.kind === 'refusal' ? outcome.error : null;
     const result = outcome?.kind === 'result' ? outcome.value : (refusal ?? outcome);
-    this.#onApplied(entry, result);
+    const isRefused = (outcome?.kind === 'executed' ? outcome.answer : outcome)?.kind === 'refusal';
+    this.#onApplied(entry, result, isRefused);
     this.#pending.onApplied(entry, result, refusal);
   }
 }

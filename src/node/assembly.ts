@@ -7,6 +7,7 @@ import { platformKey } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import { Applier } from './applier.ts';
 import { OwnAddress } from './cluster/own-address.ts';
+import { Consistency } from './consistency/consistency.ts';
 import { bindClockToAsyncContext } from './context-bound-clock.ts';
 import { Lifecycle } from './lifecycle.ts';
 import type { Emit } from './observing/events.ts';
@@ -58,6 +59,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly applier: Applier<Command, Result>;
   readonly taker: SnapshotTaker;
   readonly reads: ReadQueue<Query, Answer>;
+  readonly consistency: Consistency;
 
   constructor(options: RaftNodeOptions<Command, Result, Query, Answer>, raft: RaftOptions, emit: Emit) {
     const { id, group = 'default', transport, stateMachine, observer = null } = options;
@@ -111,9 +113,10 @@ export class NodeParts<Command, Result, Query, Answer> {
       this.pending,
       this.sessions.applied,
       clock,
-      (applied, result) => {
+      (applied, result, isRefused) => {
         this.instruments.applied(applied.index);
         observer?.({ kind: 'applied', entry: applied, result: result ?? null });
+        this.consistency.monitor.onApplied(applied, isRefused);
         this.taker.onApplied(applied);
         this.reads.answerReady();
       },
@@ -130,12 +133,14 @@ export class NodeParts<Command, Result, Query, Answer> {
       (index, error) => emit('snapshot-failed', { index, origin: 'taken', error }),
     );
     this.reads = new ReadQueue(this, limits, stateMachine);
+    this.consistency = new Consistency(this, options);
   }
 
   /** Starts a snapshot of the session table and the state machine. */
   #snapshotOf(
     stateMachine: StateMachine<Command, Result, Query, Answer>,
   ): ReturnType<typeof withSnapshotHead> {
+    this.consistency.onSnapshotBegun();
     const chunks = stateMachine.snapshot?.();
     // The types do not allow the user's `snapshot()` to return a promise, but untyped code may do so anyway.
     // An async `snapshot()` can read the state at any time before it settles, so applying is paused until

@@ -69,6 +69,8 @@ export interface BootActions {
    * copied or rolled back.
    */
   wipeAndReopen(): void;
+  /** Reopens the storage, and replaces the state machine's state with the latest stored snapshot. */
+  restoreAndReopen(): void;
   stop(error: unknown): void;
   /**
    * Stops the replica, but first lets it execute the Raft core's pending effects, so that its last messages

@@ -7,6 +7,7 @@ import type { WriteRequest } from '../storage/contract.ts';
 import { EntriesGone, SnapshotDamaged } from '../storage/errors.ts';
 import type { Applier } from './applier.ts';
 import type { Boot, BootActions } from './boot.ts';
+import type { Consistency } from './consistency/consistency.ts';
 import { SnapshotContent } from './snapshots/snapshot-content.ts';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver.ts';
 import type { SnapshotTaker } from './snapshots/snapshot-taker.ts';
@@ -15,6 +16,7 @@ import { type StallLimits, StallWatch } from './storage/stall-watch.ts';
 export interface EffectRunnerParts {
   readonly applier: Applier<unknown, unknown>;
   readonly taker: SnapshotTaker;
+  readonly consistency: Pick<Consistency, 'onSnapshotTaken' | 'onRestored'>;
 }
 
 /**
@@ -35,6 +37,7 @@ export class EffectRunner {
   readonly #boot: Boot;
   readonly #applier: Applier<unknown, unknown>;
   readonly #taker: SnapshotTaker;
+  readonly #consistency: EffectRunnerParts['consistency'];
   readonly #actions: BootActions;
   readonly #receiver: SnapshotReceiver;
   readonly #watch: StallWatch;
@@ -44,12 +47,13 @@ export class EffectRunner {
   constructor(
     boot: Boot,
     settings: StallLimits & { readonly clock: Clock },
-    { applier, taker }: EffectRunnerParts,
+    { applier, taker, consistency }: EffectRunnerParts,
     actions: BootActions,
   ) {
     this.#boot = boot;
     this.#applier = applier;
     this.#taker = taker;
+    this.#consistency = consistency;
     this.#watch = new StallWatch(settings.clock, settings, () => applier.appliedIndex, {
       stalled: (what, forMs) => {
         if (actions.isOver()) return;
@@ -76,6 +80,7 @@ export class EffectRunner {
       core,
       taken: (meta, keepFrom) => {
         this.#actions.observe({ kind: 'snapshot-stored', meta, origin: 'taken' });
+        this.#consistency.onSnapshotTaken(meta);
         this.#actions.emit('snapshot-taken', meta);
         this.#actions.input((now) => core.snapshotTaken(now, meta, keepFrom));
       },
@@ -195,6 +200,11 @@ export class EffectRunner {
   #loadSnapshot({ loadId, snapshot, offset, length }: LoadSnapshotEffect): void {
     const feed = (bytes: Uint8Array | null): void =>
       this.#actions.input((now, core) => core.snapshotLoaded(now, loadId, bytes));
+    // A diverged state must not spread. The peer waits for the next leader.
+    if (this.#boot.core.state.stall.isolated) {
+      feed(null);
+      return;
+    }
     this.#boot.snapshots.read(snapshot, { offset, length }).then(
       // A short read is not a valid chunk of this snapshot.
       (bytes) => feed(bytes.length === Math.min(length, snapshot.size - offset) ? bytes : null),
@@ -292,6 +302,7 @@ export class EffectRunner {
 
   #onRestored(meta: SnapshotMeta): void {
     this.#taker.onRestored(meta);
+    this.#consistency.onRestored(meta);
     this.#actions.observe({ kind: 'restored', meta });
   }
 

@@ -91,6 +91,7 @@ export class Lifecycle {
       wake: () => this.#replica.wake(),
       storageFailed: (error) => this.#onStorageFailed(boot, error),
       wipeAndReopen: () => this.#wipeAndReopen(boot),
+      restoreAndReopen: () => this.#restoreAndReopen(boot),
       stop: (error) => this.stop(error),
       stopAfterDrain: (cause) => {
         this.#replica.stopAfterDrain ??= cause;
@@ -122,6 +123,13 @@ export class Lifecycle {
     }
     this.#endBoot(boot);
     this.#reopen(boot, boot.self.incarnation);
+  }
+
+  #restoreAndReopen(boot: Boot): void {
+    if (boot !== this.#replica.boot || this.#replica.stopped !== undefined) return;
+    this.#parts.applier.discardState();
+    this.#endBoot(boot);
+    this.#reopen(boot, null);
   }
 
   #endBoot({ core }: Boot): void {

@@ -140,6 +140,11 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
    * voter. Default: 10 * `raft.electionTimeoutMaxMs`.
    */
   readonly applyStallMs?: number | undefined;
+  /**
+   * If true, this replica gives up leadership and stops serving when its state differs from a majority's (see
+   * docs/consistency.md). Default: true if the state machine has a `digest()` hook, and false otherwise.
+   */
+  readonly isolateDiverged?: boolean | undefined;
   /** A pino logger. The node logs its events to a child of this logger. Default: no logging. */
   readonly logger?: Logger | undefined;
   /** Replaces the clock and the source of randomness, for example in a simulation. Default: the system's. */
@@ -186,6 +191,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof AnyOptions, true>> = {
   readConsistency: true,
   storageStallMs: true,
   applyStallMs: true,
+  isolateDiverged: true,
   resultCodec: true,
   serveClients: true,
   queryCodec: true,
@@ -236,6 +242,9 @@ export function resolveRaftOptions(options: AnyOptions): RaftOptions {
   }
   if (options.forwardProposals !== undefined && typeof options.forwardProposals !== 'boolean') {
     problems.push(`forwardProposals: expected true or false, found ${formatValue(options.forwardProposals)}`);
+  }
+  if (options.isolateDiverged !== undefined && typeof options.isolateDiverged !== 'boolean') {
+    problems.push(`isolateDiverged: expected true or false, found ${formatValue(options.isolateDiverged)}`);
   }
   const keepEntries = options.snapshots?.keepEntries ?? 0;
   if (!Number.isSafeInteger(keepEntries) || keepEntries < 0) {

@@ -1,18 +1,21 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
-import { InvalidOptions, type LeaderAddress, NotLeader } from '../common/errors.ts';
+import { BackupFailed, InvalidOptions, type LeaderAddress, NotLeader } from '../common/errors.ts';
 import { type Anything, type ReadOptions, validateReadConsistency } from '../common/requests/read-options.ts';
 import type { ProposeOptions, RequestLimits, RequestOptions } from '../common/requests/request.ts';
 import type { Metrics } from '../metrics/catalogue.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
-import { formatValue, platformKey } from '../raft/option-validation.ts';
+import { formatValue, isOptions, platformKey } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import { NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
 import { ClientService } from './clients/client-service.ts';
 import { ServingNode } from './clients/serving-node.ts';
 import { changedAddressCheck } from './cluster/address-checks.ts';
+import type { ConsistencyCheck } from './consistency/checks.ts';
+import type { RepairStateOptions } from './consistency/state-repair.ts';
+import type { StateRepaired } from './consistency/verdict.ts';
 import { hostingOf } from './hosting.ts';
 import { channels } from './observing/channels.ts';
 import { EventReporter } from './observing/event-reporter.ts';
@@ -310,7 +313,40 @@ export class RaftNode<Command, Result, Query, Answer>
    */
   backup(): AsyncGenerator<Uint8Array> {
     const takesSnapshots = this.#options.stateMachine.snapshot !== undefined;
-    return streamBackup(this.#parts, takesSnapshots ? () => this.snapshot() : null);
+    const takeSnapshot = async (): Promise<SnapshotMeta | null> => {
+      const { isolation } = this.#parts.consistency;
+      if (isolation !== null) throw new BackupFailed(isolation, { reason: 'isolated' });
+      return this.snapshot();
+    };
+    return streamBackup(this.#parts, takesSnapshots ? takeSnapshot : null);
+  }
+
+  /**
+   * Compares all members at one log index, and resolves with the verdict. Works on any replica. Each member calls
+   * its `digest()` hook or, without one, takes a snapshot. If a member has not answered within `timeoutMs`
+   * (default: `requestTimeoutMs`), the verdict is `unknown`, or `diverged` if others differ.
+   *
+   * @throws ReadFailed if the call is aborted.
+   * @throws Closed if the node is closed.
+   */
+  async checkConsistency(options: RequestOptions = {}): Promise<ConsistencyCheck> {
+    this.#parts.replica.refuseWhenStopped();
+    return this.#parts.consistency.checks.check(this.#limitsOf(options));
+  }
+
+  /**
+   * Passes this replica's state to `save`, and then replaces it with a fresh snapshot of the member `from`. The
+   * node stays open. See docs/consistency.md for how to choose the source.
+   *
+   * @throws RepairFailed if the repair did not complete; see `reason`.
+   * @throws InvalidOptions if `from` is not another member, or `save` is missing.
+   * @throws Closed if the node is closed.
+   */
+  async repairState(options: RepairStateOptions): Promise<StateRepaired> {
+    this.#parts.replica.refuseWhenStopped();
+    if (!isOptions(options))
+      throw new InvalidOptions([`expected { from, save }, found ${formatValue(options)}`]);
+    return this.#parts.consistency.repair(options, this.#limitsOf(options));
   }
 
   /** Returns this replica's current status: its role, term, log indexes, and its view of the cluster. */
@@ -353,6 +389,7 @@ export class RaftNode<Command, Result, Query, Answer>
 
   #onEvent(name: EventName, event: object): void {
     this.#clients?.updateTopology(this.#parts.replica.running?.state ?? null);
+    if (name === 'consistency-changed') this.#clients?.refuseAll(this.#parts.consistency.isolation);
     countEvent(this.#counters, name, event);
     if (channels.event.hasSubscribers) {
       channels.event.publish({ ...this.#parts.instruments.node, name, event });

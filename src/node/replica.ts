@@ -358,6 +358,12 @@ export class Replica implements ReplicaHandle {
   }
 
   #flushProposals(core: Raft): void {
+    const { stall, role } = core.state;
+    // A result would come from the diverged state machine, even if the command were forwarded.
+    if (stall.isolated) {
+      this.#parts.queue.rejectQueued(new NotLeader(role === 'leader' ? null : this.leader));
+      return;
+    }
     this.#parts.queue.flush(
       (proposals) => core.propose(this.#now(core), proposals),
       (refused) => proposalRefusal(refused, core.state),

@@ -3,6 +3,7 @@ import type { RaftState } from '../raft/state.ts';
 import type { Boot, BootActions } from './boot.ts';
 import { BootClock } from './boot-clock.ts';
 import { ClusterStartup, type ClusterStartupSettings } from './cluster/cluster-startup.ts';
+import type { Consistency } from './consistency/consistency.ts';
 import { EffectRunner, type EffectRunnerParts } from './effect-runner.ts';
 import { Forwarding } from './forwarding/forwarding.ts';
 import { Negotiation } from './negotiation/negotiation.ts';
@@ -22,6 +23,7 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
   readonly settings: ClusterStartupSettings & StallLimits & VersionAgreementParts['settings'];
   readonly queue: ProposalQueue<unknown, unknown>;
   readonly instruments: Instruments;
+  readonly consistency: Consistency;
   readonly sessions: { readonly stamps: SessionStamps };
 }
 
@@ -40,10 +42,14 @@ export class RunningBoot {
   readonly forwarding: Forwarding;
   readonly effects: EffectRunner;
   readonly #clock: BootClock;
+  readonly #consistency: Consistency;
+  readonly #actions: BootActions;
 
   constructor(boot: Boot, parts: RunningBootParts, actions: BootActions) {
     const { queue, instruments } = parts;
     this.boot = boot;
+    this.#consistency = parts.consistency;
+    this.#actions = actions;
     this.state = boot.core.state;
     this.#clock = new BootClock(parts.settings.clock);
     const settings = { ...parts.settings, clock: this.#clock };
@@ -68,6 +74,7 @@ export class RunningBoot {
   }
 
   begin(): void {
+    this.#consistency.begin({ boot: this.boot, negotiation: this.negotiation, actions: this.#actions });
     this.effects.begin();
     this.startup.start();
   }
@@ -78,10 +85,12 @@ export class RunningBoot {
    * @returns true if the envelope was consumed and must not be passed to the core.
    */
   receive(envelope: Envelope): boolean {
+    const { from, message } = envelope;
+    if (message.kind === 'InstallSnapshot') this.#consistency.onIncoming(from, message.snapshot);
     return (
       // Ignore a heartbeat between hosts (`HostWord`). Only a `RaftHost`, which runs many groups, has a use
       // for it.
-      envelope.message.kind === 'HostWord' ||
+      message.kind === 'HostWord' ||
       this.startup.receive(envelope) ||
       this.negotiation.receive(envelope) ||
       this.admission.receive(envelope) ||
@@ -109,5 +118,6 @@ export class RunningBoot {
     this.startup.stop();
     this.repair.stop();
     this.effects.end();
+    this.#consistency.end();
   }
 }

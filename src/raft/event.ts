@@ -153,6 +153,6 @@ export type DropReason =
 export type Stalled = 'storage' | 'state-machine';
 
 /** The reason why a leader should transfer leadership. `disk-space` means that its disk is nearly full. */
-export type Impairment = Stalled | 'disk-space';
+export type Impairment = Stalled | 'disk-space' | 'divergence';
 
 export type ClockAnomaly = 'backward' | 'gap' | 'wall-divergence';

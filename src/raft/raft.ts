@@ -11,7 +11,7 @@ import {
 } from './election/leadership-transfer.ts';
 import { endLeadershipTransfer } from './election/ongoing-leadership-transfer.ts';
 import { becomeFollower } from './election/roles.ts';
-import { onDiskHasSpace, onDiskNearlyFull, onStalled, onUnstalled } from './election/stall.ts';
+import { onDiskHasSpace, onDiskNearlyFull, onStalled, onUnstalled, setIsolated } from './election/stall.ts';
 import { onStallTimeout } from './election/stalled-leader.ts';
 import type { Stalled } from './event.ts';
 import type { ClusterId, MemberId, NodeId, RequestId } from './identity.ts';
@@ -245,6 +245,11 @@ export class Raft {
   /** Reports that the stalled storage or state machine is making progress again. */
   unstalled(now: number, component: Stalled): void {
     if (this.#begin(now)) onUnstalled(this.#context, component);
+  }
+
+  /** Reports whether the state machine has diverged from the majority's. A leader then transfers leadership. */
+  setIsolated(now: number, isolated: boolean): void {
+    if (this.#begin(now)) setIsolated(this.#context, isolated);
   }
 
   /**

@@ -20,6 +20,7 @@ import type { ServingNode } from './serving-node.ts';
 export class ClientService {
   readonly #node: ServingNode;
   #lastSent: TopologyKey | null = null;
+  #isolation: string | null = null;
   #encodeTopology = topologyEncoder({ term: 0, leader: null, members: [], membersSince: 0 }, null);
 
   constructor(node: ServingNode) {
@@ -28,8 +29,18 @@ export class ClientService {
 
   accept(channel: ClientChannel): ChannelOwner {
     this.#node.channels.add(channel);
-    channel.send(this.#encodeTopology(channel));
+    if (this.#isolation === null) channel.send(this.#encodeTopology(channel));
+    else channel.close(this.#isolation);
     return new ServedClient(this.#node, channel);
+  }
+
+  /**
+   * Disconnects all clients, and turns new ones away until it is called with null. A client of any release then
+   * retries its calls on another replica.
+   */
+  refuseAll(why: string | null): void {
+    this.#isolation = why;
+    if (why !== null) for (const channel of [...this.#node.channels]) channel.close(why);
   }
 
   /**

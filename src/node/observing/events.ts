@@ -8,6 +8,7 @@ import type { CoveredDamage, LogDamage, Quarantine, StorageSpace } from '../../s
 import type { ActiveVersions } from '../../storage/library-format.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
 import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
+import type { ConsistencyStatus, StateRepaired } from '../consistency/verdict.ts';
 
 /** The payload of a core event: the event without its `kind`. */
 type CoreEventPayload<Kind extends RaftEvent['kind']> = Omit<
@@ -126,6 +127,14 @@ export interface RaftNodeEvents {
    * report that the result was dropped. Emitted only for the first such result.
    */
   'result-not-kept': [{ readonly index: Index; readonly error: Error }];
+  /** The verdict on whether the replicas have the same state changed, or the minority did. */
+  'consistency-changed': [ConsistencyStatus];
+  /** A peer's snapshot has other bytes at the same index, which equal states may have too. Emitted only once. */
+  'divergence-suspected': [{ readonly index: Index; readonly peer: NodeId; readonly reason: string }];
+  /** The state machine's `digest()` hook failed, so its state cannot be compared at this index. */
+  'digest-failed': [{ readonly index: Index; readonly error: unknown }];
+  /** `repairState` has replaced this replica's state. */
+  'state-repaired': [StateRepaired];
   transport: [TransportEvent];
   /**
    * The node was closed (`error` is null) or stopped by itself. This is the last event. `leftBehind` lists

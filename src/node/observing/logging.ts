@@ -141,6 +141,26 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
       "a command's result cannot be stored in its session, so a retry will not return it",
     ),
   );
+  node.on('consistency-changed', (event) => {
+    if (event.verdict !== 'diverged') logger.info(event, `consistency is ${event.verdict}: ${event.reason}`);
+    else
+      logger.error(
+        event,
+        event.isolated ? `${event.reason}. This replica has stopped serving` : event.reason,
+      );
+  });
+  node.on('divergence-suspected', (event) =>
+    logger.warn(
+      event,
+      `the replicas may have diverged: ${event.reason}; a digest() hook would show whether they have`,
+    ),
+  );
+  node.on('digest-failed', ({ error, index }) =>
+    logError(logger, 'error', { err: error, index }, 'digest() failed, so the state cannot be compared'),
+  );
+  node.on('state-repaired', (event) =>
+    logger.warn(event, `the state was replaced by that of ${event.from} at entry ${event.index}`),
+  );
   node.on('transport', (event) => logTransport(event, logger));
   node.on('stopped', ({ error, leftBehind }) => {
     if (leftBehind.length > 0) {

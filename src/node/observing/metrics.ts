@@ -60,6 +60,7 @@ export function metricsOf(parts: AnyNodeParts, counters: EventCounters): Metrics
   const sessions = parts.sessions.applied;
   const storage = parts.storage.stats();
   const disk = parts.disk.last;
+  const consistency = parts.consistency.status;
   const transport = parts.settings.transport.stats();
   const { latencies, requests } = instruments;
   const configuration = currentConfiguration(state);
@@ -90,6 +91,13 @@ export function metricsOf(parts: AnyNodeParts, counters: EventCounters): Metrics
     raft_log_incomplete: bit(state.hardState.missing !== undefined),
     raft_damage_found_total: counters.damageFound,
     raft_repaired_entries_total: instruments.repairedEntries,
+
+    raft_consistency_verdict: ['agreed', 'diverged', 'unknown'].map((verdict) => ({
+      labels: { verdict },
+      value: bit(verdict === consistency.verdict),
+    })),
+    raft_consistency_agreed_index: consistency.agreedIndex,
+    raft_consistency_isolated: bit(consistency.isolated),
 
     raft_proposals_total: requests.proposal.total,
     raft_proposals_pending: pendingOf(requests.proposal),

@@ -37,6 +37,8 @@ export type Observation =
   | { readonly kind: 'snapshot-stored'; readonly meta: SnapshotMeta; readonly origin: 'taken' | 'received' }
   /** The state machine was restored and now contains exactly this snapshot's state. */
   | { readonly kind: 'restored'; readonly meta: SnapshotMeta }
+  /** The replica reported that the replicas have diverged, or that it suspects so. */
+  | { readonly kind: 'alarm'; readonly reason: string }
   | { readonly kind: 'raft-event'; readonly event: RaftEvent }
   /** The Raft core's state, reported after each batch of its effects has been executed. */
   | { readonly kind: 'step'; readonly state: RaftState }

@@ -19,6 +19,7 @@ import type { StorageSpace } from '../../storage/contract.ts';
 import type { CertificateStatus } from '../../transport/contract.ts';
 import type { AnyNodeParts } from '../assembly.ts';
 import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
+import type { ConsistencyStatus } from '../consistency/verdict.ts';
 import { latestConfiguration, leaderOf } from '../leader.ts';
 import type { Replica } from '../replica.ts';
 import { whyNoLeader } from '../requests/why-no-leader.ts';
@@ -71,6 +72,8 @@ export interface NodeStatus {
   readonly peers: readonly PeerStatus[];
   /** Details of damage to the log. Null if no damage is known or the storage is not open. */
   readonly damage: DamageStatus | null;
+  /** Whether all members are known to have the same state. See docs/consistency.md. */
+  readonly consistency: ConsistencyStatus;
   /**
    * The free disk space that the storage last reported, or null if unknown. The storage checks it when it
    * writes, so the figure was at most a second old at the last write.
@@ -111,7 +114,15 @@ export interface NewcomerStatus {
   readonly askedMsAgo: number;
 }
 
-export function statusOf({ replica, applier, sessions, versions, disk, settings }: AnyNodeParts): NodeStatus {
+export function statusOf({
+  replica,
+  applier,
+  sessions,
+  versions,
+  disk,
+  consistency,
+  settings,
+}: AnyNodeParts): NodeStatus {
   // Call `staleness()` first, because it also brings the Raft core's clock up to date, and other status
   // fields depend on that clock. On an idle replica nothing else would update it.
   const stalenessMs = replica.staleness();
@@ -143,8 +154,13 @@ export function statusOf({ replica, applier, sessions, versions, disk, settings 
     newcomers: last === null ? [] : newcomersOf(last),
     peers: state === null ? [] : peersOf(state, state.now),
     damage: running?.repair.damage ?? null,
+    consistency: consistency.status,
     disk: disk.last,
-    notReady: whyNotReady(replica, stalenessMs, applier.unfinishedReplay ?? versions.whyWaiting),
+    notReady: whyNotReady(
+      replica,
+      stalenessMs,
+      consistency.isolation ?? applier.unfinishedReplay ?? versions.whyWaiting,
+    ),
     ...(bootstrap === null ? {} : { bootstrap }),
     ...(certificates === undefined ? {} : { certificates }),
   };
@@ -192,7 +208,7 @@ function snapshotOf({ snapshot }: RaftState): NodeStatus['snapshot'] {
 function whyNotReady(
   { running, stopped }: Replica,
   stalenessMs: number | null,
-  replay: string | null,
+  whyUnreadable: string | null,
 ): string | null {
   if (stopped !== undefined) return 'the replica has stopped';
   if (running === null) return 'the storage is being reopened';
@@ -205,7 +221,7 @@ function whyNotReady(
   const isReplacing = members(configuration).some((one) => one.id === self.id && !sameMember(one, self));
   if (isReplacing) return 'the replica has not yet replaced its previous incarnation, whose disk was wiped';
   if (running.repair.damage !== null) return 'the log is being repaired';
-  if (replay !== null) return replay;
+  if (whyUnreadable !== null) return whyUnreadable;
   // An idle group that has paused its heartbeats (quiesced), or has just resumed them, has no staleness
   // bound. It still counts as ready, because the other replicas confirmed moments ago that there are no new
   // entries.

@@ -28,6 +28,12 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
       `failed to take a snapshot at entry ${event.index}, and will not compact its log until a snapshot succeeds`,
       event.error,
     );
+  } else if (name === 'consistency-changed' && event.verdict === 'diverged') {
+    warn(event.isolated ? 'has stopped serving' : 'needs attention', event.reason);
+  } else if (name === 'divergence-suspected') {
+    warn('may have diverged', event.reason);
+  } else if (name === 'digest-failed') {
+    warn(`failed to compute the digest at entry ${event.index}`, event.error);
   } else if (name === 'transport' && event.kind === 'certificate') {
     warn('has a certificate problem', event.message);
   } else if (name === 'stopped') {

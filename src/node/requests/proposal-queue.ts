@@ -257,6 +257,11 @@ export class ProposalQueue<Command, Result> {
   /** Rejects all queued proposals, none of which reached a log. Called when the node stops. */
   failQueued(error: Error): void {
     this.#timers.stop();
+    this.rejectQueued(error);
+  }
+
+  /** Rejects all queued proposals, even those that would otherwise be forwarded or wait for a leader. */
+  rejectQueued(error: Error): void {
     this.outgoing.refuse(error);
     for (const { request } of this.#takeQueued()) request.fail(error);
   }

@@ -96,6 +96,8 @@ export class ReadQueue<Query, Answer> {
   #isContinuationScheduled = false;
   #unsettled = 0;
   #highestQueried: Index = 0;
+  /** Why this replica serves no reads, or null while it does. */
+  #isolation: string | null = null;
 
   constructor(parts: ReadQueueParts, limits: ReadLimits, stateMachine: Queried<Query, Answer>) {
     const { clock, instruments } = parts;
@@ -141,6 +143,7 @@ export class ReadQueue<Query, Answer> {
     const refused =
       refusalOf(options, notStartedError) ??
       validateMaxStaleness(consistency, options.maxStalenessMs) ??
+      this.#refuseIfIsolated() ??
       this.#overload() ??
       this.#refuseDuringReplay(consistency, options);
     if (refused !== null) {
@@ -286,6 +289,21 @@ export class ReadQueue<Query, Answer> {
   /** Rejects all pending reads. Called when the node stops. */
   failAll(error: Error): void {
     this.#timers.stop();
+    this.#failPending(error);
+  }
+
+  /** Rejects the pending reads and all later ones, until it is called with null. */
+  refuseAll(why: string | null): void {
+    this.#isolation = why;
+    const error = this.#refuseIfIsolated();
+    if (error !== null) this.#failPending(error);
+  }
+
+  #refuseIfIsolated(): ReadFailed | null {
+    return this.#isolation === null ? null : new ReadFailed(this.#isolation, { reason: 'isolated' });
+  }
+
+  #failPending(error: Error): void {
     const batches = [...this.#requested.values(), ...this.#unrequested, ...this.#granted];
     const { linearizable, lease } = this.#queued;
     const queued = [

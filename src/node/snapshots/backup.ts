@@ -1,16 +1,27 @@
 import { BackupFailed } from '../../common/errors.ts';
 import { sha256 } from '../../platform/digest.ts';
 import { isError, messageOf } from '../../platform/thrown-value.ts';
-import type { ClusterId } from '../../raft/identity.ts';
+import type { ClusterId, GroupId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { encodeBackupHead, encodeBackupTrailer } from '../../storage/backup-format.ts';
 import type { SnapshotStorage } from '../../storage/contract.ts';
 import { SnapshotMismatch } from '../../storage/errors.ts';
-import type { AnyNodeParts } from '../assembly.ts';
-import type { Replica } from '../replica.ts';
+import type { Applier } from '../applier.ts';
+import type { Boot } from '../boot.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
 const ATTEMPTS_MAX = 5;
+
+interface BackedUpReplica {
+  readonly boot: Boot | null;
+  refuseWhenStopped(): void;
+}
+
+export interface BackupParts {
+  readonly applier: Pick<Applier<unknown, unknown>, 'appliedIndex'>;
+  readonly replica: BackedUpReplica;
+  readonly settings: { readonly group: GroupId };
+}
 
 type TakeSnapshot = () => Promise<SnapshotMeta | null>;
 
@@ -23,7 +34,7 @@ type TakeSnapshot = () => Promise<SnapshotMeta | null>;
  * @param takeSnapshot - `RaftNode.snapshot`, or null if the state machine has no `snapshot()`.
  */
 export async function* streamBackup(
-  parts: AnyNodeParts,
+  parts: BackupParts,
   takeSnapshot: TakeSnapshot | null,
 ): AsyncGenerator<Uint8Array> {
   const { meta, clusterId, snapshots, release } = await holdSnapshot(parts, takeSnapshot);
@@ -44,7 +55,7 @@ export async function* streamBackup(
   }
 }
 
-interface HeldSnapshot {
+export interface HeldSnapshot {
   readonly meta: SnapshotMeta;
   readonly clusterId: ClusterId;
   readonly snapshots: SnapshotStorage;
@@ -55,8 +66,8 @@ interface HeldSnapshot {
  * Takes a snapshot and pins it. No bytes have been streamed yet, so if the snapshot is replaced before it can
  * be pinned, this simply tries again.
  */
-async function holdSnapshot(
-  { applier, replica }: AnyNodeParts,
+export async function holdSnapshot(
+  { applier, replica }: BackupParts,
   takeSnapshot: TakeSnapshot | null,
 ): Promise<HeldSnapshot> {
   if (takeSnapshot === null) {
@@ -108,7 +119,7 @@ function rethrowAsError(cause: unknown): never {
 }
 
 async function read(
-  replica: Replica,
+  replica: BackedUpReplica,
   snapshots: SnapshotStorage,
   meta: SnapshotMeta,
   offset: number,
@@ -128,7 +139,7 @@ async function read(
  *
  * @throws Closed if the node was closed, which is then the real cause.
  */
-function readFailure(replica: Replica, cause: unknown): BackupFailed {
+function readFailure(replica: BackedUpReplica, cause: unknown): BackupFailed {
   replica.refuseWhenStopped();
   return new BackupFailed(
     `the snapshot cannot be read: ${messageOf(cause)}. The output so far is not a valid backup; start again.`,

@@ -47,6 +47,11 @@ export class SnapshotTaker {
   #isDue = false;
   /** True if the latest snapshot is damaged. The next one replaces it, even if it has the same index. */
   #replaces = false;
+  /** True if the next snapshot must be taken even if the latest one has the same index. */
+  #mustBeFresh = false;
+  #isPaused = false;
+  /** Settles when the latest write of a snapshot has ended. */
+  #written: Promise<void> = Promise.resolve();
   /** The applied index at which a failed snapshot is retried, or null if no retry is pending. */
   #retryAt: Index | null = null;
   #retryAfterEntries = 1;
@@ -185,17 +190,35 @@ export class SnapshotTaker {
     });
   }
 
+  /** Like `take`, but never resolves with an earlier snapshot, since the state may have changed from outside. */
+  takeFresh(): Promise<SnapshotMeta | null> {
+    this.#mustBeFresh = true;
+    return this.take();
+  }
+
+  /** Postpones all snapshots until `resume`. Resolves once none is being written. */
+  pause(): Promise<void> {
+    this.#isPaused = true;
+    return this.#written;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#takeIfPossible();
+  }
+
   #takeIfPossible(): void {
     const boot = this.#boot;
     if (!this.#isDue && this.#waiters.length === 0) return;
-    if (boot === null || this.#writing !== null || this.#snapshot === null) return;
+    if (boot === null || this.#writing !== null || this.#snapshot === null || this.#isPaused) return;
     const { index, midCommand } = this.#applied();
     if (midCommand || index === 0) return;
     const { state } = boot.core;
     const { snapshot } = state;
-    if (snapshot !== null && index <= snapshot.index && !(this.#replaces && index === snapshot.index)) {
+    const mayRetake = this.#replaces || this.#mustBeFresh;
+    if (snapshot !== null && index <= snapshot.index && !(mayRetake && index === snapshot.index)) {
       // The stored snapshot is up to date, so resolve the callers of `take()` with it, unless it is damaged.
-      if (!this.#replaces) this.onRestored(snapshot);
+      if (!mayRetake) this.onRestored(snapshot);
       return;
     }
     // After the storage is reopened, the log may not yet reach the applied index, or may have other entries
@@ -205,6 +228,7 @@ export class SnapshotTaker {
 
     const isDue = this.#isDue || this.#retryAt !== null;
     this.#isDue = false;
+    this.#mustBeFresh = false;
     this.#retryAt = null;
     this.#sinceIndex = index;
     this.#bytesSince = 0;
@@ -219,7 +243,7 @@ export class SnapshotTaker {
     const writing: Writing = { index, source, isDue, waiters };
     this.#writing = writing;
     const at = { index, term, configuration: boot.core.configurationAt(index) };
-    boot.snapshots.write(at, source).then(
+    this.#written = boot.snapshots.write(at, source).then(
       (meta) => {
         if (this.#finishIfCurrent(writing)) this.#onTaken(boot, waiters, meta);
       },

@@ -28,11 +28,12 @@ export function armElectionTimer(context: Context): void {
 
 /**
  * Returns the extra delay before this replica campaigns. A replica that is restoring a snapshot, or has a
- * stalled state machine or a nearly full disk, always uses the maximum delay, so that it leads only if no
+ * stalled or isolated state machine or a nearly full disk, always uses the maximum delay, so that it leads only if no
  * other replica can.
  */
 function currentHeadStartMs({ headStartMs, options, stall, restoring }: RaftState): number {
-  const isHealthy = !stall.stateMachineStalled && !stall.diskNearlyFull && restoring === null;
+  const isHealthy =
+    !stall.stateMachineStalled && !stall.isolated && !stall.diskNearlyFull && restoring === null;
   return isHealthy ? headStartMs : options.electionTimeoutMaxMs;
 }
 

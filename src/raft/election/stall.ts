@@ -17,7 +17,7 @@ import type { RaftState } from '../state.ts';
 const BACKOFF_RESET_FACTOR = 16;
 
 export function isStalled({ stall }: RaftState): boolean {
-  return stall.storageStalled || stall.stateMachineStalled || stall.diskNearlyFull;
+  return stall.storageStalled || stall.stateMachineStalled || stall.diskNearlyFull || stall.isolated;
 }
 
 export function isStorageStalled({ stall }: RaftState): boolean {
@@ -36,6 +36,13 @@ export function onUnstalled({ state }: Context, cause: Stalled): void {
   if (cause === 'storage') stall.storageStalled = false;
   else stall.stateMachineStalled = false;
   clearStallIfRecovered(state);
+}
+
+/** An isolated replica is treated like one whose state machine is stalled: it votes, but avoids leading. */
+export function setIsolated({ state }: Context, isolated: boolean): void {
+  state.stall.isolated = isolated;
+  if (isolated) watchStall(state);
+  else clearStallIfRecovered(state);
 }
 
 export function onDiskNearlyFull({ state }: Context, spareBytes: number): void {
@@ -76,6 +83,7 @@ export function watchStall(state: RaftState): void {
 }
 
 export function describeImpairment(cause: Impairment): string {
+  if (cause === 'divergence') return "its state has diverged from the majority's";
   return cause === 'disk-space' ? 'its disk is nearly full' : `its ${cause} is stalled`;
 }
 

@@ -86,18 +86,19 @@ function increaseBackoff({ stall, options, now }: RaftState): void {
 const isWaitingForLeaderDisk = ({ loading, transfer }: Progress): boolean =>
   loading !== null || (transfer?.loading ?? null) !== null;
 
-function impairmentOf({ storageStalled, stateMachineStalled }: StallState): Impairment {
+function impairmentOf({ storageStalled, stateMachineStalled, isolated }: StallState): Impairment {
   if (storageStalled) return 'storage';
+  if (isolated) return 'divergence';
   return stateMachineStalled ? 'state-machine' : 'disk-space';
 }
 
 /**
  * Returns whether the other replicas could elect a leader and commit entries after this stalled leader steps
- * down. They always can if only the leader's state machine is stalled, because it can then still vote and
+ * down. They always can if only the leader's state machine is impaired, because it can then still vote and
  * write to its disk.
  */
 function othersCanContinue(state: RaftState, cause: Impairment): boolean {
-  if (cause === 'state-machine') return true;
+  if (cause === 'state-machine' || cause === 'divergence') return true;
   if (cause === 'disk-space') return othersHaveSpace(state);
   return isQuorum(
     currentConfiguration(state),

@@ -27,6 +27,8 @@ export interface StallState {
   storageStalled: boolean;
   /** The state machine has been applying one command for too long. */
   stateMachineStalled: boolean;
+  /** The state machine has diverged from the majority's, and the replica has stopped serving. */
+  isolated: boolean;
   /** The free disk space is below the configured reserve. */
   diskNearlyFull: boolean;
   /**
@@ -50,6 +52,7 @@ export interface StallState {
 export const noStall: StallState = {
   storageStalled: false,
   stateMachineStalled: false,
+  isolated: false,
   diskNearlyFull: false,
   spareBytes: 0,
   patienceMs: 0,

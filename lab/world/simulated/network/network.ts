@@ -83,6 +83,8 @@ export class SimulatedNetwork {
   readonly simulation: Simulation;
   readonly codec: EnvelopeCodec;
   readonly #random: SimulatedRandom;
+  /** Decides the fate of background frames, so that they do not change that of any other frame. */
+  readonly #backgroundRandom: SimulatedRandom;
   readonly #quality: LinkQuality;
   readonly #endpoints = new Map<string, Endpoint>();
   /** The state of each link, by sender and then by receiver. */
@@ -100,6 +102,7 @@ export class SimulatedNetwork {
     this.simulation = options.simulation;
     this.codec = options.codec ?? wireCodec;
     this.#random = options.random;
+    this.#backgroundRandom = options.random.stream('background');
     this.#quality = checkQuality(options.quality);
   }
 
@@ -231,20 +234,21 @@ export class SimulatedNetwork {
   }
 
   /** Sends one frame. The caller must not modify the bytes afterwards. */
-  transmit({ from, address }: Route, frame: Uint8Array, lane: Lane = 'data'): void {
+  transmit({ from, address }: Route, frame: Uint8Array, lane: Lane = 'data', isBackground = false): void {
+    const random = isBackground ? this.#backgroundRandom : this.#random;
     const state = this.#link({ from, to: this.#endpoints.get(address)?.machine ?? address });
     this.#stats.sent += 1;
     this.simulation.recordBytes(frame);
     const { lossPerMille, duplicatePerMille } = state.quality;
-    const lost = this.#random.chance(lossPerMille);
-    const duplicated = this.#random.chance(duplicatePerMille);
+    const lost = random.chance(lossPerMille);
+    const duplicated = random.chance(duplicatePerMille);
     if (state.cuts > 0) this.#stats.cut += 1;
     else if (lost) this.#stats.lost += 1;
     else {
-      this.#scheduleDelivery(state, address, frame, lane);
+      this.#scheduleDelivery(state, address, frame, lane, random);
       if (duplicated) {
         this.#stats.duplicated += 1;
-        this.#scheduleDelivery(state, address, frame, lane);
+        this.#scheduleDelivery(state, address, frame, lane, random);
       }
     }
   }
@@ -276,8 +280,14 @@ export class SimulatedNetwork {
     return leavesUs;
   }
 
-  #scheduleDelivery(state: LinkState, address: string, frame: Uint8Array, lane: Lane): void {
-    const latencyUs = this.#random.duration(state.quality.latency);
+  #scheduleDelivery(
+    state: LinkState,
+    address: string,
+    frame: Uint8Array,
+    lane: Lane,
+    random: SimulatedRandom,
+  ): void {
+    const latencyUs = random.duration(state.quality.latency);
     const leavesUs = this.#queue(state, frame.length, lane);
     if (leavesUs === null) {
       this.#stats.lost += 1;

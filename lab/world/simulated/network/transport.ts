@@ -1,3 +1,5 @@
+import { TOPIC } from '../../../../src/node/consistency/messages.ts';
+import { extensionIn } from '../../../../src/node/negotiation/extension-message.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
 import type { Envelope } from '../../../../src/raft/message.ts';
 import type { AcceptClient } from '../../../../src/transport/client-channel.ts';
@@ -115,7 +117,8 @@ class SimulatedTransport implements Transport {
     const frame = this.#network.codec.encode(envelope);
     this.#counters.messagesSent += 1;
     this.#counters.bytesSent += frame.length;
-    this.#network.transmit({ from, address }, frame, laneOf(envelope.message));
+    const isBackground = extensionIn(envelope.message)?.topic === TOPIC;
+    this.#network.transmit({ from, address }, frame, laneOf(envelope.message), isBackground);
   }
 
   callers(): TransportIdentity[] {

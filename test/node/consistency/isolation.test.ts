@@ -1,0 +1,163 @@
+import { describe, expect, it } from 'vitest';
+import { connect } from '../../../src/client/index.ts';
+import { snapshotPolicy } from '../../../src/index.ts';
+import type { Node } from '../nodes.ts';
+import { collect, DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
+
+const snapshots = snapshotPolicy({ entries: 10, keepEntries: 0 });
+
+describe('a replica in the minority', () => {
+  it('gives up leadership and serves nothing, but still counts towards the quorum', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({}, async (faulty) => {
+      await cluster.write(5);
+      cluster.of(faulty).total = 6;
+      expect(await faulty.checkConsistency()).toMatchObject({ minority: [faulty.id], isolated: true });
+      await cluster.until(() => ![undefined, faulty.id].includes(faulty.status().leader?.id));
+      await expect(faulty.read('', { consistency: 'local' })).rejects.toMatchObject({ reason: 'isolated' });
+      await expect(collect(faulty.backup())).rejects.toMatchObject({
+        name: 'BackupFailed',
+        reason: 'isolated',
+      });
+      await expect(faulty.propose(1, { forward: true })).rejects.toMatchObject({
+        leader: { id: cluster.leader.id },
+      });
+      expect([faulty.status().notReady, faulty.metrics().raft_consistency_isolated]).toEqual([
+        expect.stringContaining('isolated'),
+        1,
+      ]);
+      const { leader } = cluster;
+      await expect(leader.transferLeadership(faulty.id)).rejects.toMatchObject({ name: 'TransferFailed' });
+      cluster.partition(cluster.nodes.filter((node) => node !== leader && node !== faulty));
+      expect(await leader.propose(1)).toBe(6);
+    });
+  });
+
+  it.each([
+    [Ledger, true],
+    [DigestedLedger, false],
+  ])('follows the option isolateDiverged (%o, %s)', (Machine, isolateDiverged) => {
+    const cluster = new Ledgers(() => new Machine());
+    return cluster.run({ isolateDiverged }, async (_, faulty) => {
+      cluster.of(faulty as Node).acceptsDebits = true;
+      await cluster.write(-1);
+      await cluster.until(() => faulty?.status().consistency.minority.length === 1);
+      expect(faulty?.status().consistency.isolated).toBe(isolateDiverged);
+    });
+  });
+
+  it('fails the reads that were waiting', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({}, async (leader, faulty) => {
+      cluster.of(faulty as Node).total = 1;
+      cluster.fate = ({ kind }) => (kind === 'ReadIndexRequest' ? 0 : 1);
+      const read = faulty?.read('').catch((error: unknown) => error);
+      await leader.checkConsistency();
+      expect(await read).toMatchObject({ reason: 'isolated' });
+    });
+  });
+
+  it('sends its clients to another replica', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({ serveClients: true }, async (faulty) => {
+      const members = cluster.nodes.map(({ id }) => ({ id, address: id }));
+      const client = connect<number, number, string, number>({ members, platform: cluster.clientPlatform });
+      await client.propose(5);
+      cluster.of(faulty).total = 100;
+      await faulty.checkConsistency();
+      const answers = [client.read('', { consistency: 'local' }), client.read('')];
+      expect([...(await Promise.all(answers)), await client.propose(1)]).toEqual([5, 5, 6]);
+      await client.close();
+    });
+  });
+
+  it('sends no snapshot while it is still the leader', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({ size: 5, snapshots }, async (faulty, behind) => {
+      const heal = cluster.partition([behind as Node]);
+      await cluster.write(...ones(15));
+      cluster.of(faulty).total = 100;
+      await faulty.snapshot();
+      // No follower ever catches up with the check entries, so the transfer of leadership cannot complete.
+      faulty.on('consistency-changed', ({ isolated }) => {
+        if (!isolated) return;
+        cluster.fate = (message) => (message.kind === 'AppendEntries' && message.entries.length > 0 ? 0 : 1);
+        faulty.checkConsistency({ timeoutMs: 1 });
+        heal();
+      });
+      await faulty.checkConsistency({ timeoutMs: 500 });
+      await cluster.sleep(500);
+      expect(faulty.status()).toMatchObject({ role: 'leader', consistency: { isolated: true } });
+      expect(cluster.ofKind('InstallSnapshot').filter(({ data }) => data.length > 0)).toEqual([]);
+      cluster.fate = () => 1;
+      await cluster.until(() => cluster.of(behind as Node).total > 0);
+      expect(cluster.of(behind as Node).total).toBeLessThan(100);
+    });
+  });
+
+  it('is isolated again after a restart from its own snapshot', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({}, async (leader, faulty) => {
+      cluster.of(faulty as Node).total = 1;
+      await leader.checkConsistency();
+      await faulty?.snapshot();
+      const restarted = await cluster.restart(faulty as Node);
+      await cluster.until(() => restarted.status().consistency.isolated);
+    });
+  });
+
+  it('serves again if a restart has cured it', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({}, async (leader, faulty) => {
+      cluster.of(faulty as Node).total = 1;
+      await leader.checkConsistency();
+      await cluster.write(2);
+      await cluster.settle('diverged');
+      const restarted = await cluster.restart(faulty as Node);
+      await cluster.settle('agreed');
+      expect(await restarted.read('')).toBe(2);
+    });
+  });
+
+  it('no longer affects the verdict once it is removed', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({}, async (leader, faulty) => {
+      cluster.of(faulty as Node).total = 1;
+      await leader.checkConsistency();
+      await leader.changeMembership({ remove: [(faulty as Node).id] });
+      await cluster.until(() => leader.status().consistency.verdict === 'agreed');
+    });
+  });
+});
+
+describe('a replica that was restored from a snapshot', () => {
+  it.each([false, true])('is no witness for the source (after a restart: %s)', (restarts) => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({ snapshots }, async (faulty, copy) => {
+      const heal = cluster.partition([copy as Node]);
+      cluster.of(faulty).total = 100;
+      await cluster.write(...ones(25));
+      heal();
+      await cluster.until(() => cluster.of(copy as Node).total === 125);
+      if (restarts) await cluster.restart(copy as Node);
+      const { verdict, divergence } = await faulty.checkConsistency();
+      await cluster.settle('diverged');
+      expect([verdict, divergence?.evidence]).toEqual(['diverged', 'digest']);
+      expect(cluster.changes.filter(({ minority }) => minority.length > 0)).toEqual([]);
+    });
+  });
+
+  it('is a witness again after the check that the leader then runs', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({}, async (leader, restored, faulty) => {
+      await cluster.write(1);
+      await cluster.settle('agreed');
+      await restored?.snapshot();
+      await cluster.restart(restored as Node);
+      await cluster.until(() => cluster.of(leader).digests === 1);
+      await cluster.settle('agreed');
+      cluster.of(faulty as Node).total = 7;
+      expect(await leader.checkConsistency()).toMatchObject({ minority: [faulty?.id] });
+    });
+  });
+});
