@@ -101,7 +101,7 @@ export class CheckedCluster implements Stage {
       cluster,
       random: simulation.random.stream('drills'),
       group: (name) => this.#group(name),
-      runUntil: (atMs, when) => this.#run(atMs, when, () => {}),
+      runUntil: (atMs, when) => this.#runTraced(atMs, when, () => {}),
       isOver: () => this.#isOver,
     });
     this.#lateContact = new LateContact({
@@ -225,11 +225,15 @@ export class CheckedCluster implements Stage {
    * simulation counts as a violation.
    */
   runUntil(atMs: number, when: () => boolean, onSlice: () => void = () => {}): Promise<void> {
-    const unsubscribe = this.#telemetry?.subscribe();
-    return this.#run(atMs, when, () => {
+    return this.#runTraced(atMs, when, () => {
       this.#sampleHosts();
       onSlice();
-    }).finally(unsubscribe);
+    });
+  }
+
+  #runTraced(atMs: number, when: () => boolean, onSlice: () => void): Promise<void> {
+    const unsubscribe = this.#telemetry?.subscribe();
+    return this.#run(atMs, when, onSlice).finally(unsubscribe);
   }
 
   get #isOver(): boolean {
