@@ -249,8 +249,13 @@ function load(context: Context, progress: Progress): void {
   });
 }
 
+/**
+ * Returns whether loaded entries are still in the log. The entry at the compaction point is not: its term is
+ * known, but that of its predecessor, which AppendEntries must carry, is not.
+ */
 function matchesLog(state: RaftState, from: Index, entries: readonly Entry[]): boolean {
   return (
+    from > state.log.floorIndex &&
     entries.length > 0 &&
     entries.every(
       (entry, position) => entry.index === from + position && termAt(state.log, entry.index) === entry.term,

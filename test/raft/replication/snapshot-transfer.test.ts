@@ -576,7 +576,8 @@ describe('snapshot transfer in a cluster', () => {
     expectCaughtUp(cluster);
   });
 
-  test('entries that are compacted while they are being loaded are sent as a snapshot instead', () => {
+  /** Returns a cluster in which the leader n1 is loading entries for n3, starting with entry 3. */
+  function loading(): Cluster {
     const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { cacheBytesMax: 0 } });
     cluster.elect('n1');
     cluster.run(200);
@@ -587,12 +588,33 @@ describe('snapshot transfer in a cluster', () => {
     n1.disk.persistsAtOnce = false;
     cluster.start('n3');
     cluster.run(300);
-    expect(n1.loads.length).toBe(1);
+    expect(n1.loads).toMatchObject([{ from: 3 }]);
+    return cluster;
+  }
+
+  test('entries that are compacted while they are being loaded are sent as a snapshot instead', () => {
+    const cluster = loading();
+    const n1 = cluster.replica('n1');
     cluster.compact('n1');
     n1.disk.persistsAtOnce = true;
     cluster.persist('n1');
     cluster.run(1000);
     expect(phases(n1)).toEqual(['n3 14 begun', 'n3 14 completed']);
+    expectCaughtUp(cluster);
+  });
+
+  test('loaded entries are not sent if the log was compacted up to the first of them meanwhile', () => {
+    const cluster = loading();
+    const n1 = cluster.replica('n1');
+    cluster.compact('n1', 3);
+    // The disk still has the entries, because the compaction is not durable yet.
+    cluster.finishLoad(n1);
+    cluster.drain(n1);
+    expect(cluster.network.filter(({ message }) => message.kind === 'AppendEntries')).toEqual([]);
+    n1.disk.persistsAtOnce = true;
+    cluster.persist('n1');
+    cluster.run(1000);
+    expect(phases(n1)).toEqual(['n3 3 begun', 'n3 3 completed']);
     expectCaughtUp(cluster);
   });
 
