@@ -88,7 +88,7 @@ function generateTimeline(
  */
 function partitionFamilies({ replicas, families: enabled }: StepLimits): readonly Family[] {
   const links = families.filter(({ name, replicasMin }) => name === 'partition' && replicas >= replicasMin);
-  return links.length > 0 ? links : (enabled ?? families);
+  return links.length > 0 ? links : enabled;
 }
 
 function untilTheEnd(step: StepDocument, duration: number): StepDocument {

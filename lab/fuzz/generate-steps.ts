@@ -1,15 +1,15 @@
 import { triggers } from '../scenario/fault-settings.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Settings, StepDocument } from './candidate.ts';
-import { type Family, families, pick } from './families.ts';
+import { type Family, pick } from './families.ts';
 
 /** The properties of a scenario that constrain the random faults generated for it. */
 export interface StepLimits {
   readonly replicas: number;
   /** The scenario's duration in seconds, an integer. */
   readonly duration: number;
-  /** The fault generators to choose from. Default: all those for which the cluster has enough replicas. */
-  readonly families?: readonly Family[];
+  /** The fault generators to choose from. The cluster must have enough replicas for each. */
+  readonly families: readonly Family[];
   /**
    * The cluster's election timeout. If set, most faults last 0.6 to 2.5 times this long. Otherwise a fault
    * lasts any time up to the maximum for its kind.
@@ -82,8 +82,7 @@ function retarget(selector: string, faultSettings: Settings): Settings {
 
 /** Generates one random fault. */
 export function generateStep(random: SimulatedRandom, limits: StepLimits): StepDocument {
-  const { replicas, duration, families: given } = limits;
-  const applicable = given ?? families.filter(({ replicasMin }) => replicas >= replicasMin);
+  const { replicas, duration, families: applicable } = limits;
   // Half of the time, pick the kind of fault (such as `crash`) first, and then one of its variants. Always
   // picking among all variants would favour the kinds that have many.
   const anyFamily = pick(random, applicable);

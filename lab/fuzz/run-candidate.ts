@@ -1,7 +1,6 @@
 import type { Violation } from '../checkers/checker.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { runScenario } from '../world/simulated/run-scenario.ts';
-import { CoverageSignatures } from './coverage.ts';
 
 /** A scenario and seed to run. Plain data, so that it can be sent to a worker thread. */
 export interface CandidateRequest {
@@ -10,7 +9,6 @@ export interface CandidateRequest {
 }
 
 export interface CandidateOutcome {
-  readonly signatures: readonly string[];
   /** The violation that the run found, or null if it passed. An inconclusive run counts as passed. */
   readonly violation: Violation | null;
   readonly virtualMs: number;
@@ -27,25 +25,16 @@ export interface CandidateOutcome {
 export const EVENTS_PER_RUN_MAX = 500_000;
 
 export async function runCandidate({ scenario, seed }: CandidateRequest): Promise<CandidateOutcome> {
-  const signatures = new CoverageSignatures();
   const { stackTraceLimit } = Error;
   // Disable stack traces for speed. Replicas reject thousands of client requests in a run, and the traces of
   // those errors are never read.
   Error.stackTraceLimit = 0;
   const expect = { eventsAtMost: EVENTS_PER_RUN_MAX, ...scenario.expect };
-  const result = await runScenario(
-    { ...scenario, expect },
-    {
-      seed,
-      tellsSteps: false,
-      observe: (observation) => signatures.observe(observation),
-    },
-  ).finally(() => {
+  const result = await runScenario({ ...scenario, expect }, { seed, tellsSteps: false }).finally(() => {
     Error.stackTraceLimit = stackTraceLimit;
   });
   const { violation, virtualMs, injections } = result;
   return {
-    signatures: signatures.seen,
     violation: violation?.undecided === true ? null : violation,
     virtualMs,
     digest: result.digest,

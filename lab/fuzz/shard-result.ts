@@ -8,7 +8,6 @@ export interface ShardResult {
   /** The `buildDigest` of the code that ran. */
   readonly build: string;
   readonly seed: number;
-  readonly guided: boolean;
   readonly shard: { readonly part: number; readonly of: number };
   /** Whether a signal ended the fuzzing before its time or its runs were used up. */
   readonly interrupted: boolean;
@@ -43,7 +42,6 @@ const schema = z.object({
   version: z.literal(header.version),
   build: z.string(),
   seed: count,
-  guided: z.boolean(),
   shard: z
     .object({ part: z.int().min(1), of: z.int().max(999_999) })
     .refine(({ part, of }) => part <= of, 'the part exceeds the total'),

@@ -58,7 +58,7 @@ export function poolOf(
       if (!(error instanceof ThreadLimitExceeded)) throw error;
       const message = `livelock: the run was terminated, because ${error.message}`;
       const violation = { checker: watchdogChecker, message, atMs: request.scenario.durationMs };
-      return { signatures: [], violation, virtualMs: 0, injected: [] };
+      return { violation, virtualMs: 0, injected: [] };
     });
   return {
     runAll: (requests, shouldStop) => distribute(jobs, runOne, requests, shouldStop, signal),

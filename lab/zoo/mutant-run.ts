@@ -11,7 +11,6 @@ export interface MutantRunRequest {
   readonly instrument: Mutant['instrument'];
   readonly seed: number;
   readonly timeMs: number;
-  readonly guided: boolean;
   /** The time limit for shrinking the failing scenario. 0 disables shrinking. */
   readonly shrinkMs: number;
   readonly threads: number;
@@ -43,7 +42,7 @@ async function fuzzBuild(request: MutantRunRequest, now: () => number): Promise<
 }
 
 async function fuzzAndShrink(
-  { seed, timeMs, guided, shrinkMs }: MutantRunRequest,
+  { seed, timeMs, shrinkMs }: MutantRunRequest,
   pool: WorkerPool,
   now: () => number,
 ): Promise<Detection> {
@@ -51,7 +50,6 @@ async function fuzzAndShrink(
   const { findings, runs } = await runCampaign({
     pool,
     seed,
-    guided,
     failFast: true,
     shouldStop: () => now() - startedAt > timeMs,
   });

@@ -98,7 +98,7 @@ describe('testing mutants with the fuzzer', () => {
         const run = [...requests.add(request)].indexOf(request) + 1;
         const violation = fails(run, enabled) ? { checker: 'durability', message: 'lost', atMs: 0 } : null;
         const reached = three.slice(0, 2 + (run % 2)).map(({ id }) => id);
-        return { outcome: { signatures: [], violation, virtualMs: 0, injected: [] }, reached };
+        return { outcome: { violation, virtualMs: 0, injected: [] }, reached };
       },
     });
     return { details: details(), ignored };

@@ -118,7 +118,7 @@ export function threadsIn(
           message: messageOf(error),
           atMs: 0,
         };
-        return { outcome: { signatures: [], violation, virtualMs: 0, injected: [] }, reached: [] };
+        return { outcome: { violation, virtualMs: 0, injected: [] }, reached: [] };
       }
     },
     close: () => threads.close(),

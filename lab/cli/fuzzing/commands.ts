@@ -18,12 +18,11 @@ export const fuzz = {
     '--no-shrink': 'save failing scenarios as they were generated',
     '--machine <file>':
       'fuzz your own state machine: a module whose default export is the options of `underFaults`',
-    '--no-guided': 'generate every scenario from scratch instead of mutating those that reached new states',
+    '--no-guided': 'has no effect; accepted for compatibility',
   },
   help: `
 Generates clusters of 1 to 5 replicas with random clients and faults of every
-kind, and runs them in the simulator. Scenarios that reach new states are kept
-and mutated into further scenarios. Each kind of violation is reported once,
+kind, and runs them in the simulator. Each kind of violation is reported once,
 with its scenario shrunk as far as possible. Ctrl-C stops fuzzing and saves the
 failures found so far. A run that does not end is reported as a livelock.
 
@@ -76,7 +75,7 @@ export const zoo = {
     '--time <duration>': { help: 'time limit of each campaign', default: '60s' },
     '--seed <n>': { help: 'seed of the first campaign', default: '1' },
     '--jobs <n>': { help: 'number of mutants to test in parallel', default: '1' },
-    '--no-guided': 'generate every scenario from scratch, as in `kontiki fuzz`',
+    '--no-guided': 'has no effect; accepted for compatibility',
     '--no-shrink': 'do not shrink the scenario that caught a mutant',
   },
   help: `

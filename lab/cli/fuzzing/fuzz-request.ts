@@ -13,7 +13,6 @@ export interface FuzzRequest {
   /** The maximum number of runs, or null to run until the time is up. */
   readonly runs: number | null;
   readonly shard: { readonly part: number; readonly of: number };
-  readonly guided: boolean;
   readonly failFast: boolean;
 }
 
@@ -36,7 +35,7 @@ export function readFuzzRequest(args: FuzzArguments, env: CliEnvironment, proble
     problems.push(
       '--seed: required with --shard and --json, because only shards with the same seed can be merged',
     );
-  return { timeMs, seed, jobs, runs, shard, guided: args.guided ?? true, failFast: args.failFast ?? false };
+  return { timeMs, seed, jobs, runs, shard, failFast: args.failFast ?? false };
 }
 
 /** Parses `--shard`, and appends an error to `problems` if it is invalid. */

@@ -5,7 +5,7 @@ import type { FailureRate } from '../../fuzz/counterexample-file.ts';
 import { type Counterexample, formatShardResult } from '../../fuzz/shard-result.ts';
 import { type Shrunk, shrink } from '../../fuzz/shrink.ts';
 import { type WorkerPool, watchdogChecker, workerPool } from '../../fuzz/worker-pool.ts';
-import { formatCount, formatCounted, formatMoment } from '../../report/quantities.ts';
+import { formatCounted, formatMoment } from '../../report/quantities.ts';
 import { type CliEnvironment, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { ProgressLine } from '../progress-line.ts';
@@ -44,9 +44,9 @@ export async function fuzzCommand(args: FuzzArguments, env: CliEnvironment): Pro
         const found = await report(finding, args.shrink === false ? 0 : shrinkMs, args.out, context);
         counterexamples.push({ kind, times: finding.times, ...found });
       }
-      const { seed, guided, shard } = request;
+      const { seed, shard } = request;
       const totals = { runs, virtualMs, injected: Object.fromEntries(injected), counterexamples };
-      const isWritten = json?.write(formatShardResult({ build, seed, guided, shard, ...ending, ...totals }));
+      const isWritten = json?.write(formatShardResult({ build, seed, shard, ...ending, ...totals }));
       if (findings.size > 0) return exitCode.violation;
       if (isWritten === false) return exitCode.labFailed;
       return ending.interrupted ? exitCode.interrupted : exitCode.ok;
@@ -64,7 +64,7 @@ interface FuzzContext {
 }
 
 async function fuzz(
-  { timeMs, seed, runs, shard, jobs, guided, failFast }: FuzzRequest,
+  { timeMs, seed, runs, shard, jobs, failFast }: FuzzRequest,
   { pool, env, signal }: FuzzContext,
 ): Promise<Progress> {
   const progressLine = new ProgressLine(env);
@@ -75,29 +75,24 @@ async function fuzz(
     pool,
     // When `--shard` splits the fuzzing across several machines, give each machine a different seed.
     seed: seed * shard.of + shard.part - 1,
-    guided,
     failFast,
     ...(runs === null ? {} : { runsMax: runs }),
     shouldStop: () => signal.aborted || env.now() - beganAt >= timeMs,
-    onRound: (now) => progressLine.update(() => formatProgress(now, env.now() - beganAt)),
+    onRound: (now) => progressLine.update(() => formatProgress(now)),
   });
   progressLine.clear();
-  const repeatOptions = `--seed ${seed}${guided ? '' : ' --no-guided'}${shard.of === 1 ? '' : ` --shard ${shard.part}/${shard.of}`} --runs ${progress.runs}`;
-  env.print(`${formatProgress(progress, env.now() - beganAt)}\n`);
+  const repeatOptions = `--seed ${seed}${shard.of === 1 ? '' : ` --shard ${shard.part}/${shard.of}`} --runs ${progress.runs}`;
+  env.print(`${formatProgress(progress)}\n`);
   env.print(
     `to repeat on any number of cores: kontiki fuzz ${repeatOptions} --time 1440m (this run used --jobs ${jobs})\n`,
   );
   return progress;
 }
 
-function formatProgress(
-  { runs, virtualMs, signatures, injected, findings }: Progress,
-  wallMs: number,
-): string {
-  const perMinute = Math.round(signatures / Math.max(wallMs / 60_000, 1 / 60));
+function formatProgress({ runs, virtualMs, injected, findings }: Progress): string {
   return (
-    `${formatCounted(runs, 'run')}, ${formatMoment(virtualMs)} of virtual time, ${formatCounted(signatures, 'coverage signature')} ` +
-    `(${formatCount(perMinute)} per minute), ${formatCounted(findings.size, 'kind')} of violation; ${formatInjected(injected)}`
+    `${formatCounted(runs, 'run')}, ${formatMoment(virtualMs)} of virtual time, ` +
+    `${formatCounted(findings.size, 'kind')} of violation; ${formatInjected(injected)}`
   );
 }
 

@@ -70,10 +70,9 @@ function readShard(file: string, env: CliEnvironment, problems: string[]): Shard
 
 /** Returns an error for each result that belongs to another campaign than the first, or repeats a shard. */
 function conflictsOf(shards: readonly Shard[]): string[] {
-  const settingsOf = ({ seed, shard, guided, build }: Shard): string[] => [
+  const settingsOf = ({ seed, shard, build }: Shard): string[] => [
     `seed ${seed}`,
     formatCounted(shard.of, 'shard'),
-    guided ? 'guided fuzzing' : 'unguided fuzzing',
     `build ${build} of Kontiki`,
   ];
   const [first] = shards;

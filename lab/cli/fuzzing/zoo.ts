@@ -64,7 +64,6 @@ export async function zooCommand(args: ArgumentsOf<typeof zoo>, env: CliEnvironm
       requests: Array.from({ length: campaigns }, (_, at) => ({
         seed: seed + at,
         timeMs,
-        guided: args.guided ?? true,
         shrinkMs: at === 0 && args.shrink !== false ? SHRINK_MS : 0,
         threads: Math.max(1, Math.floor(availableParallelism() / jobs)),
       })),

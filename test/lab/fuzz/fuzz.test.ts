@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { bucketOf } from '../../../lab/fuzz/bucket.ts';
 import { runCampaign } from '../../../lab/fuzz/campaign.ts';
 import {
-  type Candidate,
   readDocument,
   type ScenarioDocument,
   type Settings,
@@ -12,7 +11,6 @@ import {
 import { counterexampleFile } from '../../../lab/fuzz/counterexample-file.ts';
 import { restrictToFaultModel } from '../../../lab/fuzz/fault-model.ts';
 import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
-import { mutate } from '../../../lab/fuzz/mutate.ts';
 import type { CandidateOutcome, CandidateRequest } from '../../../lab/fuzz/run-candidate.ts';
 import { shrink } from '../../../lab/fuzz/shrink.ts';
 import { inlinePool, type WorkerPool } from '../../../lab/fuzz/worker-pool.ts';
@@ -20,7 +18,7 @@ import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 
 const violation = { checker: 'log-matching', message: 'n1 and n3 differ at entry 12', atMs: 5 };
-const passingOutcome = { signatures: [], violation: null, virtualMs: 1, injected: [] };
+const passingOutcome = { violation: null, virtualMs: 1, injected: [] };
 
 /** Returns a worker pool that runs nothing, and reports a violation whenever `fails` returns true. */
 function fakePool(
@@ -55,23 +53,10 @@ describe('a fuzzer worker pool', () => {
 });
 
 describe('randomly generated scenarios', () => {
-  it('are valid in over 90% of cases, and their mutations in over 80%', () => {
+  it('are valid in over 90% of cases', () => {
     const random = SimulatedRandom.fromSeed(1);
-    let generated = 0;
-    let validMutations = 0;
-    let last: Candidate = { document: generateScenario(random), seed: 1 };
-    for (let count = 0; count < 300; count += 1) {
-      const document = generateScenario(random);
-      if (readDocument(document) !== null) generated += 1;
-      const mutated = mutate(random, last, document);
-      if (readDocument(mutated.document) !== null) validMutations += 1;
-      last =
-        readDocument(mutated.document) !== null && mutated.document.timeline.length < 12
-          ? mutated
-          : { document, seed: 1 };
-    }
-    expect(generated).toBeGreaterThan(270);
-    expect(validMutations).toBeGreaterThan(240);
+    const documents = Array.from({ length: 300 }, () => generateScenario(random));
+    expect(documents.filter((document) => readDocument(document) !== null).length).toBeGreaterThan(270);
   });
 
   it('parse the same in memory as from their YAML files', () => {
@@ -186,31 +171,16 @@ describe('randomly generated scenarios', () => {
     expect(slower.expect['membership-within']).toBe('140s');
   });
 
-  it('are the same whenever the fuzzer starts from the same seed, including those derived by mutation', async () => {
-    const requestsOf = async (guided: boolean) => {
-      const requests: CandidateRequest[] = [];
-      const pool: WorkerPool = {
-        async runAll(round) {
-          requests.push(...round);
-          // About every eighth run reports a new coverage signature.
-          return round.map(({ seed }) => ({
-            ...passingOutcome,
-            signatures: [seed % 8 === 0 ? `${seed}` : 'already seen'],
-          }));
-        },
-        close: () => Promise.resolve(),
-      };
-      await runCampaign({ pool, seed: 5, guided, runsMax: 150, shouldStop: () => false });
-      return requests;
+  it('depend only on the seed of the campaign, and not on the results of earlier runs', async () => {
+    const requestsOf = async (seed: number, fails: boolean) => {
+      const pool = fakePool(() => fails);
+      await runCampaign({ pool, seed, runsMax: 40, shouldStop: () => false });
+      return pool.asked;
     };
-    const guided = await requestsOf(true);
-    expect(guided).toHaveLength(150);
-    expect(await requestsOf(true)).toEqual(guided);
-    // A mutated scenario usually keeps the seed of its parent.
-    const seedsOf = (requests: readonly CandidateRequest[]): number =>
-      new Set(requests.map(({ seed }) => seed)).size;
-    expect(seedsOf(guided)).toBeLessThan(140);
-    expect(seedsOf(await requestsOf(false))).toBe(150);
+    const requests = await requestsOf(5, false);
+    expect(new Set(requests.map(({ seed }) => seed)).size).toBe(40);
+    expect(await requestsOf(5, true)).toEqual(requests);
+    expect(await requestsOf(6, false)).not.toEqual(requests);
   });
 });
 

@@ -11,7 +11,7 @@ import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 import { temporaryFolder } from '../cli/test-machine.ts';
 
 const scenario = parseScenario({ text: 'duration: 1s', file: 'short.yaml' });
-const passed: CandidateOutcome = { signatures: [], violation: null, virtualMs: 1, injected: [] };
+const passed: CandidateOutcome = { violation: null, virtualMs: 1, injected: [] };
 const failed: CandidateOutcome = { ...passed, violation: { checker: 'a-checker', message: 'no', atMs: 1 } };
 const withSeeds = (...seeds: number[]): CandidateRequest[] => seeds.map((seed) => ({ scenario, seed }));
 

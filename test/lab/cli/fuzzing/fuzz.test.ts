@@ -36,12 +36,18 @@ it('fuzz reports all invalid options at once', async () => {
 it('`kontiki fuzz` runs random scenarios, and prints the injected faults and the command that repeats the same runs', async () => {
   const out = join(temporaryFolder(), 'found');
   const { code, stdout } = await kontiki('fuzz', '--runs', '16', '--seed', '5', '--jobs', '1', '--out', out);
-  expect(stdout).toMatch(
-    /^16 runs, .* of virtual time, \d+ coverage signatures .*, 0 kinds of violation; faults injected: \d+ /,
-  );
+  expect(stdout).toMatch(/^16 runs, .* of virtual time, 0 kinds of violation; faults injected: \d+ /);
   expect(stdout).toContain('kontiki fuzz --seed 5 --runs 16');
   expect(code).toBe(exitCode.ok);
   expect(() => readdirSync(out)).toThrow();
+});
+
+it('`--no-guided` is accepted by `kontiki fuzz` and `kontiki zoo`, and changes nothing', async () => {
+  const fuzz = ['fuzz', '--runs', '1', '--seed', '5', '--jobs', '1', '--out', temporaryFolder()];
+  for (const args of [fuzz, ['zoo', 'no-such-mutant']]) {
+    const { code, stdout, stderr } = await kontiki(...args);
+    expect(await kontiki(...args, '--no-guided')).toMatchObject({ code, stdout, stderr });
+  }
 });
 
 it('`kontiki fuzz --machine` finds a non-deterministic state machine, and refuses a module path that does not exist', async () => {

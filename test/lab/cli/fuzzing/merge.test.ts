@@ -13,7 +13,7 @@ const noRunner = () => Promise.reject(new Error('this test must not run a scenar
 
 function shard(part: number, changes: Partial<ShardResult> = {}): string {
   const totals = { runs: 10, virtualMs: 1_000, wallMs: 500, injected: { crash: 2 }, counterexamples: [] };
-  const campaign = { build: 'abc', seed: 7, guided: true, shard: { part, of: 3 } };
+  const campaign = { build: 'abc', seed: 7, shard: { part, of: 3 } };
   return formatShardResult({ ...campaign, interrupted: false, ...totals, ...changes });
 }
 
@@ -93,7 +93,6 @@ describe('kontiki merge', () => {
     ['b.json: found shard 1/3 again, after a.json', shard(1)],
     ['b.json: found seed 8, expected seed 7 as in a.json', shard(2, { seed: 8 })],
     ['b.json: found 4 shards, expected 3 shards as in a.json', shard(2, { shard: { part: 2, of: 4 } })],
-    ['b.json: found unguided fuzzing, expected guided fuzzing', shard(2, { guided: false })],
     ['b.json: found build def of Kontiki, expected build abc of Kontiki', shard(2, { build: 'def' })],
     ['b.json: found invalid JSON, expected a file that `kontiki fuzz --json` wrote', shard(2).slice(0, 50)],
     ['b.json: found an invalid format', '{"version": 1, "results": []}'],
