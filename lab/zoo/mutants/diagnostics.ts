@@ -42,6 +42,15 @@ export const diagnosticMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'class-instance-is-refused',
+    description: 'A command that is an instance of a class with plain fields cannot be proposed.',
+    source: 'release 0c3e1e1 of Kontiki',
+    file: 'src/common/codec/value-packer.js',
+    edits: [
+      { find: 'this.#instance(value, depth, prototype);', plant: "throw new TypeError('not plain data');" },
+    ],
+  },
+  {
     name: 'hosted-node-gets-no-transport-events',
     description: 'A host does not pass the events of its transport on to its nodes.',
     source: 'found by review of Kontiki',

@@ -73,6 +73,27 @@ export const resourceMutants: readonly Mutant[] = [
     edits: [{ find: 'this.#owner.clientsFull();', plant: 'null;' }],
   },
   {
+    name: 'large-answer-disconnects-its-client',
+    description:
+      'A client that keeps reading is disconnected as soon as more than `queueBytesMax` waits for it.',
+    source: 'found by review of Kontiki',
+    file: 'src/transport/tcp/served-connection.js',
+    edits: [
+      {
+        find: 'this.#socket.write(frame);',
+        plant:
+          "this.#socket.write(frame);\nif (this.#socket.queuedBytes > this.#context.settings.queueBytesMax) this.#socket.destroy('full');",
+      },
+    ],
+  },
+  {
+    name: 'connection-for-each-group',
+    description: 'A client process opens a connection for each group, and so locks itself out at the limit.',
+    source: 'found by review of Kontiki',
+    file: 'src/transport/tcp/dial.js',
+    edits: [{ find: 'if (connection.hasRoom)', plant: 'if (false)' }],
+  },
+  {
     name: 'unlisted-group-stays-quiescent',
     description: 'A quiescent replica does not notice that another host has stopped listing its group.',
     source: 'docs/groups.md',

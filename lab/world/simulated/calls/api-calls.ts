@@ -5,7 +5,7 @@ import type { CallKind, CallsSpec } from '../../../scenario/scenario.ts';
 import type { ExtraCalls } from '../../stage.ts';
 import { abortChange, stepDown, transfer, updateMember } from './admin-calls.ts';
 import { Caller, type CallerOptions } from './caller.ts';
-import { large } from './large-calls.ts';
+import { awaitLargeAnswer, large } from './large-calls.ts';
 import { OwnCallers } from './own-callers.ts';
 import { localRead, pipeline, wait } from './request-calls.ts';
 import { useSession, visit } from './session-calls.ts';
@@ -70,6 +70,7 @@ export class ApiCalls implements ExtraCalls {
   onHealed(): void {
     this.#endsAtMs = 0;
     this.#run(this.#ownCallers.probeAll());
+    if (this.#spec.kinds.includes('large')) this.#run(awaitLargeAnswer(this.#caller));
   }
 
   observe(world: WorldObservation): void {

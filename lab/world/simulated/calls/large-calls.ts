@@ -46,3 +46,28 @@ export async function large(caller: Caller): Promise<void> {
   await caller.record(call, () => caller.callClient(contract, () => send(client, { timeoutMs })));
   await client.close();
 }
+
+/** The time for one attempt. The answer needs many round trips if the socket buffers are small. */
+const ATTEMPT_MS = 4_000;
+
+/** Called when the faults end. Checks that a client that keeps reading gets a large answer. */
+export async function awaitLargeAnswer(caller: Caller): Promise<void> {
+  const { scenario, clients, connect } = caller.options;
+  if (!hasExternalClients(scenario.workload)) return;
+  const withinMs = scenario.expect.recoveryWithinMs;
+  const endsAtMs = caller.nowMs + withinMs;
+  const client = connect(clients.newClientNumber());
+  const query = { kind: 'read', key: '', paddingBytes: 17_000 } as const;
+  const contract = { name: 'a large read', errors: readErrors };
+  for (;;) {
+    const ending = await caller.callClient(contract, () => client.read(query, { timeoutMs: ATTEMPT_MS }));
+    if ('value' in ending) break;
+    if (caller.nowMs >= endsAtMs) {
+      const message = `no large answer reached a client within ${withinMs} ms after the faults: ${ending.error}`;
+      caller.report('serves-own-callers', message);
+      break;
+    }
+    await caller.sleep(scenario.cluster.heartbeatMs);
+  }
+  await client.close();
+}

@@ -25,6 +25,9 @@ export const proposeErrors: readonly ErrorClass[] = [
 ];
 export const sessionErrors: readonly ErrorClass[] = [...proposeErrors, SessionExpired];
 
+/** Some commands are proposed as class instances, which must arrive as their fields. */
+class Command {}
+
 /** Starts several reads and commands on one replica in one turn. Some are aborted or time out early. */
 export async function pipeline(caller: Caller): Promise<void> {
   const replica = caller.mostlyLeader();
@@ -52,7 +55,10 @@ export function request(
           node.read(call, { ...options, consistency }),
         )
       : caller.call(replica, { name: 'propose()', errors: proposeErrors, endsWithinMs }, (node) =>
-          node.propose(call, { ...options, ...routing }),
+          node.propose(call.value % 4 === 0 ? Object.assign(new Command(), call) : call, {
+            ...options,
+            ...routing,
+          }),
         ),
   );
 }
