@@ -10,7 +10,7 @@ import {
   transferLeadership,
 } from './election/leadership-transfer.ts';
 import { endLeadershipTransfer } from './election/ongoing-leadership-transfer.ts';
-import { becomeFollower } from './election/roles.ts';
+import { becomeFollower, setLeader } from './election/roles.ts';
 import { onDiskHasSpace, onDiskNearlyFull, onStalled, onUnstalled, setIsolated } from './election/stall.ts';
 import { onStallTimeout } from './election/stalled-leader.ts';
 import type { Stalled } from './event.ts';
@@ -275,13 +275,14 @@ export class Raft {
 
   /**
    * Reports that a write failed, along with all later ones, so the state of the disk is unknown. A leader
-   * steps down, and the core ignores all further input. The embedder must reopen the storage and create a new
-   * core.
+   * steps down, a follower forgets its leader, and the core ignores all further input. The embedder must reopen
+   * the storage and create a new core.
    */
   writeFailed(now: number): void {
     if (!this.#begin(now)) return;
     const { state } = this.#context;
     becomeFollower(this.#context, state.hardState.term, 'a write failed');
+    setLeader(this.#context, null);
     state.failed = true;
     state.timers = { ...noTimers };
     this.#context.effects = this.#context.effects.filter(({ kind }) => kind === 'event');

@@ -275,6 +275,14 @@ describe('after a failed write', () => {
     expect(n1.state.hardState.term).toBe(2);
   });
 
+  test('a follower reports that it knows no leader', () => {
+    const n1 = follower();
+    heartbeat(n1, 'n2', 1, 1);
+    n1.core.writeFailed(n1.now);
+    n1.drain();
+    expect(n1.events.at(-1)).toEqual({ kind: 'leader-changed', term: 1, leader: null });
+  });
+
   test('a pending acknowledgement is never sent', () => {
     const n1 = follower();
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]);
