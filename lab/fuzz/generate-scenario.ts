@@ -55,7 +55,9 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
     random,
     withCalls(random, withDamage(random, withHosts(random, document))),
   );
-  return restrictToFaultModel(withDivergence(random, withDrills(random, withTcp(random, extended))));
+  const all = withDivergence(random, withDrills(random, withTcp(random, extended)));
+  const bounded = 'limits' in all.cluster ? { 'memory-bounded': true } : {};
+  return restrictToFaultModel({ ...all, expect: { ...all.expect, ...bounded } });
 }
 
 /**

@@ -15,6 +15,7 @@ export interface ExternalClient {
     query: KvQuery,
     options: RequestOptions & { readonly consistency?: 'local' | undefined },
   ): Promise<KvResult>;
+  waitForLeader(options: RequestOptions): Promise<{ readonly id: NodeId }>;
   close(): Promise<void>;
 }
 

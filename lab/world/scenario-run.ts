@@ -220,6 +220,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     for (const monitor of this.#monitors) monitor.runFinalChecks(evidence);
     const vacuous = this.#findVacuousRun();
     await stage.checkAtRest?.();
+    await stage.checkPromptService?.();
     await stage.checkDirectories?.();
     if (vacuous !== null) stage.found(vacuous);
   }

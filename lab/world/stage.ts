@@ -62,6 +62,8 @@ export interface Stage {
   finish(): Violation | null | Promise<Violation | null>;
   /** Keeps the cluster running after the clients have stopped, and checks that everything returns to its bound. */
   checkAtRest?(): Promise<void>;
+  /** Removes all delays for a while, and checks that calls then wait for no timer. */
+  checkPromptService?(): Promise<void>;
   /** Checks the data directories with the offline tools, and runs the drills. This may replace the cluster. */
   checkDirectories?(): Promise<void>;
   readonly results: readonly CheckerResult[];

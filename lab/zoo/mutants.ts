@@ -1,6 +1,7 @@
 import type { Mutant } from './mutant.ts';
 import { callMutants } from './mutants/calls.ts';
 import { clientMutants } from './mutants/clients.ts';
+import { conductMutants } from './mutants/conduct.ts';
 import { connectionMutants } from './mutants/connections.ts';
 import { diagnosticMutants } from './mutants/diagnostics.ts';
 import { electionMutants } from './mutants/election.ts';
@@ -23,6 +24,7 @@ import { transportMutants } from './mutants/transport.ts';
 export const mutants: readonly Mutant[] = [
   ...callMutants,
   ...clientMutants,
+  ...conductMutants,
   ...connectionMutants,
   ...diagnosticMutants,
   ...electionMutants,

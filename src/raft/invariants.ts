@@ -217,6 +217,7 @@ function checkLogEnds(state: RaftState, check: Check): void {
   const { log, durable, hardState, configurations } = state;
   const first = firstCachedIndex(log);
   check(log.floorIndex <= log.lastIndex, 'floorIndex <= lastIndex', log.floorIndex, log.lastIndex);
+  check(first > log.floorIndex, 'compacted entries are not cached', first, log.floorIndex);
   check(first <= durable.index + 1, 'entries that are not durable are cached', first, durable.index);
   check(lastTerm(log) <= hardState.term, 'last log term <= term', lastTerm(log), hardState.term);
   const lastCached = log.cache[log.cache.length - 1];

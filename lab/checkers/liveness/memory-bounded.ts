@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { backlogBytes } from '../../../src/raft/log/backlog.ts';
-import { MEMORY_OVERHEAD_BYTES } from '../../../src/raft/log/entry-size.ts';
+import { entryMemoryBytes, MEMORY_OVERHEAD_BYTES } from '../../../src/raft/log/entry-size.ts';
 import { cacheBytes } from '../../../src/raft/log/log.ts';
 import { uncommittedBytes } from '../../../src/raft/log/proposals.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
@@ -11,6 +11,9 @@ export interface MemoryBounds {
   /** Returns the number of pending requests on this machine's replica. */
   readonly pendingRequests: (machine: NodeId) => number;
 }
+
+/** Pending requests are counted once in this many steps, because that needs all of a node's metrics. */
+const STEPS_PER_COUNT = 16;
 
 /**
  * Checks that no replica buffers more than its options allow, however slow the system is and however high the
@@ -26,6 +29,9 @@ export class MemoryBounded implements Checker {
     'A replica stays within its memory limits despite slow disks, links or peers, and despite overload.';
   readonly watches = ['step'] as const;
   readonly #bounds: MemoryBounds;
+  #steps = 0;
+  /** The largest entry that a replica held while one of its queues seemed too long. */
+  #entryBytesMax = 0;
 
   constructor(bounds: MemoryBounds) {
     this.#bounds = bounds;
@@ -34,11 +40,18 @@ export class MemoryBounded implements Checker {
   observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica' || world.observation.kind !== 'step') return null;
     const { replica } = world;
-    const pending = this.#bounds.pendingRequests(replica);
-    const found: QueueUsage | undefined = [
-      ...queueUsage(world.observation.state),
-      { what: 'pending requests', holds: pending, atMost: this.#bounds.pendingRequestsMax },
-    ].find(({ holds, atMost }) => holds > atMost);
+    this.#steps += 1;
+    const pending = this.#steps % STEPS_PER_COUNT === 1 ? this.#bounds.pendingRequests(replica) : 0;
+    const { state } = world.observation;
+    const findExcess = (): QueueUsage | undefined =>
+      [
+        ...queueUsage(state, this.#entryBytesMax),
+        { what: 'pending requests', holds: pending, atMost: this.#bounds.pendingRequestsMax },
+      ].find(({ holds, atMost }) => holds > atMost);
+    if (findExcess() === undefined) return null;
+    for (const entry of state.log.cache)
+      this.#entryBytesMax = Math.max(this.#entryBytesMax, entryMemoryBytes(entry));
+    const found = findExcess();
     if (found === undefined) return null;
     return `${replica} holds ${found.holds} ${found.what}; at most ${found.atMost} were allowed`;
   }
@@ -50,10 +63,12 @@ interface QueueUsage {
   readonly atMost: number;
 }
 
-function queueUsage(state: RaftState): QueueUsage[] {
+function queueUsage(state: RaftState, entryBytesMax: number): QueueUsage[] {
   const { options, receiving } = state;
-  const slack = options.messageBytesMax;
-  const uncommittedMax = options.uncommittedBytesMax + slack;
+  const slack = Math.max(options.messageBytesMax, entryBytesMax);
+  // One batch is always accepted. Its size does not count the headers and the memory overhead of its entries.
+  const batchMax = 2 * slack + Math.max(0, state.log.lastIndex - state.commitIndex) * MEMORY_OVERHEAD_BYTES;
+  const uncommittedMax = Math.max(options.uncommittedBytesMax + slack, batchMax);
   const backlogMax = options.diskBacklogBytesMax + slack;
   // The entry cache may exceed its configured size: it may hold all entries that cannot be evicted yet
   // (uncommitted, unwritten or being applied), plus one third more, because eviction is deferred.

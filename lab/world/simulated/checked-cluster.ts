@@ -13,6 +13,7 @@ import type { KvClients } from '../../workload/kv-clients.ts';
 import type { ServingCluster } from '../client-target.ts';
 import { connectionsBounded, eventsAtMost, framesIntact, scrubRepairs } from '../expectations.ts';
 import type { ExtraCalls, ObservedReplicas, Stage } from '../stage.ts';
+import { removeDelays } from './calls/prompt-service.ts';
 import { CheckedGroup, type KvCluster } from './checked-group.ts';
 import { SimulatedCluster } from './cluster.ts';
 import { Drills } from './drills/drills.ts';
@@ -294,6 +295,15 @@ export class CheckedCluster implements Stage {
       : await findUnscrubbed(this.#first.scenario, this.cluster, random, runUntil);
     if (message !== null && !this.#isOver) this.found({ checker: scrubRepairs, message, atMs: this.nowMs });
     if (!this.#isOver) await this.#drills.finish();
+  }
+
+  async checkPromptService(): Promise<void> {
+    const { calls } = this.#first;
+    if (calls === undefined || this.#violation !== null) return;
+    const restoreDelays = removeDelays(this.cluster);
+    calls.startPromptCalls();
+    await this.runUntil(Number.POSITIVE_INFINITY, () => calls.whyNotIdle === null);
+    restoreDelays();
   }
 
   #sampleHosts(): void {

@@ -1,6 +1,7 @@
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Checker, Violation } from '../../checkers/checker.ts';
 import { CheckerSet } from '../../checkers/checker-set.ts';
+import { conductCheckers } from '../../checkers/conduct-checkers.ts';
 import { FormerCluster } from '../../checkers/durability/rebuild.ts';
 import { RestartReplay } from '../../checkers/durability/restart-replay.ts';
 import { clusterCheckers, replicaCheckers } from '../../checkers/scenario-checkers.ts';
@@ -115,6 +116,7 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
       ),
       ...(this.former === null ? [] : [this.former]),
       ...checkers,
+      ...conductCheckers(scenario, (machine) => cluster.machine(machine).nodeOf(name)),
     ]);
     this.checkers = this.scenarioCheckers;
   }

@@ -60,7 +60,7 @@ export class Closing {
   #poll(): void {
     if (!this.#process.alive) return;
     const reason = this.#whyStillAlive();
-    if (reason !== null && this.#remainingMs > 0) this.#schedulePoll();
+    if (reason !== null && this.#remainingMs > 0 && !this.#isSettled) this.#schedulePoll();
     else this.#ended(reason);
   }
 

@@ -7,6 +7,7 @@ import { abortChange, stepDown, transfer, updateMember } from './admin-calls.ts'
 import { Caller, type CallerOptions } from './caller.ts';
 import { awaitLargeAnswer, large } from './large-calls.ts';
 import { OwnCallers } from './own-callers.ts';
+import { checkPromptService } from './prompt-service.ts';
 import { localRead, pipeline, wait } from './request-calls.ts';
 import { useSession, visit } from './session-calls.ts';
 import { setUp } from './setup-calls.ts';
@@ -71,6 +72,11 @@ export class ApiCalls implements ExtraCalls {
     this.#endsAtMs = 0;
     this.#run(this.#ownCallers.probeAll());
     if (this.#spec.kinds.includes('large')) this.#run(awaitLargeAnswer(this.#caller));
+  }
+
+  /** Starts the calls that must not wait for a timer. They have ended once `whyNotIdle` is null. */
+  startPromptCalls(): void {
+    this.#run(checkPromptService(this.#caller));
   }
 
   observe(world: WorldObservation): void {

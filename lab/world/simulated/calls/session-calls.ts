@@ -59,7 +59,12 @@ async function proposeWithRetry(
     if (session.lastSequence > lastSequence) sequence = session.lastSequence;
     return answer;
   });
-  if ('value' in first || !session.unanswered.includes(sequence)) return first;
+  const isUnanswered = session.unanswered.includes(sequence);
+  const isUnknown =
+    'error' in first && first.error instanceof OutcomeUnknown && first.error.reason === 'timed-out';
+  if (sequence > 0 && ('value' in first ? isUnanswered : isUnknown && !isUnanswered))
+    caller.report('outcome-is-true', `session.unanswered on ${replica} is wrong about sequence ${sequence}`);
+  if ('value' in first || !isUnanswered) return first;
   const { timeoutMs } = caller.options.scenario.workload;
   const retry = { name: 'session.retry()', errors: sessionErrors, endsWithinMs: timeoutMs };
   const second = await caller.call(replica, retry, (node) =>
