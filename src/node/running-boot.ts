@@ -55,7 +55,14 @@ export class RunningBoot {
     const settings = { ...parts.settings, clock: this.#clock };
     this.negotiation = new Negotiation(this.state, actions.send);
     this.agreement = new VersionAgreement(this.state, this.#clock, this.negotiation, parts, actions);
-    this.admission = new VersionAdmission(this.state, this.negotiation, this.agreement, parts, actions);
+    this.admission = new VersionAdmission(
+      this.state,
+      this.#clock,
+      this.negotiation,
+      this.agreement,
+      parts,
+      actions,
+    );
     this.startup = new ClusterStartup(boot, settings, actions);
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
     this.forwarding = new Forwarding(
@@ -114,6 +121,7 @@ export class RunningBoot {
   end(): void {
     this.forwarding.stop();
     this.agreement.stop();
+    this.admission.stop();
     this.#clock.end();
     this.startup.stop();
     this.repair.stop();

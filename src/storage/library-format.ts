@@ -34,8 +34,10 @@ export interface ActiveVersions extends Versions {
 
 /** The versions of a log without an activation. */
 export const initialVersions: ActiveVersions = { format: 1, stateMachine: 1, index: 0 };
+/** The first `format` that has library tables. */
+export const TABLES_FORMAT = 2;
 /** The highest `format` that this release supports. */
-export const FORMAT_MAX = 2;
+export const FORMAT_MAX = TABLES_FORMAT;
 /** The highest version that can be stored. */
 export const VERSION_MAX = 0xffff;
 

@@ -1,4 +1,5 @@
-import type { MemberId } from '../../raft/identity.ts';
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import { type MemberId, sameMember } from '../../raft/identity.ts';
 import { isMember } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { Envelope } from '../../raft/message.ts';
@@ -20,33 +21,48 @@ export interface VersionAdmissionParts {
   readonly membership: { reconsider(): void };
 }
 
+/** The queries for one membership change. */
+interface Inquiry {
+  /** The round of queries that began when the change was first checked. */
+  readonly round: number;
+  isAsked: boolean;
+  /** True once a server has had an election timeout to report. */
+  isOverdue: boolean;
+}
+
 /**
  * Keeps a server that lacks the active versions from being added, by an operator or as the automatic replacement
  * of a wiped member. See `VersionAgreement` for the races.
  *
- * Before the first activation, servers are added without a report, because earlier releases send none. A server
- * that lacks version 1 then stops at its first command, so it does not catch up and the change is aborted.
+ * Earlier releases send no report. Before the first activation, a server that was asked and stays silent is
+ * therefore added. A leader whose state machine has only version 1 does not ask at all.
  */
 export class VersionAdmission {
   readonly #state: RaftState;
+  readonly #clock: Clock;
   readonly #negotiation: Negotiation;
   readonly #agreement: VersionAgreement;
   readonly #parts: VersionAdmissionParts;
   readonly #actions: BootActions;
-  /** The round of queries that began when each membership change was first checked. */
-  readonly #rounds = new WeakMap<object, number>();
-  /** The latest of those rounds in which a change has waited for a report. */
+  readonly #inquiries = new WeakMap<object, Inquiry>();
+  /** The latest round in which a change has waited for a report. */
   #awaitedRound = 0;
   #knewVersions = false;
+  readonly #timers = new Set<TimerHandle>();
+  /** The servers to ask after the next drain, which gives the transport the addresses from their join requests. */
+  readonly #toAsk: MemberId[] = [];
 
+  /** @param clock - The clock of the boot. */
   constructor(
     state: RaftState,
+    clock: Clock,
     negotiation: Negotiation,
     agreement: VersionAgreement,
     parts: VersionAdmissionParts,
     actions: BootActions,
   ) {
     this.#state = state;
+    this.#clock = clock;
     this.#negotiation = negotiation;
     this.#agreement = agreement;
     this.#parts = parts;
@@ -61,12 +77,23 @@ export class VersionAdmission {
    * @param change - Identifies the requested change across calls.
    */
   obstacleTo(server: MemberId, change: object): AdmissionObstacle | null {
-    const round = this.#rounds.get(change) ?? this.#negotiation.beginRound();
-    this.#rounds.set(change, round);
-    const obstacle = this.#judge(server, (report) => report.round >= round);
-    if (obstacle?.kind === 'unreported' && round > this.#awaitedRound) {
-      this.#awaitedRound = round;
+    const inquiry = this.#inquiries.get(change) ?? {
+      round: this.#negotiation.beginRound(),
+      isAsked: false,
+      isOverdue: false,
+    };
+    this.#inquiries.set(change, inquiry);
+    const obstacle = this.#judge(server, (report) => report.round >= inquiry.round, inquiry.isOverdue);
+    if (obstacle?.kind === 'unreported' && !inquiry.isAsked) {
+      inquiry.isAsked = true;
+      this.#awaitedRound = Math.max(this.#awaitedRound, inquiry.round);
       this.#negotiation.ask(server);
+      const timer = this.#clock.setTimer(this.#state.options.electionTimeoutMaxMs, () => {
+        this.#timers.delete(timer);
+        inquiry.isOverdue = true;
+        this.#parts.membership.reconsider();
+      });
+      this.#timers.add(timer);
     }
     return obstacle;
   }
@@ -82,30 +109,44 @@ export class VersionAdmission {
     if (message.kind !== 'JoinRequest') return false;
     const isCurrent = (report: PeerReport): boolean =>
       report.from.boot === from.boot && report.round >= this.#awaitedRound;
-    const obstacle = this.#judge(from, isCurrent);
+    const wasAsked = this.#state.newcomers.some(
+      ({ member, boot }) => sameMember(member, from) && boot === from.boot,
+    );
+    const isSilent = wasAsked && this.#negotiation.reportOf(from)?.from.boot !== from.boot;
+    const obstacle = this.#judge(from, isCurrent, isSilent);
     if (obstacle === null) return false;
     const heldAs = obstacle.kind === 'unsupported' ? 'waiting-for-operator' : 'waiting-for-change';
     this.#actions.input((now, core) => core.receive(now, envelope, heldAs));
-    if (obstacle.kind === 'unreported') this.#negotiation.ask(from);
+    if (obstacle.kind === 'unreported') this.#toAsk.push(from);
     return true;
   }
 
   /** Called after each batch of the Raft core's effects. */
   afterDrain(): void {
+    if (this.#toAsk.length > 0) for (const server of this.#toAsk.splice(0)) this.#negotiation.ask(server);
     const knowsVersions = this.#agreement.required !== null;
     if (knowsVersions && !this.#knewVersions) this.#parts.membership.reconsider();
     this.#knewVersions = knowsVersions;
   }
 
-  #judge(server: MemberId, isCurrent: (report: PeerReport) => boolean): AdmissionObstacle | null {
+  stop(): void {
+    for (const timer of this.#timers) this.#clock.clearTimer(timer);
+  }
+
+  /** @param isSilent - Whether the server has had the time to report. */
+  #judge(
+    server: MemberId,
+    isCurrent: (report: PeerReport) => boolean,
+    isSilent: boolean,
+  ): AdmissionObstacle | null {
     const state = this.#state;
     const hasVersions = this.#parts.versions.support.stateMachine.max > 1;
     if (!hasVersions || state.role !== 'leader' || isMember(currentConfiguration(state), server)) return null;
     const { required } = this.#agreement;
     if (required === null) return { kind: 'own-term' };
-    if (required.format === initialVersions.format) return null;
     const report = this.#negotiation.reportOf(server);
     if (report === null || !isCurrent(report)) {
+      if (isSilent && required.format === initialVersions.format) return null;
       const why = `${server.id} did not report support for version ${required.stateMachine} of the state machine`;
       return { kind: 'unreported', why };
     }

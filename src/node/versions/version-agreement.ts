@@ -6,7 +6,7 @@ import type { Position } from '../../raft/log/entry.ts';
 import { members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { encodeActivation, FORMAT_MAX, type Versions } from '../../storage/library-format.ts';
+import { encodeActivation, TABLES_FORMAT, type Versions } from '../../storage/library-format.ts';
 import type { BootActions } from '../boot.ts';
 import { leaderOf } from '../leader.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
@@ -27,6 +27,8 @@ interface Poll {
   readonly version: number;
   readonly round: number;
   readonly beganAt: number;
+  /** The poll is repeated if it takes longer than this, because its first reports may be out of date. */
+  readonly limitMs: number;
   /** How often the silent members have been asked. */
   queries: number;
 }
@@ -41,7 +43,8 @@ const BACKOFF_MAX = 32;
  *
  * - **A member is added before the entry.** The reports are checked against the latest configuration in the
  *   leader's log, in the same step in which the entry is appended. The entry commits only together with that
- *   configuration. An abort restores the configuration from before the change, so those members count too.
+ *   configuration. While a change is running, the members from before it count too, because an abort restores
+ *   them. So do those of its target, because a new learner is listed only once the new voters have caught up.
  * - **A member is added after the entry.** `VersionAdmission` checks it against `required`, which includes an
  *   entry that is not applied yet.
  * - **A member is removed.** The members are listed anew after every step, so it stops holding up the switch.
@@ -49,8 +52,9 @@ const BACKOFF_MAX = 32;
  *   entry, so it neither activates nor admits until it has applied the first entry of its own term. A deposed
  *   leader's entry survives only with the log that preceded it, and so with the configuration that was polled.
  * - **A member restarts.** Its report is void once the leader hears from the new boot, and a poll that took
- *   longer than an election timeout is repeated. No protocol can prevent a rollback just after a member has
- *   reported. That member stops at the entry (`AppliedVersions`), and runs again once it is upgraded.
+ *   longer than an election timeout is repeated. Each repetition gets twice the time, because a distant learner
+ *   may never answer faster. No protocol can prevent a rollback just after a member has reported. That member
+ *   stops at the entry (`AppliedVersions`), and runs again once it is upgraded.
  *
  * Versions play no part in elections, so a switch cannot cost the cluster its leader.
  */
@@ -185,11 +189,12 @@ export class VersionAgreement {
   #pollFor(version: number): void {
     const poll = this.#poll;
     const isComplete = poll !== null && this.#silentMembers().length === 0;
-    const isOutdated =
-      isComplete && this.#clock.now() - poll.beganAt > this.#state.options.electionTimeoutMaxMs;
+    const isOutdated = isComplete && this.#clock.now() - poll.beganAt > poll.limitMs;
     if (poll?.version !== version || isOutdated) {
       this.#endPoll();
-      this.#poll = { version, round: this.#negotiation.beginRound(), beganAt: this.#clock.now(), queries: 0 };
+      const limitMs = isOutdated ? 2 * poll.limitMs : this.#state.options.electionTimeoutMaxMs;
+      const round = this.#negotiation.beginRound();
+      this.#poll = { version, round, beganAt: this.#clock.now(), limitMs, queries: 0 };
       this.#askSilentMembers(this.#poll);
       // This replica's own report is already there, and may decide the poll.
       this.#advance();
@@ -237,8 +242,10 @@ export class VersionAgreement {
 
   #members(): MemberId[] {
     const listed = members(currentConfiguration(this.#state));
-    const before = this.#state.change === null ? [] : members(this.#state.change.before);
-    return [...listed, ...before.filter((member) => !listed.some((one) => sameMember(one, member)))];
+    const { change } = this.#state;
+    if (change === null) return listed;
+    const all = [...listed, ...members(change.before), ...change.plan.target.learners];
+    return all.filter((member, at) => all.findIndex((one) => sameMember(one, member)) === at);
   }
 
   /** Returns the members that have not answered the current poll in their current boot. */
@@ -270,4 +277,4 @@ export class VersionAgreement {
 }
 
 /** A state machine version is stored in a library table, so activating one also activates that format. */
-const versionsOf = (stateMachine: number): Versions => ({ format: FORMAT_MAX, stateMachine });
+const versionsOf = (stateMachine: number): Versions => ({ format: TABLES_FORMAT, stateMachine });

@@ -164,6 +164,16 @@ describe('activateVersion', () => {
   );
 
   it(
+    'succeeds although every report takes longer than an election timeout',
+    Deployment.test(oneToTwo, async (cluster) => {
+      cluster.fate = (message) => (extensionIn(message) === null ? undefined : cluster.sleep(600));
+      await cluster.leader.activateVersion(2);
+      await cluster.settle();
+      expect(cluster.active).toEqual([2, 2, 2]);
+    }),
+  );
+
+  it(
     'fails with NotLeader or Closed if the leader steps down or stops during the poll',
     Deployment.test(oneToTwo, async (cluster) => {
       cluster.fate = (message) => (extensionIn(message) === null ? undefined : 0);

@@ -74,9 +74,58 @@ describe('a server that lacks the active version', () => {
     Deployment.test(oneToTwo, async (cluster) => {
       await cluster.start('d');
       await cluster.sleep(1_000);
+      const change = cluster.leader.changeMembership(addD);
       const activation = cluster.leader.activateVersion(2).catch((error: unknown) => error);
-      await cluster.leader.changeMembership(addD);
+      await change;
       expect(await activation).toMatchObject({ reason: 'unsupported-version', members: ['d'] });
+    }),
+  );
+
+  it(
+    'blocks the activation if a running change will add it as a learner once a new voter has caught up',
+    Deployment.test(oneToTwo, async (cluster) => {
+      const { leader } = cluster;
+      await cluster.start('d');
+      await cluster.start('e', oneToTwo);
+      await cluster.sleep(1_000);
+      // The new voter has none of the log, so it refuses the first entries. It cannot catch up if the refusal is lost.
+      cluster.fate = (message) =>
+        message.kind === 'AppendEntriesResponse' && !message.accepted ? 0 : undefined;
+      const change = leader.changeMembership({ add: [{ id: 'd', role: 'learner' }, { id: 'e' }] });
+      await cluster.until(() => leader.status().configuration.learners.length > 0);
+      const outcome = await leader.activateVersion(2).catch((error: unknown) => error);
+      cluster.fate = () => undefined;
+      await change;
+      expect(outcome).toMatchObject({ reason: 'unsupported-version', members: ['d'] });
+    }),
+  );
+
+  it.each(['voter', 'learner'] as const)('cannot be added as a %s before the first activation', (role) =>
+    Deployment.test(oneToTwo, async (cluster) => {
+      const outcome = cluster.leader
+        .changeMembership({ add: [{ id: 'd', role }] })
+        .catch((error: unknown) => error);
+      await cluster.start('d', { min: 2, max: 2 });
+      expect(await outcome).toMatchObject({
+        reason: 'unsupported-version',
+        message: expect.stringMatching(/d supports only version 2 of the state machine, not version 1/),
+      });
+    })(),
+  );
+
+  it(
+    'does not replace a wiped member before the first activation',
+    Deployment.test(oneToTwo, async (cluster) => {
+      const { leader } = cluster;
+      const { id } = cluster.followers[0];
+      const { configuration } = leader.status();
+      await cluster.stop(id);
+      await cluster.sleep(10_000);
+      cluster.storages.delete(id);
+      await cluster.start(id, { min: 2, max: 2 });
+      await cluster.sleep(10_000);
+      expect(leader.status().configuration).toEqual(configuration);
+      expect(leader.status().newcomers).toMatchObject([{ answer: 'waiting-for-operator' }]);
     }),
   );
 
@@ -98,7 +147,7 @@ describe('a server that lacks the active version', () => {
   );
 
   it(
-    'stops while it catches up if no version has been activated, so it never becomes a voter',
+    "stops while it catches up if the leader's state machine declares no versions",
     Deployment.test(
       undefined,
       async (cluster) => {
@@ -116,3 +165,18 @@ describe('a server that lacks the active version', () => {
     ),
   );
 });
+
+it(
+  'a server that never reports, like an earlier release, is added or replaced before the first activation',
+  Deployment.test(oneToTwo, async (cluster) => {
+    const { leader } = cluster;
+    const { id } = cluster.followers[0];
+    cluster.fate = (message) => (extensionIn(message) === null ? undefined : 0);
+    await cluster.start('d');
+    await leader.changeMembership(addD);
+    cluster.storages.delete(id);
+    await cluster.start(id);
+    await cluster.settle();
+    expect(leader.status().configuration.retired).toMatchObject([{ id }]);
+  }),
+);
