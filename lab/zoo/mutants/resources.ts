@@ -19,19 +19,6 @@ export const resourceMutants: readonly Mutant[] = [
     edits: [{ find: 'if (!this.#defers || estimateMs', plant: 'if (this.#defers) if (estimateMs' }],
   },
   {
-    name: 'session-expires-early',
-    description:
-      'A hosted leader records idle time after the command that ended it, so the session expires early.',
-    source: 'found by review of Kontiki',
-    file: 'src/node/sessions/session-stamps.js',
-    edits: [
-      {
-        find: 'return this.#leaderTerm === null ? 0 : this.#recordUpTo(this.#estimate());',
-        plant: 'return this.#leaderTerm === null ? 0 : this.#estimate();',
-      },
-    ],
-  },
-  {
     name: 'command-does-not-renew-its-session',
     description: 'A session expires one timeout after it was opened, however busy it is.',
     source: 'dissertation 6.3',

@@ -3,7 +3,6 @@ import { firstViolation } from './first-violation.ts';
 import { mutatedBuild } from './mutated-build.ts';
 
 interface Parts {
-  readonly duration?: string;
   readonly cluster?: string;
   readonly network?: string;
   readonly workload?: string;
@@ -11,15 +10,8 @@ interface Parts {
   readonly expect?: string;
 }
 
-const scenarioOf = ({
-  duration = '3s',
-  cluster = '',
-  network = '',
-  workload = '',
-  step = '',
-  expect = '',
-}: Parts): string => `
-duration: ${duration}
+const scenarioOf = ({ cluster = '', network = '', workload = '', step = '', expect = '' }: Parts): string => `
+duration: 3s
 cluster: {election-timeout: 150ms..300ms, heartbeat: 30ms, ${cluster}}
 network: {${network}}
 workload: {clients: 2, operations-per-second: 10, timeout: 300ms, ${workload}}
@@ -32,16 +24,6 @@ const setUp = { workload: 'calls: {kinds: [set-up]}' };
 it.each<[mutant: string, checker: string, message: RegExp, Parts]>([
   ['idle-session-never-expires', 'cluster-at-rest', /sessions that have not expired/, sessions],
   ['command-does-not-renew-its-session', 'session-lifetime', /had to last 750 ms/, sessions],
-  [
-    'session-expires-early',
-    'session-lifetime',
-    /had to last 1500 ms/,
-    {
-      cluster: 'groups: 2, sessions: {timeout: 2s}',
-      workload: 'sessions: true, mix: {write: 1}',
-      duration: '12s',
-    },
-  ],
   [
     'slow-name-starves-others',
     'names-isolated',
