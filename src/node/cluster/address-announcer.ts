@@ -88,8 +88,6 @@ export class AddressAnnouncer {
     for (const timer of [this.#timer, this.#probeTimer]) {
       if (timer !== null) this.#settings.clock.clearTimer(timer);
     }
-    this.#timer = null;
-    this.#probeTimer = null;
   }
 
   /**
