@@ -113,11 +113,7 @@ export class Program<Command, Result, Query, Answer> {
       if (this.#nodes.get(group) === node) this.#nodes.delete(group);
       this.reconcile(group);
     };
-    let hasStopped = false;
     const observer: Observer = (observation) => {
-      // An `apply` call can outlive its node. The checkers would attribute it to the group's next node.
-      if (hasStopped && observation.kind === 'applied') return;
-      hasStopped ||= observation.kind === 'stopped';
       options.observer?.(observation);
       if (observation.kind === 'stopped' && observation.error !== null) this.#after(REOPEN_DELAY_MS, reopen);
     };
