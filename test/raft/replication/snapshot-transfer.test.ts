@@ -603,19 +603,22 @@ describe('snapshot transfer in a cluster', () => {
     expectCaughtUp(cluster);
   });
 
-  test('loaded entries are not sent if the log was compacted up to the first of them meanwhile', () => {
+  test('a removed peer is sent no loaded entries if the log was compacted up to the first of them', () => {
     const cluster = loading();
     const n1 = cluster.replica('n1');
+    // A removed peer gets no snapshot, so the compaction does not cancel its load.
+    cluster.core('n1').proposeMembership(cluster.now, { remove: ['n3'] }, null);
+    for (let round = 0; round < 4; round += 1) {
+      cluster.persist('n1');
+      cluster.run(10);
+    }
     cluster.compact('n1', 3);
+    const peer = cluster.core('n1').state.progress.find(({ member }) => member.id === 'n3');
+    expect(peer).toMatchObject({ departing: expect.any(Object), loading: n1.loads[0]?.loadId });
     // The disk still has the entries, because the compaction is not durable yet.
     cluster.finishLoad(n1);
     cluster.drain(n1);
-    expect(cluster.network.filter(({ message }) => message.kind === 'AppendEntries')).toEqual([]);
-    n1.disk.persistsAtOnce = true;
-    cluster.persist('n1');
-    cluster.run(1000);
-    expect(phases(n1)).toEqual(['n3 3 begun', 'n3 3 completed']);
-    expectCaughtUp(cluster);
+    expect(cluster.network.filter(({ to }) => to.id === 'n3')).toEqual([]);
   });
 
   test('the peer catches up even if the leader keeps compacting under load', () => {
