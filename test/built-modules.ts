@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'vitest/config';
 
@@ -22,7 +22,8 @@ export function builtModules(): Plugin {
       const source = await this.resolve(specifier, importer, options);
       if (source === null || !source.id.endsWith('.ts')) return source;
       const built = join(root, 'dist', relative(root, source.id)).replace(/\.ts$/, '.js');
-      return existsSync(built) ? built : source;
+      // Module ids have forward slashes on every platform.
+      return existsSync(built) ? built.replaceAll(sep, '/') : source;
     },
   };
 }

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defaultRaftOptions } from 'kontiki';
 import { expect, it } from 'vitest';
@@ -14,7 +14,7 @@ const pages = [
   ...readdirSync(root).filter((file) => file.endsWith('.md')),
   ...readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.md'))
-    .map((file) => join('docs', file)),
+    .map((file) => `docs/${file.replaceAll(sep, '/')}`),
 ];
 
 /** Returns the anchors that Git hosting sites generate from the page's headings. */

@@ -16,6 +16,8 @@ process.on('SIGINT', () => {});
 process.on('SIGTERM', () => {
   for (const child of children) child.kill('SIGTERM');
 });
+// In Windows PowerShell, `curl` is the name of another command.
+const curl = process.platform === 'win32' ? 'curl.exe' : 'curl';
 console.log(`Once a leader is elected, try this in another terminal:
-  curl -X POST 'http://${members[0].http}/apples?by=5'
-  curl http://${members[1].http}/apples`);
+  ${curl} -X POST "http://${members[0].http}/apples?by=5"
+  ${curl} http://${members[1].http}/apples`);

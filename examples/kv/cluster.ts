@@ -52,9 +52,13 @@ function start({ backend, dir, port }: Options): void {
   });
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.on(signal, () => {
+      // On Windows the console sends Ctrl-C to the replicas, and `kill` would end them before they have closed.
+      if (process.platform === 'win32') return;
       for (const child of children) child.kill(signal);
     });
   }
-  console.error(`try: curl -L -X PUT -d hello http://${members[0]?.http}/keys/greeting`);
-  console.error(`     curl -L http://${members[1]?.http}/keys/greeting`);
+  // In Windows PowerShell, `curl` is the name of another command.
+  const curl = process.platform === 'win32' ? 'curl.exe' : 'curl';
+  console.error(`try: ${curl} -L -X PUT -d hello http://${members[0]?.http}/keys/greeting`);
+  console.error(`     ${curl} -L http://${members[1]?.http}/keys/greeting`);
 }

@@ -1,6 +1,6 @@
 import type { RunResult } from '../world/results/run-result.ts';
 
-/** Returns the command that runs a scenario again with the same seed, quoted for a POSIX shell. */
+/** Returns the command that runs a scenario again with the same seed, quoted for this system's shell. */
 export function replayCommand(
   run: Pick<RunResult, 'file' | 'seed'>,
   options: readonly string[] = [],
@@ -17,7 +17,15 @@ export function rerunCommand(run: Pick<RunResult, 'file' | 'seed' | 'again'>): s
   return run.again ?? replayCommand(run);
 }
 
-/** Quotes an argument for a POSIX shell, if necessary. */
+/**
+ * Quotes an argument for this system's shell, if necessary. On Windows it uses double quotes, the only kind that
+ * `cmd.exe`, PowerShell and Git Bash all accept.
+ */
 export function quote(word: string): string {
+  // The playground runs in a browser, which has no `process`.
+  if (globalThis.process?.platform === 'win32') {
+    // A final backslash would escape the closing quote. No path on Windows contains a quote itself.
+    return /^[\w./:+-]+$/.test(word) ? word : `"${word.replace(/\\+$/, '$&$&')}"`;
+  }
   return /^[\w./@:+,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

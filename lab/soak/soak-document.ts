@@ -1,6 +1,7 @@
 import type { ScenarioDocument, StepDocument } from '../fuzz/candidate.ts';
 import { families, pick } from '../fuzz/families.ts';
 import { losesServer } from '../fuzz/fault-model.ts';
+import { isUnavailableFault } from '../world/processes/unsupported-features.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 
 const REPLICAS = 3;
@@ -25,8 +26,8 @@ const applicable = families.filter(({ replicasMin }) => replicasMin <= REPLICAS)
 const kinds = [...new Set(applicable.map(({ name }) => name))];
 
 /**
- * Generates a soak test scenario: random faults of all kinds, one at a time, for `seconds` seconds. A correct
- * cluster tolerates all of them.
+ * Generates a soak test scenario: random faults of all kinds that this system can inject, one at a time, for
+ * `seconds` seconds. A correct cluster tolerates all of them.
  */
 export function soakDocument(random: SimulatedRandom, seconds: number): ScenarioDocument {
   const timeline: StepDocument[] = [];
@@ -83,6 +84,7 @@ export function soakDocument(random: SimulatedRandom, seconds: number): Scenario
 function generateStep(random: SimulatedRandom, at: number, mayLose: boolean): StepDocument {
   while (true) {
     const name = pick(random, kinds);
+    if (isUnavailableFault(name)) continue;
     const { longestMs, generate } = pick(
       random,
       applicable.filter((family) => family.name === name),

@@ -3,6 +3,7 @@
 import { rejects, strictEqual } from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { openDescriptors } from '../../dist/lab/world/processes/open-descriptors.js';
 import { connect } from '../../dist/src/client/index.js';
 import { RaftHost, snapshotPolicy } from '../../dist/src/index.js';
 import { nodeStoragePlatform } from '../../dist/src/storage/disk/storage-platform.js';
@@ -95,7 +96,7 @@ function sample(cyclesDone) {
   return {
     cycles: cyclesDone,
     heapBytes: process.memoryUsage().heapUsed,
-    descriptors: readdirSync('/dev/fd').length,
+    descriptors: openDescriptors(),
     timers: process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length,
     files: readdirSync(directory, { recursive: true }).length,
     bytesWritten,

@@ -4,6 +4,7 @@ import { toYaml } from '../../lab/fuzz/candidate.ts';
 import { parseScenario } from '../../lab/scenario/parse.ts';
 import { soakDocument } from '../../lab/soak/soak-document.ts';
 import { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
+import { onPlatform } from '../windows.ts';
 
 it('every soak scenario loses one server at a time, and ends with a power loss on all servers and then on one', () => {
   let mostLosses = 0;
@@ -30,6 +31,15 @@ it('every soak scenario loses one server at a time, and ends with a power loss o
   );
   // The interval between losses is checked only in a scenario that has at least two.
   expect(mostLosses).toBeGreaterThanOrEqual(2);
+});
+
+it.each([
+  ['linux', true],
+  ['win32', false],
+] as const)('on %s, whether a soak scenario pauses or suspends processes is %s', async (platform, does) => {
+  const { timeline } = await onPlatform(platform, () => soakDocument(SimulatedRandom.fromSeed(1), 1_000));
+  const kinds = timeline.flatMap(({ fault }) => Object.keys(fault));
+  expect([kinds.includes('pause'), kinds.includes('suspend')]).toEqual([does, does]);
 });
 
 it('a six-hour soak scenario lowers the operation rate to stay within the operation limit', () => {

@@ -13,7 +13,7 @@ async function packageOf(files: Record<string, string>) {
   await write('package.json', JSON.stringify({ name: 'shop', exports: { '.': { types: './index.d.ts' } } }));
   for (const [name, text] of Object.entries(files)) await write(name, text);
   await cp(import.meta.dirname, join(root, 'test/public-types'), { recursive: true });
-  await symlink(join(import.meta.dirname, '../../node_modules'), join(root, 'node_modules'));
+  await symlink(join(import.meta.dirname, '../../node_modules'), join(root, 'node_modules'), 'junction');
   const run = (argument?: string) =>
     promisify(execFile)(process.execPath, ['test/public-types/report.mjs', ...(argument ? [argument] : [])], {
       cwd: root,

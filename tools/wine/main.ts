@@ -6,21 +6,25 @@ import * as fs from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { SetupError } from './setup-error.ts';
+import { updateWindowsCheckout } from './windows-checkout.ts';
 
 const NODE_VERSION = '20.20.0';
 const USAGE = `Usage: npm run wine [-- COMMAND [ARGUMENT...]]
 
 Without a command, runs the storage conformance suite and a three-process cluster under Wine.
-COMMAND is node, npm, npx or the path of a Windows program.
+COMMAND is node, npm, npx or the path of a Windows program. npm and npx run in .kontiki/wine, a copy of
+the working tree with the packages for Windows, and need Wine 9 or later.
 
   KONTIKI_WINE_NODE  the path of node.exe (default: Node ${NODE_VERSION} from conda-forge, fetched with micromamba)
   WINEPREFIX         Wine's directory (default: one in node_modules/.cache)
 `;
 
 const here = dirname(fileURLToPath(import.meta.url));
-const cache = resolve(here, '../../../node_modules/.cache/kontiki-wine');
-
-class SetupError extends Error {}
+const root = resolve(here, '../../..');
+const cache = join(root, 'node_modules/.cache/kontiki-wine');
+/** This folder is not in the cache, because vitest treats everything below `node_modules` as a dependency. */
+const windowsCheckout = join(root, '.kontiki/wine');
 
 function findNode(): string {
   const given = process.env.KONTIKI_WINE_NODE;
@@ -46,7 +50,7 @@ function findNode(): string {
 }
 
 /** Creates Wine's directory if necessary, and returns the environment that selects it. */
-function prepareWine(node: string): NodeJS.ProcessEnv {
+function prepareWine(node: string): NodeJS.ProcessEnv & { readonly WINEPREFIX: string } {
   const env = {
     WINEDEBUG: '-all',
     // Without this, a new prefix offers to download Mono and Gecko.
@@ -75,7 +79,7 @@ function commandLine(node: string, [program, ...args]: readonly string[]): strin
 }
 
 /** Node under Wine cannot write to a Unix pipe, so its output goes to a file, which is copied as it grows. */
-async function runUnderWine(args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
+async function runUnderWine(args: readonly string[], env: NodeJS.ProcessEnv, cwd = '.'): Promise<number> {
   const folder = fs.mkdtempSync(join(tmpdir(), 'kontiki-wine-'));
   const output = fs.openSync(join(folder, 'output'), 'a+');
   let copied = 0;
@@ -86,7 +90,7 @@ async function runUnderWine(args: readonly string[], env: NodeJS.ProcessEnv): Pr
   };
   const timer = setInterval(copy, 100);
   try {
-    const child = spawn('wine', args, { env, stdio: ['ignore', output, output] });
+    const child = spawn('wine', args, { cwd, env, stdio: ['ignore', output, output] });
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => child.kill(signal));
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals];
     return code ?? 128 + constants.signals[signal];
@@ -107,7 +111,17 @@ async function main(args: readonly string[]): Promise<number> {
     throw new SetupError('Wine is not installed. On Debian or Ubuntu, run: apt-get install wine wine64');
   }
   const node = findNode();
-  return runUnderWine(commandLine(node, args), prepareWine(node));
+  const env = prepareWine(node);
+  if (args[0] !== 'npm' && args[0] !== 'npx') return runUnderWine(commandLine(node, args), env);
+  if (!fs.existsSync(join(env.WINEPREFIX, 'drive_c/windows/system32/bcryptprimitives.dll'))) {
+    throw new SetupError(
+      'This Wine has no bcryptprimitives.dll, which TypeScript and vitest need. Install Wine 9 or later.',
+    );
+  }
+  const runInCheckout = (words: readonly string[]): Promise<number> =>
+    runUnderWine(commandLine(node, words), env, windowsCheckout);
+  await updateWindowsCheckout(root, windowsCheckout, (words) => runInCheckout(['npm', ...words]));
+  return runInCheckout(args);
 }
 
 process.exitCode = await main(process.argv.slice(2)).catch((error: unknown) => {

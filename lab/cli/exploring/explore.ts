@@ -7,6 +7,7 @@ import type { Scope } from '../../explore/scope.ts';
 import type { Counterexample, Search } from '../../explore/search.ts';
 import { packageFolder } from '../../package.ts';
 import { formatCount, formatCounted } from '../../report/quantities.ts';
+import { quote } from '../../report/replay.ts';
 import { mutants } from '../../zoo/mutants.ts';
 import { plant } from '../../zoo/plant.ts';
 import type { ArgumentsOf } from '../command.ts';
@@ -123,7 +124,7 @@ function saveCounterexample(
   try {
     const path = env.writeNewFile(out, `${scope.name}.trace`, text);
     env.print(
-      `To replay it: kontiki explore --replay ${path}${mutant === null ? '' : ` --mutant ${mutant}`}\n`,
+      `To replay it: kontiki explore --replay ${quote(path)}${mutant === null ? '' : ` --mutant ${mutant}`}\n`,
     );
   } catch (error) {
     if (!(error instanceof FileRefused)) throw error;

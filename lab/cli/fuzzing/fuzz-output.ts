@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join, relative, sep } from 'node:path';
 import type { Violation } from '../../checkers/checker.ts';
 import { counterexampleFile } from '../../fuzz/counterexample-file.ts';
 import type { Counterexample } from '../../fuzz/shard-result.ts';
@@ -36,7 +36,7 @@ export function saveCounterexample(
   const { candidate, violation, failureRate } = found;
   const name = unusedName(folder, `${violation.checker}-${candidate.seed}`);
   const file = join(folder, `${name}.yaml`);
-  const schema = relative(folder, join(packageFolder, 'schema', 'scenario.schema.json'));
+  const schema = relative(folder, join(packageFolder, 'schema', 'scenario.schema.json')).replaceAll(sep, '/');
   const text = counterexampleFile(found, { name, schema, failureRate });
   try {
     mkdirSync(folder, { recursive: true });

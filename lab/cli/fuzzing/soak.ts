@@ -1,5 +1,6 @@
 import { toYaml } from '../../fuzz/candidate.ts';
 import { formatCounted, formatMoment } from '../../report/quantities.ts';
+import { quote } from '../../report/replay.ts';
 import { findGrowth, formatResources } from '../../report/resources.ts';
 import { style } from '../../report/style.ts';
 import { formatVerdict } from '../../report/terminal.ts';
@@ -58,7 +59,7 @@ export async function soakCommand(
       return exitCode.interrupted;
     }
     const growth = findGrowth(result.resources ?? []);
-    const again = `kontiki soak --time ${time} --seed ${seed}`;
+    const again = `kontiki soak --time ${quote(time)} --seed ${seed}`;
     env.print(formatVerdict({ ...result, again }, style(env.colour)));
     env.print(`\n${formatResources(result.resources ?? [])}`);
     if (growth !== null) env.print(`\nRESOURCE GROWTH: ${growth}\n`);

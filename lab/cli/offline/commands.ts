@@ -36,7 +36,7 @@ codec, or else shown as JSON or hex. Long commands are truncated.
   kontiki inspect data/n1 --entries 100..120 --group orders
 
 The replicas must be stopped. A LevelDB (backend level) is read from a copy in
-the temporary directory; set TMPDIR to choose another location.
+the temporary directory; set TMPDIR (TEMP on Windows) to choose another one.
 
 Exit codes:
   0    inspected, whether damaged or not (\`kontiki verify\` exits 1 on damage)
@@ -64,7 +64,7 @@ a copy of its directory and start it: the other replicas repair it.
   kontiki verify backup/* --json > verified.json
 
 The replicas must be stopped. A LevelDB (backend level) is read from a copy in
-the temporary directory; set TMPDIR to choose another location.
+the temporary directory; set TMPDIR (TEMP on Windows) to choose another one.
 
 Exit codes:
   0    clean

@@ -33,7 +33,7 @@ export async function readOnlyCommand<T>(
   const scratch = scratchFolder(
     tmpdir(),
     'kontiki-copy-',
-    'temporary copies of the data (set TMPDIR to choose another location)',
+    'temporary copies of the data (set TMPDIR, or TEMP on Windows, to choose another location)',
   );
   const progressLine = new ProgressLine(env);
   const results: ReadResult<T>[] = [];

@@ -2,6 +2,7 @@ import { comparisonOf, formatPair, type ParityResult } from '../../report/parity
 import { formatCounted, formatMoment } from '../../report/quantities.ts';
 import { style } from '../../report/style.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import { whyNotRunnable } from '../../world/processes/unsupported-features.ts';
 import type { ArgumentsOf } from '../command.ts';
 import { type CliEnvironment, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
@@ -23,19 +24,25 @@ export async function parityCommand(
   const longestMs = durationOption('--longest', longest, problems, Number.POSITIVE_INFINITY);
   if (request === null || world === null || problems.length > 0) return refuse(env, 'parity', problems);
   const { scenarios, seeds } = request;
-  const isShort = ({ durationMs }: Scenario): boolean => durationMs <= longestMs;
-  const short = scenarios.filter(isShort);
+  const chosen = scenarios.filter((scenario) => {
+    const reason = whyNotRunnable(scenario) ?? whyTooLong(scenario, longestMs);
+    if (reason !== null) env.print(`skipped  ${scenario.name}: ${reason}\n`);
+    return reason === null;
+  });
   const pairs = await interruptible(env, (signal) =>
-    runBoth(short, { seed: seeds[0] ?? 1, signal }, { simulated, processes: world.runner }, env),
+    runBoth(chosen, { seed: seeds[0] ?? 1, signal }, { simulated, processes: world.runner }, env),
   );
-  for (const { name, durationMs } of scenarios.filter((scenario) => !isShort(scenario))) {
-    env.print(`skipped  ${name}: it lasts ${formatMoment(durationMs)}; raise --longest to include it\n`);
-  }
   env.print(`\n${summaryOf(pairs)}\n`);
-  if (pairs.length < short.length) return exitCode.interrupted;
+  if (pairs.length < chosen.length) return exitCode.interrupted;
   const comparisons = pairs.map(comparisonOf);
   if (comparisons.includes('different')) return exitCode.violation;
   return comparisons.includes('undecided') ? exitCode.undecided : exitCode.ok;
+}
+
+function whyTooLong({ durationMs }: Scenario, longestMs: number): string | null {
+  return durationMs <= longestMs
+    ? null
+    : `it lasts ${formatMoment(durationMs)}; raise --longest to include it`;
 }
 
 function summaryOf(pairs: readonly ParityResult[]): string {

@@ -4,6 +4,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import { replayCommand } from '../../report/replay.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import { whyNotRunnable } from '../../world/processes/unsupported-features.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
 import type { PlayOptions } from '../../world/scenario-run.ts';
 import type { RunArguments } from './run-request.ts';
@@ -83,7 +84,13 @@ export async function chooseWorld(
   return {
     time: 'real',
     options: repeatOptions,
-    mismatches: ({ name, cluster }) => {
+    mismatches: (scenario) => {
+      const { name, cluster } = scenario;
+      const obstacle = whyNotRunnable(scenario);
+      if (obstacle !== null)
+        return [
+          `--world processes: scenario ${name} cannot run, because ${obstacle}. Run it in the simulator.`,
+        ];
       const ids = idsUpTo(cluster.replicas + cluster.spares);
       return [...builds.keys()]
         .filter((id) => !ids.includes(id))

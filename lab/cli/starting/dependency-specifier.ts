@@ -1,5 +1,5 @@
-import { existsSync, readFileSync, statSync } from 'node:fs';
-import { basename, dirname, join, relative, resolve } from 'node:path';
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { packageFolder } from '../../package.ts';
 
 /** The npm dependency with which a new project installs this copy of Kontiki. */
@@ -17,16 +17,23 @@ export interface DependencySpecifier {
  * Returns a specifier for the same source that this Kontiki was installed from: the registry, a git
  * repository or a file.
  */
-export function dependencySpecifier(folder: string): DependencySpecifier {
+export function dependencySpecifier(project: string): DependencySpecifier {
+  // npm resolves a relative specifier from the real folder. On macOS, `/tmp` and `/var` are symbolic links.
+  const folder = realpathSync(project);
   const declared = [folder, packageFolder].flatMap(foldersUpFrom).flatMap(declaredDependency)[0];
   // No `package.json` that depends on Kontiki was found, so this CLI runs from a checkout or a global
   // install. Make the new project depend on the folder that the CLI runs from.
-  if (declared === undefined) return { specifier: `file:${relative(folder, packageFolder)}`, tarball: null };
+  if (declared === undefined) return { specifier: linkTo(packageFolder, folder), tarball: null };
   const { specifier, path } = declared;
   if (path === null) return { specifier, tarball: null };
   return statSync(path).isFile()
     ? { specifier: `file:${basename(path)}`, tarball: path }
-    : { specifier: `file:${relative(folder, path)}`, tarball: null };
+    : { specifier: linkTo(path, folder), tarball: null };
+}
+
+/** Returns the specifier of a folder, with forward slashes so that the project installs on every platform. */
+function linkTo(target: string, project: string): string {
+  return `file:${relative(project, target).replaceAll(sep, '/')}`;
 }
 
 function foldersUpFrom(folder: string): string[] {

@@ -3,9 +3,11 @@ import { readFileSync } from 'node:fs';
 
 /**
  * Returns the start time of a process, which distinguishes it from a later process with the same pid. Returns
- * null if there is no such process.
+ * null if there is no such process, and always on Windows, which has no `ps`. No replica is ever paused there,
+ * so each one exits by itself when its runner dies.
  */
 export function startTimeOf(pid: number): string | null {
+  if (process.platform === 'win32') return null;
   try {
     if (process.platform !== 'linux') {
       return execFileSync('ps', ['-o', 'lstart=', '-p', String(pid)], { encoding: 'utf8' }).trim() || null;

@@ -1,5 +1,5 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { openSync } from 'node:fs';
+import { closeSync, openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { NodeStatus } from '../../../src/node/observing/status.ts';
@@ -13,6 +13,7 @@ import type {
   RunnerMessage,
 } from './ipc/messages.ts';
 import { deserializeError } from './ipc/serialized-error.ts';
+import { canPauseProcesses } from './unsupported-features.ts';
 
 export interface ReplicaProcessOptions {
   readonly setup: ReplicaSetup;
@@ -50,6 +51,7 @@ export class ReplicaProcess {
       detached: true,
       stdio: ['ignore', outputFile, outputFile, 'ipc'],
     });
+    closeSync(outputFile);
     if (this.#process.pid !== undefined) guardian.watch(this.#process.pid);
     this.#process.on('message', (report: ReplicaMessage) => {
       if (this.#isKilled) return;
@@ -95,7 +97,7 @@ export class ReplicaProcess {
    * Kills the process with SIGKILL.
    *
    * @param ready - If given, the process is paused with its sockets open until this promise resolves, and
-   *   killed then.
+   *   killed then. On Windows it runs until then, which only makes the crash a moment later.
    */
   kill(ready?: Promise<void>): void {
     if (this.#isKilled) return;
@@ -104,7 +106,7 @@ export class ReplicaProcess {
     this.#rejectPendingCalls();
     if (ready === undefined) this.#process.kill('SIGKILL');
     else {
-      this.#process.kill('SIGSTOP');
+      if (canPauseProcesses()) this.#process.kill('SIGSTOP');
       void ready.then(() => this.#process.kill('SIGKILL'));
     }
   }

@@ -1,4 +1,3 @@
-import { readdirSync } from 'node:fs';
 import pino from 'pino';
 import type * as kontiki from '../../../src/index.ts';
 import type { Observation } from '../../../src/node/observing/observation.ts';
@@ -18,6 +17,7 @@ import { handleCall } from './ipc/call-handlers.ts';
 import type { ReplicaMessage, ReplicaSetup, RunnerMessage } from './ipc/messages.ts';
 import { serializeError } from './ipc/serialized-error.ts';
 import { UrgentFilter } from './ipc/urgent-filter.ts';
+import { openDescriptors } from './open-descriptors.ts';
 import { toRecorded } from './recording/observation-record.ts';
 import { RunRecorder } from './recording/run-record.ts';
 import { watchSchedulingDelays } from './recording/scheduling-delay.ts';
@@ -153,7 +153,7 @@ class ReplicaProgram {
       kind: 'resources',
       atMs: this.#now(),
       memoryBytes: process.memoryUsage.rss(),
-      descriptors: readdirSync('/dev/fd').length,
+      descriptors: openDescriptors(),
       diskBytes: bytesIn(this.#setup.paths.storage),
     });
   }

@@ -202,7 +202,7 @@ export class Sandbox {
 function directoryError(error: unknown): SandboxUnavailable {
   const why = error instanceof Error ? error.message : String(error);
   return new SandboxUnavailable(
-    `cannot create the run's directory in ${tmpdir()} (${why}): set TMPDIR to a writable directory`,
+    `cannot create the run's directory in ${tmpdir()} (${why}): set TMPDIR (TEMP on Windows) to a writable directory`,
     error,
   );
 }

@@ -7,6 +7,21 @@ import { hasExternalClients } from '../../workload/external-clients.ts';
  */
 const MIN_BYTES_PER_SECOND = 1000;
 
+/** Whether this system can pause a process. Windows has no SIGSTOP. */
+export const canPauseProcesses = (): boolean => process.platform !== 'win32';
+
+/** Whether faults of this kind cannot be injected into real processes on this system. */
+export const isUnavailableFault = (kind: string): boolean =>
+  (kind === 'pause' || kind === 'suspend') && !canPauseProcesses();
+
+/** Returns why a scenario cannot run on real processes on this system, or null if it can. */
+export function whyNotRunnable({ timeline }: Scenario): string | null {
+  const kind = timeline.map(({ fault }) => fault.kind).find(isUnavailableFault);
+  return kind === undefined
+    ? null
+    : `it has a \`${kind}\` fault, and Windows has no signal that pauses a process`;
+}
+
 /** Lists the features of a scenario that cannot be reproduced on real processes, with one phrase for each. */
 export function notExpressed({ cluster, expect, network, timeline, workload }: Scenario): string[] {
   const faults = timeline.map(({ fault }) => fault);

@@ -246,7 +246,7 @@ export class StoppedDirectory {
       throw new InspectionRefused(
         'no-room',
         `${this.directory}: LevelDB writes when it is opened, so ${name} must be read from a copy, but there is no ` +
-          `space for it in ${scratch}. Set TMPDIR to a folder with enough free space.`,
+          `space for it in ${scratch}. Set TMPDIR to a folder with enough free space (TEMP on Windows).`,
         { cause },
       );
     }

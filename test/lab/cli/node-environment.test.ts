@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { FileRefused } from '../../../lab/cli/environment.ts';
 import { nodeEnvironment, supportsColour } from '../../../lab/cli/node-environment.ts';
+import { skipOnWindows } from '../../windows.ts';
 import { temporaryFolder } from './test-machine.ts';
 
 describe('whether output is coloured, given', () => {
@@ -54,7 +55,8 @@ describe('prepareFile', () => {
     expect(readdirSync(path)).toEqual([]);
   });
 
-  it('writes directly to a device, instead of replacing it with a temporary file', () => {
+  it('writes directly to a device, instead of replacing it with a temporary file', (context) => {
+    skipOnWindows(context, 'it has no /dev');
     const prepared = prepareFile('/dev/null');
     prepared.commit('text');
     prepared.abandon();
@@ -65,9 +67,9 @@ describe('prepareFile', () => {
     [
       'a path in a missing directory',
       'none/a.json',
-      /none\/a\.json: the directory .*none does not exist; create it first$/,
+      /none.a\.json: the directory .*none does not exist; create it first$/,
     ],
-    ['a path below a file', 'file/a.json', /file\/a\.json: .*file is not a directory$/],
+    ['a path below a file', 'file/a.json', /file.a\.json: .*file is not a directory$/],
     ['a path that is a directory', '.', /: found a directory, expected a file to write$/],
   ])('refuses %s', (_, path, message) => {
     const folder = temporaryFolder();

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { runProgram } from '../../../lab/cli/program.ts';
 import type { Runner } from '../../../lab/cli/scenarios/world.ts';
 import { scenarioJsonSchema } from '../../../lab/scenario/json-schema.ts';
+import { skipOnWindows } from '../../windows.ts';
 import { passedRun } from '../report/run-results.ts';
 import { temporaryFolder, testMachine } from './test-machine.ts';
 
@@ -132,12 +133,13 @@ describe('the command line', () => {
     expect(out).toContain('found no violation');
   });
 
-  it.each([
+  it.for([
     ['kontiki qu', 'qu'],
     ['kontiki ve', 'verify'],
     ['kontiki run partition-l', 'partition-leader'],
     ['kontiki recover --con', '--confirm'],
-  ])('completes `%s` in bash', async (line, completed) => {
+  ] as const)('completes `%s` in bash', async ([line, completed], context) => {
+    skipOnWindows(context, '`bash` may be missing there, or may start WSL');
     const { out } = await kontiki('completion', 'bash');
     const args = line.split(' ');
     const script = `${out}

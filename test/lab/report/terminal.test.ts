@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { formatAggregate } from '../../../lab/report/aggregate.ts';
 import { style } from '../../../lab/report/style.ts';
 import { formatVerdict } from '../../../lab/report/terminal.ts';
+import { onPlatform } from '../../windows.ts';
 import { passedRun, undecidedRun, violatedRun } from './run-results.ts';
 
 const plain = style(false);
@@ -62,8 +63,20 @@ describe('the printed result of one run', () => {
     ["it's.yaml", "kontiki run 'it'\\''s.yaml' --seed 7"],
     ['-a.yaml', 'kontiki run ./-a.yaml --seed 7'],
     ['$(x).yaml', "kontiki run '$(x).yaml' --seed 7"],
-  ])('shell-quotes the file name %s in the rerun command %s', (file, command) => {
-    expect(formatVerdict(passedRun({ file }), plain)).toContain(`${command}\n`);
+  ])('shell-quotes the file name %s in the rerun command %s', async (file, command) => {
+    const text = await onPlatform('linux', () => formatVerdict(passedRun({ file }), plain));
+    expect(text).toContain(`${command}\n`);
+  });
+
+  it.each([
+    ['scenarios/a.yaml', 'scenarios/a.yaml'],
+    ['C:\\cases\\a.yaml', '"C:\\cases\\a.yaml"'],
+    ["it's mine.yaml", `"it's mine.yaml"`],
+    ['a,b.yaml', '"a,b.yaml"'],
+    ['my cases\\', '"my cases\\\\"'],
+  ])('on Windows, writes the file name %s as %s in the rerun command', async (file, word) => {
+    const text = await onPlatform('win32', () => formatVerdict(passedRun({ file }), plain));
+    expect(text).toContain(`kontiki run ${word} --seed 7\n`);
   });
 });
 

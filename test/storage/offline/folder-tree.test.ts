@@ -1,6 +1,6 @@
 import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, normalize } from 'node:path';
 import { expect, it } from 'vitest';
 import { nodeDisk } from '../../../src/platform/node-disk.ts';
 import { copyFolder } from '../../../src/storage/offline/folder-tree.ts';
@@ -10,10 +10,10 @@ it('copying a folder into itself, even through a symlink, copies its content onl
   try {
     await mkdir(join(folder, 'from', 'deep'), { recursive: true });
     await writeFile(join(folder, 'from', 'deep', 'file'), 'x');
-    await symlink(join(folder, 'from'), join(folder, 'alias'));
+    await symlink(join(folder, 'from'), join(folder, 'alias'), 'junction');
     await copyFolder(nodeDisk(), { from: join(folder, 'from'), to: join(folder, 'alias', 'copy') });
     const names = await readdir(join(folder, 'from'), { recursive: true });
-    expect(names.sort()).toEqual(['copy', 'copy/deep', 'copy/deep/file', 'deep', 'deep/file']);
+    expect(names.sort()).toEqual(['copy', 'copy/deep', 'copy/deep/file', 'deep', 'deep/file'].map(normalize));
   } finally {
     await rm(folder, { recursive: true });
   }

@@ -1,5 +1,5 @@
 import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import type { ClusterSpec, RotPlaces, RotTarget } from '../../../scenario/scenario.ts';
 import { isRotTarget } from '../../rot-target.ts';
 import type { SimulatedRandom } from '../../simulated/engine/random.ts';
@@ -22,7 +22,7 @@ export function rot(
       ? DATABASE.test(path) && !/^\/(lock|damaged-)/.test(path)
       : isRotTarget(what, path);
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
-    .filter((name) => isTarget(`/${name}`))
+    .filter((name) => isTarget(`/${name.replaceAll(sep, '/')}`))
     .map((name) => join(directory, name))
     .map((path) => ({ path, size: statSync(path).size }))
     .filter(({ size }) => size > 0);

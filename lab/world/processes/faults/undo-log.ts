@@ -19,12 +19,12 @@ import { appendFrame, readFrames } from '../recording/frames.ts';
 
 /**
  * The information needed to undo one disk change in a simulated power loss. Files are identified by inode
- * number, because their names can change.
+ * number, because their names can change. The numbers of NTFS need all 64 bits.
  */
 type Change =
   | {
       readonly kind: 'bytes';
-      readonly file: number;
+      readonly file: bigint;
       readonly offset: number;
       readonly before: Uint8Array;
       readonly size: number;
@@ -38,7 +38,7 @@ type Change =
  * An undo log record for a completed sync. The changes to the file (by inode) or directory (by path) named by
  * `of` that precede record number `upTo` are durable, and are not undone.
  */
-type Sync = { readonly kind: 'sync'; readonly of: number | string; readonly upTo: number };
+type Sync = { readonly kind: 'sync'; readonly of: bigint | string; readonly upTo: number };
 
 const lines = (folder: string): string => join(folder, 'lines');
 
@@ -87,7 +87,7 @@ export class UndoLog {
 
   #watch(file: DiskFile, path: string): DiskFile {
     const descriptor = openSync(path, 'r');
-    const { ino } = fstatSync(descriptor);
+    const { ino } = fstatSync(descriptor, { bigint: true });
     const saveBytes = (offset: number, length: number): void => {
       const { size } = fstatSync(descriptor);
       const before = Buffer.alloc(Math.max(0, Math.min(length, size - offset)));
@@ -125,7 +125,7 @@ export class UndoLog {
     this.#add({ kind: 'name', path: resolve(path), kept });
   }
 
-  async #sync(of: number | string, act: () => Promise<void>): Promise<void> {
+  async #sync(of: bigint | string, act: () => Promise<void>): Promise<void> {
     const upTo = this.#lines;
     await act();
     this.#add({ kind: 'sync', of, upTo });
@@ -146,7 +146,7 @@ export function loseUnsynced(directory: string, folder: string): void {
   // last simulated power loss.
   if (!existsSync(lines(folder))) return;
   const written = [...readFrames(lines(folder))] as (Change | Sync)[];
-  const syncedUpTo = new Map<number | string, number>();
+  const syncedUpTo = new Map<bigint | string, number>();
   for (const line of written) {
     // For each file or directory, keep the highest undo record number that a sync has made durable. Two syncs
     // of the same file can complete in either order.
@@ -175,9 +175,9 @@ function undo(change: Change, directory: string): void {
 }
 
 /** Returns the path of the file with this inode number, or null if it has been unlinked. */
-function pathOf(inode: number, directory: string): string | null {
+function pathOf(inode: bigint, directory: string): string | null {
   const paths = readdirSync(directory, { recursive: true, withFileTypes: true }).map((entry) =>
     join(entry.parentPath, entry.name),
   );
-  return paths.find((path) => statSync(path).ino === inode) ?? null;
+  return paths.find((path) => statSync(path, { bigint: true }).ino === inode) ?? null;
 }

@@ -24,6 +24,7 @@ import { nodeDisk } from '../../../../src/platform/node-disk.ts';
 import { readIdentity, writeIdentity } from '../../../../src/storage/disk/metadata/identity-file.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
 import { writeReplicaContent } from '../../../fixtures/replica-content.ts';
+import { skipOnWindows, temporaryDirectoryVariable } from '../../../windows.ts';
 import { type TestEnvironment, temporaryFolder, testMachine } from '../test-machine.ts';
 
 const backends = ['files', 'level'] as const;
@@ -41,7 +42,7 @@ async function kontiki(...args: string[]): Promise<CommandResult> {
   const machine = testMachine();
   // Give the command its own temporary directory, so that leftover copies can be detected.
   const scratch = mkdtempSync(join(tmpdir(), 'kontiki-reading-'));
-  vi.stubEnv('TMPDIR', scratch);
+  vi.stubEnv(temporaryDirectoryVariable, scratch);
   const code = await runProgram(args, machine, noRunner).finally(() => vi.unstubAllEnvs());
   expect(machine.listening()).toBe(false);
   expect(readdirSync(scratch)).toEqual([]);
@@ -490,7 +491,8 @@ describe('input that cannot be read', () => {
     );
   });
 
-  it('a read-only directory can be verified if its lock file is writable, and is refused if permissions are lacking', async () => {
+  it('a read-only directory can be verified if its lock file is writable, and is refused if permissions are lacking', async (context) => {
+    skipOnWindows(context, '`chmod` cannot take away access rights there');
     const directory = replica('files');
     const folder = dirname(directory);
     for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {

@@ -1,8 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { exitCodeOf } from '../../../../lab/cli/exit-code.ts';
 import { runProgram } from '../../../../lab/cli/program.ts';
+import { onPlatform, temporaryDirectoryVariable } from '../../../windows.ts';
 import { passedRun, violatedRun } from '../../report/run-results.ts';
 import { temporaryFolder, testMachine } from '../test-machine.ts';
 
@@ -12,7 +13,7 @@ async function kontiki(...args: string[]) {
     Promise.reject(new Error('this test must not run a scenario')),
   );
   const lines = machine.errors.join('').trimEnd().split('\n');
-  return { code, first: lines[0], last: lines.at(-1) };
+  return { code, first: lines[0], last: lines.at(-1), out: machine.printed.join('') };
 }
 
 it.each([
@@ -62,19 +63,31 @@ it('`kontiki run --replica` refuses a folder without a runnable Kontiki build be
   );
 });
 
+it.each(['pause', 'suspend'])(
+  'on Windows, a scenario with a %s fault does not start on real processes',
+  async (kind) => {
+    const file = join(temporaryFolder(), 'stops.yaml');
+    writeFileSync(file, `name: stops\nduration: 3s\ntimeline: [{ at: 1s, for: 1s, ${kind}: leader }]`);
+    const reason = `it has a \`${kind}\` fault, and Windows has no signal that pauses a process`;
+    expect(await onPlatform('win32', () => kontiki('run', file, '--world', 'processes'))).toMatchObject({
+      code: 2,
+      first: `--world processes: scenario stops cannot run, because ${reason}. Run it in the simulator.`,
+    });
+    const { out } = await onPlatform('win32', () => kontiki('parity', file));
+    expect(out).toBe(`skipped  stops: ${reason}\n\nnothing was compared\n`);
+  },
+);
+
 it('`kontiki soak` exits with 3 and suggests setting TMPDIR if the temporary directory is missing', async () => {
-  const { TMPDIR } = process.env;
-  const folder = temporaryFolder();
-  process.env.TMPDIR = join(folder, 'none');
+  vi.stubEnv(temporaryDirectoryVariable, join(temporaryFolder(), 'none'));
   try {
     const { code, first, last } = await kontiki('soak', '--time', '20s');
     expect([code, first]).toEqual([3, expect.stringContaining('injecting faults into real processes for')]);
     expect(last).toMatch(
-      /^cannot create the run's directory in .*none \(ENOENT.*\): set TMPDIR to a writable directory$/,
+      /^cannot create the run's directory in .*none \(ENOENT.*\): set TMPDIR \(TEMP on Windows\) to a writable directory$/,
     );
   } finally {
-    if (TMPDIR === undefined) delete process.env.TMPDIR;
-    else process.env.TMPDIR = TMPDIR;
+    vi.unstubAllEnvs();
   }
 });
 

@@ -1,5 +1,5 @@
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { initCommand } from '../../../../lab/cli/starting/init.ts';
 import { temporaryFolder, testMachine } from '../test-machine.ts';
@@ -18,6 +18,10 @@ const project = [
 const dependencyIn = (folder: string): string =>
   JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).dependencies.kontiki;
 
+/** The folder that npm installs for a `file:` dependency. */
+const linkedFrom = (folder: string): string =>
+  resolve(realpathSync(folder), dependencyIn(folder).replace('file:', ''));
+
 it('init creates the directory, and writes a project with start and test scripts', () => {
   const folder = join(temporaryFolder(), 'new', 'my theatre');
   const machine = testMachine();
@@ -27,7 +31,16 @@ it('init creates the directory, and writes a project with start and test scripts
   expect(JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).scripts.test).toBe('node --test');
   expect(machine.printed.join('')).toContain('npm install --ignore-scripts');
   // No package.json depends on Kontiki here, so the project refers to this checkout.
-  expect(readdirSync(join(folder, dependencyIn(folder).replace('file:', '')))).toContain('lab');
+  expect(readdirSync(linkedFrom(folder))).toContain('lab');
+});
+
+it('init refers to this checkout correctly from a directory behind a symbolic link', () => {
+  const root = temporaryFolder();
+  mkdirSync(join(root, 'a', 'b', 'c'), { recursive: true });
+  symlinkSync(join(root, 'a', 'b', 'c'), join(root, 'link'), 'junction');
+  const folder = join(root, 'link', 'counters');
+  expect(initCommand({ folder }, testMachine())).toBe(0);
+  expect(readdirSync(linkedFrom(folder))).toContain('lab');
 });
 
 it.each([

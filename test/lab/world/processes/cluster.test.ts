@@ -6,9 +6,20 @@ import { expect, it } from 'vitest';
 import { startTimeOf } from '../../../../lab/world/processes/process-start-time.ts';
 import type { RunResult } from '../../../../lab/world/results/run-result.ts';
 import { firstRelease, noHistory } from '../../../promises/first-release.ts';
+import { isWindows, temporaryDirectoryVariable } from '../../../windows.ts';
 import { temporaryFolder } from '../../cli/test-machine.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../../dist/lab/cli/kontiki.js');
+/** Signal 0 would also find a zombie, but Windows has none. */
+function isAlive(pid: number): boolean {
+  if (!isWindows) return startTimeOf(pid) !== null;
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
 const SCENARIO = `
 name: real
 cluster: {replicas: 3, spares: 1, election-timeout: 500ms..1000ms, heartbeat: 100ms}
@@ -24,7 +35,7 @@ function startRunner(folder: string, ...args: string[]) {
   const file = join(folder, 'real.yaml');
   writeFileSync(file, SCENARIO);
   const runner = spawn(process.execPath, [PROGRAM, 'run', file, '--world', 'processes', ...args], {
-    env: { ...process.env, TMPDIR: folder },
+    env: { ...process.env, [temporaryDirectoryVariable]: folder },
     stdio: 'ignore',
   });
   return runner;
@@ -62,7 +73,10 @@ it("a replica that runs Kontiki's first release works in a cluster whose other r
   writeFileSync(file, 'duration: 2s\n');
   const args = [PROGRAM, 'run', file, '--world', 'processes', '--json', json, '--replica', `n1=${release}`];
   await once(
-    spawn(process.execPath, args, { env: { ...process.env, TMPDIR: folder }, stdio: 'ignore' }),
+    spawn(process.execPath, args, {
+      env: { ...process.env, [temporaryDirectoryVariable]: folder },
+      stdio: 'ignore',
+    }),
     'exit',
   );
   const [result] = (JSON.parse(readFileSync(json, 'utf8')) as { results: RunResult[] }).results;
@@ -86,7 +100,7 @@ it('the log size limit is also checked for replicas that run a different version
     const others = ['n1', 'n2', 'n3'].flatMap((id) => ['--replica', `${id}=${build}`]);
     const args = [PROGRAM, 'run', file, '--world', 'processes', '--json', json, ...others];
     const runner = spawn(process.execPath, args, {
-      env: { ...process.env, TMPDIR: folder },
+      env: { ...process.env, [temporaryDirectoryVariable]: folder },
       stdio: 'ignore',
     });
     expect((await once(runner, 'exit'))[0]).toBe(1);
@@ -114,7 +128,7 @@ it("the replica processes and the run's directory are cleaned up after the test 
     );
   await expect.poll(pids, { timeout: 30_000 }).toHaveLength(3);
   const replicas = pids();
-  const alive = () => replicas.filter((pid) => startTimeOf(pid) !== null);
+  const alive = () => replicas.filter(isAlive);
   expect(alive()).toEqual(replicas);
   runner.kill('SIGKILL');
   await expect.poll(alive, { timeout: 30_000 }).toEqual([]);
