@@ -139,11 +139,11 @@ interface SnapshotEffects {
 
 /**
  * Returns whether the replica has stored a snapshot at `index`. Normally the replica has reported that
- * snapshot to the checkers. If it crashed between storing and reporting it, the evidence is that it restarted
- * with `index` as its applied index.
+ * snapshot to the checkers. If it crashed or its storage failed between storing and reporting it, the evidence is
+ * that it has applied `index`. After a storage failure the state machine keeps running, so it may be further.
  */
 function isSnapshotAt(index: Index, { snapshot }: ShadowState, appliedIndex: Index): boolean {
-  return index === snapshot.index || (index > snapshot.index && index === appliedIndex);
+  return index === snapshot.index || (index > snapshot.index && index <= appliedIndex);
 }
 
 interface RotState {
