@@ -78,7 +78,7 @@ export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
       `${made} is for member ${member.id}, but ${into} belongs to ${hostIdentity.id}`,
     );
   }
-  return withLocks(platform, [made], async () => {
+  const result = await withLocks(platform, [made], async () => {
     const scratch = `${made}.partial`;
     // If the scratch directory already exists, it is left over from an earlier `adoptGroup` call that was
     // killed, so it is safe to delete.
@@ -88,9 +88,12 @@ export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
         adopt(copy, { storage, into, replace, signal, random: platform.random }),
       ),
     );
-    await removeSource(platform.disk, made);
+    await emptySource(platform.disk, made);
     return adopted;
   });
+  // Windows cannot delete the lock file while the lock is held.
+  await removeSource(platform.disk, made);
+  return result;
 }
 
 /** Makes a path absolute. One that starts at the root gets no Windows drive, which a simulated disk lacks. */
@@ -99,20 +102,25 @@ function normalize(path: string): string {
 }
 
 /**
- * Removes the source directory after its group was moved, because a replica started on it would be a second
+ * Empties the source directory after its group was moved, because a replica started on it would be a second
  * copy of the same server. The identity file is renamed first, so that the directory cannot be opened. It is
  * deleted last, so that a repeated `adoptGroup` call can recognize and finish an interrupted removal.
  */
-async function removeSource(disk: Disk, made: string): Promise<void> {
+async function emptySource(disk: Disk, made: string): Promise<void> {
   await disk.rename(`${made}/identity`, `${made}/${ADOPTED}`);
   await disk.syncDirectory(made);
-  await clear(disk, made);
+  await removeAllBut(disk, made, [ADOPTED, 'lock']);
 }
 
-async function clear(disk: Disk, made: string): Promise<void> {
-  for (const name of await disk.list(made)) if (name !== ADOPTED) await removeAll(disk, `${made}/${name}`);
+async function removeSource(disk: Disk, made: string): Promise<void> {
+  await removeAllBut(disk, made, [ADOPTED]);
   await disk.syncDirectory(made);
   await removeFolder(disk, made);
+}
+
+async function removeAllBut(disk: Disk, folder: string, kept: readonly string[]): Promise<void> {
+  for (const name of await disk.list(folder))
+    if (!kept.includes(name)) await removeAll(disk, `${folder}/${name}`);
 }
 
 /**
@@ -138,7 +146,7 @@ async function adoptedBefore(
       `${made} was already moved into a directory other than ${into}`,
     );
   }
-  await clear(platform.disk, made);
+  await removeSource(platform.disk, made);
   return { group, id, clusterId, hasReplaced: false };
 }
 

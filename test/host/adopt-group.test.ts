@@ -3,7 +3,9 @@ import { adoptGroup } from '../../src/host/adopt-group.ts';
 import { GroupRegistry } from '../../src/host/group-registry.ts';
 import type { RaftHost } from '../../src/index.ts';
 import { emptyConfiguration } from '../../src/raft/membership/configuration.ts';
+import { nodeStoragePlatform } from '../../src/storage/disk/storage-platform.ts';
 import {
+  fileStorage,
   recoverCluster,
   restoreBackup,
   type StorageDoors,
@@ -11,6 +13,7 @@ import {
 } from '../../src/storage/index.ts';
 import { inspectDirectory } from '../../src/storage/offline/inspection.ts';
 import { Machine } from '../storage/disk/machine.ts';
+import { MemoryDisk } from '../storage/disk/memory-disk.ts';
 import { backupOf } from '../storage/offline/replicas.ts';
 import { HostWorld, type Node } from './world.ts';
 
@@ -230,4 +233,28 @@ it('a crash during adoptGroup leaves either the old or the new group, and the ca
   }
   expect(seen.get(false)).toBeGreaterThan(10);
   expect(seen.get(true)).toBeGreaterThan(1);
+});
+
+it('adoptGroup removes the lock file of the source only after releasing it, as Windows requires', async () => {
+  const disk = new MemoryDisk();
+  const [lock, remove] = [disk.lock.bind(disk), disk.remove.bind(disk)];
+  const held = new Set<string>();
+  disk.lock = async (directory) => {
+    const acquired = await lock(directory);
+    const file = `${directory}/lock/LOCK`;
+    await disk.makeDirectory(`${directory}/lock`);
+    disk.files.set(file, Buffer.alloc(0));
+    held.add(file);
+    return { release: () => acquired.release().finally(() => held.delete(file)) };
+  };
+  disk.remove = (path) => (held.has(path) ? Promise.reject(new Error(`EBUSY: ${path}`)) : remove(path));
+  const platform = { ...nodeStoragePlatform(), disk };
+  const host = await fileStorage({ directory: '/data', platform }).open({ id: 'n1', isShared: true });
+  const registry = await GroupRegistry.open(host);
+  await registry.append([{ group: 'users', log: 'users', use: 'live', incarnation: null, clusterId: 'aa' }]);
+  await host.close();
+  disk.files.set('/backup', Buffer.from(backupOf('the state', { group: 'orders' })));
+  await restoreBackup({ backup: '/backup', out: '/made', members: [memberOf('n1')], platform });
+  await adoptGroup({ made: '/made/n1', into: '/data', platform });
+  expect(await disk.list('/made')).toEqual([]);
 });

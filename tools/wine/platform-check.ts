@@ -5,10 +5,11 @@
 
 import { deepStrictEqual, ok, rejects } from 'node:assert/strict';
 import { createWriteStream } from 'node:fs';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { adoptGroup } from '../../src/host/adopt-group.ts';
 import { RaftHost, RaftNode } from '../../src/index.ts';
 import { fileStorage, recoverCluster, restoreBackup, storageConformance } from '../../src/storage/index.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
@@ -108,6 +109,14 @@ async function checkOfflineFunctions(): Promise<void> {
   ok((await recoverCluster({ ...options, confirm: account.phrase })).cluster);
   const last = await open(join(recovered, 'a'));
   deepStrictEqual(await last.read().finally(() => last.close()), 'kept');
+
+  const [into, made] = [join(folder, 'host'), join(folder, 'made')];
+  const host = await RaftHost.open(placeOf(into));
+  const other = await host.open('other', { stateMachine: register(), bootstrap: { members } });
+  await other.waitForLeader().finally(() => host.close());
+  await restoreBackup({ backup, out: made, members });
+  await adoptGroup({ made: join(made, 'a'), into });
+  deepStrictEqual(await readdir(made), []);
 }
 
 console.log(`Node ${process.version} on ${process.platform}`);
@@ -115,7 +124,7 @@ await checkConformance('files');
 await checkConformance('level');
 for (const [name, body] of [
   ['Groups with similar and reserved names keep their own state', checkGroupNames],
-  ['A backup is restored, and the cluster is recovered', checkOfflineFunctions],
+  ['A backup is restored, recovered, and moved into a host', checkOfflineFunctions],
   ['Three processes on disk and TCP', async () => checkCluster(await newFolder())],
 ] as const) {
   console.log(name);

@@ -1,4 +1,4 @@
-import type { Disk } from '../../platform/disk.ts';
+import { type Disk, nullWhenMissing } from '../../platform/disk.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
 import { retryOnIoError } from '../disk/backends/unreadable.ts';
 
@@ -84,7 +84,8 @@ export async function removeFolder(disk: Disk, folder: string): Promise<void> {
 
 /** Removes a file, or a folder recursively. */
 export async function removeAll(disk: Disk, path: string): Promise<void> {
-  if (await isFolder(disk, path)) await removeFolder(disk, path);
+  // A dangling link is reported as missing. A killed process without LevelDB leaves one in its `lock` folder.
+  if (await isFolder(disk, path).catch(nullWhenMissing)) await removeFolder(disk, path);
   else await disk.remove(path);
 }
 

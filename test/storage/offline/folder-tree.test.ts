@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, normalize } from 'node:path';
 import { expect, it } from 'vitest';
 import { nodeDisk } from '../../../src/platform/node-disk.ts';
-import { copyFolder } from '../../../src/storage/offline/folder-tree.ts';
+import { copyFolder, removeFolder } from '../../../src/storage/offline/folder-tree.ts';
 
 it('copying a folder into itself, even through a symlink, copies its content only once', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'kontiki-tree-'));
@@ -18,3 +18,13 @@ it('copying a folder into itself, even through a symlink, copies its content onl
     await rm(folder, { recursive: true });
   }
 });
+
+it.skipIf(process.platform === 'win32')(
+  'removing a folder removes a dangling link, as a killed process without LevelDB leaves it',
+  async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'kontiki-tree-'));
+    await symlink(join(folder, 'gone'), join(folder, 'CURRENT'));
+    await removeFolder(nodeDisk(), folder);
+    await expect(readdir(folder)).rejects.toMatchObject({ code: 'ENOENT' });
+  },
+);
