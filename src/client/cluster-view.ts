@@ -27,14 +27,22 @@ export class ClusterView {
   isUsed = false;
   /** The members passed to `connect` whose ids are known. */
   readonly #seeds: BootstrapMember[];
-  /** One link for each address that was passed without an id, until a replica has answered there. */
-  readonly #probes = new Set<ReplicaLink>();
+  /** The addresses that were passed without an id. */
+  readonly #plainAddresses: readonly string[];
+  /** The links that are finding out which replica is at a plain address, by that address. */
+  readonly #probes = new Map<string, ReplicaLink>();
   /** The members that the replicas last reported, or null before the first report that names a leader. */
   #members: readonly BootstrapMember[] | null = null;
   readonly #settings: ViewSettings;
   readonly #onChange: () => void;
   readonly #links = new Map<NodeId, ReplicaLink>();
-  readonly #linkOwner: LinkOwner = { seenIndex: 0, onTopologyUpdate: () => this.#onTopologyUpdate() };
+  readonly #linkOwner: LinkOwner = {
+    seenIndex: 0,
+    onTopologyUpdate: () => {
+      this.#probeIfCutOff();
+      this.#onTopologyUpdate();
+    },
+  };
   #identity: ClusterIdentity | null = null;
   #generation = 0;
   #obstacle: Obstacle | null = null;
@@ -49,10 +57,11 @@ export class ClusterView {
    */
   constructor(seeds: readonly BootstrapMember[], settings: ViewSettings, onChange: () => void) {
     this.#seeds = seeds.filter(({ id }) => id !== '');
+    this.#plainAddresses = seeds.filter(({ id }) => id === '').map(({ address }) => address);
     this.#settings = settings;
     this.#onChange = onChange;
     this.#syncLinks();
-    for (const { id, address } of seeds) if (id === '') this.#probe(address);
+    this.#probeIfCutOff();
   }
 
   /** The id of the cluster that the client uses, or null if it is not known yet. */
@@ -148,12 +157,16 @@ export class ClusterView {
 
   close(): void {
     this.#clearChoiceTimer();
-    for (const link of [...this.#links.values(), ...this.#probes]) link.close();
+    for (const link of [...this.#links.values(), ...this.#probes.values()]) link.close();
   }
 
-  /** One link for each member. Until the members are known, each address without an id counts as one. */
+  /** One link for each member. Until the members are known, each address whose id is unknown counts as one. */
   get #memberLinks(): ReplicaLink[] {
-    return [...this.#links.values(), ...(this.#members === null ? this.#probes : [])];
+    const links = [...this.#links.values()];
+    if (this.#members !== null) return links;
+    for (const [address, probe] of this.#probes)
+      if (!this.#seeds.some((seed) => seed.address === address)) links.push(probe);
+    return links;
   }
 
   /**
@@ -181,7 +194,7 @@ export class ClusterView {
       this.#syncLinks();
       // While a member is unreachable, an address that has not answered yet may be the only way to reach it.
       if ([...this.#links.values()].every(({ topology }) => topology !== null))
-        for (const probe of this.#probes) this.#endProbe(probe);
+        for (const address of this.#probes.keys()) this.#endProbe(address);
     }
     const refusals = this.#memberLinks.map(({ refusal }) => refusal);
     this.#obstacle = this.leader === null ? findObstacle(refusals) : null;
@@ -267,24 +280,36 @@ export class ClusterView {
     }
   }
 
+  /**
+   * Probes the plain addresses if no member is connected. An address may lead to another member than it did
+   * before, if it belongs to a load balancer or if its server was replaced. The links' backoff limits the rate.
+   */
+  #probeIfCutOff(): void {
+    for (const { report } of this.#links.values()) if (report !== null) return;
+    for (const address of this.#plainAddresses) if (!this.#probes.has(address)) this.#probe(address);
+  }
+
   /** Dials an address until a replica answers, and then uses the address as if it had been passed with that id. */
   #probe(address: string): void {
-    const probe: ReplicaLink = new ReplicaLink('', this.#settings, {
-      ...this.#linkOwner,
+    const probe = new ReplicaLink('', this.#settings, {
+      seenIndex: 0,
+      onTopologyUpdate: () => this.#onTopologyUpdate(),
       onWelcome: (id) => {
-        this.#endProbe(probe);
-        this.#seeds.push({ id, address });
+        this.#endProbe(address);
+        if (!this.#seeds.some((seed) => seed.id === id && seed.address === address))
+          this.#seeds.push({ id, address });
         this.#syncLinks();
         this.#onTopologyUpdate();
       },
     });
-    this.#probes.add(probe);
+    this.#probes.set(address, probe);
     probe.setAddresses([address]);
   }
 
-  #endProbe(probe: ReplicaLink): void {
-    this.#probes.delete(probe);
-    probe.close();
+  #endProbe(address: string): void {
+    const probe = this.#probes.get(address);
+    this.#probes.delete(address);
+    probe?.close();
   }
 
   #newLink(id: NodeId): ReplicaLink {

@@ -82,3 +82,23 @@ it('a client stops dialling a dead address once it has reached every member', ()
     await client.close();
   });
 });
+
+it('a client follows a plain address that leads to another member, as behind a load balancer', () => {
+  const cluster = new VirtualCluster();
+  return cluster.play(async () => {
+    await cluster.bootstrap(ids, { serveClients: true });
+    const { leader, clientPlatform } = cluster;
+    let backend = leader.id;
+    // As over TCP, an attempt fails if it reaches a replica with another id than the expected one.
+    const dial: Dial = ({ id, address }, hello, owner) => {
+      const isReached = address === 'balancer' && (id === '' || id === backend);
+      return clientPlatform.dial({ id, address: isReached ? backend : 'nowhere' }, hello, owner);
+    };
+    const client = connect({ members: ['balancer'], platform: { ...clientPlatform, dial } });
+    expect(await client.propose(1)).toBe(1);
+    backend = ids.find((id) => id !== leader.id) ?? '';
+    await leader.close();
+    expect(await client.propose(1)).toBe(2);
+    await client.close();
+  });
+});
