@@ -8,8 +8,8 @@ import type {
   StorageStats,
 } from '../storage/contract.ts';
 import { StorageFailed } from '../storage/errors.ts';
-import type { LogRecord } from '../storage/log-records.ts';
-import { DEFAULT_GROUP, type SharedInstance } from './shared-instance.ts';
+import { DEFAULT_GROUP, type LogRecord } from '../storage/log-records.ts';
+import type { SharedInstance } from './shared-instance.ts';
 
 export interface GroupInstanceActions {
   /**

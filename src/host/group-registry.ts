@@ -12,6 +12,7 @@ import type {
 } from '../storage/contract.ts';
 import { StorageFailed, StorageRefused } from '../storage/errors.ts';
 import {
+  DEFAULT_GROUP,
   type LogRecord,
   type LogRecords,
   type OpenedRegistry,
@@ -75,7 +76,7 @@ export class GroupRegistry {
     this.#boot = instance.identity.boot;
     this.#unregistered =
       groups === undefined ? null : new Set(groups.filter((name) => records.of(name) === null));
-    for (const name of [REGISTRY, ...(this.#unregistered ?? [])]) this.claimName(name);
+    for (const name of [REGISTRY, DEFAULT_GROUP, ...(this.#unregistered ?? [])]) this.claimName(name);
     for (const { log, group } of records.all) if (log === group) this.claimName(log);
     this.#records = records;
     this.#snapshots = snapshots;

@@ -2,9 +2,9 @@ import type { Random } from '../platform/random.ts';
 import { type GroupId, incarnationIn } from '../raft/identity.ts';
 import type { LogStorage, Storage, StorageInstance, StorageOpenRequest } from '../storage/contract.ts';
 import { StorageFailed, StorageRefused } from '../storage/errors.ts';
-import { type LogRecord, newLogName } from '../storage/log-records.ts';
+import { DEFAULT_GROUP, type LogRecord, newLogName } from '../storage/log-records.ts';
 import { GroupInstance } from './group-instance.ts';
-import { DEFAULT_GROUP, type SharedInstance } from './shared-instance.ts';
+import type { SharedInstance } from './shared-instance.ts';
 import type { SharedStorage } from './shared-storage.ts';
 
 /**

@@ -1,15 +1,8 @@
 import type { GroupId } from '../raft/identity.ts';
 import type { StorageIdentity, StorageInstance } from '../storage/contract.ts';
 import type { StorageFailed } from '../storage/errors.ts';
-import type { LogRecord } from '../storage/log-records.ts';
+import { DEFAULT_GROUP, type LogRecord } from '../storage/log-records.ts';
 import type { GroupRegistry } from './group-registry.ts';
-
-/**
- * The group name of a replica that was given no `group` option. A host stores this group's cluster id as that
- * of its whole storage, where a standalone node keeps its own, so that hosts and standalone nodes can open
- * each other's directories.
- */
-export const DEFAULT_GROUP: GroupId = 'default';
 
 /**
  * A storage that several groups share, from the time it is opened until it is closed or fails. Reopening it

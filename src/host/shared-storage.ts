@@ -4,9 +4,9 @@ import type { GroupId, NodeId } from '../raft/identity.ts';
 import { emptyConfiguration } from '../raft/membership/configuration.ts';
 import type { Storage, StorageIdentity, StorageSpace } from '../storage/contract.ts';
 import { StorageFailed } from '../storage/errors.ts';
-import type { LogRecord } from '../storage/log-records.ts';
+import { DEFAULT_GROUP, type LogRecord } from '../storage/log-records.ts';
 import { GroupRegistry } from './group-registry.ts';
-import { DEFAULT_GROUP, SharedInstance } from './shared-instance.ts';
+import { SharedInstance } from './shared-instance.ts';
 
 /**
  * A storage shared by the replicas of several groups. It is opened once for all of them, and reopened once

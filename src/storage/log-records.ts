@@ -9,6 +9,13 @@ import type { LogStorage, SnapshotMeta, SnapshotStorage, StorageInstance } from 
  */
 export const REGISTRY: GroupId = 'kontiki.groups';
 
+/**
+ * The group name of a replica that was given no `group` option. A host stores this group's cluster id as that
+ * of its whole storage, where a standalone node keeps its own, so that hosts and standalone nodes can open
+ * each other's directories.
+ */
+export const DEFAULT_GROUP: GroupId = 'default';
+
 const NAME_MAX = 64;
 const READ_BYTES = 1024 * 1024;
 

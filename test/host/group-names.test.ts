@@ -23,3 +23,14 @@ it('a host gives its groups portable file names, and keeps the plain name where 
     'users..*',
   ]);
 });
+
+it('the group `default` keeps its plain name and identity, even if `Default` is opened first', async () => {
+  const world = new HostWorld();
+  const host = await world.host('a');
+  await world.bootstrap('Default', [host]);
+  const [node] = await world.bootstrap('default', [host]);
+  await world.settle(node?.propose(1).then(() => node.snapshot()) ?? Promise.reject());
+  await world.settle(host.close());
+  const names = await world.settle(world.machine('a').platform().disk.list('/data'));
+  expect(names).toContain('snapshots-default');
+});
