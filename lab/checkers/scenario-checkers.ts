@@ -1,6 +1,7 @@
 import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import { staysWithinDrift } from '../scenario/checks/lease-checks.ts';
+import { corruptsState } from '../scenario/fault-traits.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { hasExternalClients } from '../workload/external-clients.ts';
 import type { History } from '../workload/history.ts';
@@ -14,6 +15,7 @@ import { MemoryBounded } from './liveness/memory-bounded.ts';
 import { CoreInvariants } from './raft/core-invariants.ts';
 import { DeposedLeaders } from './raft/deposed-leaders.ts';
 import { LeaseExclusive } from './raft/lease-exclusive.ts';
+import { NoFalseAlarm } from './raft/no-false-alarm.ts';
 import { OneCluster } from './raft/one-cluster.ts';
 import type { StateDigest } from './raft/replica-equality.ts';
 import { standardCheckers } from './standard-checkers.ts';
@@ -32,6 +34,8 @@ export function clusterCheckers(
   const isDriftWithinBound = clockDriftPerMille !== null && staysWithinDrift(timeline, clockDriftPerMille);
   // Protocol version 1001 cannot tell a replica what the client has seen, so local reads may go backwards.
   const hasOldClients = (network.tcp?.oldClientsPerMille ?? 0) > 0;
+  // `true-verdicts` judges the alarms of such a run.
+  const diverges = timeline.some(({ fault }) => corruptsState(fault));
   return [
     // The check that only one cluster is bootstrapped comes first, so that its violation is the one
     // reported: if two clusters exist, any other violation is only a consequence of that.
@@ -41,7 +45,11 @@ export function clusterCheckers(
       decodeCommand: (payload) => codec.decode(payload),
       decodeResult: hasSessions ? (result) => codec.decode(result) : null,
       digestOf,
-    }).filter((checker) => !(hasOldClients && checker instanceof MonotonicReads)),
+    }).filter(
+      (checker) =>
+        !(hasOldClients && checker instanceof MonotonicReads) &&
+        !(diverges && checker instanceof NoFalseAlarm),
+    ),
     new DeposedLeaders(),
     ...(workload.calls === undefined ? [] : [new MetadataKept()]),
     ...(hasSessions && !timeline.some(({ fault }) => fault.kind === 'clock') ? [new SessionLifetime()] : []),

@@ -54,6 +54,12 @@ export function injectFault(
     case 'drill':
       world.beginDrill?.(fault, on);
       return { what: `drill ${fault.action}: ${on.join(', ')}`, heal: () => {} };
+    case 'upgrade':
+    case 'consistency': {
+      world.operate?.(fault, targets);
+      const version = fault.kind === 'upgrade' ? ` version ${fault.version}` : '';
+      return { what: `${fault.action}:${version} on ${on.join(', ')}`, heal: () => {} };
+    }
     case 'hand-over':
       for (const id of on) world.transferLeadership(id);
       return { what: `hand-over: to ${on.join(', ')}`, heal: () => {} };

@@ -4,10 +4,16 @@ import type {
   DiskOperation,
   Drill,
   DurationRange,
+  Fault,
   GroupAction,
   RotPlaces,
   RotTarget,
 } from '../scenario/scenario.ts';
+
+import type { Targets } from './active-fault.ts';
+
+/** A step that concerns the versions or the consistency of the state machine. */
+export type OperatorStep = Extract<Fault, { readonly kind: 'upgrade' | 'consistency' }>;
 
 /** The effect of a network fault on a link. A null field leaves that property unchanged. */
 export interface LinkDegradation {
@@ -81,6 +87,7 @@ export interface World {
   disruptGroup?(group: GroupId, action: GroupAction, on: readonly NodeId[]): () => void;
   /** Takes the data for a recovery drill from these machines. */
   beginDrill?(drill: Drill, on: readonly NodeId[]): void;
+  operate?(step: OperatorStep, targets: Targets): void;
 }
 
 /**

@@ -10,6 +10,7 @@ import { withHosts } from './generate-hosts.ts';
 import { withSmallLimits } from './generate-limits.ts';
 import { generateStep, generateSteps, type StepLimits } from './generate-steps.ts';
 import { withTcp } from './generate-tcp.ts';
+import { withUpgrades } from './generate-upgrades.ts';
 
 /**
  * Generates a random scenario. Each scenario uses only a random subset of the kinds of fault (swarm testing),
@@ -55,7 +56,7 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
     random,
     withCalls(random, withDamage(random, withHosts(random, document))),
   );
-  const all = withDivergence(random, withDrills(random, withTcp(random, extended)));
+  const all = withUpgrades(random, withDivergence(random, withDrills(random, withTcp(random, extended))));
   const bounded = 'limits' in all.cluster ? { 'memory-bounded': true } : {};
   return restrictToFaultModel({ ...all, expect: { ...all.expect, ...bounded } });
 }

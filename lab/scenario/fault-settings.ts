@@ -21,6 +21,7 @@ import {
   size,
 } from './settings.ts';
 import { stateMachine } from './state-machine-settings.ts';
+import { consistency, upgrade } from './upgrade-settings.ts';
 import { partitionShapes, selectorExpected } from './values/selectors.ts';
 
 const partitionSettings = section({
@@ -252,6 +253,8 @@ export const faultKeys = [
   'membership',
   'group',
   'drill',
+  'upgrade',
+  'consistency',
 ] as const;
 
 /** `faultKeys`, plus `hand-over`, the deprecated name of `transfer-leadership`. */
@@ -311,6 +314,8 @@ export const step = section({
   membership: membership.optional(),
   group: group.optional(),
   drill: drill.optional(),
+  upgrade: upgrade.optional(),
+  consistency: consistency.optional(),
 })
   .refine(
     (item) => acceptedFaultKeys.filter((key) => item[key] !== undefined).length === 1,

@@ -7,6 +7,7 @@ import type { Fault, RotTarget, Scenario } from './scenario.ts';
 export function whyEndsByItself(fault: Fault): string | null {
   if (fault.kind === 'membership') return 'a membership change ends when it completes';
   if (fault.kind === 'drill') return 'a drill takes its data at once';
+  if (fault.kind === 'upgrade' || fault.kind === 'consistency') return 'a later step must undo this one';
   if (fault.kind === 'hand-over') return 'a leadership transfer ends by itself';
   if (fault.kind === 'state-machine' && fault.how === 'throws')
     return 'this fault ends by itself after the number of commands in `throw`';
@@ -19,6 +20,19 @@ export function whyEndsByItself(fault: Fault): string | null {
 
 export function hasDrills({ timeline }: Scenario): boolean {
   return timeline.some(({ fault }) => fault.kind === 'drill');
+}
+
+/** Whether the first group's state machine needs its hooks. */
+export function usesHooks({ cluster, timeline }: Scenario): boolean {
+  return (
+    cluster.hooks !== undefined ||
+    timeline.some(({ fault }) => fault.kind === 'upgrade' || fault.kind === 'consistency')
+  );
+}
+
+/** Whether the fault makes the states of replicas differ. */
+export function corruptsState(fault: Fault): boolean {
+  return fault.kind === 'consistency' && (fault.action === 'corrupt' || fault.action === 'misapply');
 }
 
 /** Whether the fault reduces the free space on a disk. */

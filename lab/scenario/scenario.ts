@@ -62,6 +62,7 @@ export interface ClusterSpec {
   readonly snapshots: SnapshotSpec;
   readonly sessions: SessionSpec;
   readonly limits: LimitSpec;
+  readonly hooks?: HooksSpec | undefined;
   /** Further limits and timeouts, by the API that takes them and their name in that API. */
   readonly options?:
     | { readonly [Api in OptionsApi]?: Readonly<Record<string, number | undefined>> | undefined }
@@ -322,6 +323,20 @@ export type Fault =
   | { readonly kind: 'group'; readonly on: Selector; readonly group: string; readonly action: GroupAction }
   /** Takes data from the selected replicas, on which the offline tools run at the end. */
   | ({ readonly kind: 'drill'; readonly on: Selector } & Drill)
+  /** Restarts the selected replicas with other code, or asks them to activate a version. */
+  | {
+      readonly kind: 'upgrade';
+      readonly on: Selector;
+      readonly action: 'deploy' | 'activate';
+      readonly version: number;
+    }
+  /** Makes the selected replicas diverge, run a consistency check, or repair their state from that of `from`. */
+  | {
+      readonly kind: 'consistency';
+      readonly on: Selector;
+      readonly action: 'corrupt' | 'misapply' | 'check' | 'repair';
+      readonly from: Selector | null;
+    }
   /** Asks the leader to transfer leadership to the selected replica. */
   | { readonly kind: 'hand-over'; readonly on: Selector }
   /** Requests a membership change. Changes run one at a time. */
@@ -342,6 +357,14 @@ export type PartitionShape =
   | { readonly shape: 'bridge'; readonly on: Selector }
   /** Each replica reaches only its two neighbours in a ring. */
   | { readonly shape: 'ring'; readonly on: Selector };
+
+/** The hooks of the first group's state machine, and the options that concern them. */
+export interface HooksSpec {
+  readonly firstVersion: number;
+  readonly activation: 'explicit' | 'automatic';
+  readonly digest: boolean;
+  readonly isolate?: boolean | undefined;
+}
 
 /** A recovery drill: what an operator does with copied data directories or with a backup. */
 export interface Drill {

@@ -4,6 +4,7 @@ import { step } from './fault-settings.ts';
 import { options } from './option-settings.ts';
 import { duration, durationRange, flag, integer, keyword, percentage, section, size } from './settings.ts';
 import { tcp } from './tcp-settings.ts';
+import { hooks } from './upgrade-settings.ts';
 
 export const clusterSettings = {
   replicas: integer(1, 15)
@@ -133,6 +134,7 @@ export const clusterSettings = {
     .prefault({})
     .describe("The limits on a replica's memory use."),
   options,
+  hooks,
 };
 
 export const networkSettings = {

@@ -9,13 +9,22 @@ export function nodeSettings({
   sessions,
   limits,
   options,
+  hooks,
   ...cluster
 }: ClusterSpec): Pick<
   RaftNodeOptions<unknown, unknown, unknown, unknown>,
-  'pendingRequestsMax' | 'snapshots' | 'sessionsMax' | 'sessionTimeoutMs' | 'sessionResultBytesMax' | 'raft'
+  | 'pendingRequestsMax'
+  | 'snapshots'
+  | 'sessionsMax'
+  | 'sessionTimeoutMs'
+  | 'sessionResultBytesMax'
+  | 'raft'
+  | 'versionActivation'
+  | 'isolateDiverged'
 > {
   return {
     ...options?.node,
+    ...(hooks && { versionActivation: hooks.activation, isolateDiverged: hooks.isolate }),
     pendingRequestsMax: limits.pendingRequests,
     snapshots: snapshotPolicy(snapshotSettings({ snapshots, options })),
     sessionsMax: sessions.max,

@@ -62,13 +62,15 @@ const RESPONSE_TIMEOUT_MS = 5_000;
 
 /**
  * The reasons for refusing a membership change that are temporary and worth a retry: leadership has changed
- * or is not yet established, another change is in progress, or the new member has not started yet.
+ * or is not yet established, another change is in progress, or the new member has not started yet or
+ * has not been upgraded yet.
  */
 const retryableReasons: readonly MembershipRefused['reason'][] = [
   'not-leader',
   'change-in-progress',
   'term-not-committed',
   'newcomer-not-heard',
+  'unsupported-version',
 ];
 /**
  * The reasons with which a leader refuses a membership change that has already been applied, at least in

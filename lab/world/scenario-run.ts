@@ -158,7 +158,9 @@ export class ScenarioRun<AnyStage extends Stage> {
     await this.#runUntil(this.#nowMs + durationMs, () => endsEarly() || this.#timeline.done);
     this.#loadEndedAt = this.#nowMs;
     this.#timeline.healAll();
-    const healedAt = this.#timeline.lastHealedAtMs ?? base;
+    const { finishUpgrades } = this.stage;
+    if (finishUpgrades !== undefined) await finishUpgrades();
+    const healedAt = finishUpgrades === undefined ? (this.#timeline.lastHealedAtMs ?? base) : this.#nowMs;
     for (const { calls } of this.#groups) calls?.onHealed();
     this.#probeOtherGroups(within);
     if (!(await this.#waitForAllGroups((one) => one.whyNotRecovered(healedAt), within, healedAt))) return;

@@ -60,6 +60,8 @@ export interface Stage {
    * if any.
    */
   finish(): Violation | null | Promise<Violation | null>;
+  /** Completes a rolling deploy and repairs diverged replicas, after the faults. Undefined if there is neither. */
+  readonly finishUpgrades?: (() => Promise<void>) | undefined;
   /** Keeps the cluster running after the clients have stopped, and checks that everything returns to its bound. */
   checkAtRest?(): Promise<void>;
   /** Removes all delays for a while, and checks that calls then wait for no timer. */

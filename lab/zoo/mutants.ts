@@ -17,6 +17,7 @@ import { sessionMutants } from './mutants/sessions.ts';
 import { snapshotMutants } from './mutants/snapshots.ts';
 import { storageMutants } from './mutants/storage.ts';
 import { transportMutants } from './mutants/transport.ts';
+import { upgradeMutants } from './mutants/upgrades.ts';
 
 /**
  * All deliberate bugs (mutants) for mutation testing, sorted by name. `kontiki zoo` tests them in this order.
@@ -40,4 +41,5 @@ export const mutants: readonly Mutant[] = [
   ...snapshotMutants,
   ...storageMutants,
   ...transportMutants,
+  ...upgradeMutants,
 ].sort((a, b) => (a.name < b.name ? -1 : 1));

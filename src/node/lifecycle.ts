@@ -128,6 +128,7 @@ export class Lifecycle {
   #restoreAndReopen(boot: Boot): void {
     if (boot !== this.#replica.boot || this.#replica.stopped !== undefined) return;
     this.#parts.applier.discardState();
+    this.#settings.observer?.({ kind: 'state-discarded' });
     this.#endBoot(boot);
     this.#reopen(boot, null);
   }

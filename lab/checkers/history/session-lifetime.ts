@@ -1,6 +1,7 @@
 import type { SessionOutcome } from '../../../src/common/sessions/session-outcome.ts';
 import { parseSessionRecord } from '../../../src/common/sessions/session-record.ts';
 import type { Entry, Index } from '../../../src/raft/log/entry.ts';
+import { isLibraryRecord } from '../../../src/storage/library-format.ts';
 import type { Applied } from '../applied-command.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
 
@@ -33,7 +34,7 @@ export class SessionLifetime implements Checker {
   }
 
   #checkApplied({ entry, result }: Applied, atMs: number): string | null {
-    if (entry.kind !== 'session' || entry.index <= this.#appliedIndex) return null;
+    if (entry.kind !== 'session' || isLibraryRecord(entry) || entry.index <= this.#appliedIndex) return null;
     this.#appliedIndex = entry.index;
     const activeAtMs = this.#writtenAtMs.get(positionOf(entry)) ?? 0;
     this.#writtenAtMs.delete(positionOf(entry));

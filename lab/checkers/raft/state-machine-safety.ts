@@ -13,7 +13,7 @@ interface AppliedEntry {
 /**
  * Checks that all replicas apply the same entry at each index, even after restarts, and that each state
  * machine receives its entries in order, without gaps or repeats. A state machine lives until its process
- * dies or its node stops; reopening the storage does not reset it. Only restoring a snapshot may skip
+ * dies, its node stops or a repair discards its state; reopening the storage does not reset it. Only restoring a snapshot may skip
  * entries, and it must never move the state machine backwards.
  *
  * Does not check: the state that results from the entries and snapshots (replica-equality does).
@@ -22,7 +22,7 @@ export class StateMachineSafety implements Checker {
   readonly name = 'state-machine-safety';
   readonly property =
     'No two replicas apply different entries at one index, and each applies them in order (paper 5.4.3).';
-  readonly watches = ['opened', 'applied', 'restored', 'stopped'] as const;
+  readonly watches = ['opened', 'applied', 'restored', 'state-discarded', 'stopped'] as const;
   readonly #applied: AppliedEntry[] = [];
   /**
    * The last log index that each replica's running state machine applied. A replica is absent from this map
@@ -44,6 +44,7 @@ export class StateMachineSafety implements Checker {
       case 'opened':
         if (!this.#last.has(replica)) this.#last.set(replica, observation.appliedIndex);
         return null;
+      case 'state-discarded':
       case 'stopped':
         this.#last.delete(replica);
         return null;

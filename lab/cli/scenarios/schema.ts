@@ -47,6 +47,8 @@ const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
   membership: '{add: n4, remove: leader}',
   group: '{name: g2, do: close, on: n1}',
   drill: '{on: 2 random, do: recover, client: follow}',
+  upgrade: '{on: n1, do: deploy, version: 2}',
+  consistency: '{on: n1, do: repair, from: n2}',
 };
 
 /** Renders the Markdown reference of all scenario settings from the schema that validates scenario files. */

@@ -36,6 +36,9 @@ export function notExpressed({ cluster, expect, network, timeline, workload }: S
     'missing or unreadable files: all files of that kind are corrupted instead': faults.some(
       (fault) => 'places' in fault && typeof fault.places !== 'number' && fault.places !== 'all',
     ),
+    '`upgrade` and `consistency` steps: they are skipped': faults.some(
+      ({ kind }) => kind === 'upgrade' || kind === 'consistency',
+    ),
     'lost messages: TCP retransmits them': links.some(({ lossPerMille }) => (lossPerMille ?? 0) > 0),
     'duplicated messages: TCP discards the duplicates': links.some(
       ({ duplicatePerMille }) => (duplicatePerMille ?? 0) > 0,

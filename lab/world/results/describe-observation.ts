@@ -48,6 +48,8 @@ function describe(observation: Observation): string {
       return `stored snapshot ${observation.meta.index}/${observation.meta.term}, ${observation.origin}`;
     case 'restored':
       return `restored its state from snapshot ${observation.meta.index}/${observation.meta.term}`;
+    case 'state-discarded':
+      return 'discards its state for a repair';
     case 'alarm':
       return `alarm: ${observation.reason}`;
     case 'raft-event':

@@ -7,6 +7,7 @@ import { hostsAtRest } from '../../checkers/hosts/hosts-at-rest.ts';
 import { clusterAtRest } from '../../checkers/liveness/cluster-at-rest.ts';
 import { Telemetry } from '../../checkers/telemetry.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
+import { usesHooks } from '../../scenario/fault-traits.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { groupName, scenarioOfGroup } from '../../workload/group-scenario.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
@@ -26,6 +27,7 @@ import { startStalledClients } from './network/tcp/stalled-client.ts';
 import { OtherGroup } from './other-group.ts';
 import { firstGroup } from './program.ts';
 import { whyNotAtRest } from './rest-checks.ts';
+import { Upgrades } from './upgrades/upgrades.ts';
 
 export interface CheckedClusterOptions {
   /** The scenario whose cluster and clients are set up. This class does not inject the scenario's faults. */
@@ -46,6 +48,8 @@ export class CheckedCluster implements Stage {
   readonly simulation: Simulation;
   readonly cluster: KvCluster;
   readonly otherGroups: readonly OtherGroup[];
+  readonly finishUpgrades: (() => Promise<void>) | undefined;
+  readonly #upgrades: Upgrades | undefined;
   readonly #first: CheckedGroup<KvCluster>;
   /** Null if each process runs a single group. */
   readonly #hosts: HostChecks | null;
@@ -82,7 +86,8 @@ export class CheckedCluster implements Stage {
       logger: this.#telemetry?.logger,
       simulation,
       scenario,
-      stateMachine: (machine) => this.#first.newStateMachine(machine),
+      stateMachine: (machine) =>
+        this.#first.newStateMachine(machine, this.#upgrades?.newStateMachine(machine)),
       groups: others.map((name, at) => ({
         name,
         stateMachine: (machine) => this.#otherGroup(at).current.newStateMachine(machine),
@@ -93,6 +98,8 @@ export class CheckedCluster implements Stage {
           this.#observeOtherGroup(this.#otherGroup(at), machine, observation),
       })),
       observe: (observation) => this.#observe(observation),
+      operate: (step, targets) => this.#upgrades?.act(step, targets),
+      isTooOld: (machine, error) => this.#upgrades?.explainsStop(machine, error) === true,
       beginDrill: (drill, on) => this.#drills.begin(drill, on),
       found: (violation) => this.found(violation),
     });
@@ -105,6 +112,16 @@ export class CheckedCluster implements Stage {
       runUntil: (atMs, when) => this.#runTraced(atMs, when, () => {}),
       isOver: () => this.#isOver,
     });
+    this.#upgrades = usesHooks(scenario)
+      ? new Upgrades({
+          scenario,
+          cluster,
+          found: (violation) => this.found(violation),
+          runUntil: (atMs, when) => this.runUntil(atMs, when),
+          isOver: () => this.#isOver,
+        })
+      : undefined;
+    this.finishUpgrades = this.#upgrades?.finish.bind(this.#upgrades);
     this.#lateContact = new LateContact({
       hasCommitted: () => cluster.hasCommitted,
       schedule: (...when) => this.schedule(...when),
@@ -133,6 +150,7 @@ export class CheckedCluster implements Stage {
       replicas: cluster,
       checkers: [
         ...checkers,
+        ...(this.#upgrades?.checkers ?? []),
         ...(hosts?.checkersOf(firstGroup) ?? []),
         ...(this.#telemetry === null ? [] : [this.#telemetry]),
       ],
@@ -345,6 +363,7 @@ export class CheckedCluster implements Stage {
     if (this.#violation !== null) return;
     this.#observer?.(observation);
     this.#lateContact.observe(observation);
+    this.#upgrades?.observe(observation);
     this.#first.calls?.observe(observation);
     const violation = this.#first.checkers.observe(observation);
     if (violation !== null) this.found(violation);

@@ -129,9 +129,8 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
     return this.#stateMachines.get(machine) ?? null;
   }
 
-  /** Creates the state machine for a replica that is starting on this machine. */
-  newStateMachine(machine: NodeId): KvStateMachine {
-    const stateMachine = new KvStateMachine();
+  /** Returns the state machine for a replica that is starting on this machine. */
+  newStateMachine(machine: NodeId, stateMachine = new KvStateMachine()): KvStateMachine {
     this.#stateMachines.set(machine, stateMachine);
     return stateMachine;
   }

@@ -7,7 +7,8 @@ import type { Envelope } from '../../../src/raft/message.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
-import type { LinkDegradation } from '../../faults/world.ts';
+import type { Targets } from '../../faults/active-fault.ts';
+import type { LinkDegradation, OperatorStep } from '../../faults/world.ts';
 import { hasDrills } from '../../scenario/fault-traits.ts';
 import type { Drill, GroupAction, RotPlaces, RotTarget, Scenario } from '../../scenario/scenario.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
@@ -31,6 +32,10 @@ export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly observe: (observation: WorldObservation) => void;
   /** Called when a recovery drill takes its data. Default: drills are skipped. */
   readonly beginDrill?: (drill: Drill, on: readonly NodeId[]) => void;
+  /** Carries out `upgrade` and `consistency` steps. Default: they are skipped. */
+  readonly operate?: (step: OperatorStep, targets: Targets) => void;
+  /** Whether the replica stopped, or failed to open, because it was given code that is too old. */
+  readonly isTooOld?: (machine: NodeId, error: unknown) => boolean;
   /**
    * Called when the cluster detects a violation: a membership change or a replica's `close()` took too long,
    * or a replica responded incorrectly to a membership change request.
@@ -63,6 +68,8 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   /** Undefined unless the scenario selects the production TCP transport. */
   readonly tcp: TcpNetwork | undefined;
   readonly beginDrill: (drill: Drill, on: readonly NodeId[]) => void;
+  readonly operate: (step: OperatorStep, targets: Targets) => void;
+  readonly #isTooOld: (machine: NodeId, error: unknown) => boolean;
   readonly #observe: (observation: WorldObservation) => void;
   readonly #build: Build<Command, Result, Query, Answer>;
   readonly #duplicates = new Map<NodeId, SimulatedMachine<Command, Result, Query, Answer>>();
@@ -108,6 +115,8 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     this.network = network;
     this.tcp = tcp;
     this.beginDrill = options.beginDrill ?? (() => {});
+    this.operate = options.operate ?? (() => {});
+    this.#isTooOld = options.isTooOld ?? (() => false);
     this.#simulation = simulation;
     this.#groups = groups ?? [];
     this.#observe = observe;
@@ -116,6 +125,13 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
 
   override machine(id: NodeId): SimulatedMachine<Command, Result, Query, Answer> {
     return this.#duplicates.get(id) ?? super.machine(id);
+  }
+
+  /** Restarts the machine's process with its current code. A machine that is down stays down. */
+  restartIfAlive(id: NodeId): void {
+    if (!this.machine(id).livedSince(Number.POSITIVE_INFINITY)) return;
+    this.crash(id, { power: false });
+    this.restart(id);
   }
 
   disruptGroup(group: GroupId, action: GroupAction, on: readonly NodeId[]): () => void {
@@ -144,6 +160,10 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
    * and restarts it, as an operator would. Any other error fails the simulation.
    */
   #onRefusal(replica: NodeId, error: unknown): void {
+    if (this.#isTooOld(replica, error)) {
+      this.restartIfAlive(replica);
+      return;
+    }
     if (!this.#needsWipe(replica, error)) {
       this.#simulation.fail(error, `the start of ${replica}`);
       return;
@@ -158,7 +178,8 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
    * replica duplicates another replica's id.
    */
   override mayStop(machine: NodeId, error: unknown): boolean {
-    if (super.mayStop(machine, error) || this.#needsWipe(machine, error)) return true;
+    if (this.#isTooOld(machine, error) || super.mayStop(machine, error) || this.#needsWipe(machine, error))
+      return true;
     const isDuplicate = this.#duplicates.has(machine);
     return error instanceof Retired
       ? isDuplicate || this.#rolledBack.has(machine)

@@ -1,4 +1,4 @@
-import type { StateMachine } from '../../../src/node/state-machine.ts';
+import { hooks, type StateMachine, type StateMachineHooks } from '../../../src/node/state-machine.ts';
 import { type KvCommand, KvStateMachine } from '../../workload/kv.ts';
 import { addUntilHealed, Holds } from '../holds.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
@@ -71,7 +71,20 @@ export class StateMachineFaults {
       },
       query: (query) => inner.query(query),
       ...(inner.snapshot === undefined ? {} : { snapshot: () => inner.snapshot?.() ?? [] }),
-      ...(inner.restore === undefined ? {} : { restore: (chunks) => inner.restore?.(chunks) }),
+      ...(inner.restore === undefined ? {} : { restore: (...given) => inner.restore?.(...given) }),
+      ...(inner[hooks] === undefined ? {} : { [hooks]: this.#wrapHooks(inner[hooks], process) }),
+    };
+  }
+
+  /** The faults affect `migrate` and `digest` as they affect a command. */
+  #wrapHooks(inner: StateMachineHooks, process: ApplyingProcess): StateMachineHooks {
+    const delayed = <T>(call: () => T | Promise<T>): T | Promise<T> =>
+      this.#beforeApply(process)?.then(call) ?? call();
+    const { versions, migrate, digest } = inner;
+    return {
+      ...(versions && { versions }),
+      ...(migrate && { migrate: (migration) => delayed(() => migrate.call(inner, migration)) }),
+      ...(digest && { digest: () => delayed(() => digest.call(inner)) }),
     };
   }
 

@@ -37,6 +37,8 @@ export type Observation =
   | { readonly kind: 'snapshot-stored'; readonly meta: SnapshotMeta; readonly origin: 'taken' | 'received' }
   /** The state machine was restored and now contains exactly this snapshot's state. */
   | { readonly kind: 'restored'; readonly meta: SnapshotMeta }
+  /** A repair has discarded the state. The snapshot that is restored next may be behind it. */
+  | { readonly kind: 'state-discarded' }
   /** The replica reported that the replicas have diverged, or that it suspects so. */
   | { readonly kind: 'alarm'; readonly reason: string }
   | { readonly kind: 'raft-event'; readonly event: RaftEvent }

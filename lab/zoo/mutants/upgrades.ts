@@ -1,0 +1,119 @@
+import type { Mutant } from '../mutant.ts';
+
+const AGREEMENT = 'src/node/versions/version-agreement.js';
+
+/** Bugs in version agreement, and in the detection of divergence. */
+export const upgradeMutants: readonly Mutant[] = [
+  {
+    name: 'check-passes-without-answers',
+    description: 'A consistency check that some members did not answer reports agreement.',
+    source: 'etcd #13766, #14325',
+    file: 'src/node/consistency/checks.js',
+    edits: [
+      {
+        find: '{ ...status, index }',
+        plant:
+          "{ ...status, index, ...(status.verdict === 'unknown' && !this.#isComplete(check) && { verdict: 'agreed' }) }",
+      },
+    ],
+  },
+  {
+    name: 'leader-is-always-right',
+    description: 'The replicas that differ from the leader are blamed, even if they are the majority.',
+    source: 'etcd #14828',
+    file: 'src/node/consistency/monitor.js',
+    edits: [
+      {
+        find: 'this.comparison.evaluate(state.self, currentConfiguration(state), this.#requiredIndex)',
+        plant: `this.comparison.evaluate(state.self, ((all) => state.role !== 'leader' || all.outgoing.length > 0 ? all : {
+          ...all,
+          voters: all.voters.filter(({ id }) => id === state.self.id),
+          learners: [...all.voters.filter(({ id }) => id !== state.self.id), ...all.learners],
+        })(currentConfiguration(state)), this.#requiredIndex)`,
+      },
+    ],
+  },
+  {
+    name: 'compaction-raises-an-alarm',
+    description: 'Replicas compare their refusals for entries that one of them skipped with a snapshot.',
+    source: 'etcd #15919',
+    file: 'src/node/consistency/evidence.js',
+    edits: [{ find: 'this.from = restoredAt;', plant: 'this.from = 0;' }],
+  },
+  {
+    name: 'restored-replica-is-a-witness',
+    description: "A replica that copied another's state counts towards the majority.",
+    source: 'docs/consistency.md',
+    file: 'src/node/consistency/comparison.js',
+    edits: [{ find: 'restoredAt <= this.#verifiedIndex', plant: 'true' }],
+  },
+  {
+    name: 'isolated-replica-serves-reads',
+    description: 'A replica in the minority keeps answering reads.',
+    source: 'docs/consistency.md',
+    file: 'src/node/consistency/consistency.js',
+    edits: [{ find: 'this.#parts.reads.refuseAll(this.isolation);', plant: '' }],
+  },
+  {
+    name: 'upgrade-with-a-quorum',
+    description: 'A version is activated although a minority of the members lacks it.',
+    source: 'Ra #490',
+    file: AGREEMENT,
+    edits: [
+      { find: 'ids.length > 0', plant: '2 * ids.length >= this.#members().length' },
+      {
+        find: 'this.#membersLacking(poll).length === 0',
+        plant: '2 * this.#membersLacking(poll).length < this.#members().length',
+      },
+    ],
+  },
+  {
+    name: 'silence-counts-as-support',
+    description: 'A version is activated although a member has not answered three queries.',
+    source: 'docs/decisions/0024',
+    file: AGREEMENT,
+    edits: [
+      {
+        find: 'this.#silentMembers().length === 0',
+        plant: '(this.#silentMembers().length === 0 || poll.queries > 2)',
+      },
+    ],
+  },
+  {
+    name: 'removed-member-blocks-the-upgrade',
+    description: 'A leader keeps waiting for the support of a member that has been removed.',
+    source: 'Ra #663',
+    file: AGREEMENT,
+    edits: [
+      {
+        find: 'members(currentConfiguration(this.#state))',
+        plant: `(this.polled = [...members(currentConfiguration(this.#state)), ...(this.polled ?? [])]
+          .filter((member, at, all) => all.findIndex((one) => sameMember(one, member)) === at))`,
+      },
+    ],
+  },
+  {
+    name: 'versions-restrict-elections',
+    description: 'An upgraded replica ignores the vote requests of a candidate that runs older code.',
+    source: 'Ra #353',
+    file: 'src/node/negotiation/negotiation.js',
+    edits: [
+      {
+        find: 'if (extension === null)\n            return false;',
+        plant: `if (extension === null) {
+          const own = this.#features.get('state-machine').max;
+          if (own === 1 || !/^(Pre|Request)Vote$/.test(message.kind)) return false;
+          this.ask(from);
+          return (this.reportOf(from)?.features.get('state-machine').max ?? own) < own;
+        }`,
+      },
+    ],
+  },
+  {
+    name: 'old-replica-passes-the-activation',
+    description: 'A replica applies the activation of a version that its code lacks.',
+    source: 'docs/versions.md',
+    file: 'src/node/versions/applied-versions.js',
+    edits: [{ find: 'refusal !== null', plant: 'false' }],
+  },
+];
