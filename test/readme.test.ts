@@ -9,6 +9,7 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 
 it.each([
   ['README.md', 1],
+  ['docs/change-your-state-machine.md', 1],
   ['docs/clients.md', 3],
   ['docs/consistency.md', 1],
   ['docs/groups.md', 1],

@@ -1,4 +1,5 @@
 import type { ClusterOutcome } from './cluster/cluster-trial.ts';
+import { describeStep } from './cluster/rollout.ts';
 import { type Fault, rules } from './fault.ts';
 import { printBriefly } from './instance/print.ts';
 import { clusterReplay } from './replay.ts';
@@ -26,8 +27,13 @@ export function describeStandaloneFailure(
   const lines = commands.map((command, at) => `${at + 1}. ${printBriefly(command)}`);
   // Mark where in the command list the snapshot was taken, but only if the bug is in `snapshot` or `restore`.
   if (/^(snapshot|restore)/.test(fault.kind)) lines.splice(snapshotAfter, 0, '   -- snapshot taken here --');
+  if (fault.kind === 'upgrade-snapshot') lines.splice(snapshotAfter, 0, '   -- snapshot taken here --');
+  if (fault.kind === 'migration' || /\bmigrate\(\)/.test(fault.message))
+    lines.splice(snapshotAfter, 0, '   -- new version activated here --');
   return describe(fault, {
-    where: 'A single state machine reproduces the failure with these commands:',
+    where: fault.kind.startsWith('upgrade')
+      ? 'These commands reproduce the failure without a cluster:'
+      : 'A single state machine reproduces the failure with these commands:',
     lines,
     effort,
     shrinks,
@@ -42,7 +48,7 @@ export function describeClusterFailure(
   if (fault === null) throw new Error('the cluster trial has no failure to describe');
   const faults = injections.map(({ atMs, healedAtMs, what }) => {
     const until = healedAtMs === null ? '' : ` to ${seconds(healedAtMs)}`;
-    return `${seconds(atMs)}${until}  ${what}`;
+    return `${seconds(atMs)}${until}  ${describeStep(what)}`;
   });
   const shown = commands.slice(0, COMMANDS_SHOWN).map((command, at) => `${at + 1}. ${printBriefly(command)}`);
   const more = commands.length - shown.length;

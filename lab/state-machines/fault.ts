@@ -32,6 +32,11 @@ export const rules = {
   'snapshot-late':
     'A snapshot contains the state at the time snapshot() was called, however late it is read.',
   'restore-keeps': 'restore() replaces the entire previous state.',
+  'upgrade-differs':
+    'Until a new version is active, the new code treats every command as the previous code does.',
+  'upgrade-snapshot':
+    'Until a new version is active, the new and the previous code can restore the snapshots of each other.',
+  migration: 'migrate() succeeds, and gives every replica the same state.',
   'replicas-differ': 'The same commands produce the same results and the same state on every replica.',
   'lost-or-late':
     'Every acknowledged command is in the log exactly once, and clients observe commands in real-time order.',

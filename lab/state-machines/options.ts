@@ -28,6 +28,11 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
    * replica and every restart.
    */
   readonly stateMachine: () => Machine;
+  /**
+   * Creates the state machine that is deployed now, which `stateMachine` is to replace. The test then compares
+   * the two, exchanges their snapshots, and rolls the replicas of its clusters forward and back.
+   */
+  readonly previous?: () => AnyStateMachine;
   /** A fast-check arbitrary that generates the commands that clients propose. */
   readonly commands: Arbitrary<CommandOf<Machine>>;
   /**

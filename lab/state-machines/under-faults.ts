@@ -71,7 +71,15 @@ class Trials {
     validateOptions(options);
     this.#options = options;
     this.#subject = new Subject(options);
-    const [one, other] = [new Instance(this.#subject, 1), new Instance(this.#subject, 2)];
+    const [one, other] = [
+      new Instance(this.#subject, 1, { version: 1 }),
+      new Instance(this.#subject, 2, { version: 1 }),
+    ];
+    const previous = this.#subject.hasPrevious ? [1, 2] : [];
+    this.#subject.compareVersions(
+      one.machine,
+      previous.map((number) => new Instance(this.#subject, number, { code: 'previous', version: 1 }).machine),
+    );
     this.#subject.compareNewInstances(one.machine, other.machine);
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
     const noArguments = one.machine.query.length === 0 ? fc.constant(undefined) : null;

@@ -25,6 +25,7 @@ const integer = (min: number, max = Number.MAX_SAFE_INTEGER): Expected => ({
 const options: Readonly<Record<keyof UnderFaultsOptions<AnyStateMachine>, Expected>> = {
   stateMachine: { ...aFunction, isRequired: true },
   commands: { ...anArbitrary, isRequired: true },
+  previous: aFunction,
   invariant: aFunction,
   queries: anArbitrary,
   model: aFunction,

@@ -1,6 +1,3 @@
-import { CommandRefused } from '../../../src/common/errors.ts';
-import type { StateMachine } from '../../../src/node/state-machine.ts';
-import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { emptyConfiguration, members } from '../../../src/raft/membership/configuration.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
@@ -12,13 +9,12 @@ import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import { Simulation, SimulationFailed } from '../../world/simulated/engine/simulation.ts';
 import { Timeline } from '../../world/timeline.ts';
 import { type Fault, FaultFound, fail, failWaiting } from '../fault.ts';
-import { type Environment, withEnvironment } from '../instance/environment.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
-import { copyQuery, randomFraction } from '../instance/instance.ts';
-import { printBriefly } from '../instance/print.ts';
-import type { Subject, UntypedStateMachine } from '../instance/subject.ts';
+import type { Subject } from '../instance/subject.ts';
 import { Clients, type Step } from './clients.ts';
 import { LogWitness } from './log-witness.ts';
+import { ReplicaMachines } from './replica-machines.ts';
+import { Rollout } from './rollout.ts';
 import { type SentCommand, sentCommandCodec } from './sent-command.ts';
 
 export interface ClusterTrial {
@@ -105,17 +101,13 @@ class ClusterRun {
   readonly #cluster: SimulatedCluster<SentCommand, unknown, unknown, unknown>;
   readonly #clients: Clients;
   readonly #timeline: Timeline;
-  readonly #machines = new Map<NodeId, UntypedStateMachine>();
-  /** The calls to `apply` and `query` whose returned promise has not settled yet. */
-  readonly #pendingCalls = new Set<string>();
+  readonly #machines: ReplicaMachines;
+  readonly #rollout: Rollout;
+  /** The queries that were sent to the previous code, which need not answer as the new code does. */
+  readonly #uncheckedQueries = new Set<number>();
   readonly #time: TimeBudget;
   endsAfterMs: number | null;
   #found: Fault | null = null;
-  /**
-   * The command whose `apply` threw and stopped a replica, if any. It never appears among the applied
-   * commands.
-   */
-  #fatal: readonly unknown[] = [];
 
   constructor(subject: Subject, { scenario, seed, steps, endsAfterMs }: ClusterTrial, time: TimeBudget) {
     this.#time = time;
@@ -125,10 +117,23 @@ class ClusterRun {
     this.#witness = new LogWitness(subject);
     this.#simulation = new Simulation({ seed });
     const simulation = this.#simulation;
+    this.#machines = new ReplicaMachines(subject, (fault) => this.#recordFault(fault));
+    this.#rollout = new Rollout(
+      subject,
+      () => this.#cluster,
+      (delayMs, callback) => simulation.schedule(delayMs * 1000, 'the operator asks again', callback),
+    );
     this.#cluster = new SimulatedCluster({
       simulation,
       scenario,
-      stateMachine: (machine) => this.#createStateMachine(machine),
+      stateMachine: (name) =>
+        this.#machines.create(
+          name,
+          this.#rollout.codeOf(name),
+          this.#cluster.machine(name).clock,
+          simulation.random.stream(`chance of ${name} at ${simulation.nowUs}`),
+        ),
+      operate: (step, { on }) => this.#rollout.act(step, on),
       codec: sentCommandCodec(subject.codec),
       observe: (observation) => this.#observe(observation),
       found: ({ message }) => this.#recordFault({ kind: 'stopped', message }),
@@ -141,11 +146,11 @@ class ClusterRun {
       steps,
       durationMs: scenario.durationMs,
       send: (machine, { kind, value, operation }) =>
-        this.#cluster
-          .machine(machine)
-          .call((node) =>
-            kind === 'query' ? node.read(value) : node.propose({ operation, command: value }),
-          ),
+        this.#cluster.machine(machine).call((node) => {
+          if (kind === 'command') return node.propose({ operation, command: value });
+          if (this.#rollout.codeOf(machine) === 'previous') this.#uncheckedQueries.add(operation);
+          return node.read(value);
+        }),
     });
     this.#timeline = new Timeline({
       world: this.#cluster,
@@ -161,7 +166,7 @@ class ClusterRun {
 
   /** The applied commands in log order, followed by the command that stopped a replica, if any. */
   get commands(): readonly unknown[] {
-    return [...this.#witness.commands, ...this.#fatal];
+    return [...this.#witness.commands, ...this.#machines.fatal];
   }
 
   get injections(): readonly Injection[] {
@@ -177,6 +182,9 @@ class ClusterRun {
     const { timeline } = this.#scenario;
     this.#cluster.start();
     await this.#runUntil(FIRST_LEADER_WITHIN_MS, () => this.#cluster.leader() !== null);
+    const { before } = this.#subject.versions;
+    this.#rollout.activate(before);
+    await this.#runUntil(FIRST_LEADER_WITHIN_MS, () => this.#rollout.active >= before);
     this.#clients.start();
     this.#timeline.start(timeline);
     await this.#runFaultPhase();
@@ -190,7 +198,11 @@ class ClusterRun {
         `the replicas did not converge within ${CONVERGES_WITHIN_MS / 1000} s after the last fault`,
       );
     }
-    const state = await this.#witness.check(this.#clients.calls);
+    const state = await this.#witness.check(
+      this.#clients.calls.map((call) =>
+        this.#uncheckedQueries.has(call.operation) ? { ...call, response: null } : call,
+      ),
+    );
     for (const { id } of members(this.#cluster.settled() ?? emptyConfiguration)) this.#checkState(id, state);
   }
 
@@ -215,81 +227,6 @@ class ClusterRun {
     });
   }
 
-  #createStateMachine(name: NodeId): StateMachine<SentCommand, unknown, unknown, unknown> {
-    const { clock } = this.#cluster.machine(name);
-    const random = this.#simulation.random.stream(`chance of ${name} at ${this.#simulation.nowUs}`);
-    let latestMs = 0;
-    const environment: Environment = {
-      now: () => {
-        latestMs = Math.max(latestMs + CLOCK_READ_MS, EPOCH_MS + clock.localUs / 1000);
-        return latestMs;
-      },
-      random: () => randomFraction(random),
-      onUse: () => {},
-    };
-    const machine = this.#subject.make(environment);
-    this.#machines.set(name, machine);
-    const { snapshot, restore } = machine;
-    return {
-      apply: ({ command }, meta) =>
-        this.#trackPending(
-          () => `apply(${printBriefly(command)})`,
-          this.#recordFatalError(command, () =>
-            withEnvironment(environment, () => machine.apply(command, meta)),
-          ),
-        ),
-      query: (query) =>
-        this.#trackPending(
-          () => `query(${printBriefly(query)})`,
-          withEnvironment(environment, () => machine.query(copyQuery(query))),
-        ),
-      ...(snapshot === undefined
-        ? {}
-        : { snapshot: () => withEnvironment(environment, () => snapshot.call(machine)) }),
-      ...(restore === undefined
-        ? {}
-        : {
-            restore: async (chunks) =>
-              void (await withEnvironment(environment, () => restore.call(machine, chunks))),
-          }),
-    };
-  }
-
-  /**
-   * Calls `apply` and records a failure if it throws anything but `CommandRefused`, because such an error
-   * stops the replica.
-   */
-  #recordFatalError(command: unknown, apply: () => unknown): unknown {
-    const onError = (error: unknown): never => {
-      if (!(error instanceof CommandRefused) && this.#fatal.length === 0) {
-        this.#fatal = [command];
-        this.#recordFault({
-          kind: 'throws',
-          message: `apply(${printBriefly(command)}) threw ${String(error)}`,
-        });
-      }
-      throw error;
-    };
-    try {
-      const outcome = apply();
-      return isPromiseLike(outcome) ? Promise.resolve(outcome).catch(onError) : outcome;
-    } catch (error) {
-      return onError(error);
-    }
-  }
-
-  /**
-   * Tracks a promise returned by the user's `apply` or `query` until it settles. The simulation runs all
-   * promise callbacks of one event before it starts the next event, so a promise that is still pending by
-   * then must be waiting for real I/O or timers, which is a bug.
-   */
-  #trackPending(name: () => string, outcome: unknown): unknown {
-    if (!isPromiseLike(outcome)) return outcome;
-    const call = name();
-    this.#pendingCalls.add(call);
-    return Promise.resolve(outcome).finally(() => this.#pendingCalls.delete(call));
-  }
-
   #observe(world: WorldObservation): void {
     try {
       this.#check(world);
@@ -303,24 +240,37 @@ class ClusterRun {
     if (world.kind !== 'replica') return;
     const { replica, observation, atMs } = world;
     if (observation.kind === 'applied') {
-      this.#witness.onApplied(replica, observation.entry, observation.result, atMs);
-      this.#checkInvariant(replica);
-    } else if (observation.kind === 'restored') this.#checkInvariant(replica);
-    else if (observation.kind === 'stopped' && !this.#cluster.mayStop(replica, observation.error)) {
+      this.#witness.onApplied(
+        replica,
+        observation.entry,
+        observation.result,
+        atMs,
+        this.#rollout.codeOf(replica),
+      );
+      this.#checkInvariant(replica, observation.entry.index);
+    } else if (observation.kind === 'restored') this.#checkInvariant(replica, observation.meta.index);
+    else if (observation.kind === 'alarm') {
+      // Different snapshot bytes raise an alarm too, but they are allowed.
+      if (this.#cluster.machine(replica).node?.status().consistency.verdict === 'diverged')
+        fail('replicas-differ', observation.reason);
+    } else if (observation.kind === 'stopped' && !this.#cluster.mayStop(replica, observation.error)) {
       fail('stopped', `${replica} stopped: ${String((observation.error as Error | null)?.message)}`);
     }
   }
 
-  #checkInvariant(replica: NodeId): void {
-    const machine = this.#machines.get(replica);
-    const broken = machine === undefined ? null : this.#subject.checkInvariant(machine);
+  #checkInvariant(replica: NodeId, index: number): void {
+    const { machine, code } = this.#machines.running.get(replica) ?? {};
+    // The invariant describes the new code at its latest version.
+    if (machine === undefined || code === 'previous') return;
+    if (this.#witness.versionAt(index) < this.#subject.versions.after) return;
+    const broken = this.#subject.checkInvariant(machine);
     if (broken !== null) fail('invariant', `${broken}, on ${replica}`);
   }
 
   /** Compares a replica's final state with the expected state. The replica must have applied all entries. */
   #checkState(replica: NodeId, expected: ReadonlyMap<string, string>): void {
-    const machine = this.#machines.get(replica);
-    if (machine === undefined) return;
+    const { machine, code } = this.#machines.running.get(replica) ?? {};
+    if (machine === undefined || code === 'previous') return;
     const field = firstChangedKey(expected, this.#subject.stateOf(machine));
     if (field === null) return;
     fail(
@@ -335,7 +285,7 @@ class ClusterRun {
   }
 
   async #runUntil(atMs: number, when: () => boolean): Promise<void> {
-    const isOver = (): boolean => this.#found !== null || this.#pendingCalls.size > 0;
+    const isOver = (): boolean => this.#found !== null || this.#machines.pendingCalls.size > 0;
     while (this.#nowMs < atMs && !when()) {
       const sliceEndMs = Math.min(atMs, this.#nowMs + SLICE_MS);
       try {
@@ -345,7 +295,7 @@ class ClusterRun {
         this.#recordFault({ kind: 'stopped', message: error.message });
       }
       if (!this.#time.hasTimeLeft()) throw new OutOfTime();
-      const [call] = this.#pendingCalls;
+      const [call] = this.#machines.pendingCalls;
       if (this.#found !== null) throw new FaultFound(this.#found);
       if (call !== undefined) failWaiting(call);
     }
@@ -364,10 +314,3 @@ class ClusterRun {
     return applied[0] !== null && new Set(applied).size === 1;
   }
 }
-
-/**
- * The minimum amount by which the simulated time advances each time the user's state machine reads the clock.
- * Without it, code that busy-waits on the clock would loop forever.
- */
-const CLOCK_READ_MS = 0.01;
-const EPOCH_MS = 1_767_222_000_000;

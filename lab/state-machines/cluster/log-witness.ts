@@ -1,10 +1,11 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
+import { parseActivation } from '../../../src/storage/library-format.ts';
 import { fail } from '../fault.ts';
 import { Instance } from '../instance/instance.ts';
 import { describeQuery, printBriefly } from '../instance/print.ts';
 import { createModelCheck, isReplicaSpecific } from '../instance/reference.ts';
-import type { Subject } from '../instance/subject.ts';
+import type { Code, Subject } from '../instance/subject.ts';
 import { type Call, textOf } from './calls.ts';
 import { operationOf, userBytes } from './sent-command.ts';
 
@@ -22,6 +23,7 @@ import { operationOf, userBytes } from './sent-command.ts';
 export class LogWitness {
   readonly #subject: Subject;
   readonly #committed = new Map<Index, Committed>();
+  readonly #activations = new Map<Index, Activation>();
 
   constructor(subject: Subject) {
     this.#subject = subject;
@@ -32,24 +34,36 @@ export class LogWitness {
     return this.#inOrder().map(({ bytes }) => this.#subject.decode(userBytes(bytes)));
   }
 
+  /** Returns the version that is active after the entry at `index`. */
+  versionAt(index: Index): number {
+    return Math.max(
+      1,
+      ...[...this.#activations.values()].map((one) => (one.index <= index ? one.version : 1)),
+    );
+  }
+
   /**
    * Records that a replica applied an entry.
    *
    * @throws FaultFound if another replica had a different command or result at the same index.
    */
-  onApplied(replica: NodeId, entry: Entry, result: unknown, atMs: number): void {
+  onApplied(replica: NodeId, entry: Entry, result: unknown, atMs: number, code: Code): void {
+    const version = entry.kind === 'session' ? parseActivation(entry.payload)?.stateMachine : undefined;
+    if (version !== undefined && !this.#activations.has(entry.index))
+      this.#activations.set(entry.index, { index: entry.index, term: entry.term, version, atMs });
     if (entry.kind !== 'command') return;
     const text = textOf(result);
     const known = this.#committed.get(entry.index);
     if (known === undefined) {
       const { index, term, payload: bytes } = entry;
-      this.#committed.set(index, { index, term, bytes, text, by: replica, atMs });
+      this.#committed.set(index, { index, term, bytes, text, by: replica, code, atMs });
       return;
     }
     if (Buffer.compare(known.bytes, entry.payload) !== 0) {
       fail('lost-or-late', `${replica} and ${known.by} applied different commands as entry ${entry.index}`);
     }
     if (known.text === text) return;
+    if (known.code !== code) this.#failBetweenCodes(known, text, code);
     fail(
       'replicas-differ',
       `${this.#describeCommand(known)} returned ${known.text} on ${known.by}, but ${text} on ${replica}`,
@@ -65,40 +79,66 @@ export class LogWitness {
   async check(calls: readonly Call[]): Promise<ReadonlyMap<string, string>> {
     const log = this.#inOrder();
     const positions = this.#positionsOf(log, calls);
-    const instance = new Instance(this.#subject, 9);
-    const checkAgainstModel = createModelCheck(this.#subject);
+    const instance = new Instance(this.#subject, 9, { version: 1 });
+    // The model describes the latest version, so it cannot follow a log that begins under an earlier one.
+    const { before, after } = this.#subject.versions;
+    const checkAgainstModel = before === after ? createModelCheck(this.#subject) : null;
     const queries = calls
       .filter(({ kind, response }) => kind === 'query' && response?.kind === 'answer')
       .map(
         (call): QueryCheck => ({ call, from: positionKnownBefore(call, positions, calls), position: null }),
       )
       .sort((a, b) => a.call.calledAtMs - b.call.calledAtMs);
-    for (let position = 0; position <= log.length; position += 1) {
-      const entry = log[position - 1];
-      if (entry !== undefined) {
+    let position = 0;
+    for (const entry of [...log, ...this.#activations.values()].sort((a, b) => a.index - b.index)) {
+      await this.#matchQueries(instance, queries, position, entry.atMs);
+      if ('version' in entry)
+        await instance.migrateTo(entry.version, { index: entry.index, term: entry.term });
+      else {
         await this.#replayEntry(instance, entry, calls);
-        checkAgainstModel(userBytes(entry.bytes), entry.text);
-      }
-      for (const query of queries) {
-        if (query.position !== null || position < earliestPosition(query, queries)) continue;
-        const { text } = await instance.query(query.call.value);
-        // A query may use the clock or randomness. Its result then cannot be reproduced, so any result is
-        // accepted.
-        if (text === query.call.response?.text || instance.hasNondeterministicQueries)
-          query.position = position;
-        else if ((log[position]?.atMs ?? Number.POSITIVE_INFINITY) > (query.call.response?.atMs ?? 0)) {
-          const { value, response } = query.call;
-          if (!(await isReplicaSpecific(this.#subject, value))) {
-            fail(
-              'lost-or-late',
-              `${describeQuery(value)} returned ${response?.text}, which matches no state between its call and its return`,
-            );
-          }
-          query.position = position;
-        }
+        checkAgainstModel?.(userBytes(entry.bytes), entry.text);
+        position += 1;
       }
     }
+    await this.#matchQueries(instance, queries, position, Number.POSITIVE_INFINITY);
     return this.#subject.stateOf(instance.machine);
+  }
+
+  /**
+   * Matches the open queries with the state after `position` commands.
+   *
+   * @param nextAtMs - When the first replica moved on from that state.
+   */
+  async #matchQueries(
+    instance: Instance,
+    queries: readonly QueryCheck[],
+    position: number,
+    nextAtMs: number,
+  ): Promise<void> {
+    for (const query of queries) {
+      if (query.position !== null || position < earliestPosition(query, queries)) continue;
+      const { value, response } = query.call;
+      const { text } = await instance.query(value);
+      // A query may use the clock or randomness. Its result then cannot be reproduced, so any result is
+      // accepted.
+      if (text === response?.text || instance.hasNondeterministicQueries) query.position = position;
+      else if (nextAtMs > (response?.atMs ?? 0)) {
+        if (!(await isReplicaSpecific(this.#subject, value))) {
+          fail(
+            'lost-or-late',
+            `${describeQuery(value)} returned ${response?.text}, which matches no state between its call and its return`,
+          );
+        }
+        query.position = position;
+      }
+    }
+  }
+
+  #failBetweenCodes(known: Committed, text: string, code: Code): never {
+    fail(
+      'upgrade-differs',
+      `apply(${this.#describeCommand(known)}) returned ${known.text} in the ${known.code} code, but ${text} in the ${code} code`,
+    );
   }
 
   async #replayEntry(instance: Instance, entry: Committed, calls: readonly Call[]): Promise<void> {
@@ -106,6 +146,7 @@ export class LogWitness {
     const { text } = await instance.apply(userBytes(entry.bytes), { index, term });
     const call = `apply(${this.#describeCommand(entry)})`;
     if (text !== entry.text) {
+      if (entry.code === 'previous') this.#failBetweenCodes(entry, text, 'new');
       fail(
         'replicas-differ',
         `${call} returned ${entry.text} on ${entry.by}, but ${text} on a state machine that was never restarted`,
@@ -168,8 +209,13 @@ interface Committed {
   readonly bytes: Uint8Array;
   readonly text: string;
   readonly by: NodeId;
+  readonly code: Code;
   /** The time at which the first replica applied the entry. */
   readonly atMs: number;
+}
+
+interface Activation extends Pick<Committed, 'index' | 'term' | 'atMs'> {
+  readonly version: number;
 }
 
 interface QueryCheck {

@@ -8,6 +8,7 @@ import type { StandaloneSearch } from '../standalone/search-standalone.ts';
 import type { Step } from './clients.ts';
 import { type ClusterOutcome, type ClusterTrial, runClusterTrial } from './cluster-trial.ts';
 import { generateFaults } from './generate-faults.ts';
+import { generateRollout } from './rollout.ts';
 
 export interface ClusterSearch extends StandaloneSearch {
   readonly replicas: number;
@@ -42,9 +43,10 @@ export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial
     return isQuery ? { kind: 'query', value: sampledQueries[at] } : { kind: 'command', value };
   });
   const scenario = search.scenario ?? defaultScenario(search.replicas);
-  const timeline =
+  const faults =
     search.scenario?.timeline ??
     generateFaults(random.stream('faults'), tolerableFaults(search), scenario.durationMs);
+  const timeline = [...faults, ...generateRollout(random.stream('rollout'), search.subject, scenario)];
   return { scenario: { ...scenario, timeline }, seed, steps, endsAfterMs: null };
 }
 

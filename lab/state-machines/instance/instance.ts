@@ -1,12 +1,14 @@
 import { setImmediate } from 'node:timers';
 import { CommandRefused } from '../../../src/common/errors.ts';
+import { hooks } from '../../../src/node/state-machine.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import type { Position } from '../../../src/raft/log/entry.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { textOf } from '../cluster/calls.ts';
 import { FaultFound, fail, failWaiting } from '../fault.ts';
 import { type CapturedTimer, type Environment, withEnvironment } from './environment.ts';
 import { describeQuery, print, printBriefly } from './print.ts';
-import type { Subject, UntypedStateMachine } from './subject.ts';
+import { type Code, type Subject, type UntypedStateMachine, versionsOf } from './subject.ts';
 
 /** The outcome of one command or query. */
 export interface Outcome {
@@ -29,6 +31,10 @@ export interface NondeterministicCall {
  */
 export class Instance {
   readonly machine: UntypedStateMachine;
+  readonly code: Code;
+  /** Settles once the new instance has migrated to its starting version. */
+  readonly ready: Promise<void>;
+  #version: number;
   readonly #subject: Subject;
   readonly #environment: Environment;
   #index = 0;
@@ -59,8 +65,13 @@ export class Instance {
    *
    * @param number - Selects the clock and random seed. Instances with different numbers see different times
    *   and random values.
+   * @param start - The code and the version to begin with. Default: the new code at its latest version.
    */
-  constructor(subject: Subject, number: number) {
+  constructor(
+    subject: Subject,
+    number: number,
+    start: { readonly code?: Code; readonly version?: number } = {},
+  ) {
     const random = SimulatedRandom.fromSeed(number).stream('life');
     // Set the instances' clocks years apart, some in the past and some in the future. Code that compares the
     // clock with a fixed date, such as an expiry, then gives different results on two instances and is
@@ -77,7 +88,46 @@ export class Instance {
       captureTimers: () => (this.#isApplying ? (timer) => this.timers.push(timer) : null),
     };
     this.#subject = subject;
-    this.machine = subject.make(this.#environment);
+    this.code = start.code ?? 'new';
+    this.machine = subject.make(this.#environment, this.code);
+    const { min, max } = versionsOf(this.machine);
+    this.#version = min;
+    this.ready = this.migrateTo(start.version ?? max);
+    // The first call reports a failure.
+    this.ready.catch(() => {});
+  }
+
+  /**
+   * Activates a version, as a replica does at the entry `position`.
+   *
+   * @throws FaultFound if `migrate` throws.
+   */
+  async migrateTo(version: number, position: Position = { index: this.#index, term: 1 }): Promise<void> {
+    for (; this.#version < version; this.#version += 1) {
+      const migration = { from: this.#version, to: this.#version + 1, ...position };
+      const call = `migrate() from version ${migration.from} to ${migration.to}`;
+      this.#isApplying = true;
+      try {
+        const done = withEnvironment(this.#environment, () => this.machine[hooks]?.migrate?.(migration));
+        if (isPromiseLike(done)) await settled(done, call);
+      } catch (error) {
+        if (error instanceof FaultFound) throw error;
+        fail('migration', `${call} threw ${String(error)}`);
+      } finally {
+        this.#isApplying = false;
+      }
+    }
+  }
+
+  /** Returns the result of the `digest()` hook, or null if there is none. */
+  async digest(): Promise<Buffer | null> {
+    const digest = withEnvironment(this.#environment, () => this.machine[hooks]?.digest?.());
+    return digest === undefined ? null : Buffer.from(await settled(digest, 'digest()'));
+  }
+
+  /** As on a replica, only a state machine that declares versions is told the active one. */
+  get #versionMeta(): [] | [{ readonly version: number }] {
+    return this.machine[hooks]?.versions === undefined ? [] : [{ version: this.#version }];
   }
 
   /**
@@ -95,13 +145,16 @@ export class Instance {
    * @throws FaultFound, or any error from `apply` other than `CommandRefused`.
    */
   async apply(bytes: Uint8Array, meta = { index: this.#index + 1, term: 1 }): Promise<Outcome> {
+    await this.ready;
     this.#index = meta.index;
     const command = this.#subject.decode(bytes);
     const call = `apply(${printBriefly(command)})`;
     this.#isApplying = true;
     try {
       const value = await settled(
-        withEnvironment(this.#environment, () => this.machine.apply(command, meta)),
+        withEnvironment(this.#environment, () =>
+          this.machine.apply(command, { ...meta, ...this.#versionMeta[0] }),
+        ),
         call,
       );
       return { kind: 'result', text: textOf(value), value };
@@ -129,6 +182,7 @@ export class Instance {
   }
 
   async query(query: unknown): Promise<Outcome> {
+    await this.ready;
     const call = describeQuery(query);
     this.#isQuerying = true;
     try {
@@ -188,7 +242,8 @@ export class Instance {
    * those that `snapshot` produced, because `restore` must not rely on them. The next command is applied at
    * `index + 1`.
    */
-  async restore(content: Uint8Array, index: number): Promise<void> {
+  async restore(content: Uint8Array, index: number, onError = failRestore): Promise<void> {
+    await this.ready;
     const bytes = content.length <= SHORT_BYTES ? 1 : PIECE_BYTES;
     const pieces = async function* (): AsyncGenerator<Uint8Array> {
       for (let from = 0; from < content.length; from += bytes) {
@@ -199,7 +254,9 @@ export class Instance {
     let isRead = false;
     this.#index = index;
     try {
-      const restored = withEnvironment(this.#environment, () => this.machine.restore?.(pieces()));
+      const restored = withEnvironment(this.#environment, () =>
+        this.machine.restore?.(pieces(), ...this.#versionMeta),
+      );
       // Record whether the whole snapshot was read at the moment when the user's `restore` resolves. If
       // `restore` forgot to await its reading, that reading could finish before this method resumes and hide
       // the bug.
@@ -209,7 +266,7 @@ export class Instance {
       await settled(done, 'restore()');
     } catch (error) {
       if (error instanceof FaultFound) throw error;
-      fail('snapshot-forgets', `restore() cannot read what snapshot() wrote: ${String(error)}`);
+      onError(String(error));
     }
   }
 }
@@ -234,6 +291,10 @@ function bytesOf(chunk: unknown): Buffer {
     'snapshot-forgets',
     `snapshot() returned ${printBriefly(chunk)} as a chunk, but chunks must be bytes: use Buffer.from(text)`,
   );
+}
+
+function failRestore(error: string): never {
+  fail('snapshot-forgets', `restore() cannot read what snapshot() wrote: ${error}`);
 }
 
 function failSnapshot(error: unknown): never {

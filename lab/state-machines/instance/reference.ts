@@ -59,6 +59,7 @@ export async function firstDifference(
   from: number,
   skipped: ReadonlySet<number> = new Set(),
 ): Promise<string | null> {
+  await instance.ready;
   for (const [position, bytes] of commands.slice(from).entries()) {
     const { text: expected } = outcomes[from + position] ?? {};
     if (skipped.has(from + position)) {

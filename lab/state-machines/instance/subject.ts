@@ -1,6 +1,14 @@
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { msgpackCodec, userCodec } from '../../../src/common/codec/command-codec.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
+import {
+  type ApplyMeta,
+  hooks,
+  type RestoreMeta,
+  type StateMachineHooks,
+  type VersionRange,
+} from '../../../src/node/state-machine.ts';
+import { validateVersioning } from '../../../src/node/versions/support.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../options.ts';
@@ -10,15 +18,25 @@ import { print } from './print.ts';
 
 /** The user's state machine with its command, query and result types erased. */
 export interface UntypedStateMachine {
-  apply(command: unknown, meta: { readonly index: number; readonly term: number }): unknown;
+  apply(command: unknown, meta: ApplyMeta): unknown;
   query(query: unknown): unknown;
   snapshot?(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
-  restore?(chunks: AsyncIterable<Uint8Array>): unknown;
+  restore?(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): unknown;
+  readonly [hooks]?: StateMachineHooks;
+}
+
+/** Which of the user's state machines an instance runs: the option `previous`, or `stateMachine`. */
+export type Code = 'previous' | 'new';
+
+export function versionsOf(machine: UntypedStateMachine): VersionRange {
+  return machine[hooks]?.versions ?? { min: 1, max: 1 };
 }
 
 /** The state machine under test: how to create instances of it, and which properties they must satisfy. */
 export class Subject {
   readonly codec: CommandCodec<unknown>;
+  readonly hasPrevious: boolean;
+  #versions: { readonly before: number; readonly after: number } | null = null;
   readonly #options: UnderFaultsOptions<AnyStateMachine>;
   /**
    * The fields that may differ between replicas, such as a creation time, an instance number or a count of
@@ -29,17 +47,48 @@ export class Subject {
 
   constructor(options: UnderFaultsOptions<AnyStateMachine>) {
     this.#options = options;
+    this.hasPrevious = options.previous !== undefined;
     const { codec } = options;
     this.codec = codec === undefined ? msgpackCodec() : userCodec('codec', codec as CommandCodec<unknown>);
   }
 
-  make(environment: Environment): UntypedStateMachine {
-    const machine: unknown = withEnvironment(environment, () => this.#options.stateMachine());
+  make(environment: Environment, code: Code = 'new'): UntypedStateMachine {
+    const option = code === 'new' ? 'stateMachine' : 'previous';
+    const machine: unknown = withEnvironment(environment, () => this.#options[option]?.());
     const { apply, query } = (machine ?? {}) as Partial<UntypedStateMachine>;
-    if (typeof apply === 'function' && typeof query === 'function') return machine as UntypedStateMachine;
-    const found = isPromiseLike(machine) ? 'a promise' : formatValue(machine);
+    if (typeof apply !== 'function' || typeof query !== 'function') {
+      const found = isPromiseLike(machine) ? 'a promise' : formatValue(machine);
+      throw new InvalidOptions([
+        `${option}: expected the function to return an object with apply() and query(), found ${found}`,
+      ]);
+    }
+    const problems = validateVersioning({ stateMachine: machine });
+    if (problems.length === 0) return machine as UntypedStateMachine;
+    throw new InvalidOptions(problems.map((problem) => problem.replace(/^stateMachine/, option)));
+  }
+
+  /** The active version before and after the upgrade. Without previous code, it begins at the lowest version. */
+  get versions(): { readonly before: number; readonly after: number } {
+    if (this.#versions === null) throw new Error('call compareVersions() before reading versions');
+    return this.#versions;
+  }
+
+  /**
+   * Reads the versions of the new code and, given two instances of it, those of the previous code.
+   *
+   * @throws InvalidOptions if the new code cannot replace the previous code.
+   */
+  compareVersions(machine: UntypedStateMachine, [previous, another]: readonly UntypedStateMachine[]): void {
+    if (previous !== undefined && previous === another)
+      throw new InvalidOptions([
+        'previous: the function returned the same object twice; it must create a new instance',
+      ]);
+    const { min, max } = versionsOf(machine);
+    const before = previous === undefined ? min : versionsOf(previous).max;
+    this.#versions = { before, after: max };
+    if (before >= min && before <= max) return;
     throw new InvalidOptions([
-      `stateMachine: expected the function to return an object with apply() and query(), found ${found}`,
+      `stateMachine: expected support for version ${before}, the latest of \`previous\`, found the versions ${min} to ${max}`,
     ]);
   }
 

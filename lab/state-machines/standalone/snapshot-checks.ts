@@ -41,6 +41,7 @@ export class SnapshotTrial {
 
   async #runInstance(number: number, count = this.#reference.commands.length): Promise<Instance> {
     const instance = new Instance(this.#subject, number);
+    await instance.ready;
     for (const bytes of this.#reference.commands.slice(0, count)) await instance.attempt(bytes);
     return instance;
   }

@@ -13,6 +13,7 @@ import {
 import type { Subject } from '../instance/subject.ts';
 import { scramble } from './scramble.ts';
 import { SnapshotTrial } from './snapshot-checks.ts';
+import { UpgradeTrial } from './upgrade-checks.ts';
 
 /** One test case for a state machine that runs standalone, without a cluster. */
 export interface Trial {
@@ -49,6 +50,7 @@ export async function runStandaloneTrial(
   if (machine.snapshot !== undefined && machine.restore !== undefined) {
     await new SnapshotTrial(subject, reference, snapshotAfter, queries).run();
   }
+  await new UpgradeTrial(subject, encoded, snapshotAfter, queries).run();
 }
 
 function encode(subject: Subject, command: unknown): Uint8Array {
@@ -64,6 +66,7 @@ function encode(subject: Subject, command: unknown): Uint8Array {
 
 async function runReference(subject: Subject, commands: readonly Uint8Array[]): Promise<Reference> {
   const instance = new Instance(subject, 1);
+  await instance.ready;
   const checkAgainstModel = createModelCheck(subject);
   const outcomes: Outcome[] = [];
   for (const bytes of commands) {
@@ -127,6 +130,7 @@ async function findPartialChange(
   failing: Uint8Array,
 ): Promise<string | null> {
   const instance = new Instance(subject, 1);
+  await instance.ready;
   for (const bytes of before) await instance.attempt(bytes);
   const state = subject.stateOf(instance.machine);
   await instance.attempt(failing);
@@ -251,6 +255,7 @@ async function checkQueries(
   queries: readonly unknown[],
 ): Promise<void> {
   const [instance, unqueried] = [new Instance(subject, 1), new Instance(subject, 1)];
+  await instance.ready;
   const answers: Outcome[] = [];
   for (const bytes of reference.commands) {
     await unqueried.attempt(bytes);
@@ -284,6 +289,7 @@ async function checkResultsAreNotShared(
 ): Promise<void> {
   for (const call of queries.length === 0 ? ['apply()'] : ['apply()', 'query()']) {
     const instance = new Instance(subject, 1);
+    await instance.ready;
     const undo: (() => void)[] = [];
     let isSame = true;
     for (const [at, bytes] of reference.commands.entries()) {

@@ -1,0 +1,174 @@
+import { fail } from '../fault.ts';
+import { firstChangedKey } from '../instance/external-state.ts';
+import { Instance } from '../instance/instance.ts';
+import { describeCommand, findQueryDifference } from '../instance/reference.ts';
+import type { Code, Subject } from '../instance/subject.ts';
+
+/**
+ * Checks the versions of a state machine without a cluster: the new code against the previous code, if there is
+ * any, and the migration to the latest version.
+ *
+ * The two codes may keep their state in different fields, and may answer different queries. States are therefore
+ * compared only between instances of the new code, of which one has restored a snapshot of the previous code.
+ */
+export class UpgradeTrial {
+  readonly #subject: Subject;
+  readonly #commands: readonly Uint8Array[];
+  /** The number of commands after which a snapshot is taken, or the latest version is activated. */
+  readonly #switchAfter: number;
+  readonly #queries: readonly unknown[];
+
+  constructor(
+    subject: Subject,
+    commands: readonly Uint8Array[],
+    switchAfter: number,
+    queries: readonly unknown[],
+  ) {
+    this.#subject = subject;
+    this.#commands = commands;
+    this.#switchAfter = switchAfter;
+    this.#queries = queries;
+  }
+
+  /** @throws FaultFound if a check fails. */
+  async run(): Promise<void> {
+    const { hasPrevious, versions } = this.#subject;
+    if (hasPrevious) {
+      await this.#compareResults(await this.#start('previous', 0), 'the previous code', 0);
+      if (await this.#canExchangeSnapshots()) {
+        await this.#checkOldSnapshots();
+        await this.#checkRollback();
+      }
+    }
+    if (versions.before < versions.after) await this.#checkMigration();
+  }
+
+  /** Returns an instance that has applied the first `count` commands under the version before the upgrade. */
+  async #start(code: Code, count: number, number = 1): Promise<Instance> {
+    const instance = new Instance(this.#subject, number, { code, version: this.#subject.versions.before });
+    await instance.ready;
+    for (const bytes of this.#commands.slice(0, count)) await instance.attempt(bytes);
+    return instance;
+  }
+
+  async #canExchangeSnapshots(): Promise<boolean> {
+    const [{ machine: old }, { machine }] = [await this.#start('previous', 0), await this.#start('new', 0)];
+    if (old.snapshot !== undefined && machine.restore === undefined)
+      fail('upgrade-snapshot', 'the previous code writes snapshots, but the new code has no restore()');
+    if (machine.snapshot !== undefined && old.restore === undefined)
+      fail('upgrade-snapshot', 'the new code writes snapshots, but the previous code has no restore()');
+    return old.snapshot !== undefined && machine.snapshot !== undefined;
+  }
+
+  /** Returns an instance of `code` that has restored a snapshot of `writer` after `count` commands. */
+  async #copy(writer: Instance, code: Code, count: number): Promise<Instance> {
+    const content = await writer.snapshot()();
+    const reader = await this.#start(code, 0);
+    await reader.restore(content, count, (error) =>
+      fail(
+        'upgrade-snapshot',
+        `the ${code} code cannot restore a snapshot of the ${writer.code} code: ${error}`,
+      ),
+    );
+    return reader;
+  }
+
+  /** Applies the commands from position `from` on to `instance`, and to the new code. */
+  async #compareResults(instance: Instance, name: string, from: number): Promise<void> {
+    const current = await this.#start('new', from);
+    for (const bytes of this.#commands.slice(from)) {
+      const [{ text }, expected] = [await instance.attempt(bytes), await current.attempt(bytes)];
+      const call = `apply(${describeCommand(this.#subject, bytes)})`;
+      const kind = name === 'the previous code' ? 'upgrade-differs' : 'upgrade-snapshot';
+      if (text !== expected.text)
+        fail(kind, `${call} returned ${text} in ${name}, but ${expected.text} in the new code${this.#hint}`);
+      if (await haveDifferentDigests(instance, current))
+        fail(kind, `after ${call}, digest() differs between ${name} and the new code`);
+    }
+  }
+
+  get #hint(): string {
+    const { before, after } = this.#subject.versions;
+    return before === after
+      ? '. Declare a new version, and keep the old behaviour until it is active'
+      : `, under version ${before}`;
+  }
+
+  async #checkOldSnapshots(): Promise<void> {
+    for (const count of [this.#switchAfter, this.#commands.length]) {
+      if ((await this.#findStateDifference(count)) === null) continue;
+      // Find the command after which the states first differ.
+      for (let first = 0; first <= count; first += 1) {
+        const what = await this.#findStateDifference(first);
+        if (what === null) continue;
+        const differs = `${what} differs between the new code, and the new code restored from a snapshot of the previous code`;
+        if (first === 0) fail('upgrade-snapshot', `before any command, ${differs}`);
+        const command = describeCommand(this.#subject, this.#commands[first - 1]);
+        fail('upgrade-differs', `after apply(${command}), ${differs}`);
+      }
+    }
+    const count = this.#switchAfter;
+    const restored = await this.#copy(await this.#start('previous', count), 'new', count);
+    await this.#compareResults(restored, 'the new code restored from a snapshot of the previous code', count);
+  }
+
+  async #findStateDifference(count: number): Promise<string | null> {
+    const restored = await this.#copy(await this.#start('previous', count), 'new', count);
+    // Both have restored a snapshot, so a bug in the new code's own snapshots cannot be the difference.
+    return this.#findDifference(await this.#copy(await this.#start('new', count), 'new', count), restored);
+  }
+
+  async #checkRollback(): Promise<void> {
+    const count = this.#switchAfter;
+    const name = 'the previous code restored from a snapshot of the new code';
+    const rolledBack = await this.#copy(await this.#start('new', count), 'previous', count);
+    await this.#compareResults(rolledBack, name, count);
+    const end = this.#commands.length;
+    const what = await this.#findDifference(
+      await this.#copy(await this.#start('new', end), 'new', end),
+      await this.#copy(rolledBack, 'new', end),
+    );
+    if (what !== null) fail('upgrade-snapshot', `${what} differs after a rollback and a second upgrade`);
+  }
+
+  /** Migrates two instances with different clocks, one of which began from a snapshot, and continues on both. */
+  async #checkMigration(): Promise<void> {
+    const subject = this.#subject;
+    const count = this.#switchAfter;
+    const one = await this.#start('new', count, 2);
+    const writer = await this.#start(subject.hasPrevious ? 'previous' : 'new', count);
+    const canRestore = writer.machine.snapshot !== undefined && one.machine.restore !== undefined;
+    const other = canRestore ? await this.#copy(writer, 'new', count) : await this.#start('new', count);
+    for (const instance of [one, other]) await instance.migrateTo(subject.versions.after);
+    const check = async (when: string, difference: string | null): Promise<void> => {
+      const what = difference ?? (await this.#findDifference(one, other));
+      const use =
+        one.callInApply === null ? '' : `; it calls ${one.callInApply.what}, at ${one.callInApply.where}`;
+      if (what !== null) fail('migration', `${when}, ${what} differs between two state machines${use}`);
+      const broken = subject.checkInvariant(one.machine);
+      if (broken !== null) fail('invariant', `${broken}, ${when}`);
+    };
+    await check('after migrate()', null);
+    for (const bytes of this.#commands.slice(count)) {
+      const [{ text }, again] = [await one.attempt(bytes), await other.attempt(bytes)];
+      await check(
+        `after migrate() and apply(${describeCommand(subject, bytes)})`,
+        text === again.text ? null : 'the result',
+      );
+    }
+  }
+
+  async #findDifference(one: Instance, other: Instance): Promise<string | null> {
+    const subject = this.#subject;
+    return (
+      firstChangedKey(subject.stateOf(one.machine), subject.stateOf(other.machine)) ??
+      (await findQueryDifference(subject, [one, other], this.#queries)) ??
+      ((await haveDifferentDigests(one, other)) ? 'digest()' : null)
+    );
+  }
+}
+
+async function haveDifferentDigests(one: Instance, other: Instance): Promise<boolean> {
+  const [digest, another] = [await one.digest(), await other.digest()];
+  return digest !== null && another !== null && !digest.equals(another);
+}

@@ -1,0 +1,200 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { underFaults } from '../../../lab/index.ts';
+import {
+  type ApplyMeta,
+  CommandRefused,
+  hooks,
+  type RestoreMeta,
+  type StateMachineHooks,
+} from '../../../src/index.ts';
+
+async function parse(chunks: AsyncIterable<Uint8Array>): Promise<never> {
+  const parts: Uint8Array[] = [];
+  for await (const chunk of chunks) parts.push(chunk);
+  return JSON.parse(Buffer.concat(parts).toString()) as never;
+}
+
+class Deployed {
+  total = 0;
+
+  apply(command: string, _meta: ApplyMeta): number | string {
+    if (command !== 'increment') throw new CommandRefused(`unknown command ${command}`);
+    this.total += 1;
+    return 'done';
+  }
+
+  query(): number {
+    return this.total;
+  }
+
+  snapshot(): Uint8Array[] {
+    return [Buffer.from(JSON.stringify(this.total))];
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>, _meta?: RestoreMeta): Promise<void> {
+    this.total = await parse(chunks);
+  }
+
+  close = (): never => expect.unreachable('close() belongs to the user');
+  digest = (): never => expect.unreachable('digest() belongs to the user');
+  migrate = (): never => expect.unreachable('migrate() belongs to the user');
+}
+
+/** Version 2 adds a command, and counts in cents. */
+class Upgraded extends Deployed {
+  [hooks]: StateMachineHooks = {
+    versions: { min: 1, max: 2 },
+    migrate: async () => {
+      await null;
+      this.total *= 100;
+    },
+    digest: () => String(this.total),
+  };
+
+  override apply(command: string, meta: ApplyMeta): number | string {
+    if (meta.version === 1) return super.apply(command, meta);
+    this.total = command === 'reset' ? 0 : this.total + 100;
+    return this.total;
+  }
+}
+
+const base = {
+  previous: () => new Deployed(),
+  commands: fc.constantFrom('increment', 'reset'),
+  seed: 3,
+  runs: 0,
+  timeMs: 3_600_000,
+};
+
+describe('underFaults with the previous state machine', () => {
+  it('rolls a cluster forward and back, activates the version, and calls only the hooks', async () => {
+    const created: string[] = [];
+    const versions = new Set<string>();
+    class Watched extends Upgraded {
+      override apply(command: string, meta: ApplyMeta): number | string {
+        versions.add(`apply ${meta.version}`);
+        return super.apply(command, meta);
+      }
+
+      override restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
+        versions.add(`restore ${meta?.version}`);
+        return super.restore(chunks);
+      }
+    }
+    const record = <T>(code: string, machine: T): T => {
+      created.push(code);
+      return machine;
+    };
+    await underFaults({
+      ...base,
+      previous: () => record('previous', new Deployed()),
+      stateMachine: () => record('new', new Watched()),
+      invariant: ({ total }) => total % 100 === 0,
+      faults: [],
+      replay: 'cluster:3',
+    });
+    // Four instances are inspected first, and the last one replays the log.
+    expect(created.slice(4, -1).join(' ')).toBe('previous previous previous new previous new new new');
+    expect([...versions].sort()).toEqual(['apply 1', 'apply 2', 'restore 1']);
+  });
+
+  it('accepts a correct upgrade under faults', async () => {
+    const report = await underFaults({ ...base, stateMachine: () => new Upgraded(), runs: 2 });
+    expect(report.clusters).toBe(2);
+  });
+
+  class Ungated extends Deployed {
+    override apply(command: string, meta: ApplyMeta): number | string {
+      return command === 'reset' ? 0 : super.apply(command, meta);
+    }
+  }
+
+  class SilentChange extends Deployed {
+    override apply(command: string, meta: ApplyMeta): number | string {
+      const result = super.apply(command, meta);
+      if (this.total === 3) this.total = 0;
+      return result;
+    }
+  }
+
+  class NewFormat extends Deployed {
+    override snapshot(): Uint8Array[] {
+      return [Buffer.from(JSON.stringify([this.total]))];
+    }
+
+    override async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+      [this.total] = (await parse(chunks)) as [number];
+    }
+  }
+
+  class OneWayFormat extends NewFormat {
+    override async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+      [this.total = 0] = [(await parse(chunks)) as number].flat();
+    }
+  }
+
+  class FailingMigration extends Upgraded {
+    override [hooks] = {
+      versions: { min: 1, max: 2 },
+      migrate: () => {
+        if (this.total > 1) throw new Error('too large');
+      },
+    };
+  }
+
+  class TimedMigration extends Upgraded {
+    override [hooks] = {
+      versions: { min: 1, max: 2 },
+      migrate: () => {
+        this.total *= Date.now();
+      },
+    };
+  }
+
+  it.each([
+    [
+      Ungated,
+      'upgrade-differs',
+      /apply\('reset'\) returned the refusal .* in the previous code, but 0 in the new/,
+    ],
+    [
+      SilentChange,
+      'upgrade-differs',
+      /after apply\('increment'\), `total` differs[\s\S]*3\. 'increment'\n\n/,
+    ],
+    [NewFormat, 'upgrade-snapshot', /the new code cannot restore a snapshot of the previous code/],
+    [OneWayFormat, 'upgrade-snapshot', /after a rollback/],
+    [FailingMigration, 'migration', /from version 1 to 2 threw Error: too large/],
+    [TimedMigration, 'migration', /`total` differs .* it calls Date/],
+  ])('reports %o', async (Machine, kind, message) => {
+    await expect(underFaults({ ...base, stateMachine: () => new Machine() })).rejects.toMatchObject({
+      kind,
+      message: expect.stringMatching(message),
+    });
+  });
+
+  it('names the command when only a cluster shows the difference', async () => {
+    class LaterTerm extends Deployed {
+      override apply(command: string, meta: ApplyMeta): number | string {
+        const result = super.apply(command, meta);
+        return meta.term > 1 ? 'late' : result;
+      }
+    }
+    const test = underFaults({
+      ...base,
+      stateMachine: () => new LaterTerm(),
+      replay: 'cluster:3',
+      timeMs: 1,
+    });
+    await expect(test).rejects.toMatchObject({
+      kind: 'upgrade-differs',
+      message: expect.stringMatching(/apply\('increment'\) returned [\s\S]*deploy: the new code on n\d/),
+    });
+  });
+
+  it('refuses new code that lacks the version of the previous code', async () => {
+    const test = underFaults({ ...base, previous: () => new Upgraded(), stateMachine: () => new Deployed() });
+    await expect(test).rejects.toThrow(/expected support for version 2, the latest of `previous`/);
+  });
+});
