@@ -56,7 +56,8 @@ export class Checks {
       this.#running.delete(check);
     }
     const index = check.entry?.index ?? null;
-    this.#monitor.require(index ?? 0);
+    // An entry that has not been applied may be overwritten, and the log may then stay shorter for a long time.
+    this.#monitor.require(Math.min(index ?? 0, this.#monitor.comparison.own.to));
     const status = this.#status();
     const doubt = status.verdict === 'agreed' ? this.#doubtAt(index) : null;
     return doubt === null ? { ...status, index } : { ...status, verdict: 'unknown', reason: doubt, index };
@@ -102,12 +103,12 @@ export class Checks {
     const { entry } = check;
     const { comparison, fingerprinter } = this.#monitor;
     if (entry !== null) {
-      const isMade = comparison.own.fingerprints.has(entry.index);
+      const isMade = this.#isMade(entry.index);
       if (isMade) this.#monitor.ask(this.#awaitedAt(entry.index));
       const isAhead = comparison.own.to < entry.index && state.hardState.term <= entry.term;
       if (isMade || isAhead || fingerprinter.isPending(entry.index)) return;
     }
-    // There is no entry yet, or it may have been overwritten, or this replica skipped it with a snapshot.
+    // There is no entry yet, or it may have been overwritten, or a replica may have skipped it.
     if (entry !== null || check.id === '') check.id = this.#channel.newId();
     check.entry = state.role === 'leader' ? this.#append() : null;
     if (state.role !== 'leader' && state.leader !== null)
@@ -117,8 +118,14 @@ export class Checks {
   #isComplete({ entry }: Check): boolean {
     if (this.#channel.current === null) return false;
     if (this.#monitor.peers.length === 0) return true;
-    if (entry === null || !this.#monitor.comparison.own.fingerprints.has(entry.index)) return false;
+    if (entry === null || !this.#isMade(entry.index)) return false;
     return this.#awaitedAt(entry.index).length === 0;
+  }
+
+  /** Whether this replica has a fingerprint at `index`, and one so recent that the peers will not skip theirs. */
+  #isMade(index: Index): boolean {
+    const { own } = this.#monitor.comparison;
+    return own.fingerprints.has(index) && !own.isOutdated(index);
   }
 
   /** Returns the peers that may still report a fingerprint at `index`. */
@@ -135,6 +142,7 @@ export class Checks {
     const { peers, comparison } = this.#monitor;
     if (peers.length === 0) return 'the storage is being reopened';
     const { own } = comparison;
+    if (own.to < index) return `the check entry ${index} was not applied in time`;
     const others = peers.filter(({ view }) => {
       if (view === undefined) return true;
       return own.kind === 'none'

@@ -3,7 +3,7 @@ import type { Index } from '../../raft/log/entry.ts';
 import { type Configuration, members } from '../../raft/membership/configuration.ts';
 import { type Dispute, Disputes, keyOf, type MemberKey, sideOf, type Testimony } from './disputes.ts';
 import { Evidence, type EvidenceSummary, type Run } from './evidence.ts';
-import { describeDivergence, divergenceOf, type Finding } from './verdict.ts';
+import { describeAgreement, describeDivergence, divergenceOf, type Finding } from './verdict.ts';
 
 /** Everything that one replica tells another. Each report stands alone, so none needs an acknowledgement. */
 export interface Report {
@@ -44,7 +44,7 @@ export class Comparison {
   startRun(run: Run, source: MemberId | null): void {
     this.own = new Evidence(run);
     this.#source = source === null ? null : keyOf(source);
-    for (const [key, { evidence }] of this.#views) this.#views.set(key, newView(evidence));
+    for (const [key, view] of this.#views) this.#views.set(key, this.#newView(view.evidence, view));
   }
 
   report(): Report {
@@ -54,7 +54,7 @@ export class Comparison {
   receive(from: MemberId, { evidence, disputes, verifiedIndex }: Report): void {
     let view = this.#views.get(keyOf(from));
     if (view === undefined || evidence.run > view.evidence.run) {
-      view = newView(new Evidence(evidence));
+      view = this.#newView(new Evidence(evidence), view);
       this.#views.set(keyOf(from), view);
     }
     if (evidence.run === view.evidence.run) view.evidence.absorb(evidence);
@@ -72,9 +72,12 @@ export class Comparison {
    * Whether a run counts as an independent witness. The storage does not record who made a snapshot, so any
    * restored state may be a copy of another member's, with that member's fault. The doubt ends once all members
    * were equal at or after the snapshot, because any later difference arose on its own.
+   *
+   * Digests at the snapshot's own index are not enough: the snapshot may have been taken long after them, from a
+   * state that was changed from outside in the meantime.
    */
-  isWitness({ restoredAt }: Run): boolean {
-    return restoredAt <= this.#verifiedIndex;
+  isWitness({ kind, restoredAt }: Run): boolean {
+    return (kind === 'digest' && restoredAt > 0 ? restoredAt + 1 : restoredAt) <= this.#verifiedIndex;
   }
 
   /**
@@ -84,8 +87,8 @@ export class Comparison {
    */
   evaluate(self: MemberId, configuration: Configuration, requiredIndex: Index): Finding {
     const peers = this.peers(self, configuration);
-    for (const key of this.#views.keys())
-      if (!peers.some(({ member }) => keyOf(member) === key)) this.#views.delete(key);
+    const keys = new Set(peers.map(({ member }) => keyOf(member)));
+    for (const key of this.#views.keys()) if (!keys.has(key)) this.#views.delete(key);
     for (const [key, view] of this.#views) {
       this.#compareStates(view);
       this.#compareRefusals(keyOf(self), key, view);
@@ -101,12 +104,19 @@ export class Comparison {
     const doubt = doubtAbout(peers, requiredIndex);
     return {
       verdict: doubt === null ? 'agreed' : 'unknown',
-      reason: doubt ?? 'all members were compared, and none differs',
+      reason: doubt ?? describeAgreement(this.#verifiedIndex),
       agreedIndex: this.#agreedIndex,
       divergence: null,
       minority: [],
       isInMinority: false,
     };
+  }
+
+  /** A difference in snapshot bytes carries over to the new run, because a restart alone does not remove it. */
+  #newView(evidence: Evidence, last: PeerView | undefined): PeerView {
+    const comparesBytes = this.own.kind === 'snapshot' && evidence.kind === 'snapshot';
+    const isSame = !comparesBytes || (last?.lastState.isSame ?? true);
+    return { evidence, comparedThrough: 0, lastState: { index: 0, isSame } };
   }
 
   #diverged(dispute: Dispute, self: MemberId, configuration: Configuration): Finding {
@@ -191,10 +201,6 @@ export class Comparison {
     const value = valueAt(evidence, dispute);
     return value === null ? [] : [{ member, run: evidence.run, value, isWitness: this.isWitness(evidence) }];
   }
-}
-
-function newView(evidence: Evidence): PeerView {
-  return { evidence, comparedThrough: 0, lastState: { index: 0, isSame: true } };
 }
 
 function valueAt(evidence: Evidence, dispute: Dispute): string | null {

@@ -70,6 +70,11 @@ export class Evidence implements Run {
       this.fingerprints.delete(Math.min(...this.fingerprints.keys()));
   }
 
+  /** Whether a fingerprint at `index` is too old to be in a summary, so that a peer would make its own in vain. */
+  isOutdated(index: Index): boolean {
+    return [...this.fingerprints.keys()].filter((later) => later > index).length >= SUMMARY_FINGERPRINTS;
+  }
+
   summary(): EvidenceSummary {
     const { run, kind, restoredAt, to } = this;
     const from = this.#refused.at(-SUMMARY_REFUSALS - 1) ?? this.from;

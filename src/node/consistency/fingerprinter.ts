@@ -7,6 +7,7 @@ import type { Applier } from '../applier.ts';
 import type { Emit } from '../observing/events.ts';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.ts';
 import { hooks, type StateMachine } from '../state-machine.ts';
+import type { Peer } from './comparison.ts';
 import type { Evidence, FingerprintKind } from './evidence.ts';
 
 export type AnyStateMachine = StateMachine<never, unknown, never, unknown>;
@@ -45,9 +46,11 @@ export class Fingerprinter {
   }
 
   /** Called between two commands, when the last applied entry is a check entry. */
-  onCheckEntry(own: Evidence): void {
+  onCheckEntry(own: Evidence, peers: readonly Peer[]): void {
     const index = own.to;
-    // A check that is replayed after a restart ended long ago, and a fingerprint can cost a pass over the state.
+    // A fingerprint can cost a pass over the state, and a replica that catches up may have missed thousands.
+    if (peers.some(({ view }) => view?.evidence.isOutdated(index))) return;
+    // A check that is replayed after a restart has most likely ended, but its caller may still be waiting.
     const isStale = this.#parts.applier.unfinishedReplay !== null;
     if (this.kind === 'none' || isStale || !this.#parts.versions.isSupported) this.#add(own, index, null);
     else if (this.kind === 'digest') this.#digest(own);

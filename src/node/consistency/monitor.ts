@@ -68,7 +68,8 @@ export class Monitor {
 
   /** Called when the storage has opened, before any entry is applied. */
   begin(): void {
-    if (this.comparison.own.run === 0) this.#startRun(0, null);
+    // A wiped storage counts its boots from 1 again, and a replica survives that only if it has applied nothing.
+    if (this.comparison.own.to === 0) this.#startRun(0, null);
     else this.#arm();
   }
 
@@ -83,7 +84,8 @@ export class Monitor {
     own.to = entry.index;
     if (isRefused) this.#onRefused(entry.index);
     // A check entry is a no-op other than the one that starts a term. Every release accepts and ignores it.
-    else if (entry.kind === 'noop' && entry.term === this.#lastTerm) this.fingerprinter.onCheckEntry(own);
+    else if (entry.kind === 'noop' && entry.term === this.#lastTerm)
+      this.fingerprinter.onCheckEntry(own, this.peers);
     this.#lastTerm = entry.term;
     if (this.#timer === null) this.#arm();
   }
@@ -100,7 +102,8 @@ export class Monitor {
   onReport(from: MemberId, report: Report, wantsReply: boolean): void {
     this.comparison.receive(from, report);
     this.update();
-    if (wantsReply) this.#send([from], false);
+    // The reply tells a peer that is far behind which check entries it can skip.
+    if (wantsReply || this.comparison.own.isOutdated(report.evidence.to)) this.#send([from], false);
   }
 
   /** Makes the verdict `unknown` until every peer has been compared up to `index`. */
@@ -154,7 +157,10 @@ export class Monitor {
   #startRun(restoredAt: Index, source: MemberId | null): void {
     const { run, kind } = this.comparison.own;
     const first = (this.#channel.current?.boot.self.boot ?? 0) * RUNS_PER_BOOT;
-    this.comparison.startRun({ run: Math.max(run + 1, first), kind, restoredAt }, source);
+    this.comparison.startRun(
+      { run: restoredAt === 0 ? first : Math.max(run + 1, first), kind, restoredAt },
+      source,
+    );
     this.#reported = { ...this.#reported, through: null };
     this.#idleTicks = 0;
   }

@@ -63,6 +63,12 @@ export function divergenceOf(dispute: Dispute, configuration: Configuration): Di
   return { index, evidence, sides: [...sides].map(([value, ids]) => ({ value, members: ids })) };
 }
 
+/** Most comparisons cover only the refusals, so the sentence says when the states themselves were compared. */
+export function describeAgreement(verifiedIndex: Index): string {
+  const states = verifiedIndex === 0 ? 'have not been compared' : `were equal after entry ${verifiedIndex}`;
+  return `no member differs in the commands that it refused, and their states ${states}`;
+}
+
 export function describeDivergence(
   { index, evidence, sides }: Divergence,
   minority: readonly NodeId[],

@@ -1,7 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { hooks, snapshotPolicy } from '../../../src/index.ts';
+import { memoryStorage, type Storage, StorageFailed } from '../../../src/storage/index.ts';
 import type { Node } from '../nodes.ts';
-import { consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
+import { wrapInstance } from '../wrap-instance.ts';
+import { collect, consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
 
 const snapshots = snapshotPolicy({ entries: 10, keepEntries: 0 });
 
@@ -143,6 +145,60 @@ describe('the default comparison', () => {
     });
   });
 
+  it('stays unknown when a member with other snapshot bytes restarts from a later snapshot', () => {
+    const cluster = new Ledgers(() => new Ledger());
+    return cluster.run({}, async (leader, faulty) => {
+      cluster.of(faulty as Node).total = 100;
+      await leader.checkConsistency();
+      await cluster.write(1);
+      await cluster.settle('unknown');
+      await faulty?.snapshot();
+      const restarted = await cluster.restart(faulty as Node);
+      await cluster.write(1);
+      await cluster.sleep(2000);
+      expect(leader.status().consistency.verdict).toBe('unknown');
+      await restarted.repairState({ from: leader.id, save: collect });
+      expect(await leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
+    });
+  });
+
+  it('says whether the states were compared, or only the refusals', () => {
+    const cluster = new Ledgers(() => new Ledger());
+    return cluster.run({}, async (leader) => {
+      await cluster.settle('agreed');
+      expect(leader.status().consistency.reason).toContain('their states have not been compared');
+      const { reason, index } = await leader.checkConsistency();
+      expect(reason).toContain(`their states were equal after entry ${index}`);
+    });
+  });
+
+  it('keeps comparing a member that restarts after its storage was wiped and its boot number began again', () => {
+    const cluster = new Ledgers(() => new Ledger());
+    return cluster.run({ size: 2 }, async (leader) => {
+      const [wiped, storage] = [memoryStorage(), memoryStorage()];
+      for (let boot = 1; boot <= 3; boot += 1) await (await wiped.open({ id: 'n3' })).close();
+      // The first opening fails at once, and the second finds a new incarnation, as it would after a quarantine.
+      let opened = 0;
+      const open: Storage['open'] = async (request) => {
+        opened += 1;
+        if (opened > 1) return storage.open(request);
+        return {
+          ...wrapInstance(await wiped.open(request), {}),
+          failed: Promise.resolve(new StorageFailed('lost')),
+        };
+      };
+      const join = { seeds: [{ id: leader.id, address: leader.id }] };
+      const newcomer = await cluster.open('n3', { storage: { open }, join });
+      cluster.nodes.push(newcomer);
+      await cluster.until(() => opened > 1);
+      await leader.changeMembership({ add: [{ id: 'n3', address: 'n3' }] });
+      await cluster.settle('agreed');
+      await cluster.restart(newcomer);
+      await cluster.write(1);
+      await cluster.settle('agreed');
+    });
+  });
+
   it('turns unknown while a member is silent, and recovers afterwards', () => {
     const cluster = new Ledgers(() => new Ledger());
     return cluster.run({}, async (leader, follower) => {
@@ -218,6 +274,55 @@ describe('checkConsistency', () => {
       );
       heal();
       expect(await check).toMatchObject({ verdict: 'agreed' });
+    });
+  });
+
+  it('does not leave the verdict unknown when it times out with an entry that is never committed', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({}, async (leader, ...others) => {
+      const heal = cluster.partition([leader]);
+      await Promise.allSettled(ones(10).map((amount) => leader.propose(amount, { timeoutMs: 1 })));
+      expect(await leader.checkConsistency({ timeoutMs: 1 })).toMatchObject({ verdict: 'unknown' });
+      await cluster.until(() => others.some((node) => node.status().role === 'leader'));
+      heal();
+      expect(await leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
+    });
+  });
+
+  it('is unknown without a quorum if there is neither a digest nor a snapshot', () => {
+    const cluster = new Ledgers(() => Object.assign(new Ledger(), { snapshot: undefined as never }));
+    return cluster.run({}, async (leader) => {
+      expect(await leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
+      cluster.partition([leader]);
+      expect(await leader.checkConsistency({ timeoutMs: 100 })).toMatchObject({ verdict: 'unknown' });
+    });
+  });
+
+  it('does not make a replica that catches up compute the digest of every check that it missed', () => {
+    const cluster: Ledgers<DigestedLedger> = new Ledgers(() => {
+      const machine = new DigestedLedger();
+      const { digest } = machine[hooks];
+      machine[hooks].digest = () => cluster.sleep(5).then(() => digest?.() as string);
+      return machine;
+    });
+    return cluster.run({}, async (leader, behind) => {
+      await cluster.settle('agreed');
+      const heal = cluster.partition([behind as Node]);
+      for (let check = 0; check < 100; check += 1) await leader.checkConsistency({ timeoutMs: 50 });
+      await cluster.sleep(5000);
+      heal();
+      await cluster.settle('agreed');
+      expect(cluster.of(behind as Node).digests).toBeLessThan(15);
+    });
+  });
+
+  it('completes more concurrent checks than a report has fingerprints', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({}, async (leader, follower) => {
+      for (const node of [leader, follower as Node]) {
+        const checks = await Promise.all(ones(20).map(() => node.checkConsistency()));
+        expect(checks.filter(({ verdict }) => verdict !== 'agreed')).toEqual([]);
+      }
     });
   });
 

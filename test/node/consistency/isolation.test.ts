@@ -71,6 +71,19 @@ describe('a replica in the minority', () => {
     });
   });
 
+  it('tells a client that knows no other address where the other members are', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({ serveClients: true }, async (leader, faulty) => {
+      const { id } = faulty as Node;
+      cluster.of(faulty as Node).total = 100;
+      await leader.checkConsistency();
+      await cluster.until(() => faulty?.status().consistency.isolated === true);
+      const members = [{ id, address: id }];
+      const client = connect<number, number, string, number>({ members, platform: cluster.clientPlatform });
+      expect(await client.read('').finally(() => client.close())).toBe(0);
+    });
+  });
+
   it('sends no snapshot while it is still the leader', () => {
     const cluster = new Ledgers(() => new DigestedLedger());
     return cluster.run({ size: 5, snapshots }, async (faulty, behind) => {
@@ -144,6 +157,17 @@ describe('a replica that was restored from a snapshot', () => {
       await cluster.settle('diverged');
       expect([verdict, divergence?.evidence]).toEqual(['diverged', 'digest']);
       expect(cluster.changes.filter(({ minority }) => minority.length > 0)).toEqual([]);
+    });
+  });
+
+  it('is no witness if its snapshot was taken after a check at the same index', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({}, async (faulty, copy) => {
+      await faulty.checkConsistency();
+      await cluster.settle('agreed');
+      cluster.of(faulty).total = 100;
+      await copy?.repairState({ from: faulty.id, save: collect });
+      expect(await faulty.checkConsistency()).toMatchObject({ verdict: 'diverged', minority: [] });
     });
   });
 
