@@ -36,8 +36,11 @@ export interface GroupProgress {
 const TIMERS_PER_HOST = 3;
 /** A quiescent replica has at most one timer, with which a leader measures the idle time of sessions. */
 const TIMERS_PER_GROUP = 1;
-/** A log keeps its newest snapshot, the one at its compaction point, and the one that was read last. */
-const SNAPSHOTS_PER_LOG = 3;
+/**
+ * A log keeps its newest snapshot, the one at its compaction point, and the one that was read last. A crash can
+ * prevent or undo the deletion of the newest one's predecessor, which then stays until the next snapshot.
+ */
+const SNAPSHOTS_PER_LOG = 4;
 
 /**
  * Describes what a host at rest has too much of, or returns null if it is within its bounds.
