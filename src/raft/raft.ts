@@ -247,9 +247,13 @@ export class Raft {
     if (this.#begin(now)) onUnstalled(this.#context, component);
   }
 
-  /** Reports whether the state machine has diverged from the majority's. A leader then transfers leadership. */
-  setIsolated(now: number, isolated: boolean): void {
-    if (this.#begin(now)) setIsolated(this.#context, isolated);
+  /**
+   * Reports whether the state machine has diverged from the majority's. A leader then transfers leadership.
+   *
+   * @param members - All members that have diverged. A leader does not choose one of them as its successor.
+   */
+  setIsolated(now: number, isolated: boolean, members: readonly NodeId[]): void {
+    if (this.#begin(now)) setIsolated(this.#context, isolated, members);
   }
 
   /**

@@ -29,9 +29,9 @@ export class ClientService {
 
   accept(channel: ClientChannel): ChannelOwner {
     this.#node.channels.add(channel);
-    // An isolated replica sends the topology too, because the client may know no other address.
-    channel.send(this.#encodeTopology(channel));
-    if (this.#isolation !== null) channel.close(this.#isolation);
+    // An isolated replica sends no topology, because that would reset the client's backoff at every attempt.
+    if (this.#isolation === null) channel.send(this.#encodeTopology(channel));
+    else channel.close(this.#isolation);
     return new ServedClient(this.#node, channel);
   }
 

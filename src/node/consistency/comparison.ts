@@ -77,7 +77,8 @@ export class Comparison {
    * state that was changed from outside in the meantime.
    */
   isWitness({ kind, restoredAt }: Run): boolean {
-    return (kind === 'digest' && restoredAt > 0 ? restoredAt + 1 : restoredAt) <= this.#verifiedIndex;
+    const mayPostdateDigests = kind === 'digest' && restoredAt > 0 && restoredAt === this.#verifiedIndex;
+    return !mayPostdateDigests && restoredAt <= this.#verifiedIndex;
   }
 
   /**

@@ -88,7 +88,7 @@ export class Consistency {
       if (message !== null) this.#receive(from, message);
     });
     this.monitor.begin();
-    if (this.#isIsolated) this.#tellCore();
+    if (this.#finding.minority.length > 0) this.#tellCore();
   }
 
   /** Called when the storage closes or fails. */
@@ -162,12 +162,12 @@ export class Consistency {
     const mustIsolate = this.#mayIsolate && finding.isInMinority;
     if (mustIsolate !== this.#isIsolated) {
       this.#isIsolated = mustIsolate;
-      this.#tellCore();
       this.#parts.reads.refuseAll(this.isolation);
     }
     this.checks.confirmIfNeeded();
     this.#suspectOnce();
     if (headlineOf(finding) === headlineOf(last)) return;
+    if (finding.minority.length > 0 || last.minority.length > 0) this.#tellCore();
     if (finding.verdict === 'diverged') settings.observer?.({ kind: 'alarm', reason: finding.reason });
     if (finding.verdict === 'diverged' || last.verdict === 'diverged') this.monitor.broadcast();
     emit('consistency-changed', this.status);
@@ -184,8 +184,11 @@ export class Consistency {
     this.#parts.emit('divergence-suspected', { index, peer, reason });
   }
 
+  /** Assumes that the other members follow the same rule for isolation as this replica. */
   #tellCore(): void {
-    this.#channel.current?.actions.input((now, core) => core.setIsolated(now, this.#isIsolated));
+    if (!this.#mayIsolate) return;
+    const { minority } = this.#finding;
+    this.#channel.current?.actions.input((now, core) => core.setIsolated(now, this.#isIsolated, minority));
   }
 }
 

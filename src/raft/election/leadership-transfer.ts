@@ -150,7 +150,7 @@ export function handleTimeoutNow(context: Context, from: ReplicaId): void {
 
 /**
  * Returns the best target for a leadership transfer: the eligible voter with the longest log among those that
- * are in recent contact and have free disk space. Returns null if there is none.
+ * are in recent contact, have free disk space and are not isolated. Returns null if there is none.
  */
 export function bestTransferTarget(
   state: RaftState,
@@ -161,6 +161,7 @@ export function bestTransferTarget(
   for (const progress of state.progress) {
     if (
       progress.nearlyFull ||
+      state.stall.isolatedMembers.includes(progress.member.id) ||
       !mayTakeOver(state, progress) ||
       !isPresent(state, progress.member) ||
       !isEligible(progress)

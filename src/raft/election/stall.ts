@@ -1,5 +1,6 @@
 import type { Context } from '../context.ts';
 import type { Impairment, Stalled } from '../event.ts';
+import type { NodeId } from '../identity.ts';
 import type { Index } from '../log/entry.ts';
 import type { RaftState } from '../state.ts';
 
@@ -39,7 +40,8 @@ export function onUnstalled({ state }: Context, cause: Stalled): void {
 }
 
 /** An isolated replica is treated like one whose state machine is stalled: it votes, but avoids leading. */
-export function setIsolated({ state }: Context, isolated: boolean): void {
+export function setIsolated({ state }: Context, isolated: boolean, members: readonly NodeId[]): void {
+  state.stall.isolatedMembers = members;
   state.stall.isolated = isolated;
   if (isolated) watchStall(state);
   else clearStallIfRecovered(state);

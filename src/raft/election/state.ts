@@ -1,4 +1,4 @@
-import type { MemberId, RequestId } from '../identity.ts';
+import type { MemberId, NodeId, RequestId } from '../identity.ts';
 
 /**
  * The Raft core's state for leadership transfers, and for the stalls of a leader's storage or state machine
@@ -29,6 +29,8 @@ export interface StallState {
   stateMachineStalled: boolean;
   /** The state machine has diverged from the majority's, and the replica has stopped serving. */
   isolated: boolean;
+  /** The members that are expected to be isolated, and would therefore ignore a leadership transfer. */
+  isolatedMembers: readonly NodeId[];
   /** The free disk space is below the configured reserve. */
   diskNearlyFull: boolean;
   /**
@@ -53,6 +55,7 @@ export const noStall: StallState = {
   storageStalled: false,
   stateMachineStalled: false,
   isolated: false,
+  isolatedMembers: [],
   diskNearlyFull: false,
   spareBytes: 0,
   patienceMs: 0,

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { snapshotPolicy } from '../../../src/index.ts';
 import type { Node } from '../nodes.ts';
@@ -71,16 +71,31 @@ describe('a replica in the minority', () => {
     });
   });
 
-  it('tells a client that knows no other address where the other members are', () => {
+  it('makes a client back off from reconnecting', () => {
     const cluster = new Ledgers(() => new DigestedLedger());
     return cluster.run({ serveClients: true }, async (leader, faulty) => {
       const { id } = faulty as Node;
       cluster.of(faulty as Node).total = 100;
       await leader.checkConsistency();
       await cluster.until(() => faulty?.status().consistency.isolated === true);
-      const members = [{ id, address: id }];
-      const client = connect<number, number, string, number>({ members, platform: cluster.clientPlatform });
-      expect(await client.read('').finally(() => client.close())).toBe(0);
+      const dial = vi.fn(cluster.clientPlatform.dial);
+      const client = connect({
+        members: [{ id, address: id }],
+        platform: { ...cluster.clientPlatform, dial },
+      });
+      await expect(client.read('', { timeoutMs: 5000 })).rejects.toMatchObject({ name: 'ReadFailed' });
+      await client.close();
+      expect(dial.mock.calls.length).toBeLessThan(20);
+    });
+  });
+
+  it.each([0, 1])('is passed over when the leader chooses a successor (follower %i)', (at) => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({}, async (leader, ...followers) => {
+      cluster.of(followers[at] as Node).total = 100;
+      await leader.checkConsistency();
+      await leader.transferLeadership();
+      expect(cluster.leader.id).toBe(followers[1 - at]?.id);
     });
   });
 
