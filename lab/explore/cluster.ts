@@ -1,6 +1,6 @@
 import { describeEnvelope } from '../../src/raft/describe.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import { checkInvariants } from '../../src/raft/invariants.ts';
+import { checkEntireLog, checkInvariants } from '../../src/raft/invariants.ts';
 import type { Envelope } from '../../src/raft/message.ts';
 import { type Fact, type Failure, Monitor } from './monitor.ts';
 import { type Input, type Outcome, Replica } from './replica.ts';
@@ -113,8 +113,8 @@ export class Cluster {
 }
 
 /** Returns the violation that a replica shows by itself after a step, or null. */
-export function localFailure({ view, error }: Replica): Failure | null {
-  const message = error ?? checkInvariants(view)[0];
+export function localFailure({ view, error }: Pick<Replica, 'view' | 'error'>): Failure | null {
+  const message = error ?? checkInvariants(view)[0] ?? checkEntireLog(view)[0];
   return message === undefined ? null : { checker: 'core-invariants', message };
 }
 

@@ -88,10 +88,14 @@ export class AvailabilityMonitor {
     const recovery = recoveryAfter(this.#operations, sinceMs);
     const [lost] = this.#unservedClientsSince(sinceMs);
     const { recoveryWithinMs } = this.#group.scenario.expect;
-    if (recovery !== null && recovery.durationMs <= recoveryWithinMs && lost === undefined)
-      return this.#group.calls?.whyNotServed ?? null;
+    if (recovery !== null && recovery.durationMs <= recoveryWithinMs && lost === undefined) return null;
     const who = lost === undefined ? 'no operation' : `no operation of external client ${lost}`;
     return `${who} called after the last fault (${sinceMs} ms) was acknowledged`;
+  }
+
+  /** Describes a member that has not served its own callers since the load ended, or returns null. */
+  whyNotServed(): string | null {
+    return this.#group.calls?.whyNotServed ?? null;
   }
 
   /**

@@ -164,6 +164,8 @@ export class ScenarioRun<AnyStage extends Stage> {
     for (const { calls } of this.#groups) calls?.onHealed();
     this.#probeOtherGroups(within);
     if (!(await this.#waitForAllGroups((one) => one.whyNotRecovered(healedAt), within, healedAt))) return;
+    // The members are first asked to serve their own callers when the load ends, possibly long after the last fault.
+    if (!(await this.#waitForAllGroups((one) => one.whyNotServed(), within, this.#loadEndedAt))) return;
     let drained = false;
     void Promise.all(this.#groups.map(({ clients }) => clients.stop())).then(() => {
       drained = true;

@@ -1,6 +1,6 @@
 import type { Metrics } from '../../../src/metrics/catalogue.ts';
 import type { NodeStatus } from '../../../src/node/observing/status.ts';
-import type { ClusterSpec } from '../../scenario/scenario.ts';
+import type { ClusterSpec, Scenario } from '../../scenario/scenario.ts';
 
 /**
  * The property of every group whose faults have healed and whose clients have stopped.
@@ -33,6 +33,18 @@ const gauges = [
 
 /** The run waits for sessions to expire only if their timeout is at most this long. */
 const SESSION_TIMEOUT_MS_MAX = 2_000;
+
+/** The least time that a cluster gets to come to rest. It is well above `SESSION_TIMEOUT_MS_MAX`. */
+const REST_MS_MIN = 10_000;
+
+/**
+ * Returns how long a cluster may take to come to rest. A short `recovery-within` limits only how long clients
+ * wait. Sessions expire, snapshots are written and groups become quiescent at a pace that other settings decide.
+ */
+export function restWithinMs({ cluster, disk, expect }: Scenario): number {
+  const [electionMs, diskMs] = [cluster.electionTimeout.toMs, disk.latency.toMs];
+  return Math.max(expect.recoveryWithinMs, REST_MS_MIN, 10 * electionMs, 100 * diskMs);
+}
 
 /** Describes what a replica at rest has too much of, or returns null if it is within its bounds. */
 export function findUnfinishedWork(

@@ -4,7 +4,7 @@ import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Checker, Violation, WorldObservation } from '../../checkers/checker.ts';
 import type { CheckerResult } from '../../checkers/checker-set.ts';
 import { hostsAtRest } from '../../checkers/hosts/hosts-at-rest.ts';
-import { clusterAtRest } from '../../checkers/liveness/cluster-at-rest.ts';
+import { clusterAtRest, restWithinMs } from '../../checkers/liveness/cluster-at-rest.ts';
 import { Telemetry } from '../../checkers/telemetry.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import { usesHooks } from '../../scenario/fault-traits.ts';
@@ -295,7 +295,7 @@ export class CheckedCluster implements Stage {
     if (this.#violation === null) await this.#hosts?.checkAtRest((atMs, when) => this.runUntil(atMs, when));
     await this.#checkConnections();
     const { scenario } = this.#first;
-    const withinMs = scenario.expect.recoveryWithinMs;
+    const withinMs = restWithinMs(scenario);
     const groups = this.#groups.map(({ name }) => name);
     const whyNot = (): string | null => whyNotAtRest(scenario, this.cluster, groups);
     await this.runUntil(this.nowMs + withinMs, () => whyNot() === null);

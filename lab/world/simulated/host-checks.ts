@@ -11,6 +11,7 @@ import {
   watchAtRestMs,
 } from '../../checkers/hosts/hosts-at-rest.ts';
 import { Quiescence } from '../../checkers/hosts/quiescence.ts';
+import { restWithinMs } from '../../checkers/liveness/cluster-at-rest.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
 import { isBaselineCalm, messageDelayMaxMs, undisturbedForMs } from '../../workload/group-scenario.ts';
@@ -83,9 +84,16 @@ export class HostChecks {
 
   async #comesToRest(runUntil: RunUntil): Promise<boolean> {
     const { scenario, cluster } = this.#options;
-    const withinMs = scenario.expect.recoveryWithinMs;
+    const withinMs = restWithinMs(scenario);
     const whyNot = (): string | null => this.#findAwake() ?? this.#findExcess();
     await runUntil(cluster.nowMs + withinMs, () => whyNot() === null);
+    if (whyNot() !== null && scenario.network.lossPerMille > 0) {
+      // Lost host heartbeats wake groups, so on a lossy network they may never all be quiescent at once.
+      const links = cluster.machineIds.flatMap((from) => cluster.machineIds.map((to) => ({ from, to })));
+      const restoreLoss = cluster.network.override(links, { lossPerMille: 0 });
+      await runUntil(cluster.nowMs + withinMs, () => whyNot() === null);
+      restoreLoss();
+    }
     const why = whyNot();
     if (why !== null) this.#report(`${withinMs} ms after the last request, ${why}`);
     return why === null;

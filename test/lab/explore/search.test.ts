@@ -2,10 +2,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Automaton } from '../../../lab/explore/automaton.ts';
-import { Cluster } from '../../../lab/explore/cluster.ts';
+import { Cluster, localFailure } from '../../../lab/explore/cluster.ts';
 import type { Model, Situation } from '../../../lab/explore/model.ts';
 import { stepOf } from '../../../lab/explore/monitor.ts';
-import type { Input } from '../../../lab/explore/replica.ts';
+import type { Input, Replica } from '../../../lab/explore/replica.ts';
 import {
   type BudgetName,
   type Budgets,
@@ -160,4 +160,13 @@ describe('the shipped scopes', () => {
     expect(scope.mutants).not.toEqual([]);
     expect(mutants.map(({ name }) => name)).toEqual(expect.arrayContaining([...scope.mutants]));
   });
+});
+
+test('the invariants of a replica cover every entry of its log cache', () => {
+  const [{ view }] = new Cluster(scopeNamed('reads')).replicas as [Replica];
+  const bytesThrough = view.log.bytesThrough.with(0, -1);
+  expect(localFailure({ view, error: null })).toBeNull();
+  expect(
+    localFailure({ view: { ...view, log: { ...view.log, bytesThrough } }, error: null })?.message,
+  ).toMatch(/running total of -1 bytes/);
 });

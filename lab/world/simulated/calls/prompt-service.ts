@@ -9,6 +9,8 @@ import type { Caller, ErrorClass, KvNode } from './caller.ts';
 
 /** The latency of every link, disk and state machine while the calls are timed. */
 const LATENCY_US = 20;
+/** The time that a call may always take. With a tiny heartbeat interval, half of it is less than a call needs. */
+const PROMPT_MS_MIN = 5;
 
 /** Removes all loss and nearly all latency from a cluster, until the returned function is called. */
 export function removeDelays<Command, Result, Query, Answer>(
@@ -107,7 +109,7 @@ export async function checkPromptService(caller: Caller): Promise<void> {
  */
 async function promptly(caller: Caller, what: string, attempt: () => Promise<unknown>): Promise<void> {
   const { cluster, expect } = caller.options.scenario;
-  const withinMs = cluster.heartbeatMs / 2;
+  const withinMs = Math.max(cluster.heartbeatMs / 2, PROMPT_MS_MIN);
   const endsAtMs = caller.nowMs + expect.recoveryWithinMs;
   let last = '';
   while (caller.nowMs < endsAtMs) {
