@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 const refused = [
@@ -47,8 +47,8 @@ it('the linter refuses exactly the imports that break the layer rules', () => {
   const biome = createRequire(import.meta.url).resolve('@biomejs/biome/bin/biome');
   const args = [biome, 'lint', '--vcs-enabled=false', '--reporter=github', 'src', 'lab'];
   const { stdout } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' });
-  const reported = [...stdout.matchAll(/file=.*?\/src\/kontiki\/([^,]+),.*breaks the layer rules/g)].map(
-    ([, file]) => file,
-  );
+  const reported = [
+    ...stdout.replaceAll(sep, '/').matchAll(/file=.*?\/src\/kontiki\/([^,]+),.*breaks the layer rules/g),
+  ].map(([, file]) => file);
   expect(reported.sort()).toEqual(refused.map(([file]) => file).sort());
 });

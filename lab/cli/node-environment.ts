@@ -177,7 +177,10 @@ function writeError(path: string, error: unknown): FileRefused {
 function describeWriteError(path: string, error: unknown): string {
   switch (codeOf(error)) {
     case 'ENOENT':
-      return `the directory ${dirname(path)} does not exist; create it first`;
+      // Windows also reports ENOENT if the parent is a file.
+      return existsSync(dirname(path))
+        ? `${dirname(path)} is not a directory`
+        : `the directory ${dirname(path)} does not exist; create it first`;
     case 'ENOTDIR':
       return `${dirname(path)} is not a directory`;
     case 'EACCES':

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
+import { skipOnWindows } from '../windows.ts';
 
 /** Creates a package with the given files and a copy of the report program, and returns a function that runs it. */
 async function packageOf(files: Record<string, string>) {
@@ -48,7 +49,8 @@ it('the report has the exports and the types that they reach, in a canonical for
   ]);
 });
 
-it('the check ignores a moved type, and fails with a diff when a type that is not exported changes', async () => {
+it('the check ignores a moved type, and fails with a diff when a type that is not exported changes', async (context) => {
+  skipOnWindows(context, 'it has no `diff`');
   const { run, write } = await packageOf(files);
   await run('--write');
   await write('price.d.ts', `export type { Price } from './money.ts';`);

@@ -3,8 +3,8 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SetupError } from './setup-error.ts';
 
-/** These folders survive from one command to the next, so that installing and building are incremental. */
-const KEPT = ['node_modules', 'dist'];
+/** The outputs of the build. They are copied, because the `cmd.exe` of Wine 8 skips a nested `npm run build`. */
+const BUILT = ['dist', 'docs/playground.html'];
 
 /**
  * Makes `copy` a copy of the working tree at `root`, with the packages for Windows. The compiler and the test
@@ -36,11 +36,12 @@ function copyWorkingTree(root: string, copy: string): void {
   const names = execFileSync('git', list, { cwd: root, encoding: 'utf8' }).split('\0').slice(0, -1);
   fs.mkdirSync(copy, { recursive: true });
   for (const name of fs.readdirSync(copy)) {
-    if (!KEPT.includes(name)) fs.rmSync(join(copy, name), { recursive: true });
+    if (name !== 'node_modules') fs.rmSync(join(copy, name), { recursive: true });
   }
   // Git also lists files that were deleted but not staged.
   for (const name of names.filter((one) => fs.existsSync(join(root, one)))) {
     fs.mkdirSync(dirname(join(copy, name)), { recursive: true });
     fs.copyFileSync(join(root, name), join(copy, name));
   }
+  for (const name of BUILT) fs.cpSync(join(root, name), join(copy, name), { recursive: true });
 }

@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { expect, it } from 'vitest';
 import type { WorldObservation } from '../../../lab/checkers/checker.ts';
@@ -15,7 +14,7 @@ timeline:
   - {at: 1s, for: 200ms, when: snapshot-taken, pause: it}
   - {at: 2s, for: 1s, disk: {on: one follower, latency: 10ms..50ms}}
 `;
-const build = fileURLToPath(new URL('../../../dist', import.meta.url));
+const build = new URL('../../../dist', import.meta.url).href;
 
 /** Runs the scenario with the compiled lab, in a worker thread. */
 const program = `

@@ -17,7 +17,7 @@ let quarantine: unknown;
 // Leaves a storage that has lost both copies of its hard state.
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'kontiki-quarantine-'));
-  quarantine = { directory: join(directory, 'damaged-1'), why: expect.stringMatching(/hard.state/) };
+  quarantine = { directory: `${directory}/damaged-1`, why: expect.stringMatching(/hard.state/) };
   const instance = await fileStorage({ directory }).open({ id: 'n1' });
   await instance.adoptCluster('00000000000000cc');
   await (await instance.openLog('default')).write({

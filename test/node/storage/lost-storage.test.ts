@@ -129,7 +129,7 @@ describe('a replica that lost its durable state', () => {
         (node) => node.read('total'),
       ),
     ).toBe(total);
-    const quarantine = join(folderOf('n1'), 'damaged-1');
+    const quarantine = `${folderOf('n1')}/damaged-1`;
     const cause = [/hard.state/, /identity/, /floor/].find((pattern) => pattern.test(damageName));
     if (cause === undefined) throw new Error(`no expected cause for: ${damageName}`);
     expect(damaged.quarantines).toEqual([{ directory: quarantine, why: expect.stringMatching(cause) }]);
@@ -161,7 +161,7 @@ describe('a replica that lost its durable state', () => {
     for (const node of [n1, n2, n3]) expect(node.status()).toMatchObject({ state: 'running', leader: null });
     expect(n3.status().term).toBe(term);
     const quarantineOf = (id: string) => ({
-      directory: join(folderOf(id), 'damaged-1'),
+      directory: `${folderOf(id)}/damaged-1`,
       why: expect.stringMatching(/hard.state/),
     });
     expect(started.map((one) => one.quarantines)).toEqual([[quarantineOf('n1')], [quarantineOf('n2')], []]);
@@ -220,7 +220,7 @@ describe('a running replica', () => {
     await leader.propose(1).catch(() => {});
     expect((await stopped).error).toMatchObject({
       code: 'KONTIKI_RETIRED',
-      message: expect.stringContaining(join(folderOf('n2'), 'damaged-1')),
+      message: expect.stringContaining(`${folderOf('n2')}/damaged-1`),
     });
     const { node } = await start('n2');
     await eventually(() =>

@@ -207,7 +207,7 @@ describe('the LevelDB storage backend', () => {
     const { damage } = (await instance.openLog('orders')).recovered;
     expect(damage).toMatchObject({
       end: null,
-      report: expect.stringMatching(/no such file.*damaged-<number>/i),
+      report: expect.stringMatching(/(no such file|cannot find|not found).*damaged-<number>/is),
     });
     await instance.close();
   });
@@ -231,7 +231,7 @@ describe('a storage that replaced a damaged one that was moved aside (quarantine
     const second = await fileStorage({ directory }).open({ id: 'n1', putAside: true });
     await second.close();
     const { incarnation: forget, putAside } = second.identity;
-    expect(putAside?.directory).toBe(join(directory, 'damaged-1'));
+    expect(putAside?.directory).toBe(`${directory}/damaged-1`);
     for (const request of [{ forget }, { forget }, {}]) {
       const third = await fileStorage({ directory }).open({ id: 'n1', ...request });
       await third.close();

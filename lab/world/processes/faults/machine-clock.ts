@@ -77,6 +77,10 @@ export class MachineClock implements Clock {
     this.#reading = this.#file.read();
   }
 
+  close(): void {
+    this.#file.close();
+  }
+
   now(): number {
     const trueMs = this.trueNow();
     if (trueMs - this.#lastCalledAt > REREAD_AFTER_MS) this.#reading = this.#file.read();

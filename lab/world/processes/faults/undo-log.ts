@@ -85,6 +85,10 @@ export class UndoLog {
     };
   }
 
+  close(): void {
+    closeSync(this.#file);
+  }
+
   #watch(file: DiskFile, path: string): DiskFile {
     const descriptor = openSync(path, 'r');
     const { ino } = fstatSync(descriptor, { bigint: true });

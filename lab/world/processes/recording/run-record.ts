@@ -1,4 +1,4 @@
-import { openSync } from 'node:fs';
+import { closeSync, openSync } from 'node:fs';
 import type { Observation } from '../../../../src/node/observing/observation.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 import type { Violation } from '../../../checkers/checker.ts';
@@ -54,6 +54,10 @@ export class RunRecorder {
       observation: toRecorded(observation),
       ...(digest === null ? {} : { digest }),
     });
+  }
+
+  close(): void {
+    closeSync(this.#file);
   }
 
   write(record: RunRecord): void {

@@ -1,6 +1,5 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { exitCode } from '../../../../lab/cli/exit-code.ts';
 import { runProgram } from '../../../../lab/cli/program.ts';
@@ -53,7 +52,7 @@ it('`--no-guided` is accepted by `kontiki fuzz` and `kontiki zoo`, and changes n
 it('`kontiki fuzz --machine` finds a non-deterministic state machine, and refuses a module path that does not exist', async () => {
   const folder = temporaryFolder();
   const file = join(folder, 'counter.mjs');
-  const fastCheck = fileURLToPath(import.meta.resolve('fast-check'));
+  const fastCheck = import.meta.resolve('fast-check');
   writeFileSync(
     file,
     `import fc from ${JSON.stringify(fastCheck)};
@@ -70,7 +69,7 @@ it('`kontiki fuzz --machine` finds a non-deterministic state machine, and refuse
 
 it('fuzz --machine prints progress while it runs', async () => {
   const file = join(temporaryFolder(), 'counter.mjs');
-  const fastCheck = fileURLToPath(import.meta.resolve('fast-check'));
+  const fastCheck = import.meta.resolve('fast-check');
   writeFileSync(
     file,
     `import fc from ${JSON.stringify(fastCheck)};

@@ -186,17 +186,17 @@ describe('kontiki recover', () => {
     expect(readdirSync(folder).sort()).toEqual(['n1', 'n2', 'n3']);
     for (const line of [
       `Recovery of cluster ${CLUSTER}, group default.`,
-      `${folder}/n2: n2, incarnation `,
+      `${join(folder, 'n2')}: n2, incarnation `,
       'term 4, voted for n2; log from 1 to 5, last entry in term 3',
       'snapshot at entry 2 (term 1), 14 bytes',
-      `damaged, so not used: ${folder}/n3: shard 0, group default: the floor file is damaged`,
-      `${folder}/n2 is chosen. Its log reaches the index of every snapshot found`,
+      `damaged, so not used: ${join(folder, 'n3')}: shard 0, group default: the floor file is damaged`,
+      `${join(folder, 'n2')} is chosen. Its log reaches the index of every snapshot found`,
       '5 in term 3, is the most up to date',
       'It does not hold everything that the others hold; see below.',
       'compare 5 with the highest raft_commit_index',
-      `- Entries 4 to 4 (the last in term 2) of ${folder}/n1. The chosen log has different entries`,
-      `recover from ${folder}/n1 alone`,
-      `- Entries that only ${folder}/n3 holds, because it is damaged. Keep that directory.`,
+      `- Entries 4 to 4 (the last in term 2) of ${join(folder, 'n1')}. The chosen log has different entries`,
+      `recover from ${join(folder, 'n1')} alone`,
+      `- Entries that only ${join(folder, 'n3')} holds, because it is damaged. Keep that directory.`,
       '- 3 entries after entry 2, up to 5.',
       'OutcomeUnknown may be applied.',
       'Nothing was changed.',
@@ -225,7 +225,7 @@ describe('kontiki recover', () => {
     try {
       const { code, err } = await kontiki(...args);
       expect(code).toBe(2);
-      expect(err).toContain(`${folder}/n2 is in use: a replica is running on it`);
+      expect(err).toContain(`${join(folder, 'n2')} is in use: a replica is running on it`);
     } finally {
       await instance.close();
     }

@@ -441,7 +441,9 @@ describe('several data directories given to `kontiki verify`', () => {
     flip(join(damaged, 'mark'), 20);
     const both = await kontiki('verify', intact, damaged);
     expect(both.code).toBe(1);
-    expect(both.out).toMatch(new RegExp(`^${intact}: clean .*\n${damaged}: DAMAGED, 1 finding `));
+    expect(both.out.replace(intact, 'INTACT').replace(damaged, 'OTHER')).toMatch(
+      /^INTACT: clean .*\nOTHER: DAMAGED, 1 finding /,
+    );
     const none = join(dirname(intact), 'none');
     const all = await kontiki('verify', damaged, none, intact);
     expect(all.code).toBe(2);
@@ -475,7 +477,7 @@ describe('input that cannot be read', () => {
     expect(await refused(join(directory, 'shard-0'))).toMatch(
       /shard-0 is not a replica's directory: it has no identity file, and contains 0+1.blocks. Check the path/,
     );
-    expect(await refused(parent)).toContain(`Did you mean ${directory}?`);
+    expect(await refused(parent)).toContain(`Did you mean ${parent}/n1?`);
     expect(readdirSync(join(parent, 'empty'))).toEqual([]);
   });
 

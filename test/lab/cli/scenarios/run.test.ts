@@ -1,15 +1,17 @@
 import { execFile } from 'node:child_process';
 import { getEventListeners } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { runCommand } from '../../../../lab/cli/scenarios/run.ts';
 import type { RunArguments } from '../../../../lab/cli/scenarios/run-request.ts';
 import type { Runner } from '../../../../lab/cli/scenarios/world.ts';
+import { quote } from '../../../../lab/report/replay.ts';
 import type { RunResult } from '../../../../lab/world/results/run-result.ts';
 import { runScenario } from '../../../../lab/world/simulated/run-scenario.ts';
+import { skipOnWindows } from '../../../windows.ts';
 import { passedRun, undecidedRun, violatedRun } from '../../report/run-results.ts';
 import { type TestEnvironment, temporaryFolder, testMachine } from '../test-machine.ts';
 
@@ -63,7 +65,7 @@ describe('kontiki run', () => {
     expect(await runCommand(runArguments([one, two], { seed: '2', runs: '3' }), env, runner)).toBe(1);
     expect(ran).toEqual(['one#2', 'one#3', 'one#4', 'two#2', 'two#3', 'two#4']);
     expect(stdoutOf(env)).toContain('VIOLATED  one  3 seeds, 2 to 4\n  passed               2 of 3 seeds\n');
-    expect(stdoutOf(env)).toContain(`kontiki run ${one} --seed 3\n`);
+    expect(stdoutOf(env)).toContain(`kontiki run ${quote(one)} --seed 3\n`);
     expect(stdoutOf(env)).toMatch(/\nVIOLATED {2}2 of 2 scenarios: one, two\n$/);
   });
 
@@ -162,9 +164,10 @@ describe('kontiki run', () => {
     expect(results).toBe(readFileSync(alone, 'utf8'));
   });
 
-  it.each(['2>&1 >/dev/null', '2>/dev/null'])(
+  it.for(['2>&1 >/dev/null', '2>/dev/null'])(
     'exits with 141 and leaves no temporary file when its output pipe is closed (%s)',
-    async (redirection) => {
+    async (redirection, context) => {
+      skipOnWindows(context, 'the test needs a POSIX shell');
       const { folder, one } = files();
       const line = `(node ${built} run ${one} --json ${join(folder, 'results.json')} ${redirection}; echo $? > ${folder}/code) | true`;
       await promisify(execFile)('sh', ['-c', line]);
@@ -268,7 +271,7 @@ describe('kontiki run with invalid input', () => {
     ];
     const options = { seed: 'x', runs: '0', json: join(folder, 'none', 'x.json') };
     expect(await runCommand(runArguments(words, options), env, runner)).toBe(2);
-    expect(stderrOf(env).replaceAll(folder, 'DIR').split('\n')).toEqual([
+    expect(stderrOf(env).replaceAll(folder, 'DIR').replaceAll(sep, '/').split('\n')).toEqual([
       '--seed: found "x", expected an integer from 0 to 4294967295',
       '--runs: found "0", expected an integer from 1 to 1000000',
       'found the unknown option --sede, expected one of --seed, --runs, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help; did you mean --seed?',
@@ -419,7 +422,7 @@ describe('kontiki run, stopped early', () => {
       'The lab itself failed while running two with seed 9, so there is no verdict:\n',
     );
     expect(stderrOf(env)).toContain('internal error');
-    expect(stderrOf(env)).toContain(`To reproduce: kontiki run ${two} --seed 9\n`);
+    expect(stderrOf(env)).toContain(`To reproduce: kontiki run ${quote(two)} --seed 9\n`);
     expect(existsSync(json)).toBe(false);
   });
 });

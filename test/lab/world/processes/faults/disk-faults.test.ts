@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { DiskFaults } from '../../../../../lab/world/processes/faults/disk-faults.ts';
 import { SimulatedRandom } from '../../../../../lab/world/simulated/engine/random.ts';
 import { nodeDisk } from '../../../../../src/platform/node-disk.ts';
@@ -12,6 +12,7 @@ async function machine() {
   const faults = new DiskFaults({ disk: nodeDisk(), directory, random, latency });
   const wrapped = faults.wrap();
   const file = await wrapped.open(join(directory, 'log'), { create: true });
+  onTestFinished(() => file.close());
   return { directory, faults, wrapped, file };
 }
 

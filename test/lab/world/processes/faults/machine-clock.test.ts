@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { ClockSetter } from '../../../../../lab/world/processes/faults/clock-setter.ts';
 import { MachineClock } from '../../../../../lab/world/processes/faults/machine-clock.ts';
 import { temporaryFolder } from '../../../cli/test-machine.ts';
@@ -9,6 +9,10 @@ function machine() {
   const time = { ms: 0 };
   const setter = new ClockSetter(path, () => time.ms);
   const clock = new MachineClock(path, () => time.ms);
+  onTestFinished(() => {
+    setter.close();
+    clock.close();
+  });
   return { setter, clock, pass: (ms: number) => (time.ms += ms) };
 }
 

@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { loseUnsynced, UndoLog } from '../../../../../lab/world/processes/faults/undo-log.ts';
+import type { Disk } from '../../../../../src/platform/disk.ts';
 import { nodeDisk } from '../../../../../src/platform/node-disk.ts';
 import { temporaryFolder } from '../../../cli/test-machine.ts';
 
@@ -11,16 +12,33 @@ function machine() {
   const folder = temporaryFolder();
   const [directory, undo] = [join(folder, 'disk'), join(folder, 'undo')];
   mkdirSync(directory);
+  const opened: { close(): void | Promise<void> }[] = [];
   return {
     at: (name: string) => join(directory, name),
     /** Returns the disk as a newly started process sees it. */
-    disk: () => new UndoLog(undo).wrap(nodeDisk()),
-    losePower: () => loseUnsynced(directory, undo),
+    disk(): Disk {
+      const log = new UndoLog(undo);
+      const disk = log.wrap(nodeDisk());
+      opened.push(log);
+      return {
+        ...disk,
+        async open(path, options) {
+          const file = await disk.open(path, options);
+          opened.push(file);
+          return file;
+        },
+      };
+    },
+    /** Closes all files first, as the death of a process does. */
+    async losePower(): Promise<void> {
+      for (const one of opened.splice(0)) await one.close();
+      loseUnsynced(directory, undo);
+    },
     contents: () =>
       Object.fromEntries(
         readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')]),
       ),
-    sync: (disk: ReturnType<typeof nodeDisk>) => disk.syncDirectory(directory),
+    sync: (disk: Disk) => disk.syncDirectory(directory),
   };
 }
 
@@ -34,7 +52,7 @@ it('a power loss keeps synced writes and undoes all later ones', async () => {
   await log.append(text('two '));
   await log.write(0, text('ONE'));
   expect(contents()).toEqual({ log: 'ONE two ' });
-  losePower();
+  await losePower();
   expect(contents()).toEqual({ log: 'one ' });
 });
 
@@ -45,10 +63,9 @@ it('a power loss removes a new file whose directory was not synced, even if its 
     const file = await wrapped.open(at(name), { create: true });
     await file.append(text(name));
     await file.sync();
-    await file.close();
     if (name === 'kept') await sync(wrapped);
   }
-  losePower();
+  await losePower();
   expect(contents()).toEqual({ kept: 'kept' });
 });
 
@@ -63,7 +80,7 @@ it('a power loss restores a file that was replaced or removed without a director
   await wrapped.rename(at('next'), at('state'));
   await wrapped.remove(at('gone'));
   expect(contents()).toEqual({ state: 'new' });
-  losePower();
+  await losePower();
   expect(contents()).toEqual({ state: 'old', gone: 'still here' });
 });
 
@@ -73,12 +90,12 @@ it('a simulated power loss also undoes the unsynced writes of an earlier process
   await (await disk().open(at('log'))).append(text('before the crash '));
   const file = await disk().open(at('log'));
   await file.append(text('after it '));
-  losePower();
+  await losePower();
   expect(contents()).toEqual({ log: '' });
   const again = await disk().open(at('log'));
   await again.append(text('synced '));
   await again.sync();
   await again.truncate(2);
-  losePower();
+  await losePower();
   expect(contents()).toEqual({ log: 'synced ' });
 });

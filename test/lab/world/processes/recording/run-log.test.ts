@@ -18,6 +18,7 @@ function writesAt(path: string, ...times: number[]) {
   let atMs = 0;
   const recorder = new RunRecorder(path, () => atMs);
   for (atMs of times) recorder.record({ kind: 'persisted', writeId: { boot: 1, sequence: 1 } }, null);
+  recorder.close();
 }
 
 it('the records of several processes are merged in time order', () => {
