@@ -1,0 +1,45 @@
+import { expect, it } from 'vitest';
+import { firstViolation } from './first-violation.ts';
+import { mutatedBuild } from './mutated-build.ts';
+
+const scenario = (steps: string, cluster = 'hooks: {digest: true}'): string => `
+duration: 2s
+cluster: {election-timeout: 150ms..300ms, heartbeat: 40ms, ${cluster}}
+workload: {clients: 1, keys: 1, operations-per-second: 5, timeout: 300ms}
+timeline: [${steps}]
+expect: {recovery-within: 3s}`;
+
+const deploy = (on: string, at = '0ms'): string =>
+  `{at: ${at}, upgrade: {on: ${on}, do: deploy, version: 2}}`;
+const activate = '{at: 1s, upgrade: {on: leader, do: activate, version: 2}}';
+const corrupt = (on: string): string => `{at: 100ms, consistency: {on: ${on}, do: corrupt}}`;
+const check = '{at: 300ms, consistency: {on: leader, do: check}}';
+
+it.each([
+  [
+    'check-passes-without-answers',
+    /has not applied it/,
+    scenario(`{at: 100ms, for: 1s, crash: one follower}, ${check}`),
+  ],
+  ['leader-is-always-right', /whose state is intact/, scenario(`${corrupt('leader')}, ${check}`)],
+  [
+    'restored-replica-is-a-witness',
+    /blamed n1, whose state is intact/,
+    scenario(`${corrupt('n3')}, {at: 200ms, consistency: {on: n2, do: repair, from: n3}}`),
+  ],
+  ['isolated-replica-serves-reads', /although it is isolated/, scenario(`${corrupt('n3')}, ${check}`)],
+  ['upgrade-with-a-quorum', /n3 has not run code/, scenario(`${deploy('[n1, n2]')}, ${activate}`)],
+  [
+    'silence-counts-as-support',
+    /n3 has not run code/,
+    scenario(`${deploy('[n1, n2]')}, {at: 0ms, for: 2s, crash: n3}, ${activate}`),
+  ],
+  [
+    'old-replica-passes-the-activation',
+    /its code ends at version 1/,
+    scenario(`${deploy('all')}, ${activate}, {at: 1500ms, upgrade: {on: n1, do: deploy, version: 1}}`),
+  ],
+])('the mutant %s is caught', async (mutant, message, text) => {
+  const run = await firstViolation(await mutatedBuild(mutant), text, 3);
+  expect(run?.violation?.message).toMatch(message);
+});
