@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
-import { Removed, Retired } from '../../../src/common/errors.ts';
+import { Removed, Retired, StateMachineFailed } from '../../../src/common/errors.ts';
 import type { StateMachine } from '../../../src/node/state-machine.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
@@ -174,12 +174,14 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
 
   /**
    * Whether a replica's stop is expected, and so not a violation. In addition to the base class's cases, it
-   * is expected if the replica's disk was rolled back or is so damaged that it must be wiped, or if the
-   * replica duplicates another replica's id.
+   * is expected if the replica's disk was rolled back or is so damaged that it must be wiped, if bit rot
+   * destroyed the only snapshot while it was being restored, or if the replica duplicates another replica's id.
    */
   override mayStop(machine: NodeId, error: unknown): boolean {
     if (this.#isTooOld(machine, error) || super.mayStop(machine, error) || this.#needsWipe(machine, error))
       return true;
+    if (error instanceof StateMachineFailed)
+      return error.reason === 'snapshot-lost' && this.#rotted.has(machine);
     const isDuplicate = this.#duplicates.has(machine);
     return error instanceof Retired
       ? isDuplicate || this.#rolledBack.has(machine)
