@@ -104,7 +104,11 @@ export class Divergence {
     const verdict = `the verdict of ${asked} is ${result.verdict}: ${result.reason}`;
     if (differing.length === 0) {
       const isolated = ids.find((id) => cluster.machine(id).node?.status().consistency.isolated !== false);
-      if (result.verdict !== 'agreed') return `all members have the same state, but ${verdict}`;
+      // Without a digest, a check fails to compare a member that is still writing an earlier snapshot. Under load
+      // that can happen every time, but the regular snapshots are then compared.
+      const hasDigest = this.#options.scenario.cluster.hooks?.digest === true;
+      const judged = hasDigest ? result : cluster.machine(asked).node?.status().consistency;
+      if (judged?.verdict !== 'agreed') return `all members have the same state, but ${verdict}`;
       return isolated === undefined ? null : `all members agree, but ${isolated} is isolated or down`;
     }
     const differ = `${differing.join(', ')} and ${source} have different states`;
