@@ -59,4 +59,6 @@ it("a pending timer fires earlier when the machine's clock jumps forwards", asyn
   setter.jump(59_990);
   clock.changed();
   expect(await fired).toBeLessThan(50_000);
+  setter.close();
+  clock.close();
 });
