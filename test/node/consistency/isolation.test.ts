@@ -123,6 +123,27 @@ describe('a replica in the minority', () => {
     });
   });
 
+  it('blocks the cluster if it alone has compacted entries, until a lagging voter is repaired from it', () => {
+    const cluster = new Ledgers(() => new DigestedLedger());
+    return cluster.run({ snapshots }, async (lost, ...followers) => {
+      const [faulty, behind] = followers as [Node, Node];
+      cluster.of(faulty).total = 100;
+      await lost.checkConsistency();
+      await cluster.until(() => faulty.status().consistency.isolated);
+      const heal = cluster.partition([behind]);
+      await cluster.write(...ones(25));
+      await cluster.until(() => faulty.status().floorIndex > behind.status().lastIndex);
+      heal();
+      cluster.partition([lost]);
+      await cluster.until(() => faulty.status().role === 'leader');
+      await expect(behind.read('', { timeoutMs: 2000 })).rejects.toMatchObject({ name: 'ReadFailed' });
+      expect(cluster.of(behind).total).toBe(0);
+      await behind.repairState({ from: faulty.id, save: collect });
+      await cluster.until(() => !faulty.status().consistency.isolated);
+      expect(await behind.read('')).toBe(125);
+    });
+  });
+
   it('is isolated again after a restart from its own snapshot', () => {
     const cluster = new Ledgers(() => new DigestedLedger());
     return cluster.run({}, async (leader, faulty) => {

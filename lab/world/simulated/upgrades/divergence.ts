@@ -1,6 +1,7 @@
 import type { ConsistencyCheck } from '../../../../src/node/consistency/checks.ts';
+import type { NodeStatus } from '../../../../src/node/observing/status.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
-import { members } from '../../../../src/raft/membership/configuration.ts';
+import { isVoter, members } from '../../../../src/raft/membership/configuration.ts';
 import { TrueVerdicts } from '../../../checkers/upgrades/true-verdicts.ts';
 import { type Corruption, intact, probeCommand } from '../../../workload/versioned-kv.ts';
 import type { KvNode } from '../calls/caller.ts';
@@ -56,6 +57,24 @@ export class Divergence {
     await this.#call(machine, (node) =>
       node.repairState({ from, save: readAll, timeoutMs: this.#timeoutMs }),
     );
+  }
+
+  /**
+   * Call this when `leader` has failed to send its snapshot to `peer`. An isolated leader sends none. If no other
+   * voter can take over, the cluster waits for its operator to copy the leader's state (docs/consistency.md).
+   * Otherwise the operator does nothing, so that a leader that fails to hand over is still found.
+   */
+  onSnapshotNotSent(leader: NodeId, peer: NodeId): void {
+    const statusOf = (id: NodeId): NodeStatus | undefined => this.#options.cluster.machine(id).node?.status();
+    const status = this.#corruptions === 0 ? undefined : statusOf(leader);
+    if (status?.consistency.isolated !== true) return;
+    const { configuration, floorIndex } = status;
+    const hasSuccessor = members(configuration).some(({ id }) => {
+      const other = statusOf(id);
+      if (other === undefined || !isVoter(configuration, other)) return false;
+      return !other.consistency.isolated && other.damage === null && other.commitIndex >= floorIndex;
+    });
+    if (!hasSuccessor) void this.repair(peer, leader);
   }
 
   /** Asks a replica for every kind of service, if it is isolated. The state machine reports a query itself. */

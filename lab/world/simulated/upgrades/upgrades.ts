@@ -56,8 +56,13 @@ export class Upgrades {
   }
 
   observe(world: WorldObservation): void {
-    if (world.kind === 'replica' && world.observation.kind === 'alarm')
-      this.#divergence.tryIsolated(world.replica);
+    if (world.kind !== 'replica') return;
+    const { replica, observation } = world;
+    if (observation.kind === 'alarm') this.#divergence.tryIsolated(replica);
+    if (observation.kind !== 'raft-event') return;
+    const { event } = observation;
+    if (event.kind === 'snapshot-transfer' && event.phase === 'failed')
+      this.#divergence.onSnapshotNotSent(replica, event.peer);
   }
 
   /** Completes the upgrade, and repairs every diverged replica. Call it when all faults have healed. */
