@@ -2,7 +2,7 @@
 #
 # The leader has no special weight in a comparison. It is repaired at the end of the run. See docs/upgrade-scenarios.md.
 name: diverged-leader
-description: >
+description: >-
   The state of the leader is changed from outside. A check must blame and isolate the leader, and a repair must restore agreement.
 cluster:
   hooks: {digest: true}

@@ -2,7 +2,7 @@
 #
 # The first activation must be refused, because n3 still runs the old code. See docs/upgrade-scenarios.md.
 name: rolling-deploy
-description: >
+description: >-
   Replicas are upgraded one by one. The activation must wait for the last of them, and a replica that is rolled back afterwards must stop.
 cluster:
   snapshots: {entries: 20, keep-entries: 5}

@@ -67,7 +67,9 @@ function queueUsage(state: RaftState, entryBytesMax: number): QueueUsage[] {
   const { options, receiving } = state;
   const slack = Math.max(options.messageBytesMax, entryBytesMax);
   // One batch is always accepted. Its size does not count the headers and the memory overhead of its entries.
-  const batchMax = 2 * slack + Math.max(0, state.log.lastIndex - state.commitIndex) * MEMORY_OVERHEAD_BYTES;
+  const payloadMax = Math.max(options.messageBytesMax, entryBytesMax - MEMORY_OVERHEAD_BYTES);
+  const batchMax =
+    2 * payloadMax + Math.max(0, state.log.lastIndex - state.commitIndex) * MEMORY_OVERHEAD_BYTES;
   const uncommittedMax = Math.max(options.uncommittedBytesMax + slack, batchMax);
   const backlogMax = options.diskBacklogBytesMax + slack;
   // The entry cache may exceed its configured size: it may hold all entries that cannot be evicted yet

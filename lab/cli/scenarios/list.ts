@@ -10,7 +10,7 @@ export function listCommand(_args: unknown, env: CliEnvironment): ExitCode {
   for (const name of names) {
     const file = shippedScenarioFile(name);
     const { description } = parseScenario({ text: env.readText(file), file });
-    env.print(`${name.padEnd(width)}  ${description}\n`);
+    env.print(`${name.padEnd(width)}  ${description.trim()}\n`);
   }
   return exitCode.ok;
 }

@@ -77,9 +77,10 @@ export function readRunRequest(
     }
     const loadProblems: string[] = [];
     // A folder that happens to have the name of a built-in scenario does not hide that scenario.
-    const names = shippedScenarios().includes(argument)
-      ? [argument]
-      : expandFiles(argument, ['.yaml', '.yml'], loadProblems);
+    const names =
+      /^[a-z\d-]+$/.test(argument) && shippedScenarios().includes(argument)
+        ? [argument]
+        : expandFiles(argument, ['.yaml', '.yml'], loadProblems);
     for (const name of names) {
       inputs.add(resolve(name));
       const scenario = loadScenario(name, env, loadProblems);

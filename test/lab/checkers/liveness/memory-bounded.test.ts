@@ -57,12 +57,12 @@ describe('the checker that replicas stay within their memory limits (memory-boun
     [
       'uncommitted entries',
       (state) => ({ ...state, options: { ...state.options, uncommittedBytesMax: 1000 } }),
-      'n1 holds 3984 uncommitted bytes; at most 1100 were allowed',
+      'n1 holds 3984 uncommitted bytes; at most 3784 were allowed',
     ],
     [
       'the disk write backlog',
-      (state) => ({ ...state, issuedBytes: state.issuedBytes + 101 }),
-      'n1 holds 4085 bytes waiting to be written to disk; at most 4084 were allowed',
+      (state) => ({ ...state, issuedBytes: state.issuedBytes + 499 }),
+      'n1 holds 4483 bytes waiting to be written to disk; at most 4482 were allowed',
     ],
     [
       'the entry cache',
@@ -78,9 +78,9 @@ describe('the checker that replicas stay within their memory limits (memory-boun
       'bytes in flight',
       (state) => ({
         ...state,
-        progress: state.progress.map((one) => ({ ...one, inflightBytes: 4185 })),
+        progress: state.progress.map((one) => ({ ...one, inflightBytes: 4981 })),
       }),
-      'n1 holds 4185 bytes in flight to n2; at most 4184 were allowed',
+      'n1 holds 4981 bytes in flight to n2; at most 4980 were allowed',
     ],
   ])('reports a replica that exceeds one of its memory limits: %s', (_what, grow, message) => {
     expect(check(grow(full().state))).toContain(message);
