@@ -21,6 +21,8 @@ export interface CampaignOptions {
 /** The statistics of a fuzzing campaign so far. */
 export interface Progress {
   readonly runs: number;
+  /** How many of the runs neither passed nor failed. */
+  readonly inconclusive: number;
   readonly virtualMs: number;
   /** The number of injected faults, by kind. */
   readonly injected: ReadonlyMap<string, number>;
@@ -52,7 +54,7 @@ export async function runCampaign(options: CampaignOptions): Promise<Progress> {
   const random = SimulatedRandom.fromSeed(options.seed).stream('campaign');
   const injected = new Map<string, number>();
   const findings = new Map<string, Finding>();
-  const progress = { runs: 0, virtualMs: 0, injected, findings };
+  const progress = { runs: 0, inconclusive: 0, virtualMs: 0, injected, findings };
   const endsCampaign = ({ violation }: CandidateOutcome): boolean =>
     options.failFast === true && violation !== null;
   let hasFailed = false;
@@ -68,6 +70,7 @@ export async function runCampaign(options: CampaignOptions): Promise<Progress> {
       const candidate = round[at]?.candidate;
       if (candidate === undefined) continue;
       progress.runs += 1;
+      if (outcome.isInconclusive === true) progress.inconclusive += 1;
       progress.virtualMs += outcome.virtualMs;
       for (const kind of outcome.injected) injected.set(kind, (injected.get(kind) ?? 0) + 1);
       if (outcome.violation !== null) recordFinding(findings, candidate, outcome.violation, progress.runs);

@@ -9,8 +9,10 @@ export interface CandidateRequest {
 }
 
 export interface CandidateOutcome {
-  /** The violation that the run found, or null if it passed. An inconclusive run counts as passed. */
+  /** The violation that the run found, or null if it passed or was inconclusive. */
   readonly violation: Violation | null;
+  /** Whether the run neither passed nor failed, for example because a fault found no target. */
+  readonly isInconclusive?: boolean;
   readonly virtualMs: number;
   /** A hash of all events of the run. It is missing if the run was terminated. */
   readonly digest?: string;
@@ -34,8 +36,10 @@ export async function runCandidate({ scenario, seed }: CandidateRequest): Promis
     Error.stackTraceLimit = stackTraceLimit;
   });
   const { violation, virtualMs, injections } = result;
+  const isInconclusive = violation?.undecided === true;
   return {
-    violation: violation?.undecided === true ? null : violation,
+    violation: isInconclusive ? null : violation,
+    isInconclusive,
     virtualMs,
     digest: result.digest,
     injected: injections.map(({ what }) => /^[^:]*/.exec(what)?.[0] ?? what),

@@ -12,6 +12,8 @@ export interface ShardResult {
   /** Whether a signal ended the fuzzing before its time or its runs were used up. */
   readonly interrupted: boolean;
   readonly runs: number;
+  /** How many of the runs neither passed nor failed. */
+  readonly inconclusive: number;
   readonly virtualMs: number;
   readonly wallMs: number;
   /** The number of injected faults, by kind. */
@@ -47,6 +49,7 @@ const schema = z.object({
     .refine(({ part, of }) => part <= of, 'the part exceeds the total'),
   interrupted: z.boolean(),
   runs: count,
+  inconclusive: count,
   virtualMs: z.number().nonnegative(),
   wallMs: count,
   injected: z.record(z.string(), count),

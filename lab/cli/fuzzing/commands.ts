@@ -33,7 +33,7 @@ failures found so far. A run that does not end is reported as a livelock.
 Exit codes:
   0    no violation found
   1    violation found
-  2    invalid input
+  2    invalid input, or --time expired before the first run
   3    the lab itself failed
   130  interrupted`,
 } as const satisfies CommandDefinition;
@@ -57,7 +57,7 @@ and reports each kind of violation once, with its smallest scenario.
 Exit codes:
   0    every shard finished, and none found a violation
   1    violation found
-  2    invalid input, or a shard is missing or was interrupted
+  2    invalid input, or a shard is missing, was interrupted or made no runs
   3    a file could not be written`,
 } as const satisfies CommandDefinition;
 

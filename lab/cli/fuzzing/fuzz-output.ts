@@ -4,9 +4,13 @@ import type { Violation } from '../../checkers/checker.ts';
 import { counterexampleFile } from '../../fuzz/counterexample-file.ts';
 import type { Counterexample } from '../../fuzz/shard-result.ts';
 import { packageFolder } from '../../package.ts';
-import { formatCount } from '../../report/quantities.ts';
+import { formatCount, formatCounted } from '../../report/quantities.ts';
 import { replayCommand } from '../../report/replay.ts';
 import { type CliEnvironment, FileRefused, type PreparedFile } from '../environment.ts';
+
+export function formatRuns(runs: number, inconclusive: number): string {
+  return `${formatCounted(runs, 'run')}, ${formatCount(inconclusive)} inconclusive`;
+}
 
 export function formatInjected(injected: ReadonlyMap<string, number>): string {
   const kinds = [...injected]

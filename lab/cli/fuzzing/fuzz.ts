@@ -9,7 +9,13 @@ import { formatCounted, formatMoment } from '../../report/quantities.ts';
 import { type CliEnvironment, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { ProgressLine } from '../progress-line.ts';
-import { formatInjected, prepareOutput, printViolation, saveCounterexample } from './fuzz-output.ts';
+import {
+  formatInjected,
+  formatRuns,
+  prepareOutput,
+  printViolation,
+  saveCounterexample,
+} from './fuzz-output.ts';
 import { type FuzzArguments, type FuzzRequest, readFuzzRequest } from './fuzz-request.ts';
 
 /**
@@ -36,7 +42,7 @@ export async function fuzzCommand(args: FuzzArguments, env: CliEnvironment): Pro
     const context = { pool: workerPool(request.jobs, signal), env, signal };
     try {
       const beganAt = env.now();
-      const { runs, virtualMs, injected, findings } = await fuzz(request, context);
+      const { runs, inconclusive, virtualMs, injected, findings } = await fuzz(request, context);
       const ending = { wallMs: Math.round(env.now() - beganAt), interrupted: signal.aborted };
       const shrinkMs = Math.max(SHRINK_MIN_MS, (request.timeMs * SHRINK_SHARE) / findings.size);
       const counterexamples: Counterexample[] = [];
@@ -45,11 +51,22 @@ export async function fuzzCommand(args: FuzzArguments, env: CliEnvironment): Pro
         counterexamples.push({ kind, times: finding.times, ...found });
       }
       const { seed, shard } = request;
-      const totals = { runs, virtualMs, injected: Object.fromEntries(injected), counterexamples };
+      const totals = {
+        runs,
+        inconclusive,
+        virtualMs,
+        injected: Object.fromEntries(injected),
+        counterexamples,
+      };
       const isWritten = json?.write(formatShardResult({ build, seed, shard, ...ending, ...totals }));
       if (findings.size > 0) return exitCode.violation;
       if (isWritten === false) return exitCode.labFailed;
-      return ending.interrupted ? exitCode.interrupted : exitCode.ok;
+      if (ending.interrupted) return exitCode.interrupted;
+      if (runs > 0) return exitCode.ok;
+      env.printError(
+        `--time ${args.time}: expired before the first run, so nothing was tested; allow more time\n`,
+      );
+      return exitCode.badInput;
     } finally {
       json?.abandon();
       await context.pool.close();
@@ -83,15 +100,16 @@ async function fuzz(
   progressLine.clear();
   const repeatOptions = `--seed ${seed}${shard.of === 1 ? '' : ` --shard ${shard.part}/${shard.of}`} --runs ${progress.runs}`;
   env.print(`${formatProgress(progress)}\n`);
+  if (progress.runs === 0) return progress;
   env.print(
     `to repeat on any number of cores: kontiki fuzz ${repeatOptions} --time 1440m (this run used --jobs ${jobs})\n`,
   );
   return progress;
 }
 
-function formatProgress({ runs, virtualMs, injected, findings }: Progress): string {
+function formatProgress({ runs, inconclusive, virtualMs, injected, findings }: Progress): string {
   return (
-    `${formatCounted(runs, 'run')}, ${formatMoment(virtualMs)} of virtual time, ` +
+    `${formatRuns(runs, inconclusive)}, ${formatMoment(virtualMs)} of virtual time, ` +
     `${formatCounted(findings.size, 'kind')} of violation; ${formatInjected(injected)}`
   );
 }

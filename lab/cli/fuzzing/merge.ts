@@ -9,7 +9,13 @@ import { type CliEnvironment, FileRefused, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { expandFiles } from '../file-patterns.ts';
 import type { merge } from './commands.ts';
-import { formatInjected, prepareOutput, printViolation, saveCounterexample } from './fuzz-output.ts';
+import {
+  formatInjected,
+  formatRuns,
+  prepareOutput,
+  printViolation,
+  saveCounterexample,
+} from './fuzz-output.ts';
 
 interface Shard extends ShardResult {
   readonly file: string;
@@ -21,8 +27,8 @@ interface MergedCounterexample extends Counterexample {
 }
 
 /**
- * `kontiki merge`: combines the results of the shards of one campaign. If a shard is missing or was
- * interrupted, the violations of the others are still reported, but the command never succeeds.
+ * `kontiki merge`: combines the results of the shards of one campaign. If a shard is missing, was interrupted
+ * or made no runs, the violations of the others are still reported, but the command never succeeds.
  */
 export function mergeCommand(args: ArgumentsOf<typeof merge>, env: CliEnvironment): ExitCode {
   const problems: string[] = [];
@@ -111,30 +117,37 @@ function mergeCounterexamples(shards: readonly Shard[]): MergedCounterexample[] 
 }
 
 function formatTotals(shards: readonly Shard[], { seed, shard }: Shard, kinds: number): string {
-  const sum = (field: 'runs' | 'virtualMs'): number => shards.reduce((total, one) => total + one[field], 0);
+  const sum = (field: 'runs' | 'inconclusive' | 'virtualMs'): number =>
+    shards.reduce((total, one) => total + one[field], 0);
   const injected = new Map<string, number>();
   for (const [kind, times] of shards.flatMap((one) => Object.entries(one.injected)))
     injected.set(kind, (injected.get(kind) ?? 0) + times);
   return (
-    `${shards.length} of ${formatCounted(shard.of, 'shard')}, seed ${seed}: ${formatCounted(sum('runs'), 'run')}, ` +
+    `${shards.length} of ${formatCounted(shard.of, 'shard')}, seed ${seed}: ${formatRuns(sum('runs'), sum('inconclusive'))}, ` +
     `${formatMoment(sum('virtualMs'))} of virtual time, ${formatCounted(kinds, 'kind')} of violation; ${formatInjected(injected)}\n`
   );
 }
 
-/** Returns a test case for each shard of the campaign, which fails unless the shard ran to its end. */
+/** Returns a test case for each shard of the campaign, which fails unless the shard made runs and finished. */
 function shardCases(shards: readonly Shard[], { shard: { of } }: Shard): JunitCase[] {
   const byPart = new Map(shards.map((one) => [one.shard.part, one]));
   return Array.from({ length: of }, (_, at): JunitCase => {
     const name = `shard ${at + 1}/${of}`;
     const result = byPart.get(at + 1);
     const wallMs = result?.wallMs ?? 0;
-    if (result?.interrupted === false) return { name, wallMs, failure: null };
-    const message =
-      result === undefined
-        ? `${name} is missing`
-        : `${name} was interrupted after ${formatCounted(result.runs, 'run')} (${result.file})`;
+    const gap = gapOf(result);
+    if (gap === null) return { name, wallMs, failure: null };
+    const message = `${name} ${gap}`;
     return { name, wallMs, failure: { type: 'incomplete', message, details: message } };
   });
+}
+
+/** Describes why a shard leaves the campaign incomplete, or returns null. */
+function gapOf(result: Shard | undefined): string | null {
+  if (result === undefined) return 'is missing';
+  const { interrupted, runs, file } = result;
+  if (interrupted) return `was interrupted after ${formatCounted(runs, 'run')} (${file})`;
+  return runs === 0 ? `made no runs (${file})` : null;
 }
 
 function violationCase(one: Counterexample): JunitCase {

@@ -43,6 +43,24 @@ function fakePool(
   };
 }
 
+describe('an inconclusive run', () => {
+  it('is counted by the campaign, and is no finding', async () => {
+    const outcomes: CandidateOutcome[] = [];
+    for (const timeline of ['[]', '[{at: 0ms, for: 2s, crash: all}]']) {
+      const scenario = parseScenario({ text: `duration: 2s\ntimeline: ${timeline}`, file: 'short.yaml' });
+      outcomes.push(...(await inlinePool.runAll([{ scenario, seed: 1 }])));
+    }
+    const pool = { runAll: () => Promise.resolve(outcomes) };
+    const { runs, inconclusive, findings } = await runCampaign({
+      pool,
+      seed: 1,
+      runsMax: 2,
+      shouldStop: () => false,
+    });
+    expect([runs, inconclusive, findings.size]).toEqual([2, 1, 0]);
+  });
+});
+
 describe('a fuzzer worker pool', () => {
   it('starts no more runs once the stop condition is met', async () => {
     const scenario = parseScenario({ text: 'duration: 1s', file: 'short.yaml' });

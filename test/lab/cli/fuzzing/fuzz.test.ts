@@ -35,7 +35,9 @@ it('fuzz reports all invalid options at once', async () => {
 it('`kontiki fuzz` runs random scenarios, and prints the injected faults and the command that repeats the same runs', async () => {
   const out = join(temporaryFolder(), 'found');
   const { code, stdout } = await kontiki('fuzz', '--runs', '16', '--seed', '5', '--jobs', '1', '--out', out);
-  expect(stdout).toMatch(/^16 runs, .* of virtual time, 0 kinds of violation; faults injected: \d+ /);
+  expect(stdout).toMatch(
+    /^16 runs, \d+ inconclusive, .* of virtual time, 0 kinds of violation; faults injected: \d+ /,
+  );
   expect(stdout).toContain('kontiki fuzz --seed 5 --runs 16');
   expect(code).toBe(exitCode.ok);
   expect(() => readdirSync(out)).toThrow();

@@ -12,7 +12,14 @@ import { temporaryFolder, testMachine } from '../test-machine.ts';
 const noRunner = () => Promise.reject(new Error('this test must not run a scenario'));
 
 function shard(part: number, changes: Partial<ShardResult> = {}): string {
-  const totals = { runs: 10, virtualMs: 1_000, wallMs: 500, injected: { crash: 2 }, counterexamples: [] };
+  const totals = {
+    runs: 10,
+    inconclusive: 2,
+    virtualMs: 1_000,
+    wallMs: 500,
+    injected: { crash: 2 },
+    counterexamples: [],
+  };
   const campaign = { build: 'abc', seed: 7, shard: { part, of: 3 } };
   return formatShardResult({ ...campaign, interrupted: false, ...totals, ...changes });
 }
@@ -53,7 +60,7 @@ describe('kontiki merge', () => {
   it('adds up the shards, in whatever order they are given', async () => {
     const { code, stdout, xml } = await merge(shard(3), shard(1), shard(2));
     expect(stdout).toBe(
-      '3 of 3 shards, seed 7: 30 runs, 3.000 s of virtual time, 0 kinds of violation; faults injected: 6 crash\n',
+      '3 of 3 shards, seed 7: 30 runs, 6 inconclusive, 3.000 s of virtual time, 0 kinds of violation; faults injected: 6 crash\n',
     );
     expect(xml).toContain('<testsuites tests="3" failures="0" time="1.500">');
     expect(code).toBe(0);
@@ -120,6 +127,17 @@ describe('kontiki fuzz --json', () => {
     expect(env.errors.join('')).toMatch(
       /^--seed: required with --shard and --json.*\n--json .* does not exist/,
     );
+  });
+
+  it('fails if the time expires before the first run, and so does a merge of its result', async () => {
+    const env = testMachine();
+    env.now = () => (env.nowMs += 1);
+    const file = join(temporaryFolder(), 'a.json');
+    expect(await runProgram(['fuzz', '--time', '1ms', '--jobs', '1', '--json', file], env, noRunner)).toBe(2);
+    expect(env.errors.join('')).toContain('--time 1ms: expired before the first run');
+    const { code, stderr, xml } = await merge(readFileSync(file, 'utf8'));
+    expect([code, stderr]).toEqual([2, 'shard 1/1 made no runs (a.json)\nThe campaign is incomplete.\n']);
+    expect(xml).toContain('<testsuites tests="1" failures="1"');
   });
 
   it('marks the result of an interrupted shard', async () => {
