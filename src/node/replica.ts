@@ -371,8 +371,10 @@ export class Replica implements ReplicaHandle {
   }
 
   #runEffect(running: RunningBoot, effect: Effect): void {
-    if (effect.kind === 'send') this.send(effect.envelope);
-    else if (effect.kind === 'event') this.onRaftEvent(effect.event);
+    if (effect.kind === 'send') {
+      // A listener for an earlier event of this batch may have closed the node.
+      if (running === this.#running) this.send(effect.envelope);
+    } else if (effect.kind === 'event') this.onRaftEvent(effect.event);
     else if (effect.kind === 'read-granted') this.#onReadGranted(running.boot, effect);
     else running.effects.run(effect);
   }
