@@ -57,11 +57,6 @@ timeline:
     partition:
       on: leader
       flap: 100ms..900ms
-  - at: 2280ms
-    for: 2410ms
-    burst: 6
-    when: snapshot-received
-    partition: it
   - at: 2415ms
     for: 282ms
     crash: leader

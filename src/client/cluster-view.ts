@@ -295,10 +295,11 @@ export class ClusterView {
       seenIndex: 0,
       onTopologyUpdate: () => this.#onTopologyUpdate(),
       onWelcome: (id) => {
-        this.#endProbe(address);
         if (!this.#seeds.some((seed) => seed.id === id && seed.address === address))
           this.#seeds.push({ id, address });
+        // The member's link opens first, so that it can take over the probe's connection.
         this.#syncLinks();
+        this.#endProbe(address);
         this.#onTopologyUpdate();
       },
     });

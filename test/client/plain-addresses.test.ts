@@ -102,3 +102,12 @@ it('a client follows a plain address that leads to another member, as behind a l
     await client.close();
   });
 });
+
+it('a client with a plain address needs no connection besides the one that its process has', async () => {
+  const cluster = new ServedCluster();
+  onTestFinished(() => cluster.close());
+  await cluster.openAlone('a', { clientConnectionsMax: 1 });
+  expect(await cluster.connect().propose(1)).toBe(1);
+  const client = connect(cluster.members.map(({ address }) => address));
+  expect(await client.propose(1).finally(() => client.close())).toBe(2);
+});

@@ -78,7 +78,7 @@ export const resourceMutants: readonly Mutant[] = [
     description: 'A client process opens a connection for each group, and so locks itself out at the limit.',
     source: 'found by review of Kontiki',
     file: 'src/transport/tcp/dial.js',
-    edits: [{ find: 'if (connection.hasRoom)', plant: 'if (false)' }],
+    edits: [{ find: 'if (connection.hasRoom &&', plant: 'if (false &&' }],
   },
   {
     name: 'unlisted-group-stays-quiescent',

@@ -28,21 +28,32 @@ export function tcpDial(settings: TcpDialSettings): Dial {
     // The credentials are read once, so that a connection always uses those that it is filed under.
     const credentials = settings.tls?.certificates.reload();
     const { handshakeTimeoutMs, keepAliveMs } = settings;
-    const key = [id, text, handshakeTimeoutMs, keepAliveMs, credentials && credentialsKey(credentials)];
+    const endpoint = [text, handshakeTimeoutMs, keepAliveMs, credentials && credentialsKey(credentials)].join(
+      ' ',
+    );
     const timeoutsInARow = timeouts.get(text) ?? 0;
     timeouts.delete(text);
     const target = { id, address, settings, credentials, activity: pool.activity, timeoutsInARow };
     const noteTimeouts = (count: number): void => {
       if (count > 0) timeouts.set(text, count);
     };
-    return new PooledChannel(pool, { key: key.join(' '), target, hello, owner, noteTimeouts });
+    return new PooledChannel(pool, {
+      endpoint,
+      key: `${id} ${endpoint}`,
+      target,
+      hello,
+      owner,
+      noteTimeouts,
+    });
   };
 }
 
 const pools = new WeakMap<Clock, ConnectionPool>();
 
 interface DialRequest {
-  /** Equal for requests that may share a connection. */
+  /** The address and the settings. Requests may share a connection only if these are equal. */
+  readonly endpoint: string;
+  /** The endpoint, and the id that the replica must have. */
   readonly key: string;
   readonly target: DialTarget;
   readonly hello: ClientHello;
@@ -72,18 +83,27 @@ class ConnectionPool {
   }
 
   /** Whether the request would start a TLS handshake, and not share a connection. */
-  needsTlsHandshake({ key, target }: DialRequest): boolean {
-    return target.credentials !== undefined && !this.#connections.has(key);
+  needsTlsHandshake(request: DialRequest): boolean {
+    return request.target.credentials !== undefined && this.#sharedWith(request) === undefined;
   }
 
-  connectionFor({ key, target }: DialRequest): SharedConnection {
-    const connections = this.#connections.get(key) ?? new Set();
-    for (const connection of connections) if (connection.hasRoom) return connection;
+  /** A request without an id takes a connection to any replica, because the replica may not accept another. */
+  #sharedWith({ endpoint, target }: DialRequest): SharedConnection | undefined {
+    for (const connection of this.#connections.get(endpoint) ?? [])
+      if (connection.hasRoom && (target.id === '' || target.id === connection.id)) return connection;
+    return undefined;
+  }
+
+  connectionFor(request: DialRequest): SharedConnection {
+    const shared = this.#sharedWith(request);
+    if (shared !== undefined) return shared;
+    const { endpoint, target } = request;
+    const connections = this.#connections.get(endpoint) ?? new Set();
     const connection = new SharedConnection(target, () => {
       connections.delete(connection);
-      if (connections.size === 0) this.#connections.delete(key);
+      if (connections.size === 0) this.#connections.delete(endpoint);
     });
-    this.#connections.set(key, connections.add(connection));
+    this.#connections.set(endpoint, connections.add(connection));
     return connection;
   }
 }

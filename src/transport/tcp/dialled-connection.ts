@@ -58,9 +58,10 @@ abstract class DialledConnection {
    * before it. Zero unless this connection has timed out.
    */
   timeoutsInARow = 0;
+  /** The id of the replica. If the dialler accepts any replica, it is empty until the replica has answered. */
+  id: NodeId;
   protected isWelcomed = false;
   protected readonly socket: FramedSocket;
-  readonly #id: NodeId;
   readonly #clock: Clock;
   readonly #keepAlive: KeepAlive;
   #timer: TimerHandle;
@@ -70,7 +71,7 @@ abstract class DialledConnection {
     hello: Uint8Array,
   ) {
     const { clock, handshakeTimeoutMs } = settings;
-    this.#id = id;
+    this.id = id;
     this.#clock = clock;
     const sendHello = (): void => this.socket.write(encodeFrame(hello));
     const { socket, explain } = openSocket(address, id, settings, sendHello, credentials);
@@ -131,10 +132,11 @@ abstract class DialledConnection {
       this.needsFirstVersion = answer.needsFirstVersion;
       if (answer.refusal !== null) this.onRefused(answer.refusal);
       this.socket.destroy(answer.refused);
-    } else if (this.#id !== '' && answer.id !== this.#id) {
+    } else if (this.id !== '' && answer.id !== this.id) {
       this.onRefused('other-receiver');
-      this.socket.destroy(`expected ${this.#id} at this address, but ${answer.id} answered`);
+      this.socket.destroy(`expected ${this.id} at this address, but ${answer.id} answered`);
     } else {
+      this.id = answer.id;
       this.isWelcomed = true;
       this.#clock.clearTimer(this.#timer);
       this.#keepAlive.start();
