@@ -1,7 +1,7 @@
-# yaml-language-server: $schema=../../schema/scenario.schema.json
+# yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # The leader compacted its log up to the first entry that it was loading for a member being removed. It then built an AppendEntries
-# without the term of the preceding entry, and stopped. Seed 1696134726 has that timing.
+# without the term of the preceding entry, and stopped. Seed 1696134726 has that timing. Some other seeds are inconclusive.
 name: compaction-during-a-load
 description: A leader keeps running when it compacts the entries that it is loading for a follower.
 cluster:
