@@ -75,7 +75,8 @@ abstract class DialledConnection {
     this.#clock = clock;
     const sendHello = (): void => this.socket.write(encodeFrame(hello));
     const { socket, explain } = openSocket(address, id, settings, sendHello, credentials);
-    socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS);
+    // Before the socket connects, a system that lacks this option would fail the connection, as Wine 8 does.
+    socket.once('connect', () => socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS));
     socket.once('error', (error) => {
       if (error instanceof CertificateRefused) this.onRefused(error.refusal);
       else if (!this.isWelcomed && isPlaintextPeer(error)) this.onRefused('not-trusted');

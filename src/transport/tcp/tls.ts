@@ -76,7 +76,7 @@ export class TlsLinks {
       if (problem !== null)
         socket.destroy(new CertificateRefused(problem, distrust === null ? 'other-receiver' : 'not-trusted'));
     });
-    return socket.setNoDelay(true).setKeepAlive(true);
+    return socket.setNoDelay(true).once('connect', () => socket.setKeepAlive(true));
   }
 
   /** Secures an accepted connection. The caller limits the time, and destroys `socket` to give up. */
