@@ -20,6 +20,8 @@ export interface HostUsage {
   /** The groups that `host.nodes` lists. */
   readonly groups: readonly GroupId[];
   readonly timers: number;
+  /** How often the host's process has been started. */
+  readonly starts: number;
   /** The paths of all files and folders on the host's disk. */
   readonly paths: readonly string[];
   /** The logs that had a snapshot folder when the program asked for their group to be removed. */
@@ -37,10 +39,10 @@ const TIMERS_PER_HOST = 3;
 /** A quiescent replica has at most one timer, with which a leader measures the idle time of sessions. */
 const TIMERS_PER_GROUP = 1;
 /**
- * A log keeps its newest snapshot, the one at its compaction point, and the one that was read last. A crash can
- * prevent or undo the deletion of the newest one's predecessor, which then stays until the next snapshot.
+ * A log keeps its newest snapshot, the one at its compaction point, and the one that was read last. Each crash
+ * can prevent or undo the deletion of as many again, which then stay until the next snapshot.
  */
-const SNAPSHOTS_PER_LOG = 4;
+const SNAPSHOTS_PER_LOG = 3;
 
 /**
  * Describes what a host at rest has too much of, or returns null if it is within its bounds.
@@ -69,7 +71,7 @@ export function findExcess(
  */
 export function findLeftovers(
   id: NodeId,
-  { paths, removedLogs }: HostUsage,
+  { paths, removedLogs, starts }: HostUsage,
   mayKeepFiles: (group: GroupId) => boolean,
 ): string | null {
   const logs = new Map<GroupId, string>();
@@ -80,8 +82,9 @@ export function findLeftovers(
     if (logs.has(group)) return `${id} has snapshot folders of both '${logs.get(group)}' and '${log}'`;
     logs.set(group, log);
     const snapshots = paths.filter((path) => path.includes(`/snapshots-${log}/`)).length;
-    if (snapshots > SNAPSHOTS_PER_LOG)
-      return `${id} has ${snapshots} snapshot files of '${log}'; at most ${SNAPSHOTS_PER_LOG} were allowed`;
+    const snapshotsMax = SNAPSHOTS_PER_LOG * starts;
+    if (snapshots > snapshotsMax)
+      return `${id} has ${snapshots} snapshot files of '${log}'; at most ${snapshotsMax} were allowed`;
   }
   return null;
 }

@@ -198,6 +198,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     return {
       groups: [...(this.#program?.host?.nodes.values() ?? [])].map(({ group }) => group),
       timers: this.#process === null ? 0 : this.clock.timersOf(this.#process),
+      starts: this.#starts,
       paths: this.groups.paths,
       removedLogs: this.groups.removedLogs,
     };
