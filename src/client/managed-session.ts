@@ -29,7 +29,7 @@ export class ManagedSession<Result> {
   readonly results: CommandCodec<Result>;
   /** Called when a `propose` call settles. */
   readonly onEnded: () => void;
-  /** The timeout for opening a session, in milliseconds. */
+  /** The minimum timeout for opening a session, in milliseconds. */
   readonly #timeoutMs: number;
   #session: SessionWindow | null = null;
   #isOpening = false;
@@ -144,7 +144,10 @@ export class ManagedSession<Result> {
   async #open(): Promise<void> {
     this.#isOpening = true;
     for (let failures = 1; this.#session === null && this.#waiting.size > 0; failures += 1) {
-      const call = this.#call({ kind: 'open-session' }, this.#timeoutMs, (opened) => {
+      // A proposal may allow more time than the client's default, which can be too short for a round trip.
+      let timeoutMs = this.#timeoutMs;
+      for (const proposal of this.#waiting) timeoutMs = Math.max(timeoutMs, proposal.timeoutMs);
+      const call = this.#call({ kind: 'open-session' }, timeoutMs, (opened) => {
         if (opened.kind !== 'session-opened')
           throw new Error(`unexpected answer to opening a session: ${opened.kind}`);
         return new SessionWindow(opened.session, opened.window, this.dispatcher.cluster.generation);
