@@ -10,7 +10,7 @@ const RETRY_DELAYS_MS = [1, 4, 15, 30, 50, 100, 200, 400, 800, 1_600];
 /** The errors with which Windows refuses to flush a directory, as opposed to failing while it does so. */
 const UNFLUSHABLE: ReadonlySet<unknown> = new Set(['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP']);
 
-/** What `windowsDisk` needs from the operating system besides the disk. */
+/** The operating system calls that `windowsDisk` needs besides the disk. */
 export interface WindowsSystem {
   /** Returns what has this name, or null if the name is free. A file whose deletion is pending counts. */
   kindOf(path: string): Promise<'directory' | 'file' | null>;

@@ -1,7 +1,7 @@
 import type { GeneratedMutant } from './generate.ts';
 import type { Verdict } from './results.ts';
 
-/** What the fuzzer's stage and the tests' stage of a campaign have in common. */
+/** The interface of a campaign's two stages, the fuzzer and the tests. */
 export interface Stage {
   readonly jobs: number;
   readonly onVerdict: (mutant: GeneratedMutant, verdict: Verdict) => void;

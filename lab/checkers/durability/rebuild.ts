@@ -16,7 +16,7 @@ export const drillChecker = {
 
 type DigestOf = (replica: NodeId) => StateDigest | null;
 
-/** What one replica's disk is certain to hold of a group's log. */
+/** The part of a group's log that one replica's disk is certain to hold. */
 export interface Holding {
   readonly identity: string;
   /** The last entry that it holds of those that any replica has applied. */

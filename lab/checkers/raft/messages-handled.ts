@@ -3,7 +3,7 @@ import type { Envelope, Message } from '../../../src/raft/message.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
 
-/** What a replica has received, sent and dropped since its last step. */
+/** The messages that a replica has received, sent and dropped since its last step. */
 interface Turn {
   readonly received: Envelope[];
   readonly sent: Envelope[];

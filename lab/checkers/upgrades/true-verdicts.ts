@@ -19,7 +19,7 @@ export interface TrueVerdictsOptions {
   readonly isolates: boolean;
 }
 
-/** What the lab knows about the states of one machine, across all its restarts. */
+/** The lab's record of the states of one machine, across all its restarts. */
 interface Past {
   appliedIndex: Index;
   /** Every corruption that its state has had. */

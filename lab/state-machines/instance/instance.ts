@@ -125,7 +125,7 @@ export class Instance {
     return digest === undefined ? null : Buffer.from(await settled(digest, 'digest()'));
   }
 
-  /** As on a replica, only a state machine that declares versions is told the active one. */
+  /** As on a replica, only a state machine that declares versions receives the active one. */
   get #versionMeta(): [] | [{ readonly version: number }] {
     return this.machine[hooks]?.versions === undefined ? [] : [{ version: this.#version }];
   }

@@ -13,7 +13,7 @@ export const resourceMutants: readonly Mutant[] = [
   },
   {
     name: 'idle-session-never-expires',
-    description: 'The session clock stands still while no client sends a command.',
+    description: 'The session clock stops while no client sends a command.',
     source: 'docs/bounds.md',
     file: 'src/node/sessions/session-stamps.js',
     edits: [{ find: 'if (!this.#defers || estimateMs', plant: 'if (this.#defers) if (estimateMs' }],

@@ -37,7 +37,7 @@ export class Monitor {
   /** The applied index at the last two ticks, oldest first. A peer has that long to report an index. */
   #marks: readonly [Index, Index] = [0, 0];
   #requiredIndex: Index = 0;
-  /** What the peers were last told. `through` is null if they have not heard of the current run. */
+  /** The last report to the peers. `through` is null if they have not heard of the current run. */
   #reported: { readonly through: Index | null; readonly disputes: string } = {
     through: null,
     disputes: '[]',

@@ -7,7 +7,7 @@ import type { VersionRange } from '../state-machine.ts';
 import { extensionIn, wrapExtension } from './extension-message.ts';
 import { encodeFeatureReport, type Features, parseFeatureReport } from './feature-report.ts';
 
-/** What one boot of a peer reported about itself. */
+/** The features and versions that one boot of a peer reported. */
 export interface PeerReport {
   readonly from: ReplicaId;
   readonly features: Features;

@@ -12,7 +12,7 @@ export interface VersionStatus {
   readonly supported: Support;
 }
 
-/** What the applier reports as the result of an activation entry. */
+/** The result that the applier reports for an activation entry. */
 export interface Activated {
   readonly kind: 'activated';
   readonly versions: ActiveVersions;

@@ -47,7 +47,7 @@ const BACKOFF_MAX = 32;
  *   them. So do those of its target, because a new learner is listed only once the new voters have caught up.
  * - **A member is added after the entry.** `VersionAdmission` checks it against `required`, which includes an
  *   entry that is not applied yet.
- * - **A member is removed.** The members are listed anew after every step, so it stops holding up the switch.
+ * - **A member is removed.** The members are listed again after every step, so it stops holding up the switch.
  * - **The leader changes.** A poll never outlives a term. The next leader may have inherited an activation
  *   entry, so it neither activates nor admits until it has applied the first entry of its own term. A deposed
  *   leader's entry survives only with the log that preceded it, and so with the configuration that was polled.

@@ -8,7 +8,7 @@ interface Mistake {
   /** The member's wrong options, or null if it is not started. */
   readonly options: (self: BootstrapMember, all: readonly BootstrapMember[]) => SideOptions | null;
   readonly isHosted?: true;
-  /** What the first member must say about it. `#` stands for its id. */
+  /** The first member's expected diagnosis. `#` stands for its id. */
   readonly says: string;
   /** Whether the other members form a cluster without it, so that it has to give the explanation itself. */
   readonly isLeftOut?: true;

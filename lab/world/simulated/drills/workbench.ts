@@ -20,13 +20,13 @@ export interface ToolRun<T> {
 }
 
 /**
- * A simulated LevelDB has no files that a tool could copy. This file stands in for them, and names the
+ * A simulated LevelDB has no files that a tool could copy. This file represents them, and names the
  * database to which a copy of its folder belongs.
  */
 const ORIGIN = '/ORIGIN';
 const DURATION_MAX_US = 600_000_000;
 
-/** Runs an offline tool on a machine of its own, in a separate simulation, while the cluster stands still. */
+/** Runs an offline tool on a machine of its own, in a separate simulation, while the cluster is paused. */
 export async function runTool<T>(
   given: DiskCopy,
   random: SimulatedRandom,
