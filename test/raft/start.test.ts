@@ -369,6 +369,21 @@ describe('bootstrapping a cluster', () => {
       expect(applied.map(({ kind }) => kind)).toEqual(['configuration', 'noop']);
   });
 
+  test('resumes if only the vote of an earlier attempt reached the disk', () => {
+    const votedFor = { id: 'n1', incarnation: 'n1-incarnation' };
+    const n1 = new Single({ entries: [], hardState: { term: 1, votedFor } });
+    n1.core.bootstrap(0, clusterId, voters);
+    expect(n1.core.state.log.lastIndex).toBe(1);
+    for (const hardState of [
+      { term: 1, votedFor: null },
+      { term: 2, votedFor },
+      { term: 1, votedFor, missing: { term: 1, index: 1 } },
+    ]) {
+      const { core } = new Single({ entries: [], hardState });
+      expect(() => core.bootstrap(0, clusterId, voters)).toThrow('not empty');
+    }
+  });
+
   test('is refused if the replica is not empty, is not one of the voters, or belongs to another cluster', () => {
     const bootstrap =
       (n1: Single, configuration = voters, id = clusterId) =>

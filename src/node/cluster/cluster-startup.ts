@@ -3,6 +3,7 @@ import type { Random } from '../../platform/random.ts';
 import { isRaftMessage } from '../../raft/admission.ts';
 import { envelopeOf } from '../../raft/context.ts';
 import { type ClusterId, sameMember } from '../../raft/identity.ts';
+import { logIsEmpty } from '../../raft/membership/bootstrap.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
 import { members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
@@ -20,7 +21,7 @@ import { Contacts } from './contacts.ts';
 import { Joining } from './joining.ts';
 import { MetadataAnnouncer } from './metadata-announcer.ts';
 import { addressOfSender, NoticeSender } from './notices.ts';
-import { type DiagnosticsSettings, logIsEmpty, StartupDiagnostics } from './startup-diagnostics.ts';
+import { type DiagnosticsSettings, StartupDiagnostics } from './startup-diagnostics.ts';
 
 export interface ClusterStartupSettings extends DiagnosticsSettings {
   readonly metadata: Metadata;

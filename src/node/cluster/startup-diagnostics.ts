@@ -1,8 +1,8 @@
 import type { Clock } from '../../platform/clock.ts';
 import { isRaftMessage } from '../../raft/admission.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
+import { logIsEmpty } from '../../raft/membership/bootstrap.ts';
 import type { BootstrapMember, Envelope } from '../../raft/message.ts';
-import type { RaftState } from '../../raft/state.ts';
 import type { Transport } from '../../transport/contract.ts';
 import type { Boot, BootActions } from '../boot.ts';
 import type { BootstrapWaiting } from './bootstrap-coordinator.ts';
@@ -144,9 +144,4 @@ export class StartupDiagnostics {
   #isQuarantined(): boolean {
     return this.#boot.instance.identity.putAside !== undefined && logIsEmpty(this.#boot.core.state);
   }
-}
-
-/** Whether the replica has no entry, no snapshot and no term. */
-export function logIsEmpty({ log, hardState }: RaftState): boolean {
-  return log.lastIndex === 0 && log.floorIndex === 0 && hardState.term === 0;
 }

@@ -1,5 +1,5 @@
 import type { Context } from '../context.ts';
-import type { ClusterId } from '../identity.ts';
+import { type ClusterId, sameMember } from '../identity.ts';
 import { InvariantViolation } from '../invariant-violation.ts';
 import { appendEntry, saveHardState } from '../log/log-changes.ts';
 import type { RaftState } from '../state.ts';
@@ -14,7 +14,7 @@ import { isVoter } from './configuration.ts';
  */
 export function bootstrapCluster(context: Context, clusterId: ClusterId, configuration: Configuration): void {
   const { state } = context;
-  if (state.log.lastIndex > 0 || state.hardState.term > 0) {
+  if (!logIsEmpty(state)) {
     throw new InvariantViolation(
       `cannot bootstrap a replica that is not empty: term ${state.hardState.term}, last index ${state.log.lastIndex}`,
     );
@@ -25,9 +25,20 @@ export function bootstrapCluster(context: Context, clusterId: ClusterId, configu
     );
   }
   joinCluster(state, clusterId);
-  saveHardState(state, 1, state.self);
+  if (state.hardState.term === 0) saveHardState(state, 1, state.self);
   appendEntry(context, { kind: 'configuration', index: 1, term: 1, clusterId, configuration });
   state.timers.election = state.now;
+}
+
+/**
+ * Whether the replica has no entry, no snapshot and no term, or holds only the vote of an interrupted bootstrap.
+ * The hard state can reach the disk before entry 1 of the same write. Only a bootstrapping replica votes for itself
+ * in term 1, and it sends entry 1 only as the leader of a later term, so no other replica can have that entry.
+ */
+export function logIsEmpty({ log, hardState, lostEntries, self }: RaftState): boolean {
+  if (log.lastIndex > 0 || log.floorIndex > 0) return false;
+  const { term, votedFor } = hardState;
+  return term === 0 || (term === 1 && !lostEntries && votedFor !== null && sameMember(votedFor, self));
 }
 
 export function joinCluster(state: RaftState, clusterId: ClusterId): void {

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../../schema/scenario.schema.json
+# yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # The bootstrap node loses the only copy of the first entry, and the others abandon its cluster. TCP then delivers one of its
 # heartbeats, which a partition had held up. The empty receiver must assume that this cluster exists, and blocks the next bootstrap
