@@ -371,12 +371,15 @@ describe('bootstrapping a cluster', () => {
 
   test('resumes if only the vote of an earlier attempt reached the disk', () => {
     const votedFor = { id: 'n1', incarnation: 'n1-incarnation' };
-    const n1 = new Single({ entries: [], hardState: { term: 1, votedFor } });
-    n1.core.bootstrap(0, clusterId, voters);
-    expect(n1.core.state.log.lastIndex).toBe(1);
+    // A sole voter campaigns in term 2 before its first write has finished.
+    for (const term of [1, 2]) {
+      const n1 = new Single({ entries: [], hardState: { term, votedFor } });
+      n1.core.bootstrap(0, clusterId, voters);
+      expect([n1.core.state.log.lastIndex, n1.core.state.hardState.term]).toEqual([1, term]);
+    }
     for (const hardState of [
       { term: 1, votedFor: null },
-      { term: 2, votedFor },
+      { term: 2, votedFor: { id: 'n2', incarnation: 'n2-incarnation' } },
       { term: 1, votedFor, missing: { term: 1, index: 1 } },
     ]) {
       const { core } = new Single({ entries: [], hardState });

@@ -96,10 +96,12 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
       if (lost !== undefined && !this.#rot.has(replica)) {
         return `${replica} reports that its log is damaged, but its disk had no bit rot: ${lost.report}`;
       }
+      const skippedTo = this.#skippedTo.get(replica);
+      const { index } = recovered.floor;
       const snapshots = {
         mayBeLost: this.#rot.get(replica)?.affectsSnapshots === true,
-        skippedTo: this.#skippedTo.get(replica),
-        fillHole: covered !== undefined && isSnapshotAt(recovered.floor.index, shadow, appliedIndex),
+        skippedTo,
+        fillHole: index === skippedTo || (covered !== undefined && isSnapshotAt(index, shadow, appliedIndex)),
       };
       const log =
         damage === null
@@ -131,8 +133,9 @@ interface SnapshotEffects {
    */
   readonly fillHole: boolean;
   /**
-   * The floor with which an earlier open skipped such entries. That floor is not stored, so the log begins at
-   * its recorded compaction point again if further damage takes the snapshot's last entry.
+   * The floor with which an earlier open skipped such entries. The log's next write stores that floor.
+   * Until then, the log begins at its recorded compaction point again if further damage takes the snapshot's
+   * last entry.
    */
   readonly skippedTo: number | undefined;
 }

@@ -32,13 +32,14 @@ export function bootstrapCluster(context: Context, clusterId: ClusterId, configu
 
 /**
  * Whether the replica has no entry, no snapshot and no term, or holds only the vote of an interrupted bootstrap.
- * The hard state can reach the disk before entry 1 of the same write. Only a bootstrapping replica votes for itself
- * in term 1, and it sends entry 1 only as the leader of a later term, so no other replica can have that entry.
+ * The hard state can reach the disk before entry 1, and a sole voter is already campaigning in term 2 by then. A
+ * candidate's vote counts only once its write, and so every earlier entry, is durable. A replica that voted for
+ * itself and has neither an entry nor a lost one has therefore never led, and no other replica has its entry 1.
  */
 export function logIsEmpty({ log, hardState, lostEntries, self }: RaftState): boolean {
   if (log.lastIndex > 0 || log.floorIndex > 0) return false;
   const { term, votedFor } = hardState;
-  return term === 0 || (term === 1 && !lostEntries && votedFor !== null && sameMember(votedFor, self));
+  return term === 0 || (!lostEntries && votedFor !== null && sameMember(votedFor, self));
 }
 
 export function joinCluster(state: RaftState, clusterId: ClusterId): void {

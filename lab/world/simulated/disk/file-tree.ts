@@ -135,8 +135,16 @@ export class FileTree {
   sync(folder: Folder, upToChange: number): void {
     const left: NameChange[] = [];
     for (const change of this.#unsynced) {
-      if (change.number <= upToChange && change.steps[0]?.folder === folder) applySteps(change, 'durable');
-      else left.push(change);
+      if (change.number > upToChange || change.folder !== folder) {
+        left.push(change);
+        continue;
+      }
+      applySteps(change, 'durable');
+      // An earlier change that becomes durable later must not overwrite the entries of this one.
+      for (const earlier of left)
+        earlier.steps = earlier.steps.filter(
+          (old) => !change.steps.some((step) => step.folder === old.folder && step.name === old.name),
+        );
     }
     this.#unsynced = left;
   }
@@ -216,7 +224,7 @@ export class FileTree {
 
   #change(steps: readonly NameStep[]): void {
     this.#lastNumber += 1;
-    const change = { number: this.#lastNumber, steps };
+    const change = { number: this.#lastNumber, folder: steps[0]?.folder, steps };
     applySteps(change, 'names');
     this.#unsynced.push(change);
   }
@@ -272,11 +280,10 @@ export interface TreeCopy {
 
 interface NameChange {
   readonly number: number;
-  /**
-   * The directory entries that one create, rename or remove sets or deletes; a rename affects more than one.
-   * Syncing the directory that holds the first entry makes all of them durable.
-   */
-  readonly steps: readonly NameStep[];
+  /** The directory whose sync makes the change durable. It holds the first entry that the change sets. */
+  readonly folder: Folder | undefined;
+  /** The directory entries that one create, rename or remove sets or deletes; a rename affects more than one. */
+  steps: readonly NameStep[];
 }
 
 interface NameStep {

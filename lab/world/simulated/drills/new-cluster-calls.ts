@@ -1,3 +1,4 @@
+import { Overloaded } from '../../../../src/common/errors.ts';
 import { messageOf } from '../../../../src/platform/thrown-value.ts';
 import type { ExternalClient } from '../../../workload/external-clients.ts';
 
@@ -16,11 +17,16 @@ export async function useNewCluster(client: ExternalClient, timeoutMs: number): 
   const command = { kind: 'cas', key: KEY, expected: null, value: NEW_VALUE } as const;
   // A command can fail when its session is evicted or expires, so the read decides.
   for (let attempt = 1; ; attempt += 1) {
-    const failure = await client.propose(command, { timeoutMs }).then(() => 'none', messageOf);
+    const failure: unknown = await client.propose(command, { timeoutMs }).then(
+      () => null,
+      (error: unknown) => error,
+    );
     const read = await client.read({ kind: 'read', key: KEY }, { timeoutMs });
     if (read.kind === 'read' && read.value === NEW_VALUE) return;
-    if (attempt === 3 || failure === 'none')
-      throw new Error(`a client of the new cluster read ${JSON.stringify(read)} (write failure: ${failure})`);
+    // Under a tiny limit on uncommitted bytes, the leader's own timestamp entries often leave no room.
+    if (failure !== null && attempt < (failure instanceof Overloaded ? 50 : 3)) continue;
+    const why = failure === null ? 'none' : messageOf(failure);
+    throw new Error(`a client of the new cluster read ${JSON.stringify(read)} (write failure: ${why})`);
   }
 }
 

@@ -316,6 +316,19 @@ describe('a simulated directory after a power loss', () => {
     expect(await namesLeft(script)).toEqual(['', 'a=1', 'a=1,b=2', 'b=2']);
   });
 
+  it('keeps a new file under the name of a moved one, in whichever order the directories are synced', async () => {
+    const script = async (machine: Machine): Promise<void> => {
+      await machine.disk.makeDirectory('/aside');
+      await machine.disk.syncDirectory('/');
+      await create(machine, '/d/f', '1');
+      await machine.disk.rename('/d/f', '/aside/f');
+      await create(machine, '/d/f', '2');
+      await machine.disk.syncDirectory('/d');
+      await machine.disk.syncDirectory('/aside');
+    };
+    expect(await namesLeft(script)).toEqual(['f=2']);
+  });
+
   it('may be lost entirely if it is new and its parent was not synced', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 40; seed++) {
