@@ -350,3 +350,10 @@ describe('a remote client of a Raft cluster', () => {
     await expect(client.propose(1)).rejects.toMatchObject({ code: 'KONTIKI_CLOSED' });
   });
 });
+
+it.each([
+  [5, 'platform: expected { clock, random, dial }, found 5'],
+  [{ dail: () => {} }, 'platform.dail'],
+])('connect refuses the platform %j', (platform, problem) => {
+  expect(() => connect({ members: membersOf(['a']), platform: platform as never })).toThrow(problem);
+});

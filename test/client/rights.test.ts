@@ -1,5 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { TlsOptions } from '../../src/transport/tcp/tls-options.ts';
+import { clientTls } from '../../src/client/client-tls.ts';
+import { nodeClock } from '../../src/platform/node-clock.ts';
+import { Certificates, type TlsOptions } from '../../src/transport/tcp/tls-options.ts';
 import { certificateOf } from '../transport/certificates.ts';
 import { TcpWorld } from '../transport/tcp/world.ts';
 import { ServedCluster } from './served-cluster.ts';
@@ -89,4 +91,10 @@ describe('client authentication over TLS', () => {
       expect(n1.received).toEqual([]);
     },
   );
+});
+
+it("a client's check of server certificates knows all members, so it can tell ids apart that differ only in case", () => {
+  const members = ['n1', 'N1'].map((id) => ({ id, address: id }));
+  const tls = clientTls(new Certificates(() => certificateOf('client')), members, nodeClock());
+  expect(tls.knownIds()).toEqual(['n1', 'N1']);
 });

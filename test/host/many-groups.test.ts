@@ -119,6 +119,14 @@ describe('the work of a host with 200 quiescent groups', () => {
     expect([bodies.length, new Set(bodies).size]).toEqual([4, 1]);
   });
 
+  it('involves no group until the third tick after the last heartbeat of another host', () => {
+    const { clock, touched, led } = quiescentHost();
+    clock.advance(100);
+    expect(touched.size).toBe(0);
+    clock.advance(100);
+    expect(touched.size).toBe(led.size);
+  });
+
   it('ends with the last group', () => {
     const { clock, coordinator, led, ticks } = quiescentHost();
     for (const group of led.keys()) coordinator.unwatch(group);
@@ -143,4 +151,12 @@ it('the merged peer list does not grow with groups in which a peer has an incarn
 
   expect(groups.filter((group) => peers.set(group, []))).toHaveLength(5);
   expect([peers.all(), peers.groupsOf('b')]).toEqual([[], []]);
+});
+
+it("a peer's main address in the merged list is one that a group still lists first", () => {
+  const peers = new SharedPeers();
+  const peer = { id: 'b', incarnation: null };
+  peers.set('g', [{ ...peer, address: 'old', otherAddresses: ['new'] }]);
+  peers.set('g', [{ ...peer, address: 'new', otherAddresses: ['old'] }]);
+  expect(peers.all()).toEqual([{ ...peer, address: 'new', otherAddresses: ['old'] }]);
 });

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { RaftHost } from '../../src/index.ts';
-import { memoryStorage } from '../../src/storage/index.ts';
+import { memoryStorage, type Storage } from '../../src/storage/index.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
 import { Total } from '../node/nodes.ts';
 import { HostWorld, type Node, type Options } from './world.ts';
@@ -120,6 +120,31 @@ it('RaftHost.open reports why the transport failed, even if the storage then fai
 
 describe('closing a host', () => {
   const options = (): Options => ({ stateMachine: new Total(), bootstrap: { members } });
+
+  it('starts no group that is still opening, even while the host waits for another group to close', async () => {
+    const memory = memoryStorage();
+    let closing: Promise<void> | undefined;
+    const storage: Storage = {
+      open: async (request) => {
+        const instance = await memory.open(request);
+        const openLog = instance.openLog.bind(instance);
+        instance.openLog = (group, ...rest) => {
+          if (group === 'late') closing ??= host.close();
+          return openLog(group, ...rest);
+        };
+        return instance;
+      },
+    };
+    const transport = Object.assign(memoryNetwork().transport('a'), { serveClients: vi.fn() });
+    const host = await RaftHost.open({ id: 'a', storage, transport });
+    const running = await host.open('running', options());
+    const close = running.close.bind(running);
+    vi.spyOn(running, 'close').mockImplementation(() => opening.then(close));
+    const opening = host.open('late', { ...options(), serveClients: true }).catch((error: unknown) => error);
+    expect(await opening).toMatchObject({ code: 'KONTIKI_CLOSED' });
+    await closing;
+    expect(transport.serveClients).not.toHaveBeenCalled();
+  });
 
   it('makes an open in progress fail with Closed, whatever step it has reached', async () => {
     const outcomes = new Set<unknown>();

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import type { Message } from '../../src/raft/message.ts';
 import type { RaftOptions } from '../../src/raft/options.ts';
 import { idleStateOf } from '../../src/raft/quiescence.ts';
 import { isInContact, isSilent } from '../../src/raft/replication/presence.ts';
@@ -102,3 +103,25 @@ function settled(one: Single): Single['state'] {
   }
   return one.state;
 }
+
+const vote = { term: 9, lastLogIndex: 0, lastLogTerm: 0, leadershipTransfer: false } as const;
+
+test.each<[string, Message]>([
+  ['a pre-vote request', { ...vote, kind: 'RequestPreVote' }],
+  ['a vote request', { ...vote, kind: 'RequestVote' }],
+  ['a join request', { kind: 'JoinRequest', address: memberOf('n3').address, metadata: {}, lastLogIndex: 2 }],
+])('a quiescent leader wakes for %s, because the sender is looking for a leader', (_name, message) => {
+  const cluster = quiescentCluster();
+  const [leader] = cluster.leaders;
+  if (leader === undefined) throw new Error('there is no leader');
+  const core = cluster.core(leader.id);
+  const { self, group, clusterId } = core.state;
+  core.receive(cluster.timeOf(leader), {
+    clusterId,
+    group,
+    from: cluster.core('n3').state.self,
+    to: self,
+    message,
+  });
+  expect(core.state.rests).toBe(false);
+});

@@ -111,6 +111,16 @@ describe('validation of the state that the Raft core recovers from the storage a
       'an entry of term 1, but the stored term is 0',
     ],
     [
+      'the same configuration entry twice',
+      {
+        hardState: { term: 1, votedFor: null },
+        lastIndex: 1,
+        runs: [{ term: 1, firstIndex: 1 }],
+        configurations: [configurationEntry(voters), configurationEntry(voters)],
+      },
+      'the configuration at 1 is not after 1',
+    ],
+    [
       'a configuration beyond the end of the log',
       { configurations: [configurationEntry(voters)] },
       'the configuration at 1 is not after 0 and within the log, which ends at 0',

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { HeartbeatResponse } from '../../src/raft/message.ts';
+import { earliest, noTimers } from '../../src/raft/timers.ts';
 import { votersOf } from './sample-log.ts';
 import { Single } from './single.ts';
 
@@ -237,4 +238,11 @@ describe('a divergence between the wall clock and the monotonic clock', () => {
     n1.persistAll();
     expect(n1.state.role).toBe('leader');
   });
+});
+
+test.each(Object.keys(noTimers))('the %s timer sets the deadline exactly when it is the earliest', (name) => {
+  const others = Object.fromEntries(Object.keys(noTimers).map((other) => [other, 20]));
+  expect(earliest({ ...noTimers, [name]: 30 })).toBe(30);
+  expect(earliest({ ...noTimers, ...others, [name]: 10 })).toBe(10);
+  expect(earliest({ ...noTimers, ...others, [name]: 30 })).toBe(20);
 });

@@ -252,3 +252,23 @@ it("an answer beyond the channel's limit becomes an error that the client does n
   propose(1000);
   expect(await readAll(client)).toMatchObject([{ kind: 'refused', reason: 'result-dropped' }]);
 });
+
+it('a client has at most 8192 requests in flight, and may send more once they are answered', async () => {
+  const { connect, readAll } = await openNode(undefined, 10_000);
+  const client = connect();
+  for (let i = 0; i <= 8192; i += 1) client.query(0);
+  expect(kindsOf(await readAll(client))).toEqual(['failed', ...Array(8192).fill('answered')]);
+  client.query(0);
+  expect(kindsOf(await readAll(client))).toEqual(['answered']);
+});
+
+it('a client is told that its query threw', async () => {
+  const { connect, readAll } = await openNode(() => {
+    throw new Error('no such key');
+  });
+  const client = connect();
+  client.query(0);
+  expect(await readAll(client)).toMatchObject([
+    { kind: 'failed', failure: { message: expect.stringContaining('no such key') } },
+  ]);
+});

@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { CommandRefused } from '../../../src/index.ts';
+import { ForwardedProposals } from '../../../src/node/forwarding/forwarded-proposals.ts';
 import type { Message } from '../../../src/raft/message.ts';
+import { replica } from '../../raft/sample-log.ts';
+import { Single } from '../../raft/single.ts';
 import { type Node, Total } from '../nodes.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
 
@@ -352,3 +355,44 @@ describe('a client session on a cluster whose followers forward commands to the 
     }),
   );
 });
+
+it.each([
+  ['a member for the current term', 'n2', 2, 1],
+  ['a member for an earlier term', 'n2', 1, 0],
+  ['a member for a later term', 'n2', 3, 0],
+  ['a server that is not a member', 'n4', 2, 0],
+])('a leader appends a request from %s (%s, term %i) %i times', (_name, from, leaderTerm, times) => {
+  const n1 = new Single().lead();
+  const forwarded = new ForwardedProposals(n1.state, {
+    propose: (proposals, by) => n1.core.propose(n1.now, proposals, by),
+    send: () => {},
+  });
+  const { lastIndex } = n1.state.log;
+  forwarded.receive(replica(from, 1), {
+    kind: 'ProposeRequest',
+    leaderTerm,
+    requestId: { boot: 1, sequence: 1 },
+    proposals: [{ kind: 'command', payload: Uint8Array.of(1) }],
+  });
+  expect(n1.state.log.lastIndex - lastIndex).toBe(times);
+});
+
+it(
+  "a follower forwards its next batch as soon as it has the leader's answer, without any other message",
+  withCluster(async ({ cluster, follower }) => {
+    await follower.propose(1);
+    const { clock } = cluster.clientPlatform;
+    const sleep = (ms: number) => new Promise<void>((resolve) => clock.setTimer(ms, resolve));
+    cluster.fate = ({ kind }) => (kind === 'ProposeAnswer' ? sleep(10) : kind === 'ProposeRequest' ? 1 : 0);
+    cluster.sent.length = 0;
+    const first = follower.propose(1);
+    await sleep(5);
+    const second = follower.propose(1);
+    await sleep(5);
+    expect(cluster.ofKind('ProposeRequest')).toHaveLength(1);
+    await sleep(5);
+    expect(cluster.ofKind('ProposeRequest')).toHaveLength(2);
+    cluster.fate = () => undefined;
+    expect(await Promise.all([first, second])).toEqual([2, 3]);
+  }),
+);

@@ -315,3 +315,13 @@ describe('local reads', () => {
     await expect(queue.read('x', linearizable, { maxStalenessMs: 5 })).rejects.toThrow(/local reads only/);
   });
 });
+
+it('failAll rejects the waiting reads, and leaves no timer', async () => {
+  const { queue, clock } = setUp();
+  const read = queue.read('x', linearizable, {});
+  queue.flush();
+  expect(clock.timersSet).toBe(1);
+  queue.failAll(new Closed());
+  await expect(read).rejects.toBeInstanceOf(Closed);
+  expect(clock.timersSet).toBe(0);
+});

@@ -57,3 +57,9 @@ describe('repeating an interrupted membership change', () => {
     expect(resolved({ add: [{ id: 'n6' }, { id: 'n4' }] })).toEqual({ missing: ['n6'] });
   });
 });
+
+it('a server is added in the role that the change requests', () => {
+  expect(resolved({ add: [{ id: 'n5', role: 'learner' }] })).toMatchObject({
+    change: { add: [{ ...member('n5'), role: 'learner' }] },
+  });
+});

@@ -1,4 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
+import { type WaitingBoot, whyReadsWait } from '../../../src/node/requests/why-no-leader.ts';
+import { Single } from '../../raft/single.ts';
 import { Nodes, next } from '../nodes.ts';
 
 const nodes = new Nodes();
@@ -39,4 +41,19 @@ it('a proposal that times out without a quorum names the missing replicas', asyn
       `may or may not be applied: not finished within 1000 ms; .* from ${first} at ${first}, ${second} at`,
     ),
   );
+});
+
+it("the reason why a leader's reads wait names the silent voters, and otherwise the step that is missing", () => {
+  const n1 = new Single().lead();
+  const why = (): string => whyReadsWait({ state: n1.state } as WaitingBoot);
+  const respond = (from: string, matchIndex: number): void => {
+    const progress = { round: n1.state.lastRound, matchIndex, verifiedIndex: matchIndex };
+    n1.receive(from, { kind: 'HeartbeatResponse', term: 2, ...progress, promiseMs: 500, stamp: 0 });
+  };
+  respond('n2', 0);
+  expect(why()).toBe('this leader has no response from n3');
+  respond('n3', 0);
+  expect(why()).toBe('this leader has not committed an entry of its own term yet');
+  respond('n2', 2);
+  expect(why()).toBe('this leader is waiting for heartbeat responses');
 });

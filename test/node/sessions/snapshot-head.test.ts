@@ -72,6 +72,18 @@ describe("the snapshot header, which stores the client sessions ahead of the use
     },
   );
 
+  it('keeps an empty result, and refuses two results with the same sequence', async () => {
+    const result = { sequence: 3, index: 11, bytes: Buffer.alloc(0), isRefusal: false };
+    const tableWith = (...results: (typeof result)[]): SessionTableContent => ({
+      ...content,
+      sessions: content.sessions.slice(0, 1).map((session) => ({ ...session, results })),
+    });
+    const once = await read(await bytesOf(withSnapshotHead(tableWith(result), [])));
+    expect(once.sessions[0]?.results.map(({ bytes }) => bytes?.length)).toEqual([0]);
+    const twice = await bytesOf(withSnapshotHead(tableWith(result, result), []));
+    await expect(read(twice)).rejects.toThrow('sequence 3 appears twice');
+  });
+
   it('is produced in bounded chunks, however large the stored results are in total', async () => {
     const results = Array.from({ length: 100 }, (_, i) => ({
       sequence: i + 1,

@@ -99,6 +99,16 @@ describe('streaming a snapshot from the state machine to the storage', () => {
     expect([abandoned.failure, ended]).toEqual([null, true]);
   });
 
+  it.each([Symbol.iterator, Symbol.asyncIterator])('records a failure when %s throws', async (method) => {
+    const error = new Error('no iterator');
+    const throwing = (): never => {
+      throw error;
+    };
+    const source = new SnapshotSource({ [method]: throwing } as unknown as Iterable<Uint8Array>);
+    await expect(textOf(source)).rejects.toBe(error);
+    expect(source.failure?.error).toBe(error);
+  });
+
   it('ends when it is cancelled, even if the next chunk never arrives', async () => {
     const source = new SnapshotSource({
       [Symbol.asyncIterator]: () => ({ next: () => new Promise<IteratorResult<Uint8Array>>(() => {}) }),

@@ -203,3 +203,20 @@ describe("a leader's limit on uncommitted bytes", () => {
     expect(n1.drain().writes).toEqual([]);
   });
 });
+
+test('a large entry leaves the cache as soon as it is applied', () => {
+  const size = 2 * 1024 * 1024;
+  const n1 = new Single({ appliedIndex: 1 });
+  const entries = [{ ...bytes(size), index: 2, term: 1 }];
+  n1.receive('n2', {
+    kind: 'AppendEntries',
+    term: 1,
+    prevLogIndex: 1,
+    prevLogTerm: 1,
+    entries,
+    leaderCommit: 2,
+  });
+  expect(cacheBytes(n1.persistAll().state.log)).toBeGreaterThan(size);
+  n1.core.applied(0, 2);
+  expect(cacheBytes(n1.state.log)).toBe(0);
+});

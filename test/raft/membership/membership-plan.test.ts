@@ -120,6 +120,19 @@ describe('planning a membership change', () => {
     expect(outcome('a b', of(4097))).toBe('too-large');
   });
 
+  test('allows at most 512 KiB for the old and the new members together', () => {
+    const withPadding = (length: number) =>
+      planMembership(
+        { ...configuration('a'), retired: [{ id: 'gone', incarnation: 'x'.repeat(length) }] },
+        add('b'),
+      );
+    const limit = 512 * 1024;
+    const refused = withPadding(limit);
+    const excess = Number(/would take (\d+) bytes/.exec(refused.accepted ? '' : refused.why)?.[1]) - limit;
+    expect(withPadding(limit - excess)).toMatchObject({ accepted: true });
+    expect(withPadding(limit - excess + 1)).toMatchObject({ accepted: false, reason: 'too-large' });
+  });
+
   test('allows at most 64 members', () => {
     const many = (count: number): Configuration => ({
       ...configuration('a'),

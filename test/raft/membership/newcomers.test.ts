@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import type { MemberId } from '../../../src/raft/identity.ts';
 import { defaultRaftOptions } from '../../../src/raft/options.ts';
-import { clusterId, memberOf, votersOf } from '../sample-log.ts';
+import { clusterId, group, memberOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
 const joinRequest = (address: string) =>
@@ -46,4 +47,31 @@ describe('a node that sent a JoinRequest', () => {
       ['y', false],
     ]);
   });
+});
+
+test('a learner replaces the old incarnation of its server only after that has stopped responding', () => {
+  const successor = { ...memberOf('n3'), incarnation: 'another' };
+  const n1 = new Single({ configuration: { ...votersOf('n1', 'n2', 'n3'), learners: [successor] } }).lead();
+  const heartbeatRounds = (responders: readonly MemberId[]): void => {
+    for (let count = 0; count < 30 && n1.state.change === null; count += 1) {
+      n1.at(n1.state.timers.heartbeat ?? n1.now);
+      const progress = { round: n1.state.lastRound, matchIndex: 2, verifiedIndex: 2 };
+      for (const { id, incarnation } of responders) {
+        n1.receiveEnvelope({
+          clusterId,
+          group,
+          from: { id, incarnation, boot: 1 },
+          to: memberOf('n1'),
+          message: { kind: 'HeartbeatResponse', term: 2, ...progress, promiseMs: 500, stamp: 0 },
+        });
+      }
+    }
+  };
+  heartbeatRounds([memberOf('n2'), memberOf('n3'), successor]);
+  expect([n1.state.change, n1.events.filter(({ kind }) => kind.startsWith('membership'))]).toEqual([
+    null,
+    [],
+  ]);
+  heartbeatRounds([memberOf('n2'), successor]);
+  expect(n1.state.change).not.toBeNull();
 });

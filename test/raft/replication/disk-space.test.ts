@@ -42,6 +42,19 @@ describe('a follower whose disk is nearly full', () => {
     );
   });
 
+  test('is not probed for the entries that it has dropped', () => {
+    const cluster = clusterWithLeader();
+    cluster.diskSpace('n3', 0);
+    cluster.propose('n1', 'x');
+    cluster.settle();
+    let appends = 0;
+    cluster.run(1000, ({ to, message }) => {
+      if (to.id === 'n3' && message.kind === 'AppendEntries') appends += 1;
+      return true;
+    });
+    expect(appends).toBe(0);
+  });
+
   test('does not truncate its log for entries that it cannot accept', () => {
     const cluster = clusterWithLeader({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
     cluster.propose('n1', 'lost');

@@ -633,3 +633,13 @@ describe('snapshot transfer in a cluster', () => {
     expectCaughtUp(cluster);
   });
 });
+
+test('a duplicate acknowledgement of the entire snapshot does not postpone the next query', () => {
+  const n1 = leader();
+  for (const offset of [0, 30, 45]) load(acknowledgeOffset(n1, offset));
+  n1.at(n1.state.timers.heartbeat ?? n1.now).takeSent();
+  acknowledgeOffset(n1, 45);
+  const progress = { round: n1.state.lastRound, matchIndex: 0, verifiedIndex: 0 };
+  n1.receive('n3', { kind: 'HeartbeatResponse', term: 2, ...progress, promiseMs: 500, stamp: 0 });
+  expect(offsets(n1.takeSent())).toEqual([45]);
+});

@@ -1,0 +1,22 @@
+import { expect, it } from 'vitest';
+import { Instruments } from '../../../src/node/observing/instruments.ts';
+import { OutgoingProposals } from '../../../src/node/requests/outgoing-proposals.ts';
+import type { PendingRequests } from '../../../src/node/requests/pending-requests.ts';
+import type { QueuedProposal } from '../../../src/node/requests/queued-proposal.ts';
+import { ManualClock } from '../manual-clock.ts';
+
+it('only the proposals that wait to be forwarded count as queued bytes', () => {
+  const pending = { startCachingOutcomes: () => {} } as PendingRequests;
+  const instruments = new Instruments({ id: 'n1', group: 'default' }, new ManualClock());
+  const outgoing = new OutgoingProposals(1, pending, instruments, () => {});
+  const proposal = (bytes: number, settled = false) =>
+    ({ payload: new Uint8Array(bytes), request: { settled } }) as QueuedProposal;
+  for (const one of [proposal(1), proposal(20, true), proposal(300)]) outgoing.add(one);
+  expect(outgoing.bytes).toBe(321);
+  const batch = outgoing.next();
+  expect([batch.length, outgoing.bytes]).toEqual([1, 300]);
+  outgoing.requeue(batch);
+  expect(outgoing.bytes).toBe(301);
+  outgoing.returnToQueue();
+  expect(outgoing.bytes).toBe(0);
+});
