@@ -89,10 +89,19 @@ export {
   type RestoreMeta,
   type StateMachine,
   type StateMachineHooks,
+  type TimedMeta,
   type VersionRange,
 } from './node/state-machine.ts';
 export type { DamageStatus } from './node/storage/log-repair.ts';
 export type { RepairFailure } from './node/storage/repairer.ts';
+export type {
+  EmitOptions,
+  StreamOptions,
+  TimeAndEvents,
+  TimedHooks,
+  Timer,
+  Timers,
+} from './node/time/timed-hooks.ts';
 export type { VersionStatus } from './node/versions/applied-versions.ts';
 export type { MissingEntries } from './raft/effect.ts';
 export type { MembershipProgress, Stalled } from './raft/event.ts';

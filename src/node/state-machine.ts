@@ -1,7 +1,8 @@
 import type { Index, Term } from '../raft/log/entry.ts';
+import type { TimeAndEvents, TimedHooks } from './time/timed-hooks.ts';
 
 /** The log position of a command. It is identical on every replica, so `apply` may depend on it. */
-export interface ApplyMeta {
+export interface ApplyMeta extends Partial<TimeAndEvents> {
   readonly index: Index;
   readonly term: Term;
   /**
@@ -10,6 +11,9 @@ export interface ApplyMeta {
    */
   readonly version?: number;
 }
+
+/** The `meta` of a state machine that declares `timers`, `events` or `clusterChanged` in its hooks. */
+export type TimedMeta = ApplyMeta & TimeAndEvents;
 
 /** Describes the snapshot that `restore` receives. */
 export interface RestoreMeta {
@@ -24,7 +28,7 @@ export interface RestoreMeta {
 export const hooks: unique symbol = Symbol.for('kontiki.hooks');
 
 /** The optional hooks of a state machine. Kontiki calls each one between two commands, never during one. */
-export interface StateMachineHooks {
+export interface StateMachineHooks extends TimedHooks<TimedMeta> {
   /**
    * Returns a digest of the logical state. Equal states must have equal digests on every replica, even if
    * their snapshots differ. Must not change the state.
