@@ -36,7 +36,8 @@ export const rules = {
     'Until a new version is active, the new code treats every command as the previous code does.',
   'upgrade-snapshot':
     'Until a new version is active, the new and the previous code can restore the snapshots of each other.',
-  migration: 'migrate() succeeds, and gives every replica the same state.',
+  migration: 'migrate() succeeds, and gives every replica the same state, which snapshots preserve.',
+  digest: 'digest() returns a string or bytes, which are equal for equal states.',
   'replicas-differ': 'The same commands produce the same results and the same state on every replica.',
   'lost-or-late':
     'Every acknowledged command is in the log exactly once, and clients observe commands in real-time order.',

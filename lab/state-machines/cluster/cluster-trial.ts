@@ -69,6 +69,8 @@ const CONVERGES_WITHIN_MS = 30_000;
  * that the real-time budget is already used up.
  */
 const RUN_MIN_MS = 500;
+/** The number of commands that a cluster applies under the new version before its clients stop. */
+const COMMANDS_AFTER_ACTIVATION = 4;
 
 /**
  * Runs the user's state machine in one simulated cluster with clients and faults, from the first election
@@ -189,6 +191,7 @@ class ClusterRun {
     this.#timeline.start(timeline);
     await this.#runFaultPhase();
     this.#timeline.healAll();
+    await this.#finishRollout();
     this.#clients.stop();
     const deadlineMs = this.#nowMs + CONVERGES_WITHIN_MS;
     await this.#runUntil(deadlineMs, () => this.#clients.idle && this.#hasConverged());
@@ -225,6 +228,20 @@ class ClusterRun {
       this.endsAfterMs = ranMs;
       return true;
     });
+  }
+
+  /** Completes the upgrade while the clients still run, because the faults or the time budget can delay it. */
+  async #finishRollout(): Promise<void> {
+    const version = this.#rollout.finish(this.#scenario.timeline);
+    if (version === this.#subject.versions.before) return;
+    const isUsed = (): boolean =>
+      this.#clients.idle || this.#witness.countUnder(version) >= COMMANDS_AFTER_ACTIVATION;
+    await this.#runUntil(
+      this.#nowMs + CONVERGES_WITHIN_MS,
+      () => this.#rollout.active >= version && isUsed(),
+    );
+    if (this.#rollout.active >= version) return;
+    fail('stopped', `version ${version} was not active ${CONVERGES_WITHIN_MS / 1000} s after the last fault`);
   }
 
   #observe(world: WorldObservation): void {

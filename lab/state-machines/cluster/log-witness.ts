@@ -34,6 +34,11 @@ export class LogWitness {
     return this.#inOrder().map(({ bytes }) => this.#subject.decode(userBytes(bytes)));
   }
 
+  /** The number of commands that were applied under `version` or a later one. */
+  countUnder(version: number): number {
+    return [...this.#committed.keys()].filter((index) => this.versionAt(index) >= version).length;
+  }
+
   /** Returns the version that is active after the entry at `index`. */
   versionAt(index: Index): number {
     return Math.max(

@@ -76,6 +76,25 @@ export class Rollout {
     }
   }
 
+  /**
+   * Carries out the deploys and the activation that are still open, for example because the run was cut short.
+   *
+   * @returns The version to wait for. A shrunk timeline may lack the steps that lead to the latest one.
+   */
+  finish(timeline: readonly TimelineStep[]): number {
+    const steps = timeline.flatMap(({ fault }) => (fault.kind === 'upgrade' ? [fault] : []));
+    const isOld = (id: NodeId): boolean => this.codeOf(id) === 'previous';
+    for (const step of steps) {
+      if (step.action === 'deploy' && step.version === NEW && step.on.kind === 'ids')
+        this.act(step, step.on.ids.filter(isOld));
+    }
+    const { after } = this.#subject.versions;
+    const mayActivate = steps.some(({ action }) => action === 'activate');
+    if (!mayActivate || this.#cluster().machineIds.some(isOld)) return this.active;
+    this.activate(after);
+    return after;
+  }
+
   /** Asks the current leader until the version is active. */
   activate(version: number): void {
     if (version <= this.active) return;

@@ -39,12 +39,15 @@ export class Instance {
   readonly #environment: Environment;
   #index = 0;
   #isApplying = false;
+  #isMigrating = false;
   #isQuerying = false;
   /**
    * The first call that the state machine's `apply` made to the clock or to a source of randomness, or null.
    * Such a call can make replicas diverge.
    */
   callInApply: NondeterministicCall | null = null;
+  /** The first such call in `migrate`, or null. */
+  callInMigrate: NondeterministicCall | null = null;
   /**
    * The first call to the clock or to a source of randomness outside `apply` and `query`, such as during
    * construction or `restore`.
@@ -82,10 +85,12 @@ export class Instance {
       random: () => randomFraction(random),
       onUse: (what, where) => {
         if (this.#isApplying) this.callInApply ??= { what, where };
+        else if (this.#isMigrating) this.callInMigrate ??= { what, where };
         else if (this.#isQuerying) this.hasNondeterministicQueries = true;
         else this.callInSetup ??= { what, where };
       },
-      captureTimers: () => (this.#isApplying ? (timer) => this.timers.push(timer) : null),
+      captureTimers: () =>
+        this.#isApplying || this.#isMigrating ? (timer) => this.timers.push(timer) : null,
     };
     this.#subject = subject;
     this.code = start.code ?? 'new';
@@ -106,7 +111,7 @@ export class Instance {
     for (; this.#version < version; this.#version += 1) {
       const migration = { from: this.#version, to: this.#version + 1, ...position };
       const call = `migrate() from version ${migration.from} to ${migration.to}`;
-      this.#isApplying = true;
+      this.#isMigrating = true;
       try {
         const done = withEnvironment(this.#environment, () => this.machine[hooks]?.migrate?.(migration));
         if (isPromiseLike(done)) await settled(done, call);
@@ -114,15 +119,32 @@ export class Instance {
         if (error instanceof FaultFound) throw error;
         fail('migration', `${call} threw ${String(error)}`);
       } finally {
-        this.#isApplying = false;
+        this.#isMigrating = false;
       }
     }
   }
 
-  /** Returns the result of the `digest()` hook, or null if there is none. */
+  /**
+   * Returns the result of the `digest()` hook, or null if there is none.
+   *
+   * @throws FaultFound if the hook fails.
+   */
   async digest(): Promise<Buffer | null> {
-    const digest = withEnvironment(this.#environment, () => this.machine[hooks]?.digest?.());
-    return digest === undefined ? null : Buffer.from(await settled(digest, 'digest()'));
+    await this.ready;
+    const given = this.machine[hooks];
+    if (given?.digest === undefined) return null;
+    let digest: unknown;
+    try {
+      digest = await settled(
+        withEnvironment(this.#environment, () => given.digest?.()),
+        'digest()',
+      );
+    } catch (error) {
+      if (error instanceof FaultFound) throw error;
+      fail('digest', `digest() threw ${String(error)}`);
+    }
+    if (typeof digest === 'string' || digest instanceof Uint8Array) return Buffer.from(digest);
+    return fail('digest', `digest() returned ${printBriefly(digest)}`);
   }
 
   /** As on a replica, only a state machine that declares versions receives the active one. */
@@ -241,9 +263,12 @@ export class Instance {
    * Passes a snapshot's content to the state machine's `restore`, in chunks whose boundaries differ from
    * those that `snapshot` produced, because `restore` must not rely on them. The next command is applied at
    * `index + 1`.
+   *
+   * @param version - The version of the snapshot. As on a replica, `migrate` does not run.
    */
-  async restore(content: Uint8Array, index: number, onError = failRestore): Promise<void> {
+  async restore(content: Uint8Array, index: number, onError = failRestore, version?: number): Promise<void> {
     await this.ready;
+    this.#version = version ?? this.#version;
     const bytes = content.length <= SHORT_BYTES ? 1 : PIECE_BYTES;
     const pieces = async function* (): AsyncGenerator<Uint8Array> {
       for (let from = 0; from < content.length; from += bytes) {

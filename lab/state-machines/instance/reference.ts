@@ -38,6 +38,12 @@ export async function findQueryDifference(
   return null;
 }
 
+/** Returns false if either instance has no `digest()` hook. */
+export async function haveDifferentDigests(one: Instance, other: Instance): Promise<boolean> {
+  const [digest, another] = [await one.digest(), await other.digest()];
+  return digest !== null && another !== null && !digest.equals(another);
+}
+
 /**
  * Returns whether a query reports something replica-specific, such as uptime or memory use. That is the case
  * if two new instances already answer it differently.

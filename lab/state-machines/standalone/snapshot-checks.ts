@@ -2,7 +2,12 @@ import { fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import { Instance } from '../instance/instance.ts';
 import { printInOrder } from '../instance/print.ts';
-import { findQueryDifference, firstDifference, type Reference } from '../instance/reference.ts';
+import {
+  findQueryDifference,
+  firstDifference,
+  haveDifferentDigests,
+  type Reference,
+} from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
 
 /** Checks `snapshot` and `restore` with a snapshot taken partway through the command sequence. */
@@ -33,6 +38,7 @@ export class SnapshotTrial {
     await this.#checkRestore(original, content);
     await this.#checkPointInTime(original, writer, content);
     await this.#checkRestoreReplacesState(original, content);
+    await this.#checkDigest(original, content);
   }
 
   get #snapshotLabel(): string {
@@ -129,6 +135,14 @@ export class SnapshotTrial {
     if (kept !== null) {
       fail('restore-keeps', `restore() keeps part of the previous state: ${kept}`);
     }
+  }
+
+  async #checkDigest(original: Instance, content: Uint8Array): Promise<void> {
+    if ((await original.digest()) === null) return;
+    const restored = new Instance(this.#subject, 6);
+    await restored.restore(content, this.#snapshotAfter);
+    if (await haveDifferentDigests(original, restored))
+      fail('digest', `digest() differs after restoring ${this.#snapshotLabel}`);
   }
 
   /** Describes the first field, query result or later command result in which the two instances differ. */

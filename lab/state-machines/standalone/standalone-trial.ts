@@ -8,6 +8,7 @@ import {
   describeCommand,
   findQueryDifference,
   firstDifference,
+  haveDifferentDigests,
   type Reference,
 } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
@@ -168,6 +169,7 @@ async function checkDeterminism(subject: Subject, reference: Reference): Promise
   if (differs !== null) failNondeterministic(reference.instance, again, differs);
   const field = firstChangedKey(reference.state, subject.stateOf(again.machine));
   if (field !== null) failNondeterministic(reference.instance, again, describeDivergence(field));
+  if (await haveDifferentDigests(reference.instance, again)) fail('digest', describeDivergence('digest()'));
 }
 
 /**
@@ -197,7 +199,9 @@ function failNondeterministic(one: Instance, other: Instance, what: string): nev
       `${what}. apply() calls ${use.what}, at ${use.where}; have the proposer put that value into the command`,
     );
   }
-  const { callInSetup } = one;
+  const { callInMigrate, callInSetup } = one;
+  if (callInMigrate !== null)
+    fail('migration', `${what}. migrate() calls ${callInMigrate.what}, at ${callInMigrate.where}`);
   const creationHint =
     callInSetup === null
       ? ''

@@ -1,7 +1,7 @@
 import { fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import { Instance } from '../instance/instance.ts';
-import { describeCommand, findQueryDifference } from '../instance/reference.ts';
+import { describeCommand, findQueryDifference, haveDifferentDigests } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 
 /**
@@ -40,7 +40,9 @@ export class UpgradeTrial {
         await this.#checkRollback();
       }
     }
-    if (versions.before < versions.after) await this.#checkMigration();
+    if (versions.before === versions.after) return;
+    await this.#checkMigration();
+    await this.#checkSnapshotsAroundMigration();
   }
 
   /** Returns an instance that has applied the first `count` commands under the version before the upgrade. */
@@ -140,19 +142,50 @@ export class UpgradeTrial {
     const canRestore = writer.machine.snapshot !== undefined && one.machine.restore !== undefined;
     const other = canRestore ? await this.#copy(writer, 'new', count) : await this.#start('new', count);
     for (const instance of [one, other]) await instance.migrateTo(subject.versions.after);
+    await this.#compareMigrated(one, other, 'migrate()');
+  }
+
+  /**
+   * Checks the two snapshots that a restart after the activation can restore into a new instance: one that was
+   * begun before `migrate` and read after it, and one of the latest version, for which `migrate` does not run.
+   */
+  async #checkSnapshotsAroundMigration(): Promise<void> {
+    const { before, after } = this.#subject.versions;
+    const count = this.#switchAfter;
+    for (const version of [before, after]) {
+      const writer = await this.#start('new', count);
+      if (writer.machine.snapshot === undefined || writer.machine.restore === undefined) return;
+      await writer.migrateTo(version);
+      const read = writer.snapshot();
+      await writer.migrateTo(after);
+      const name =
+        version === before
+          ? 'a snapshot that was begun before migrate() and read after it'
+          : `a snapshot of version ${after} into a new instance, on which migrate() does not run`;
+      const reader = new Instance(this.#subject, 1, { version: 1 });
+      const onError = (error: string): never => fail('migration', `restoring ${name} threw ${error}`);
+      await reader.restore(await read(), count, onError, version);
+      await reader.migrateTo(after);
+      await this.#compareMigrated(writer, reader, `restoring ${name}`);
+    }
+  }
+
+  /** Compares two instances at the latest version, after `event` and after each remaining command. */
+  async #compareMigrated(one: Instance, other: Instance, event: string): Promise<void> {
+    const subject = this.#subject;
     const check = async (when: string, difference: string | null): Promise<void> => {
       const what = difference ?? (await this.#findDifference(one, other));
-      const use =
-        one.callInApply === null ? '' : `; it calls ${one.callInApply.what}, at ${one.callInApply.where}`;
+      const call = one.callInMigrate ?? one.callInApply;
+      const use = call === null ? '' : `; it calls ${call.what}, at ${call.where}`;
       if (what !== null) fail('migration', `${when}, ${what} differs between two state machines${use}`);
       const broken = subject.checkInvariant(one.machine);
       if (broken !== null) fail('invariant', `${broken}, ${when}`);
     };
-    await check('after migrate()', null);
-    for (const bytes of this.#commands.slice(count)) {
+    await check(`after ${event}`, null);
+    for (const bytes of this.#commands.slice(this.#switchAfter)) {
       const [{ text }, again] = [await one.attempt(bytes), await other.attempt(bytes)];
       await check(
-        `after migrate() and apply(${describeCommand(subject, bytes)})`,
+        `after ${event}, and then apply(${describeCommand(subject, bytes)})`,
         text === again.text ? null : 'the result',
       );
     }
@@ -166,9 +199,4 @@ export class UpgradeTrial {
       ((await haveDifferentDigests(one, other)) ? 'digest()' : null)
     );
   }
-}
-
-async function haveDifferentDigests(one: Instance, other: Instance): Promise<boolean> {
-  const [digest, another] = [await one.digest(), await other.digest()];
-  return digest !== null && another !== null && !digest.equals(another);
 }

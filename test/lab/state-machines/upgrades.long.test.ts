@@ -99,6 +99,18 @@ describe('underFaults with the previous state machine', () => {
     expect([...versions].sort()).toEqual(['apply 1', 'apply 2', 'restore 1']);
   });
 
+  it('completes the upgrade, and applies commands under the new version, in a run that is cut short', async () => {
+    const versions = new Set<unknown>();
+    class Watched extends Upgraded {
+      override apply(command: string, meta: ApplyMeta): number | string {
+        versions.add(meta.version);
+        return super.apply(command, meta);
+      }
+    }
+    await underFaults({ ...base, stateMachine: () => new Watched(), replay: 'cluster:3:500' });
+    expect([...versions]).toEqual([1, 2]);
+  });
+
   it('accepts a correct upgrade under faults', async () => {
     const report = await underFaults({ ...base, stateMachine: () => new Upgraded(), runs: 2 });
     expect(report.clusters).toBe(2);
@@ -152,7 +164,50 @@ describe('underFaults with the previous state machine', () => {
     };
   }
 
+  class StampedMigration extends Upgraded {
+    migratedAt = 0;
+    override [hooks] = {
+      versions: { min: 1, max: 2 },
+      migrate: () => {
+        this.migratedAt = Date.now();
+      },
+    };
+  }
+
+  class UnrestoredFlag extends Deployed {
+    mayReset = false;
+    [hooks] = {
+      versions: { min: 1, max: 2 },
+      migrate: () => {
+        this.mayReset = true;
+      },
+    };
+
+    override apply(command: string, meta: ApplyMeta): number | string {
+      return command === 'reset' && this.mayReset ? 0 : super.apply(command, meta);
+    }
+  }
+
+  class LateFormat extends UnrestoredFlag {
+    override snapshot(): Uint8Array[] {
+      const { total } = this;
+      const encode = (): Uint8Array => Buffer.from(JSON.stringify(this.mayReset ? [total] : total));
+      return (function* () {
+        yield encode();
+      })() as never;
+    }
+
+    override async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
+      this.mayReset = meta?.version === 2;
+      const stored: number[] = await parse(chunks);
+      this.total = (this.mayReset ? stored[0] : stored) as number;
+    }
+  }
+
   it.each([
+    [StampedMigration, 'migration', /migrate\(\) calls Date/],
+    [UnrestoredFlag, 'migration', /on which migrate\(\) does not run, `mayReset` differs/],
+    [LateFormat, 'migration', /begun before migrate\(\) and read after it, `total` differs/],
     [
       Ungated,
       'upgrade-differs',
@@ -196,5 +251,38 @@ describe('underFaults with the previous state machine', () => {
   it('refuses new code that lacks the version of the previous code', async () => {
     const test = underFaults({ ...base, previous: () => new Upgraded(), stateMachine: () => new Deployed() });
     await expect(test).rejects.toThrow(/expected support for version 2, the latest of `previous`/);
+  });
+});
+
+describe('underFaults with a digest() hook', () => {
+  class Digested extends Deployed {
+    #wasRestored = false;
+    readonly [hooks]: StateMachineHooks;
+
+    constructor(digest: (wasRestored: boolean) => unknown) {
+      super();
+      this[hooks] = { digest: () => digest(this.#wasRestored) as string };
+    }
+
+    override restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+      this.#wasRestored = true;
+      return super.restore(chunks);
+    }
+  }
+
+  it.each([
+    [/digest\(\) threw Error: no digest/, () => Promise.reject(new Error('no digest'))],
+    [/digest\(\) returned 7/, () => 7],
+    [/digest\(\) returned undefined/, () => undefined],
+    [/after the same commands digest\(\) differs/, () => String(Math.random())],
+    [/digest\(\) differs after restoring/, String],
+  ])('reports %s', async (message, digest) => {
+    const { previous: _, ...options } = base;
+    await expect(underFaults({ ...options, stateMachine: () => new Digested(digest) })).rejects.toMatchObject(
+      {
+        kind: 'digest',
+        message: expect.stringMatching(message),
+      },
+    );
   });
 });
