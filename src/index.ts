@@ -34,6 +34,14 @@ export {
 export type { ReadConsistency, ReadOptions } from './common/requests/read-options.ts';
 export type { ProposeOptions, RequestOptions } from './common/requests/request.ts';
 export type { SessionOutcome, SessionRefusal } from './common/sessions/session-outcome.ts';
+export { Compacted, ForeignCursor } from './common/subscriptions/cursor-errors.ts';
+export type {
+  Cursor,
+  Delivery,
+  KeyRange,
+  SubscribeOptions,
+  Subscription,
+} from './common/subscriptions/subscription.ts';
 export type { GroupOptions, RaftHostOptions } from './host/host-options.ts';
 export { type HostedNode, RaftHost, type RaftHostEvents } from './host/raft-host.ts';
 export {

@@ -22,6 +22,14 @@ export {
 } from '../common/errors.ts';
 export type { ReadConsistency, ReadOptions } from '../common/requests/read-options.ts';
 export type { RequestOptions } from '../common/requests/request.ts';
+export { Compacted, ForeignCursor } from '../common/subscriptions/cursor-errors.ts';
+export type {
+  Cursor,
+  Delivery,
+  KeyRange,
+  SubscribeOptions,
+  Subscription,
+} from '../common/subscriptions/subscription.ts';
 export type { ClientChannel, ClientWelcome, Dial, DialOwner } from '../transport/client-channel.ts';
 export type { TlsOptions } from '../transport/tcp/tls-options.ts';
 export { type Client, connect } from './client.ts';
