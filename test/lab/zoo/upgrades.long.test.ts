@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { firstViolation } from './first-violation.ts';
 import { mutatedBuild } from './mutated-build.ts';
 
-const scenario = (steps: string, cluster = 'hooks: {digest: true}'): string => `
+const scenario = (steps: string, cluster = 'hooks: {digest: true}', calls = ''): string => `
 duration: 2s
 cluster: {election-timeout: 150ms..300ms, heartbeat: 40ms, ${cluster}}
-workload: {clients: 1, keys: 1, operations-per-second: 5, timeout: 300ms}
+workload: {clients: 1, keys: 1, operations-per-second: 5, timeout: 300ms${calls}}
 timeline: [${steps}]
 expect: {recovery-within: 3s}`;
 
@@ -38,6 +38,32 @@ it.each([
     'old-replica-passes-the-activation',
     /its code ends at version 1/,
     scenario(`${deploy('all')}, ${activate}, {at: 1500ms, upgrade: {on: n1, do: deploy, version: 1}}`),
+  ],
+  [
+    'removed-member-blocks-the-upgrade',
+    /has only the members/,
+    scenario(
+      `${deploy('[n1, n2, n3]')}, ${activate}, {at: 1200ms, membership: {remove: n4}}`,
+      'replicas: 4, hooks: {digest: true}',
+    ),
+  ],
+  [
+    'versions-restrict-elections',
+    /n2 received a RequestVote from n1, but stayed/,
+    scenario(
+      `{at: 0ms, transfer-leadership: n1}, {at: 800ms, for: 1s, crash: n2}, ${deploy('n2', '1s')}`,
+      'replicas: 2',
+      ', calls: {per-second: 20, kinds: [pipeline]}',
+    ),
+  ],
+  [
+    'compaction-raises-an-alarm',
+    /no divergence was planted/,
+    scenario(
+      '{at: 100ms, for: 1s, crash: one follower}',
+      'snapshots: {entries: 10, keep-entries: 2}, hooks: {digest: true}',
+      ', calls: {per-second: 5, kinds: [pipeline]}',
+    ),
   ],
 ])('the mutant %s is caught', async (mutant, message, text) => {
   const run = await firstViolation(await mutatedBuild(mutant), text, 3);
