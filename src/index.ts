@@ -25,6 +25,7 @@ export {
   Retired,
   SessionExpired,
   SessionRefused,
+  StateDamaged,
   StateMachineFailed,
   StepDownRefused,
   TooStale,
@@ -77,6 +78,7 @@ export type { Observation, Observer } from './node/observing/observation.ts';
 export type { QuorumStatus } from './node/observing/quorum-status.ts';
 export type { NewcomerStatus, NodeStatus, PeerStatus } from './node/observing/status.ts';
 export type { BootstrapMember, RaftNodeOptions } from './node/options.ts';
+export type { Persistence, StateCommit, StatePosition, StoredState } from './node/persistence/persistence.ts';
 export { RaftNode } from './node/raft-node.ts';
 export type { MembershipOptions } from './node/requests/membership-requests.ts';
 export type { RequestedChange, RequestedMember } from './node/requests/requested-change.ts';

@@ -414,9 +414,19 @@ export class StateMachineFailed extends ErrorWithReason<
   | 'snapshot-lost'
   | 'migrate-failed'
   | 'unsupported-version'
+  | 'persistence-failed'
 > {
   readonly code = 'KONTIKI_STATE_MACHINE_FAILED';
   readonly outcomeKnown = false;
+}
+
+/**
+ * Throw this error from a persistent state machine's `open` if its files are corrupt. Kontiki then discards the
+ * state, and rebuilds it from the latest snapshot and the log.
+ */
+export class StateDamaged extends KontikiError {
+  readonly code = 'KONTIKI_STATE_DAMAGED';
+  readonly outcomeKnown = true;
 }
 
 export { messageOf };

@@ -1,4 +1,5 @@
 import type { Index, Term } from '../raft/log/entry.ts';
+import type { Persistence, StatePosition } from './persistence/persistence.ts';
 import type { TimeAndEvents, TimedHooks } from './time/timed-hooks.ts';
 
 /** The log position of a command. It is identical on every replica, so `apply` may depend on it. */
@@ -19,6 +20,10 @@ export type TimedMeta = ApplyMeta & TimeAndEvents;
 export interface RestoreMeta {
   /** The version that was active when the snapshot was taken. The state must stay in that version. */
   readonly version: number;
+  /** The position of the snapshot. Present only for a persistent state machine, which must store it. */
+  readonly position?: StatePosition;
+  /** The records that replace all stored ones. Present only for a persistent state machine. */
+  readonly records?: ReadonlyMap<string, Uint8Array>;
 }
 
 /**
@@ -46,6 +51,8 @@ export interface StateMachineHooks extends TimedHooks<TimedMeta> {
    * Any error stops the replica.
    */
   migrate?(migration: Migration): void | Promise<void>;
+  /** Declares that the state machine keeps its state on disk, so that a restart does not rebuild it. */
+  readonly persistence?: Persistence;
 }
 
 /** An inclusive range of versions. */
@@ -104,7 +111,10 @@ export interface StateMachine<Command, Result, Query, Answer> {
    * Without this method, a replica that has to restore a snapshot, its own or the leader's, stops with
    * `StateMachineFailed`.
    *
-   * @param meta - Present only if the state machine declares `versions` in its hooks.
+   * A persistent state machine replaces its data, position and records atomically, and only after `chunks` has
+   * ended without an error.
+   *
+   * @param meta - Present only if the state machine declares `versions` or `persistence` in its hooks.
    */
   restore?(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): void | Promise<void>;
   /** The optional hooks. See `StateMachineHooks`. */

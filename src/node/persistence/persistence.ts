@@ -1,0 +1,65 @@
+import type { ClusterId } from '../../raft/identity.ts';
+import type { Index, Term } from '../../raft/log/entry.ts';
+
+/** Identifies the last log entry that a persistent state reflects. */
+export interface StatePosition {
+  readonly index: Index;
+  readonly term: Term;
+  /** The cluster whose log holds the entry. `kontiki restore` and `kontiki recover` create a new cluster. */
+  readonly cluster: ClusterId;
+}
+
+/** What a persistent state machine stores in the same transaction as its own changes. */
+export interface StateCommit {
+  readonly position: StatePosition;
+  /**
+   * The changes to Kontiki's own replicated state, such as client sessions. Bytes replace the record with that
+   * key, and null deletes it, if it exists. Keys are printable ASCII, and the bytes are opaque.
+   */
+  readonly records: ReadonlyMap<string, Uint8Array | null>;
+}
+
+/** The position and records that the last surviving commit or restore left. */
+export interface StoredState {
+  readonly position: StatePosition;
+  /** All records, in any order. Kontiki reads them before it calls any other method. */
+  readonly records: Iterable<readonly [string, Uint8Array]> | AsyncIterable<readonly [string, Uint8Array]>;
+}
+
+/**
+ * The hooks of a state machine that keeps its state on disk: `stateMachine[hooks].persistence`. After a restart,
+ * Kontiki applies only the entries that follow the stored position. An error from any of these methods stops the
+ * replica, except `StateDamaged` from `open`.
+ */
+export interface Persistence {
+  /**
+   * Opens the state. It is called once, before any other method of the state machine.
+   *
+   * @returns null if nothing was ever committed.
+   * @throws StateDamaged if the files are corrupt. Kontiki then discards the state and rebuilds it.
+   */
+  open(): StoredState | null | Promise<StoredState | null>;
+  /**
+   * Atomically stores the position, the records, and every change that the state machine made since the last
+   * commit. It need not sync: a crash may lose the latest commits, but only whole ones, and none before a commit
+   * that survives. Kontiki commits before it calls `query`, `snapshot`, `restore`, `digest` or `sync`.
+   */
+  commit(commit: StateCommit): void | Promise<void>;
+  /** If true, `commit` is called after every entry. By default, it is called once for a batch of entries. */
+  readonly commitEveryEntry?: boolean;
+  /**
+   * Makes every earlier commit and restore durable. Kontiki waits for it before it compacts the log. Later
+   * commands may be applied and committed while it is pending.
+   */
+  sync(): void | Promise<void>;
+  /**
+   * Replaces the data, the position and the records with an empty state that is open. It is also called after
+   * `open` has thrown `StateDamaged`.
+   */
+  discard(): void | Promise<void>;
+  /**
+   * Releases the state, and drops the changes that were not committed. It is called once, however the node ends,
+   * and also if `open` failed.
+   */
+  close(): void | Promise<void>;
+}
