@@ -15,6 +15,8 @@ import { ChunkReader } from './sessions/chunk-reader.ts';
 import { verifiedHead } from './sessions/snapshot-head.ts';
 import type { SnapshotContent } from './snapshots/snapshot-content.ts';
 import type { StateMachine } from './state-machine.ts';
+import { LibraryState } from './tables/library-state.ts';
+import type { LibraryTable } from './tables/library-table.ts';
 import { type Activated, AppliedVersions } from './versions/applied-versions.ts';
 
 /**
@@ -40,6 +42,7 @@ type ApplyingStateMachine<Command, Result> = Pick<
  * applier survives a reopening of the storage.
  */
 export class Applier<Command, Result> {
+  readonly library: LibraryState;
   readonly #stateMachine: ApplyingStateMachine<Command, Result>;
   readonly #codec: CommandCodec<Command>;
   readonly #pending: PendingRequests;
@@ -71,7 +74,9 @@ export class Applier<Command, Result> {
     clock: Pick<Clock, 'now' | 'endOfTurn'>,
     onApplied: (entry: Entry, result: unknown, isRefused: boolean) => void,
     versions: AppliedVersions = new AppliedVersions(),
+    tables: readonly LibraryTable[] = [],
   ) {
+    this.library = new LibraryState(sessions, versions, tables);
     this.#stateMachine = stateMachine;
     this.#codec = codec;
     this.#pending = pending;
@@ -236,10 +241,7 @@ export class Applier<Command, Result> {
     const refusal = this.#versions.refusalOf('the snapshot of entry', index, versions);
     if (refusal !== null) return refusal;
     await this.#stateMachine.restore?.(reader.rest(), ...this.#versions.restoreArguments(versions));
-    return () => {
-      this.#sessions.restore(head);
-      this.#versions.adopt(versions);
-    };
+    return () => this.library.load(head);
   }
 
   /**

@@ -146,9 +146,6 @@ export class NodeParts<Command, Result, Query, Answer> {
     // An async `snapshot()` can read the state at any time before it settles, so applying is paused until
     // then.
     if (isPromiseLike(chunks)) this.applier.holdUntil(chunks);
-    return withSnapshotHead(
-      { ...this.sessions.applied.table.content(), versions: this.versions.active },
-      chunks,
-    );
+    return withSnapshotHead(this.applier.library.freeze(), chunks);
   }
 }

@@ -17,6 +17,7 @@ import type { Entry, Index } from '../raft/log/entry.ts';
  *
  *     magic 4, 3, length of the tables 8 (a double), and for each table in order: table 1, length 8, content
  *     table 0: format 2, state machine version 2, index 8
+ *     any other table, unless it is empty: its rows sorted by key, each: key length 2, length 4, key, bytes
  *
  * Neither is written before the first activation, so until then the cluster can return to an earlier release.
  */
@@ -70,11 +71,12 @@ export function parseActivation(payload: Uint8Array): Versions | null {
   return isActivation && payload.length === RECORD_BYTES ? readVersions(bufferOf(payload), 2) : null;
 }
 
-export function encodeTablesPrefix(versions: ActiveVersions): Uint8Array {
+/** Encodes the prefix up to the end of table 0. The other tables follow it, and take `otherTablesBytes`. */
+export function encodeTablesPrefix(versions: ActiveVersions, otherTablesBytes = 0): Uint8Array {
   const bytes = Buffer.alloc(VERSIONS_PREFIX_BYTES);
   bytes.write(SNAPSHOT_MAGIC, 'latin1');
   bytes.writeUInt8(TABLES_HEAD_VERSION, 4);
-  bytes.writeDoubleLE(VERSIONS_PREFIX_BYTES - HEAD_BYTES, 5);
+  bytes.writeDoubleLE(VERSIONS_PREFIX_BYTES - HEAD_BYTES + otherTablesBytes, 5);
   bytes.writeUInt8(VERSIONS_TABLE, HEAD_BYTES);
   bytes.writeDoubleLE(VERSIONS_PREFIX_BYTES - CONTENT_AT, HEAD_BYTES + 1);
   writeVersions(bytes, CONTENT_AT, versions);

@@ -1,16 +1,9 @@
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import { readIntegerLE } from '../../platform/read-integer.ts';
 import { StorageRefused } from '../../storage/errors.ts';
-import {
-  type ActiveVersions,
-  encodeTablesPrefix,
-  FORMAT_MAX,
-  parseTablesPrefix,
-  SNAPSHOT_MAGIC,
-  TABLES_HEAD_VERSION,
-  VERSIONS_PREFIX_BYTES,
-} from '../../storage/library-format.ts';
+import { type ActiveVersions, SNAPSHOT_MAGIC, TABLES_HEAD_VERSION } from '../../storage/library-format.ts';
 import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
+import { encodePrefix, readPrefix, type TableRows } from '../tables/table-prefix.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 import type { KeptResult, SessionContent, SessionTableContent } from './session-table.ts';
 
@@ -34,6 +27,8 @@ import type { KeptResult, SessionContent, SessionTableContent } from './session-
 export interface SnapshotHead extends SessionTableContent {
   /** Absent, or the initial ones, if no version has been activated. */
   readonly versions?: ActiveVersions;
+  /** The other library tables. An empty table may be absent. */
+  readonly tables?: TableRows;
 }
 
 const VERSIONS = [1, 2];
@@ -109,24 +104,9 @@ export async function verifiedHead(
 export async function readSnapshotHead(reader: ChunkReader, contentBytes: number): Promise<SnapshotHead> {
   const head = await takeHead(reader);
   if (head[4] !== TABLES_HEAD_VERSION) return readSessionTable(head, reader, contentBytes);
-  const rest = await reader.take(VERSIONS_PREFIX_BYTES - HEAD_BYTES);
-  const versions = rest === null ? null : parseTablesPrefix(Buffer.concat([head, rest]));
-  if (versions === null) throw damaged('the active versions before it are invalid');
-  if (versions.format > FORMAT_MAX) {
-    throw new StorageRefused(
-      'other-format',
-      `the snapshot has version ${versions.format} of Kontiki's replicated format, but this release supports only up to ` +
-        `${FORMAT_MAX}. Upgrade this replica.`,
-    );
-  }
-  if (readIntegerLE(head, 5) !== rest?.length)
-    throw damaged('the library tables before it have the wrong length');
-  const sessions = await readSessionTable(
-    await takeHead(reader),
-    reader,
-    contentBytes - VERSIONS_PREFIX_BYTES,
-  );
-  return { ...sessions, versions };
+  const { versions, tables, bytes } = await readPrefix(head, reader, contentBytes);
+  const sessions = await readSessionTable(await takeHead(reader), reader, contentBytes - bytes);
+  return { ...sessions, versions, ...(tables.size > 0 && { tables }) };
 }
 
 async function takeHead(reader: ChunkReader): Promise<Buffer> {
@@ -162,8 +142,8 @@ async function readSessionTable(
 }
 
 function* encodeHead(content: SnapshotHead): Generator<Uint8Array> {
-  const { timeMs, timeStepMaxMs, resultBytesMax, sessions, versions } = content;
-  if (versions !== undefined && versions.index > 0) yield encodeTablesPrefix(versions);
+  const { timeMs, timeStepMaxMs, resultBytesMax, sessions, versions, tables } = content;
+  if (versions !== undefined && versions.index > 0) yield* encodePrefix(versions, tables);
   const head = Buffer.alloc(HEAD_BYTES);
   head.write(SNAPSHOT_MAGIC, 'latin1');
   const hasRefusals = sessions.some(({ results }) => results.some(({ isRefusal }) => isRefusal));

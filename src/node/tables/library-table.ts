@@ -1,0 +1,26 @@
+/** One row of a library table. The key is printable ASCII of at most 1,000 characters. The bytes are never modified. */
+export type Row = readonly [key: string, bytes: Uint8Array];
+
+/** Receives the new bytes of a row, or null if the row was deleted. */
+export type RowListener = (key: string, bytes: Uint8Array | null) => void;
+
+/**
+ * A part of Kontiki's own replicated state, seen as a set of rows. `LibraryState` stores the rows in every
+ * snapshot, where consistency checks also cover them, and in the commits of a persistent state machine.
+ *
+ * Only log entries and `load` may change the rows. A table must have no rows until a format that includes it has
+ * been activated (see `storage/library-format.ts`).
+ */
+export interface LibraryTable {
+  /** From 1 to 255. Table 0 holds the active versions. */
+  readonly number: number;
+  /**
+   * Returns the current rows, in any order. It is called between two entries, so it should only copy references.
+   * The result is iterated once, after later entries may have been applied, and must not reflect them.
+   */
+  freeze(): Iterable<Row>;
+  /** Replaces the content with rows that come in any order, and have been verified. This is not reported as a change. */
+  load(rows: ReadonlyMap<string, Uint8Array>): void;
+  /** Starts reporting every change of a row. It is called only for a persistent state machine, before any entry. */
+  track(onChanged: RowListener): void;
+}
