@@ -79,6 +79,7 @@ export type { QuorumStatus } from './node/observing/quorum-status.ts';
 export type { NewcomerStatus, NodeStatus, PeerStatus } from './node/observing/status.ts';
 export type { BootstrapMember, RaftNodeOptions } from './node/options.ts';
 export type { Persistence, StateCommit, StatePosition, StoredState } from './node/persistence/persistence.ts';
+export type { StateRebuilt } from './node/persistence/stored-state.ts';
 export { RaftNode } from './node/raft-node.ts';
 export type { MembershipOptions } from './node/requests/membership-requests.ts';
 export type { RequestedChange, RequestedMember } from './node/requests/requested-change.ts';
@@ -86,6 +87,7 @@ export { ClientSession, type RetryOptions } from './node/sessions/client-session
 export type { SessionOptions } from './node/sessions/node-sessions.ts';
 export type { SessionSettings } from './node/sessions/session-limits.ts';
 export type { SessionToken } from './node/sessions/session-token.ts';
+export { type ScalingSnapshotPolicyOptions, scalingSnapshotPolicy } from './node/snapshots/scaling-policy.ts';
 export {
   type SnapshotDue,
   type SnapshotPolicy,

@@ -415,6 +415,7 @@ export class StateMachineFailed extends ErrorWithReason<
   | 'migrate-failed'
   | 'unsupported-version'
   | 'persistence-failed'
+  | 'state-mismatch'
 > {
   readonly code = 'KONTIKI_STATE_MACHINE_FAILED';
   readonly outcomeKnown = false;

@@ -124,10 +124,11 @@ export class GroupStorage implements Storage {
   async #openLog(
     instance: SharedInstance,
     record: LogRecord,
-    { onSpace = () => {}, isNew }: Pick<StorageOpenRequest, 'onSpace'> & { readonly isNew?: true },
+    { onSpace = () => {}, coveredIndex, isNew }: StorageOpenRequest & { readonly isNew?: true },
   ): Promise<StorageInstance> {
     const { storage } = instance;
-    const snapshot = await storage.snapshots(record.log).latest();
+    const covered = coveredIndex && { coveredIndex: await coveredIndex(record.clusterId) };
+    const snapshot = await storage.snapshots(record.log).latest(covered);
     // A replica without a cluster id has never voted, so its log can be opened as new. The storage's cluster
     // id is checked too, because a log left by a standalone node has no registry record but belongs to that
     // cluster.

@@ -5,10 +5,11 @@ import type { SessionOutcome } from '../common/sessions/session-outcome.ts';
 import type { Clock } from '../platform/clock.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { isInstance } from '../platform/thrown-value.ts';
-import type { Entry, Index } from '../raft/log/entry.ts';
+import type { Entry, Index, Position } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import { StorageRefused } from '../storage/errors.ts';
 import { initialVersions, isLibraryRecord } from '../storage/library-format.ts';
+import type { PersistentState } from './persistence/persistent-state.ts';
 import type { PendingRequests } from './requests/pending-requests.ts';
 import type { AppliedSessions } from './sessions/applied-sessions.ts';
 import { ChunkReader } from './sessions/chunk-reader.ts';
@@ -43,6 +44,8 @@ type ApplyingStateMachine<Command, Result> = Pick<
  */
 export class Applier<Command, Result> {
   readonly library: LibraryState;
+  /** Set before the first entry is applied, if the state machine keeps its state on disk. */
+  persistent: PersistentState | null = null;
   readonly #stateMachine: ApplyingStateMachine<Command, Result>;
   readonly #codec: CommandCodec<Command>;
   readonly #pending: PendingRequests;
@@ -53,6 +56,8 @@ export class Applier<Command, Result> {
   #appliedIndex: Index = 0;
   #replayIndex: Index = 0;
   #running: Promise<void> = Promise.resolve();
+  /** The latest call to the state machine's `restore`, which `#running` abandons when the applier stops. */
+  #restoring: Promise<unknown> = Promise.resolve();
   /**
    * A promise that pauses the applier: no entry is applied until it resolves. It never rejects. Null while
    * applying is not paused.
@@ -93,10 +98,11 @@ export class Applier<Command, Result> {
 
   /**
    * True while a call to the state machine's `apply` or `restore` is pending, and after one has failed. The
-   * state machine may then be partly updated, so its state corresponds to no log index.
+   * state machine may then be partly updated, so its state corresponds to no log index. Also true while a
+   * persistent state machine has uncommitted changes.
    */
   get midCommand(): boolean {
-    return this.#midCommand || this.#isTorn;
+    return this.#midCommand || this.#isTorn || this.persistent?.isUncommitted === true;
   }
 
   /**
@@ -135,6 +141,18 @@ export class Applier<Command, Result> {
   async idle(): Promise<void> {
     await Promise.race([this.#running, this.#whenStopped]);
     while (this.#held !== null) await this.#held;
+  }
+
+  /** Resolves once no call to the user's state machine is in progress, even if the applier was stopped. */
+  settled(): Promise<unknown> {
+    return Promise.allSettled([this.#running, this.#restoring]);
+  }
+
+  /** Continues after `position`, which the state machine and the library state have reached by other means. */
+  resumeAt({ index, term }: Position): void {
+    this.#isTorn = false;
+    this.#appliedIndex = index;
+    this.#pending.onRestored({ index, term });
   }
 
   /** Pauses applying until the given promise settles and any earlier pause ends, or until the node stops. */
@@ -205,7 +223,12 @@ export class Applier<Command, Result> {
     try {
       // A `restore` that never settles must not prevent the node from closing.
       const stopped = this.#whenStopped.then(() => undefined);
-      adoptHead = await Promise.race([this.#restoreFrom(index, content), stopped]);
+      const restoring = this.#restoreFrom(meta, content);
+      this.#restoring = restoring.then(
+        () => {},
+        () => {},
+      );
+      adoptHead = await Promise.race([restoring, stopped]);
     } catch (cause) {
       if (content.failure !== null) throw content.failure.error;
       if (isInstance(cause, StorageRefused)) throw cause;
@@ -219,12 +242,17 @@ export class Applier<Command, Result> {
     }
     if (this.#stopped || adoptHead === undefined) return;
     // The digest is verified first, so that a corrupt snapshot is not mistaken for one of another version.
-    await content.finish();
+    try {
+      await content.finish();
+    } catch (error) {
+      // A state machine that did not read `chunks` to their end has stored unverified data with a valid position.
+      if (typeof adoptHead === 'function') await this.persistent?.discard();
+      throw error;
+    }
     if (typeof adoptHead !== 'function') throw adoptHead;
     adoptHead();
-    this.#isTorn = false;
-    this.#appliedIndex = index;
-    this.#pending.onRestored({ index, term });
+    if (this.persistent !== null) await this.persistent.afterRestore(index);
+    this.resumeAt(meta);
   }
 
   /**
@@ -234,13 +262,19 @@ export class Applier<Command, Result> {
    * @returns a function that installs the head's tables, or the error to stop with if this replica lacks the
    *   snapshot's versions.
    */
-  async #restoreFrom(index: Index, content: SnapshotContent): Promise<(() => void) | StateMachineFailed> {
+  async #restoreFrom(at: Position, content: SnapshotContent): Promise<(() => void) | StateMachineFailed> {
     const reader = new ChunkReader(content.chunks());
     const head = await verifiedHead(reader, content);
     const { versions = initialVersions } = head;
-    const refusal = this.#versions.refusalOf('the snapshot of entry', index, versions);
+    const refusal = this.#versions.refusalOf('the snapshot of entry', at.index, versions);
     if (refusal !== null) return refusal;
-    await this.#stateMachine.restore?.(reader.rest(), ...this.#versions.restoreArguments(versions));
+    if (this.persistent === null) {
+      await this.#stateMachine.restore?.(reader.rest(), ...this.#versions.restoreArguments(versions));
+    } else {
+      const meta = await this.persistent.beforeRestore(at, head);
+      // The state machine of a stopped node is closed.
+      if (!this.#stopped) await this.#stateMachine.restore?.(reader.rest(), meta);
+    }
     return () => this.library.load(head);
   }
 
@@ -261,13 +295,31 @@ export class Applier<Command, Result> {
           `entry ${entry.index} is out of order: the last applied entry is ${this.#appliedIndex}`,
         );
       }
-      const outcome = this.#applyEntry(entry);
+      const isLast = position === entries.length - 1;
+      const outcome =
+        this.persistent === null
+          ? this.#applyEntry(entry)
+          : this.#applyAndCommit(this.persistent, entry, isLast ? Number.NEGATIVE_INFINITY : beganAt);
       if (isPromiseLike(outcome)) return this.#afterCommand(outcome, { entries, position, entry, beganAt });
       this.#finishEntry(entry, outcome);
-      const isLast = position === entries.length - 1;
-      if (!isLast && this.#clock.now() - beganAt >= APPLY_SLICE_MS)
-        return this.#applyAtEndOfTurn(entries, position + 1);
+      if (!isLast && this.#mustYield(beganAt)) return this.#applyAtEndOfTurn(entries, position + 1);
     }
+  }
+
+  /** The applier yields only after a commit, so that a persistent state can be read in the meantime. */
+  #mustYield(beganAt: number): boolean {
+    return this.persistent?.isUncommitted !== true && this.#clock.now() - beganAt >= APPLY_SLICE_MS;
+  }
+
+  /** Applies an entry to a persistent state machine, and commits if the time slice that began at `beganAt` is over. */
+  #applyAndCommit(persistent: PersistentState, entry: Entry, beganAt: number): Outcome | Promise<Outcome> {
+    const commit = (outcome: Outcome): Outcome | Promise<Outcome> => {
+      const committing = persistent.afterEntry(entry, this.#clock.now() - beganAt >= APPLY_SLICE_MS);
+      return committing === undefined ? outcome : committing.then(() => outcome);
+    };
+    persistent.beforeEntry();
+    const outcome = this.#applyEntry(entry);
+    return isPromiseLike(outcome) ? outcome.then(commit) : commit(outcome);
   }
 
   /**
@@ -289,11 +341,13 @@ export class Applier<Command, Result> {
         this.#midCommand = false;
         this.#finishEntry(entry, settled);
         const isLast = position === entries.length - 1;
-        if (!isLast && this.#clock.now() - beganAt >= APPLY_SLICE_MS)
-          return this.#applyAtEndOfTurn(entries, position + 1);
+        if (!isLast && this.#mustYield(beganAt)) return this.#applyAtEndOfTurn(entries, position + 1);
         return this.#applyFrom(entries, position + 1, beganAt);
       },
-      (error: unknown) => Promise.reject(isLibraryRecord(entry) ? error : applyFailed(entry, error)),
+      (error: unknown) => {
+        const isCommitError = isInstance(error, StateMachineFailed) && error.reason === 'persistence-failed';
+        throw isCommitError || isLibraryRecord(entry) ? error : applyFailed(entry, error);
+      },
     );
   }
 

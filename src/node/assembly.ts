@@ -15,6 +15,7 @@ import { Instruments } from './observing/instruments.ts';
 import { observedStateMachine } from './observing/observed-state-machine.ts';
 import { ObservedStorage } from './observing/observed-storage.ts';
 import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
+import { PersistentState } from './persistence/persistent-state.ts';
 import { Replica, type ReplicaSettings } from './replica.ts';
 import { LeadershipRequests } from './requests/leadership-requests.ts';
 import { MembershipRequests } from './requests/membership-requests.ts';
@@ -23,6 +24,7 @@ import { ProposalQueue } from './requests/proposal-queue.ts';
 import { ReadQueue } from './requests/read-queue.ts';
 import { NodeSessions } from './sessions/node-sessions.ts';
 import { withSnapshotHead } from './sessions/snapshot-head.ts';
+import { scalingSnapshotPolicy } from './snapshots/scaling-policy.ts';
 import { snapshotPolicy } from './snapshots/snapshot-policy.ts';
 import { SnapshotTaker } from './snapshots/snapshot-taker.ts';
 import { hooks, type StateMachine } from './state-machine.ts';
@@ -122,9 +124,15 @@ export class NodeParts<Command, Result, Query, Answer> {
       },
       this.versions,
     );
+    const persistence = stateMachine[hooks]?.persistence;
+    if (persistence !== undefined) {
+      this.applier.persistent = new PersistentState(persistence, this.applier.library, (applied) =>
+        this.taker.isWantedAfter(applied),
+      );
+    }
     this.taker = new SnapshotTaker(
       stateMachine.snapshot === undefined ? null : () => this.#snapshotOf(stateMachine),
-      options.snapshots ?? snapshotPolicy(),
+      options.snapshots ?? (persistence === undefined ? snapshotPolicy() : scalingSnapshotPolicy()),
       // A state machine that lacks the active version could not restore a snapshot of it.
       () => ({
         index: this.applier.appliedIndex,
@@ -146,6 +154,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     // An async `snapshot()` can read the state at any time before it settles, so applying is paused until
     // then.
     if (isPromiseLike(chunks)) this.applier.holdUntil(chunks);
-    return withSnapshotHead(this.applier.library.freeze(), chunks);
+    const whole = withSnapshotHead(this.applier.library.freeze(), chunks);
+    return this.applier.persistent?.syncAfter(whole, (error) => this.lifecycle.stop(error)) ?? whole;
   }
 }

@@ -1,7 +1,14 @@
 import { Retired, StateMachineFailed } from '../common/errors.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
-import { type GroupId, type Incarnation, type ReplicaId, sameMember } from '../raft/identity.ts';
+import {
+  type ClusterId,
+  type GroupId,
+  type Incarnation,
+  type ReplicaId,
+  sameMember,
+} from '../raft/identity.ts';
+import type { Index, Position } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import { emptyConfiguration } from '../raft/membership/configuration.ts';
 import type { Envelope } from '../raft/message.ts';
@@ -23,7 +30,7 @@ import type { Applier } from './applier.ts';
 import type { Emit } from './observing/events.ts';
 import type { Observation } from './observing/observation.ts';
 import { SnapshotContent } from './snapshots/snapshot-content.ts';
-import { openStorage, type RejoinSettings } from './storage/lost-storage.ts';
+import { namesOthers, openStorage, type RejoinSettings } from './storage/lost-storage.ts';
 
 /**
  * One opening of the storage, and the Raft core built on it. `self.boot` is the boot number, which counts the
@@ -40,6 +47,8 @@ export interface Boot {
    * was needed.
    */
   readonly restoredFrom: SnapshotMeta | null;
+  /** The stored position from which a persistent state machine continues. Only the first boot can have one. */
+  readonly resumedAt?: Position | null;
 }
 
 /**
@@ -88,12 +97,18 @@ export interface BootSettings extends RejoinSettings {
   readonly onSpace?: (space: StorageSpace) => void;
 }
 
+type BootApplier = Pick<Applier<unknown, unknown>, 'appliedIndex' | 'isTorn' | 'restore' | 'replayTo'> &
+  Partial<Pick<Applier<unknown, unknown>, 'persistent' | 'resumeAt'>>;
+
 /**
  * Opens the storage, brings the state machine up to at least the latest snapshot, and creates a Raft core.
  *
  * When the storage is reopened, the state machine is already running. It is restored only if the snapshot is
  * ahead of it, or if an earlier restore was left incomplete. In the latter case any snapshot will do, because
  * the log holds the entries after it.
+ *
+ * A persistent state machine is opened only once the storage is locked, so that a second process on the same
+ * directories cannot touch its files. Its state is changed only after every reason to refuse the storage is ruled out.
  *
  * If this function throws, the storage is left closed.
  *
@@ -106,12 +121,18 @@ export interface BootSettings extends RejoinSettings {
 export async function openBoot(
   storage: Storage,
   settings: BootSettings,
-  applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'isTorn' | 'restore' | 'replayTo'>,
+  applier: BootApplier,
   forget: Incarnation | null,
 ): Promise<Boot> {
   const { id, onSpace } = settings;
+  const { persistent = null } = applier;
+  const coveredIndex = async (cluster: ClusterId | null): Promise<Index> => {
+    if (persistent?.hasResumed === false) return persistent.storedIndex(cluster);
+    return applier.isTorn ? 0 : applier.appliedIndex;
+  };
   const request = {
     id,
+    ...(persistent === null ? {} : { coveredIndex }),
     ...(forget === null ? {} : { forget }),
     ...(onSpace === undefined ? {} : { onSpace }),
   };
@@ -122,7 +143,10 @@ export async function openBoot(
     }
     await refuseHostedLog(instance, settings.group);
     const snapshots = instance.snapshots(settings.group);
-    const snapshot = await snapshots.latest();
+    persistent?.use(instance);
+    const snapshot = await (persistent === null
+      ? snapshots.latest()
+      : snapshots.latest({ coveredIndex: await coveredIndex(instance.identity.clusterId) }));
     const log = await instance.openLog(settings.group, { snapshot });
     refuseStateOfQuarantinedStorage(instance.identity, log.recovered, snapshot, applier);
     refuseGap(settings, log.recovered.floor.index, snapshot);
@@ -132,6 +156,11 @@ export async function openBoot(
     // Reads wait for the committed position even if a damaged log lacks it: the cluster has those entries, and
     // any earlier state would be a step back. A state machine that is already running needs no replay.
     if (applier.appliedIndex === 0) applier.replayTo(log.recovered.committed?.index ?? 0);
+    const resumedAt =
+      persistent?.hasResumed === false
+        ? await persistent.resume(snapshot?.index ?? 0, !namesOthers(settings))
+        : null;
+    if (resumedAt !== null) applier.resumeAt?.(resumedAt);
     const isBehind = snapshot !== null && (applier.isTorn || applier.appliedIndex < snapshot.index);
     if (isBehind) {
       await applier.restore(
@@ -152,7 +181,8 @@ export async function openBoot(
       },
       settings.random,
     );
-    return { self, instance, log, snapshots, core, restoredFrom: isBehind ? snapshot : null };
+    persistent?.confirm(core.state);
+    return { self, instance, log, snapshots, core, restoredFrom: isBehind ? snapshot : null, resumedAt };
   } catch (error) {
     await instance.close().catch(() => {});
     throw error;

@@ -4,7 +4,7 @@ import { positionToSave } from '../raft/log/committed-position.ts';
 import type { Entry, Index } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import type { WriteRequest } from '../storage/contract.ts';
-import { EntriesGone, SnapshotDamaged } from '../storage/errors.ts';
+import { EntriesGone, SnapshotDamaged, SnapshotMismatch } from '../storage/errors.ts';
 import type { Applier } from './applier.ts';
 import type { Boot, BootActions } from './boot.ts';
 import type { Consistency } from './consistency/consistency.ts';
@@ -16,7 +16,7 @@ import { type StallLimits, StallWatch } from './storage/stall-watch.ts';
 export interface EffectRunnerParts {
   readonly applier: Applier<unknown, unknown>;
   readonly taker: SnapshotTaker;
-  readonly consistency: Pick<Consistency, 'onSnapshotTaken' | 'onRestored'>;
+  readonly consistency: Pick<Consistency, 'onSnapshotTaken' | 'onRestored' | 'monitor'>;
 }
 
 /**
@@ -72,9 +72,13 @@ export class EffectRunner {
   }
 
   begin(): void {
-    const { core, snapshots, restoredFrom, instance } = this.#boot;
+    const { core, snapshots, restoredFrom, resumedAt = null, instance } = this.#boot;
     instance.failed.then((error) => this.#actions.storageFailed(error));
     if (restoredFrom !== null) this.#onRestored(restoredFrom);
+    if (resumedAt !== null) {
+      this.#taker.onResumed(resumedAt.index, core.state.snapshot?.index ?? 0);
+      this.#consistency.monitor.onResumed(resumedAt);
+    }
     this.#taker.begin({
       snapshots,
       core,
@@ -86,16 +90,48 @@ export class EffectRunner {
       },
       storageFailed: this.#actions.storageFailed,
     });
-    // Report a snapshot found at startup to the Raft core, so that the log is compacted now. Otherwise, after
-    // a crash between storing a snapshot and compacting, the old entries would stay until the next snapshot.
     const { snapshot } = core.state;
     if (snapshot === null) return;
-    this.#actions.input((now) => core.snapshotTaken(now, snapshot, this.#taker.keepFrom(snapshot.index)));
+    if (this.#applier.persistent === null || restoredFrom !== null) this.#compactTo(snapshot);
+    else this.#verifyAndCompactTo(snapshot).catch(this.#actions.stop);
+  }
+
+  /**
+   * Reports a snapshot found at startup to the Raft core, so that the log is compacted now. Otherwise, after a
+   * crash between storing a snapshot and compacting, the old entries would stay until the next snapshot.
+   */
+  #compactTo(snapshot: SnapshotMeta): void {
+    this.#actions.input((now, core) =>
+      core.snapshotTaken(now, snapshot, this.#taker.keepFrom(snapshot.index)),
+    );
+  }
+
+  /**
+   * Verifies a snapshot that a persistent state machine did not need, so that the storage has not read it yet. The
+   * first read of its content does that. A damaged snapshot is replaced, and the log is not compacted for it.
+   */
+  async #verifyAndCompactTo(snapshot: SnapshotMeta): Promise<void> {
+    try {
+      await this.#boot.snapshots.read(snapshot, { offset: 0, length: 1 });
+    } catch (error) {
+      if (this.#actions.isOver() || error instanceof SnapshotMismatch) return;
+      if (error instanceof SnapshotDamaged) this.#onDamaged(snapshot, error);
+      else this.#actions.storageFailed(error);
+      return;
+    }
+    if (this.#actions.isOver()) return;
+    await this.#applier.persistent?.sync();
+    if (this.#boot.core.state.snapshot === snapshot) this.#compactTo(snapshot);
   }
 
   /** Saves the committed position if it has advanced. Called after each batch of the core's effects. */
   afterDrain(): void {
-    this.#saveCommitted(this.#boot.core.state.durable.index);
+    const { state } = this.#boot.core;
+    this.#saveCommitted(state.durable.index);
+    this.#applier.persistent?.confirm(state);
+    // The event is delayed until here, because no listener can be attached while the node opens.
+    const rebuilt = this.#applier.persistent?.takeRebuilt() ?? null;
+    if (rebuilt !== null) this.#actions.emit('state-rebuilt', rebuilt);
   }
 
   /** Cancels the work in progress. Called when the storage is closed or has failed. */
@@ -225,6 +261,7 @@ export class EffectRunner {
   }
 
   #apply({ from, to }: ApplyEffect): void {
+    this.#applier.persistent?.confirm(this.#boot.core.state);
     const cached = this.#boot.core.cachedEntries(from, to);
     if (cached === null) {
       this.#applyFromStorage(from, to);

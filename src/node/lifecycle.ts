@@ -43,6 +43,16 @@ export class Lifecycle {
   }
 
   async open(): Promise<void> {
+    try {
+      await this.#openFirstBoot();
+    } catch (error) {
+      const closing = this.#closeStateMachine();
+      if (closing !== undefined) await unsettledAfter(this.#settings.clock, CLOSE_WITHIN_MS, { closing });
+      throw error;
+    }
+  }
+
+  async #openFirstBoot(): Promise<void> {
     const { transport, storage } = this.#settings;
     const boot = await openBoot(storage, this.#settings, this.#parts.applier, null);
     try {
@@ -194,19 +204,30 @@ export class Lifecycle {
     // Stop reopening immediately. A storage opened after this point would never be closed.
     this.#reopener.stop();
     // A failure or hang during closing cannot lose data, because every write that resolved is durable.
+    const stateMachine = this.#closeStateMachine();
     const leftBehind = await unsettledAfter(this.#settings.clock, CLOSE_WITHIN_MS, {
       transport: this.#settings.transport.close(),
-      storage: this.#closeStorage(boot),
+      storage: this.#closeStorage(boot, stateMachine),
     });
     this.#parts.emit('stopped', { error: cause, leftBehind });
   }
 
-  async #closeStorage(boot: Boot | null): Promise<void> {
+  #closeStateMachine(): Promise<void> | undefined {
+    const { applier } = this.#parts;
+    return applier.persistent?.close(this.#settings.clock, () => applier.settled());
+  }
+
+  /** A persistent state machine counts as storage: the promise settles only when it has closed too. */
+  async #closeStorage(boot: Boot | null, stateMachine: Promise<void> | undefined): Promise<void> {
     // A `storage-failed` listener may close the node just before the storage starts to reopen. Yield first,
     // so that `#reopening` is set by the time it is awaited below.
     await Promise.resolve();
-    await this.#reopening;
-    await boot?.instance.close();
+    try {
+      await this.#reopening;
+      await boot?.instance.close();
+    } finally {
+      if (stateMachine !== undefined) await stateMachine;
+    }
   }
 }
 

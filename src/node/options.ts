@@ -67,7 +67,7 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
   readonly metadata?: Readonly<Record<string, string>> | undefined;
   /**
    * Decides when to take snapshots and how many log entries to retain behind them. Default:
-   * `snapshotPolicy()`.
+   * `snapshotPolicy()`, or `scalingSnapshotPolicy()` for a persistent state machine.
    */
   readonly snapshots?: SnapshotPolicy | undefined;
   /**

@@ -49,6 +49,11 @@ export interface StorageOpenRequest {
    * refuses or fails as a whole.
    */
   readonly isShared?: true;
+  /**
+   * Returns the `coveredIndex` for `SnapshotStorage.latest`, given the cluster that the storage belongs to. Only a
+   * storage that calls `latest` while it opens has a use for it, and must hold its lock by then.
+   */
+  readonly coveredIndex?: (cluster: ClusterId | null) => Promise<Index>;
 }
 
 /** One measurement of the free disk space available to a storage. */
@@ -318,8 +323,12 @@ export interface SnapshotStorage {
   /**
    * Returns the newest snapshot. The log may end before it or have a different term at its index, if a crash
    * happened before the matching compaction point was written.
+   *
+   * @param options.coveredIndex - The caller already has the state up to this index, so a snapshot that is not
+   *   beyond it may be returned unverified. `read` must then verify all of it before it returns any content. A
+   *   storage may ignore this option.
    */
-  latest(): Promise<SnapshotMeta | null>;
+  latest(options?: { readonly coveredIndex: Index }): Promise<SnapshotMeta | null>;
   /**
    * Reads a byte range of a snapshot, clamped to the end of its content. Concurrent reads are allowed.
    *

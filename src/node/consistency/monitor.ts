@@ -1,6 +1,6 @@
 import type { TimerHandle } from '../../platform/clock.ts';
 import type { MemberId } from '../../raft/identity.ts';
-import type { Entry, Index, Term } from '../../raft/log/entry.ts';
+import type { Entry, Index, Position, Term } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import { Comparison, type Peer, type Report } from './comparison.ts';
@@ -92,9 +92,14 @@ export class Monitor {
 
   /** @param source - The member that sent the snapshot, or null if it was found in the storage. */
   onRestored(meta: SnapshotMeta, source: MemberId | null): void {
-    this.#startRun(meta.index, source);
-    this.#lastTerm = meta.term;
+    this.onResumed(meta, source);
     this.fingerprinter.onSnapshot(this.comparison.own, meta);
+  }
+
+  /** Called when the state is that of `position` without having applied the entries, as a persistent one can be. */
+  onResumed({ index, term }: Position, source: MemberId | null = null): void {
+    this.#startRun(index, source);
+    this.#lastTerm = term;
     this.#updateSoon();
     this.#arm();
   }

@@ -9,6 +9,7 @@ import type { ActiveVersions } from '../../storage/library-format.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
 import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
 import type { ConsistencyStatus, StateRepaired } from '../consistency/verdict.ts';
+import type { StateRebuilt } from '../persistence/stored-state.ts';
 
 /** The payload of a core event: the event without its `kind`. */
 type CoreEventPayload<Kind extends RaftEvent['kind']> = Omit<
@@ -56,13 +57,16 @@ export interface RaftNodeEvents {
     { readonly index: Index; readonly origin: 'taken' | 'received'; readonly error: unknown },
   ];
   /**
-   * The leader found its latest snapshot corrupt or incomplete on disk when it was about to send it. If
+   * The latest snapshot was found corrupt or incomplete on disk, when the leader was about to send it or when it
+   * was verified after a persistent state machine's restart. If
    * `isReplaced` is true, a new snapshot is taken. Otherwise the state machine has no `snapshot()`, and a
    * follower that needs one must wait for another leader.
    */
   'snapshot-damaged': [
     { readonly index: Index; readonly term: Term; readonly error: unknown; readonly isReplaced: boolean },
   ];
+  /** A persistent state machine's stored state could not be used when the node opened, so it is rebuilt. */
+  'state-rebuilt': [StateRebuilt];
   /** A snapshot from the leader replaced the log up to `index`. */
   'snapshot-installed': [CoreEventPayload<'snapshot-installed'>];
   /** Reports the progress of sending a snapshot to a peer. Emitted on the leader. */

@@ -75,6 +75,9 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
         : 'the latest snapshot is damaged, and the state machine has no snapshot(): followers that need one wait for another leader',
     ),
   );
+  node.on('state-rebuilt', ({ why, ...event }) =>
+    logger.warn(event, `rebuilding the state machine, because ${why}`),
+  );
   node.on('snapshot-installed', (event) => logger.info(event, 'installed a snapshot from the leader'));
   node.on('snapshot-transfer', (event) =>
     logger.info(event, `sending a snapshot to ${event.peer}: ${event.phase}`),

@@ -6,12 +6,8 @@ import { parseSessionRecord } from '../../common/sessions/session-record.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import { asError, messageOf } from '../../platform/thrown-value.ts';
 import type { Index, SessionEntry } from '../../raft/log/entry.ts';
-import {
-  type KeptAnswer,
-  type SessionCounts,
-  SessionTable,
-  type SessionTableContent,
-} from './session-table.ts';
+import type { KeptAnswer, SessionChanges, SessionTableContent } from './session-content.ts';
+import { type SessionCounts, SessionTable } from './session-table.ts';
 
 /**
  * Holds the table of client sessions and keeps it in step with the state machine: both advance entry by
@@ -44,7 +40,7 @@ export class AppliedSessions {
   /** A read-only view of the live session table. */
   get table(): Pick<
     SessionTable,
-    'size' | 'timeMs' | 'timeStepMaxMs' | 'nextExpiryMs' | 'resultBytes' | 'content'
+    'size' | 'timeMs' | 'timeStepMaxMs' | 'nextExpiryMs' | 'resultBytes' | 'resultBytesMax' | 'content'
   > {
     return this.#table;
   }
@@ -112,6 +108,13 @@ export class AppliedSessions {
 
   /** Replaces the table with that of a snapshot, once the state machine is restored and the digest verified. */
   restore(content: SessionTableContent): void {
+    const { changes } = this.#table;
     this.#table = SessionTable.restored(content, this.counts);
+    this.#table.changes = changes;
+  }
+
+  /** Starts reporting every change that an entry makes to the table. */
+  track(changes: SessionChanges): void {
+    this.#table.changes = changes;
   }
 }

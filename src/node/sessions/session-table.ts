@@ -8,6 +8,7 @@ import type {
   SessionRecord,
 } from '../../common/sessions/session-record.ts';
 import type { Index } from '../../raft/log/entry.ts';
+import type { KeptAnswer, KeptResult, SessionChanges, SessionTableContent } from './session-content.ts';
 
 /**
  * The session table's decision on an entry: either its final outcome, or a command to execute now. After
@@ -30,47 +31,6 @@ export interface SessionCounts {
   repeated: number;
 }
 
-/** An immutable copy of the session table as plain data, with the least recently active session first. */
-export interface SessionTableContent {
-  readonly timeMs: number;
-  readonly timeStepMaxMs: number;
-  readonly resultBytesMax: number;
-  readonly sessions: readonly SessionContent[];
-}
-
-export interface SessionContent {
-  readonly id: SessionId;
-  readonly timeoutMs: number;
-  readonly window: number;
-  readonly lastActiveMs: number;
-  readonly lowestUnanswered: number;
-  /** The stored results, in the order in which their commands were executed. */
-  readonly results: readonly KeptResult[];
-}
-
-export interface KeptAnswer {
-  /**
-   * The encoded result, or null if it was never stored or has been dropped. The command is known to have been
-   * executed either way.
-   */
-  readonly bytes: Uint8Array | null;
-  /**
-   * True if the state machine refused the command, so that the bytes encode a refusal rather than a result.
-   */
-  readonly isRefusal: boolean;
-  /**
-   * True if the bytes only approximate the result. This is not saved in snapshots, so only a replica that
-   * executed the command knows it.
-   */
-  readonly isLoose?: boolean;
-}
-
-export interface KeptResult extends KeptAnswer {
-  readonly sequence: number;
-  /** The index of the entry that executed the command. */
-  readonly index: Index;
-}
-
 interface Session {
   readonly id: SessionId;
   readonly timeoutMs: number;
@@ -85,6 +45,8 @@ interface Session {
 }
 
 interface HeldResult extends KeptResult {
+  /** The index of the entry that opened the result's session. */
+  readonly session: Index;
   bytes: Uint8Array | null;
   isRefusal: boolean;
   /**
@@ -116,6 +78,8 @@ interface HeldResult extends KeptResult {
  * `resultBytesMax` bytes of results in total.
  */
 export class SessionTable {
+  /** Null unless a persistent state machine stores the table. */
+  changes: SessionChanges | null = null;
   readonly #counts: SessionCounts;
   /**
    * The sessions, least recently active first. The key is the log index of the entry that opened the session.
@@ -155,7 +119,15 @@ export class SessionTable {
       const session: Session = { ...one, results: new RenewedMap() };
       table.#sessions.set(one.id.index, session);
       for (const { sequence, index, bytes, isRefusal } of results) {
-        const result = { sequence, index, bytes, isRefusal, isLoose: false, listNode: null };
+        const result = {
+          session: one.id.index,
+          sequence,
+          index,
+          bytes,
+          isRefusal,
+          isLoose: false,
+          listNode: null,
+        };
         session.results.set(sequence, result);
         all.push(result);
       }
@@ -188,6 +160,11 @@ export class SessionTable {
   /** No session expires until the session clock has passed this time. */
   get nextExpiryMs(): number {
     return this.#nextExpiryMs;
+  }
+
+  /** The limit on `resultBytes`, which the latest session to open has set. */
+  get resultBytesMax(): number {
+    return this.#resultBytesMax;
   }
 
   /** The total size of the stored results. */
@@ -268,6 +245,7 @@ export class SessionTable {
     };
     this.#sessions.set(index, session);
     this.#latest = session;
+    this.changes?.sessionChanged(session, index);
     if (expiryOf(session) < this.#nextExpiryMs) this.#nextExpiryMs = expiryOf(session);
     for (const oldest of this.#sessions.values()) {
       if (this.#sessions.size <= sessionsMax) break;
@@ -289,6 +267,7 @@ export class SessionTable {
     const session = this.#find(id);
     if (session === undefined) return gone(id);
     this.#touch(session);
+    this.changes?.sessionChanged(session, index);
     this.#acknowledge(session, lowestUnanswered);
     if (sequence < session.lowestUnanswered) {
       const why = `sequence ${sequence} was already acknowledged, like every sequence below ${session.lowestUnanswered}`;
@@ -304,7 +283,15 @@ export class SessionTable {
       kind: 'execute',
       command,
       keep: ({ bytes, isRefusal, isLoose = false }) =>
-        this.#keep(session, { sequence, index, bytes, isRefusal, isLoose, listNode: null }),
+        this.#keep(session, {
+          session: id.index,
+          sequence,
+          index,
+          bytes,
+          isRefusal,
+          isLoose,
+          listNode: null,
+        }),
     };
   }
 
@@ -357,6 +344,7 @@ export class SessionTable {
    */
   #keep(session: Session, result: HeldResult): void {
     session.results.set(result.sequence, result);
+    this.changes?.resultChanged(result);
     this.#track(result);
     if (result.bytes === null || result.bytes.length > this.#resultBytesMax) this.#dropBytes(result);
     this.#enforceResultLimit();
@@ -383,17 +371,20 @@ export class SessionTable {
     result.listNode = null;
     result.bytes = null;
     result.isRefusal = false;
+    this.changes?.resultChanged(result);
   }
 
   #remove(session: Session): void {
     for (const result of session.results.values()) this.#deleteResult(session, result);
     this.#sessions.delete(session.id.index);
     if (session === this.#latest) this.#latest = null;
+    this.changes?.sessionRemoved(session.id.index);
   }
 
   #deleteResult(session: Session, result: HeldResult): void {
     session.results.delete(result.sequence);
     this.#dropBytes(result);
+    this.changes?.resultRemoved(result.index);
   }
 
   #earliestExpiry(): number {

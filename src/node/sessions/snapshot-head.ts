@@ -5,7 +5,7 @@ import { type ActiveVersions, SNAPSHOT_MAGIC, TABLES_HEAD_VERSION } from '../../
 import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
 import { encodePrefix, readPrefix, type TableRows } from '../tables/table-prefix.ts';
 import type { ChunkReader } from './chunk-reader.ts';
-import type { KeptResult, SessionContent, SessionTableContent } from './session-table.ts';
+import type { KeptResult, SessionContent, SessionTableContent } from './session-content.ts';
 
 /**
  * Every snapshot starts with a header that holds the session table, followed by the chunks of the user's

@@ -32,6 +32,12 @@ export interface SnapshotDue {
    * are counted.
    */
   readonly bytesSince: number;
+  /** The size in the log of the entry that was just applied. A node always sets this field and the next two. */
+  readonly entryBytes?: number;
+  /** The size of the latest snapshot, or 0 if there is none. */
+  readonly snapshotBytes?: number;
+  /** True while a snapshot is being written. */
+  readonly isWriting?: boolean;
 }
 
 export interface SnapshotPolicyOptions {
@@ -57,19 +63,20 @@ export function snapshotPolicy(
   options: SnapshotPolicyOptions = {},
 ): SnapshotPolicy & { readonly keepEntries: number } {
   const { entries = 10_000, bytes = 64 * 1024 * 1024, keepEntries = KEEP_ENTRIES } = options;
-  const problems = unknownOptions(options, ['entries', 'bytes', 'keepEntries']);
-  for (const [name, value, minimum] of [
-    ['entries', entries, 1],
-    ['bytes', bytes, 1],
-    ['keepEntries', keepEntries, 0],
-  ] as const) {
-    if (!Number.isSafeInteger(value) || value < minimum) {
-      problems.push(`${name}: expected an integer, at least ${minimum}, found ${formatValue(value)}`);
-    }
-  }
+  const problems = [
+    ...unknownOptions(options, ['entries', 'bytes', 'keepEntries']),
+    ...integerProblems('entries', entries, 1),
+    ...integerProblems('bytes', bytes, 1),
+    ...integerProblems('keepEntries', keepEntries, 0),
+  ];
   if (problems.length > 0) throw new InvalidOptions(problems);
   return {
     keepEntries,
     due: ({ index, bytesSince }) => index % entries === 0 || bytesSince >= bytes,
   };
+}
+
+export function integerProblems(name: string, value: number, minimum: number): string[] {
+  if (Number.isSafeInteger(value) && value >= minimum) return [];
+  return [`${name}: expected an integer, at least ${minimum}, found ${formatValue(value)}`];
 }

@@ -65,6 +65,10 @@ export class SnapshotTaker {
   /** The index of the last snapshot that was started or installed. */
   #sinceIndex: Index = 0;
   #bytesSince = 0;
+  /** True if `#bytesSince` lacks the entries that a persistent state machine applied before a restart. */
+  #hasUncountedBytes = false;
+  /** True if `isWantedAfter` has already shown the entry that is being applied to the policy. */
+  #isCounted = false;
 
   /**
    * @param snapshot - The state machine's `snapshot()`, or null if it has none, in which case no snapshot is
@@ -89,7 +93,7 @@ export class SnapshotTaker {
 
   begin(boot: SnapshotTakerBoot): void {
     this.#boot = boot;
-    // Opening the storage verified the latest snapshot in full, so cancel any pending replacement of a
+    // Each opening of the storage verifies the latest snapshot in full, so cancel any pending replacement of a
     // snapshot that was reported as damaged.
     this.#replaces = false;
     this.#takeIfPossible();
@@ -118,16 +122,46 @@ export class SnapshotTaker {
   /** Called after each entry is applied and before the next one starts. */
   onApplied(entry: Entry): void {
     if (this.#snapshot === null) return;
+    if (!this.#isCounted) this.#count(entry);
+    this.#isCounted = false;
+    this.#takeIfPossible();
+  }
+
+  /**
+   * Returns whether `onApplied` may take a snapshot when it is next called, with this entry. A persistent state
+   * machine must commit before that.
+   */
+  isWantedAfter(entry: Entry): boolean {
+    if (this.#snapshot === null) return false;
+    this.#count(entry);
+    this.#isCounted = true;
+    return (this.#isDue || this.#waiters.length > 0) && this.#writing === null && !this.#isPaused;
+  }
+
+  /** Called when a persistent state machine has opened at `index`, which is not before the latest snapshot. */
+  onResumed(index: Index, snapshotIndex: Index): void {
+    this.#sinceIndex = snapshotIndex;
+    this.#hasUncountedBytes = index > snapshotIndex;
+  }
+
+  #count(entry: Entry): void {
     const { index } = entry;
-    this.#bytesSince += entryBytes(entry);
+    const bytes = entryBytes(entry);
+    this.#bytesSince += bytes;
     try {
-      const at = { index, entriesSince: index - this.#sinceIndex, bytesSince: this.#bytesSince };
+      const at = {
+        index,
+        entriesSince: index - this.#sinceIndex,
+        bytesSince: this.#bytesSince,
+        entryBytes: bytes,
+        snapshotBytes: this.#boot?.core.state.snapshot?.size ?? 0,
+        isWriting: this.#writing !== null,
+      };
       if (this.#policy.due(at)) this.#isDue = true;
     } catch (error) {
       this.#failed(index, error);
     }
     if (this.#retryAt !== null && index >= this.#retryAt) this.#isDue = true;
-    this.#takeIfPossible();
   }
 
   /**
@@ -160,6 +194,7 @@ export class SnapshotTaker {
   onRestored(meta: SnapshotMeta): void {
     this.#sinceIndex = meta.index;
     this.#bytesSince = 0;
+    this.#hasUncountedBytes = false;
     this.#isDue = false;
     this.#replaces = false;
     this.#resetFailures();
@@ -169,11 +204,11 @@ export class SnapshotTaker {
   /**
    * Takes a snapshot to free space on a nearly full disk, by letting the log be compacted. It does so only if
    * the entries applied since the previous snapshot take more bytes than that snapshot, and the free space is
-   * at least twice that snapshot's size.
+   * at least twice that snapshot's size. If the size of those entries is unknown, it tries once.
    */
   freeSpace(freeBytes: number): void {
     const size = this.#boot?.core.state.snapshot?.size ?? Number.POSITIVE_INFINITY;
-    if (size >= this.#bytesSince || 2 * size > freeBytes) return;
+    if ((size >= this.#bytesSince && !this.#hasUncountedBytes) || 2 * size > freeBytes) return;
     this.#isDue = true;
     this.#takeIfPossible();
   }
@@ -232,6 +267,7 @@ export class SnapshotTaker {
     this.#retryAt = null;
     this.#sinceIndex = index;
     this.#bytesSince = 0;
+    this.#hasUncountedBytes = false;
     const waiters = this.#waiters.splice(0);
     let source: SnapshotSource;
     try {

@@ -38,15 +38,17 @@ export async function openStorage(
   }
 }
 
+/** Whether the options name another replica, from which a replica with an empty storage could recover. */
+export function namesOthers({ id, bootstrap, join }: RejoinSettings): boolean {
+  return (join ?? bootstrap ?? []).some((member) => member.id !== id);
+}
+
 /**
  * Decides what to do with a storage whose durable Raft state is lost. Returns the reason why it must be left
  * in place, or null if it should be quarantined (moved aside and replaced by an empty one).
  */
-function whyNotQuarantine(
-  { configurations }: LostPromises,
-  { id, bootstrap, join }: RejoinSettings,
-): string | null {
-  const isAnother = (member: { readonly id: NodeId }): boolean => member.id !== id;
+function whyNotQuarantine({ configurations }: LostPromises, settings: RejoinSettings): string | null {
+  const isAnother = (member: { readonly id: NodeId }): boolean => member.id !== settings.id;
   for (const configuration of configurations) {
     const { voters, outgoing } = configuration ?? emptyConfiguration;
     if (voters.length === 0 || [...voters, ...outgoing].some(isAnother)) continue;
@@ -55,7 +57,7 @@ function whyNotQuarantine(
       'unchanged.'
     );
   }
-  if ((join ?? bootstrap ?? []).some(isAnother)) return null;
+  if (namesOthers(settings)) return null;
   return (
     'Neither `bootstrap` nor `join` names another member that could readmit this replica, so the storage was left ' +
     'unchanged. If there are other members, list them in `join`, and the replica will recover from them.'

@@ -75,7 +75,7 @@ export class AppliedVersions {
 
   /** Returns the error that stops this replica if it lacks the versions of an entry or snapshot, or else null. */
   refusalOf(
-    what: 'entry' | 'the snapshot of entry',
+    what: 'entry' | 'the snapshot of entry' | 'the stored state of entry',
     index: Index,
     versions = this.#active,
   ): StateMachineFailed | null {

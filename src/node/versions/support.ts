@@ -1,3 +1,4 @@
+import { validateMethods } from '../../common/option-checks.ts';
 import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
 import { FORMAT_MAX, VERSION_MAX, type Versions } from '../../storage/library-format.ts';
 import type { Features } from '../negotiation/feature-report.ts';
@@ -74,6 +75,16 @@ function validateHooks(at: string, given: unknown): string[] {
   const problems = ['digest', 'migrate']
     .filter((name) => given[name] !== undefined && typeof given[name] !== 'function')
     .map((name) => `${at}.${name}: expected a function, found ${formatValue(given[name])}`);
+  if (given.persistence !== undefined)
+    problems.push(
+      ...validateMethods(`${at}.persistence`, given.persistence, [
+        'open',
+        'commit',
+        'sync',
+        'discard',
+        'close',
+      ]),
+    );
   if (given.versions !== undefined) problems.push(...validateRange(`${at}.versions`, given.versions));
   else if (given.migrate !== undefined) problems.push(`${at}.migrate: would never run without \`versions\``);
   return problems;

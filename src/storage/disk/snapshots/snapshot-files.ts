@@ -41,7 +41,7 @@ const SYNC_EVERY_BYTES = 32 * 1024 * 1024;
  * folder is synced. Temporary files, and files that do not match their record or digest, are ignored.
  *
  * Range reads are verified only for snapshots that were fully verified since the storage was opened: the
- * latest one, and those written since. For the others, the receiver checks the digest of the assembled
+ * latest one, and those written since. If `latest` was allowed to skip that, the first read does it. For the others, the receiver checks the digest of the assembled
  * content.
  */
 export class SnapshotFiles implements SnapshotStorage {
@@ -61,6 +61,8 @@ export class SnapshotFiles implements SnapshotStorage {
    * are checked against them.
    */
   readonly #sums = new Map<string, { readonly meta: SnapshotMeta; readonly sums: ContentChecksums }>();
+  /** The snapshot that `latest` returned unverified, and its verification once a read has started that. */
+  #deferred: { readonly meta: SnapshotMeta; found?: Promise<Verdict> | undefined } | null = null;
   /** The highest durable compaction point passed to `dropBelow`. */
   #floor: Index = 0;
   /**
@@ -102,11 +104,18 @@ export class SnapshotFiles implements SnapshotStorage {
     this.#failure = options.failure;
   }
 
-  async latest(): Promise<SnapshotMeta | null> {
+  async latest(options?: { readonly coveredIndex: Index }): Promise<SnapshotMeta | null> {
     this.#damagedAhead = null;
     if (!(await this.#prepare())) return null;
     for (const name of (await this.#names()).reverse()) {
       if (this.#verified !== null && snapshotName(this.#verified) === name) return this.#verified;
+      const isCovered =
+        options !== undefined && (parseSnapshotName(name)?.index ?? 0) <= options.coveredIndex;
+      const claimed = isCovered ? await this.#claimedBy(name) : null;
+      if (claimed !== null) {
+        this.#deferred = { meta: claimed };
+        return claimed;
+      }
       const meta = await this.#verify(name);
       if (meta === 'changed') this.#damagedAhead ??= parseSnapshotName(name);
       if (meta === 'missing' || meta === 'changed') continue;
@@ -130,6 +139,7 @@ export class SnapshotFiles implements SnapshotStorage {
     // The most recently read snapshot is protected from deletion. One pinned with `hold` is protected anyway,
     // so reading it does not displace the previous one.
     if (![...this.#held].some((hold) => hold.name === name)) this.#lastRead = name;
+    if (length > 0 && this.#deferred !== null) await this.#verifyDeferred(meta);
     const file = await this.#openIfThere(name);
     if (file === null) throw new SnapshotMismatch(`${this.#path(name)} is no longer retained`);
     return withFile(file, async () => {
@@ -138,6 +148,29 @@ export class SnapshotFiles implements SnapshotStorage {
       }
       return this.#readContent(file, meta, { offset, length });
     });
+  }
+
+  /** Verifies the snapshot in full if `latest` did not. Concurrent and later reads share the outcome. */
+  async #verifyDeferred(meta: SnapshotMeta): Promise<void> {
+    const deferred = this.#deferred;
+    if (deferred === null || !sameSnapshot(deferred.meta, meta)) return;
+    const name = snapshotName(meta);
+    deferred.found ??= this.#verify(name).catch((error: unknown) => {
+      deferred.found = undefined;
+      throw error;
+    });
+    const found = await deferred.found;
+    if (found === 'changed') throw new SnapshotDamaged(`${this.#path(name)} does not match its digest`);
+    if (this.#deferred !== deferred) return;
+    this.#deferred = null;
+    if (found !== 'missing') this.#verified ??= found;
+  }
+
+  /** Returns the metadata record of a snapshot file without reading the content, or null if it is not valid. */
+  async #claimedBy(name: string): Promise<SnapshotMeta | null> {
+    const file = await this.#openIfThere(name);
+    const meta = file === null ? null : await withFile(file, () => this.#recordOf(file));
+    return meta !== null && snapshotName(meta) === name ? meta : null;
   }
 
   async #readContent(file: DiskFile, meta: SnapshotMeta, range: SnapshotRange): Promise<Uint8Array> {
@@ -341,12 +374,13 @@ export class SnapshotFiles implements SnapshotStorage {
     return this.#step(`renaming ${tempName}`, () => {
       this.#renames += 1;
       if (this.#verified !== null && snapshotName(this.#verified) === name) this.#verified = null;
+      if (this.#deferred !== null && snapshotName(this.#deferred.meta) === name) this.#deferred = null;
       return this.#disk.rename(this.#path(tempName), this.#path(name));
     });
   }
 
   /** Verifies a snapshot file in full. Returns `changed` if it is corrupt. */
-  async #verify(name: string): Promise<SnapshotMeta | 'missing' | 'changed'> {
+  async #verify(name: string): Promise<Verdict> {
     const file = await this.#openIfThere(name);
     if (file === null) return 'missing';
     const checked = await withFile(file, () =>
@@ -416,6 +450,8 @@ export class SnapshotFiles implements SnapshotStorage {
     return `${this.#directory}/${name}`;
   }
 }
+
+type Verdict = SnapshotMeta | 'missing' | 'changed';
 
 interface NewContent {
   readonly at: SnapshotPosition;

@@ -1,0 +1,266 @@
+import { StateMachineFailed } from '../../common/errors.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { isPromiseLike } from '../../platform/promise-like.ts';
+import { isInstance, messageOf } from '../../platform/thrown-value.ts';
+import type { ClusterId } from '../../raft/identity.ts';
+import type { Entry, Index, Position } from '../../raft/log/entry.ts';
+import type { RaftState } from '../../raft/state.ts';
+import type { StorageInstance } from '../../storage/contract.ts';
+import { initialVersions } from '../../storage/library-format.ts';
+import type { SnapshotHead } from '../sessions/snapshot-head.ts';
+import type { RestoreMeta } from '../state-machine.ts';
+import type { LibraryState } from '../tables/library-state.ts';
+import { unsettledAfter } from '../unsettled.ts';
+import type { Persistence, StatePosition } from './persistence.ts';
+import { RecordChanges } from './record-changes.ts';
+import { recordsOf } from './records.ts';
+import {
+  contradictionOf,
+  type FoundState,
+  mismatch,
+  readStoredState,
+  type StateRebuilt,
+  whyRebuild,
+} from './stored-state.ts';
+
+/** How long a closing node waits for calls to the state machine before it closes the state machine anyway. */
+const CALLS_END_WITHIN_MS = 5_000;
+
+/**
+ * Calls the hooks of a persistent state machine. Like the state machine, it survives a reopening of the storage.
+ *
+ * **Why a crash at any point is safe.** The stored state changes in three ways, and each is atomic: a commit, a
+ * restore and a discard. Each leaves the data, Kontiki's records and the position of one and the same committed
+ * entry, or nothing at all. A crash can lose only the latest of them, so it leaves a state that this replica once
+ * had. On opening, `whyRebuild` keeps that state only if it is of this cluster and has reached the latest snapshot.
+ * The log is never compacted beyond that snapshot, so the entries after the position can still be applied, each
+ * once. The sessions come from the same commit as the data, so a retry finds its first result if and only if the
+ * data has the command's effect. Any other state is replaced by the snapshot, or by the empty state if there is
+ * none.
+ *
+ * A caller may get a result before its commit: the entry is in the Raft log, and is applied again after a crash.
+ * Safety does not depend on `sync` either. It keeps the state from falling behind the snapshot, which would cost
+ * a restore, and makes the state a second copy of the entries that compaction removes.
+ */
+export class PersistentState {
+  /** True while the state machine holds changes that are not committed. It must not be read then. */
+  isUncommitted = false;
+  readonly #hooks: Persistence;
+  readonly #library: LibraryState;
+  readonly #changes: RecordChanges;
+  readonly #isWanted: (entry: Entry) => boolean;
+  #storage: Pick<StorageInstance, 'identity'> | null = null;
+  #cluster: ClusterId | null = null;
+  /** The result of `open`, until `resume` has used it. */
+  #found: Promise<FoundState> | null = null;
+  #hasResumed = false;
+  #rebuilt: StateRebuilt | null = null;
+  /** The position at which the state was resumed, until the log is known to be committed that far. */
+  #unconfirmed: StatePosition | null = null;
+  /** Settles when the latest `sync` has ended. It stays rejected once one has failed. */
+  #synced: Promise<void> = Promise.resolve();
+  #isClosed = false;
+
+  /** @param isWanted - Called once for each entry. Returns true if a snapshot may be taken right after it. */
+  constructor(hooks: Persistence, library: LibraryState, isWanted: (entry: Entry) => boolean) {
+    this.#hooks = hooks;
+    this.#library = library;
+    this.#changes = new RecordChanges(library);
+    this.#isWanted = isWanted;
+  }
+
+  /** False until the first opening of the storage has decided what to do with the stored state. */
+  get hasResumed(): boolean {
+    return this.#hasResumed;
+  }
+
+  /** Sets the storage whose cluster id later positions get. Called for each opening of the storage. */
+  use(storage: Pick<StorageInstance, 'identity'>): void {
+    this.#storage = storage;
+    this.#cluster = null;
+  }
+
+  /** Opens the state machine if necessary. Returns its stored index if that is one of `cluster`, and else 0. */
+  async storedIndex(cluster: ClusterId | null): Promise<Index> {
+    const found = await this.#open();
+    return found.kind === 'intact' && found.position.cluster === cluster ? found.position.index : 0;
+  }
+
+  /**
+   * Loads the library state from the stored records, or prepares the state machine for being rebuilt.
+   *
+   * @param isAlone - True if the options name no other replica from which the data could come.
+   * @returns the position to continue from, or null if the state is empty or must be restored from the snapshot.
+   * @throws StateMachineFailed
+   */
+  async resume(snapshotIndex: Index, isAlone: boolean): Promise<StatePosition | null> {
+    const found = await this.#open();
+    this.#found = null;
+    this.#hasResumed = true;
+    this.#rebuilt = whyRebuild(found, this.#storage?.identity.clusterId ?? null, snapshotIndex);
+    if (this.#rebuilt !== null) {
+      const { reason, why } = this.#rebuilt;
+      if (reason === 'empty-storage' && isAlone) throw mismatch(`${why}, and it knows of no other replica`);
+      // A restore replaces an intact state atomically, so that state stays until the snapshot is verified.
+      if (reason === 'damaged' || snapshotIndex === 0) await this.discard();
+      return null;
+    }
+    if (found.kind !== 'intact') return null;
+    const { position, head } = found;
+    const refusal = this.#library.versions.refusalOf(
+      'the stored state of entry',
+      position.index,
+      head.versions,
+    );
+    if (refusal !== null) throw refusal;
+    this.#library.load(head);
+    this.#changes.markStored(position.index);
+    this.#unconfirmed = position;
+    return position;
+  }
+
+  /** Returns the reason why `resume` did not keep the stored state, but only once. */
+  takeRebuilt(): StateRebuilt | null {
+    const rebuilt = this.#rebuilt;
+    this.#rebuilt = null;
+    return rebuilt;
+  }
+
+  /** @throws StateMachineFailed if the committed log contradicts the position at which the state was resumed. */
+  confirm(state: RaftState): void {
+    if (this.#unconfirmed === null) return;
+    const error = contradictionOf(this.#unconfirmed, state);
+    if (error !== null) throw error;
+    if (state.settledIndex >= this.#unconfirmed.index) this.#unconfirmed = null;
+  }
+
+  /**
+   * Called when the state machine has applied an entry, before any other component learns of it. Commits if the
+   * state may be read before the next entry: at the end of a run of entries, at a no-op, which may be a
+   * consistency check, and before a snapshot.
+   *
+   * @throws StateMachineFailed, synchronously or as a rejection.
+   */
+  afterEntry(entry: Entry, endsRun: boolean): void | Promise<void> {
+    const isWanted = this.#isWanted(entry);
+    // A state machine that waits for its lowest version to be activated still has its initial state. A stored
+    // position would claim that it has the state of an earlier version.
+    if (!this.#library.versions.isSupported) return this.#onCommitted();
+    if (this.#isClosed) return;
+    if (!isWanted && !endsRun && entry.kind !== 'noop' && this.#hooks.commitEveryEntry !== true) return;
+    let outcome: void | Promise<void>;
+    try {
+      outcome = this.#hooks.commit({
+        position: this.#positionOf(entry),
+        records: this.#changes.take(entry.index),
+      });
+    } catch (cause) {
+      throw hookFailed('commit', cause);
+    }
+    if (isPromiseLike(outcome)) {
+      return Promise.resolve(outcome).then(this.#onCommitted, (cause: unknown) => {
+        throw hookFailed('commit', cause);
+      });
+    }
+    this.#onCommitted();
+  }
+
+  /** Called before the state machine applies an entry. If that fails, the state stays unreadable. */
+  beforeEntry(): void {
+    this.isUncommitted = true;
+  }
+
+  readonly #onCommitted = (): void => {
+    this.isUncommitted = false;
+  };
+
+  /** Waits until no `sync` is pending, and returns the `meta` for the state machine's `restore`. */
+  async beforeRestore(at: Position, head: SnapshotHead): Promise<RestoreMeta> {
+    await this.#synced;
+    const version = (head.versions ?? initialVersions).stateMachine;
+    return { version, position: this.#positionOf(at), records: recordsOf(head) };
+  }
+
+  /** Called when the state machine and the library state both hold the snapshot of entry `index`. */
+  afterRestore(index: Index): Promise<void> {
+    this.#changes.markStored(index);
+    this.#unconfirmed = null;
+    return this.sync();
+  }
+
+  /**
+   * Makes the commits so far durable. Calls run one after another. None is made after one has failed, because a
+   * later success would not prove that the earlier writes reached the disk.
+   *
+   * @throws StateMachineFailed
+   */
+  sync(): Promise<void> {
+    this.#synced = this.#synced.then(() => this.#call('sync', () => this.#hooks.sync()));
+    return this.#synced;
+  }
+
+  /**
+   * Yields the chunks of a snapshot, and syncs before they end. The storage completes the snapshot only then, so
+   * no crash leaves the state behind that snapshot, and the log is compacted only after the sync.
+   */
+  async *syncAfter(
+    chunks: AsyncIterable<Uint8Array>,
+    onFailed: (error: unknown) => void,
+  ): AsyncGenerator<Uint8Array> {
+    yield* chunks;
+    try {
+      await this.sync();
+    } catch (error) {
+      onFailed(error);
+      throw error;
+    }
+  }
+
+  discard(): Promise<void> {
+    return this.#call('discard', () => this.#hooks.discard());
+  }
+
+  /**
+   * Closes the state machine once the calls in progress have ended, or have taken too long. No other hook is
+   * called from now on. Never rejects: the Raft log holds everything that a failed close may lose.
+   */
+  async close(clock: Clock, running: () => Promise<unknown>): Promise<void> {
+    this.#isClosed = true;
+    // The node may be closed from within a call, which is registered as running only when it returns.
+    await Promise.resolve();
+    await unsettledAfter(clock, CALLS_END_WITHIN_MS, { running: running(), synced: this.#synced });
+    try {
+      await this.#hooks.close();
+    } catch {}
+  }
+
+  #open(): Promise<FoundState> {
+    this.#found ??= readStoredState(this.#hooks).catch((cause: unknown) => {
+      throw isInstance(cause, StateMachineFailed) ? cause : hookFailed('open', cause);
+    });
+    return this.#found;
+  }
+
+  async #call(name: keyof Persistence, hook: () => void | Promise<void>): Promise<void> {
+    try {
+      if (!this.#isClosed) await hook();
+    } catch (cause) {
+      throw hookFailed(name, cause);
+    }
+  }
+
+  #positionOf({ index, term }: Position): StatePosition {
+    this.#cluster ??= this.#storage?.identity.clusterId ?? null;
+    if (this.#cluster === null)
+      throw new Error(`entry ${index} is committed, but the storage has no cluster id`);
+    return { index, term, cluster: this.#cluster };
+  }
+}
+
+function hookFailed(name: keyof Persistence, cause: unknown): StateMachineFailed {
+  return new StateMachineFailed(
+    `the state machine's persistence.${name}() failed: ${messageOf(cause)}. This replica has stopped. Remove the ` +
+      'cause, such as a full disk, and restart it; it continues from its last commit.',
+    { reason: 'persistence-failed', cause },
+  );
+}
