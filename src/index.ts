@@ -5,7 +5,7 @@
  */
 
 export type { CommandCodec } from './common/codec/command-codec.ts';
-export { msgpackCodec } from './common/codec/command-codec.ts';
+export { msgpackCodec, untrustedMsgpackCodec } from './common/codec/command-codec.ts';
 export {
   ActivationRefused,
   BackupFailed,

@@ -285,7 +285,7 @@ export class RepairFailed extends ErrorWithReason<
 export class Closed extends ErrorWithReason<'closed' | 'stopped'> {
   readonly code = 'KONTIKI_CLOSED';
   readonly outcomeKnown = true;
-  constructor(cause: unknown = null, what: 'node' | 'client' = 'node') {
+  constructor(cause: unknown = null, what: 'node' | 'client' | 'coordinator' = 'node') {
     if (cause === null) super(`the ${what} is closed`, { reason: 'closed' });
     else super(`the node was stopped: ${messageOf(cause)}`, { reason: 'stopped', cause });
   }

@@ -1,0 +1,56 @@
+import { InvalidOptions } from '../index.ts';
+import { prefixEnd, successor } from './key-order.ts';
+import type { Bounds } from './protocol.ts';
+
+/**
+ * One `key`, the keys that start with `prefix`, or the keys from `from` (inclusive) to `to` (exclusive). A missing
+ * bound is open, so `{}` selects every key. Keys are ordered by their UTF-8 bytes.
+ */
+export interface KeySelector {
+  readonly key?: string | undefined;
+  readonly prefix?: string | undefined;
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+}
+
+export const SELECTOR_OPTIONS = ['key', 'prefix', 'from', 'to'] as const;
+export const REQUEST_OPTIONS = ['timeoutMs', 'signal'] as const;
+export const READ_OPTIONS = [...REQUEST_OPTIONS, 'consistency', 'maxStalenessMs'] as const;
+
+export function invalid(problem: string): never {
+  throw new InvalidOptions([problem]);
+}
+
+/** Refuses unknown options, because ignoring a misspelled condition would make a write unconditional. */
+export function checkOptions(options: object, known: readonly string[]): void {
+  if (typeof options !== 'object' || options === null)
+    invalid(`expected an object, found ${String(options)}`);
+  for (const name in options) {
+    if (!known.includes(name)) invalid(`${name}: no such option; valid options are ${known.join(', ')}`);
+  }
+}
+
+/** Refuses lone surrogates, because the codec would replace them, and two different keys would become one. */
+export function checkedText(name: string, text: string | undefined): string {
+  if (typeof text === 'string' && text.isWellFormed()) return text;
+  return invalid(`${name}: expected a string without lone surrogates, found ${JSON.stringify(text)}`);
+}
+
+/** A bound that is present but undefined is refused: `delete({ prefix: undefined })` must not delete every key. */
+export function boundsOf(selector: KeySelector): Bounds {
+  const isRange = 'from' in selector || 'to' in selector;
+  if (Number('key' in selector) + Number('prefix' in selector) + Number(isRange) > 1)
+    invalid('expected only one of `key`, `prefix`, and `from` with `to`');
+  if ('key' in selector) {
+    const key = checkedText('key', selector.key);
+    return [key, successor(key)];
+  }
+  if ('prefix' in selector) {
+    const prefix = checkedText('prefix', selector.prefix);
+    return [prefix, prefixEnd(prefix)];
+  }
+  return [
+    'from' in selector ? checkedText('from', selector.from) : '',
+    'to' in selector ? checkedText('to', selector.to) : null,
+  ];
+}

@@ -1,0 +1,100 @@
+import type { ReadOptions, RequestOptions } from '../index.ts';
+import type { Clock } from '../platform/clock.ts';
+import { nodeClock } from '../platform/node-clock.ts';
+import { checkOptions, invalid } from './arguments.ts';
+import { Connection, type CoordinationCluster } from './connection.ts';
+import { Elections } from './elections.ts';
+import { KeyValueStore } from './key-value.ts';
+import { LeaseKeeper } from './lease-keeper.ts';
+import { Leases } from './leases.ts';
+import { LockRunner } from './lock-runner.ts';
+import { Locks } from './locks.ts';
+import { type CoordinationSettings, type CoordinationStatus, LIMITS } from './protocol.ts';
+
+export interface CoordinatorOptions {
+  /** The default time to live of leases, and so of locks and leaders, from 100 ms to 30 days. Default: 10,000. */
+  readonly ttlMs?: number | undefined;
+  /**
+   * How far the rate of this process's clock, and of each replica's, may differ from true time, from 0 to 0.25. A
+   * holder gives up a lease early enough to allow for it. Default: 0.05, which is after 90% of the time to live.
+   */
+  readonly clockDriftMaxRatio?: number | undefined;
+  /** The maximum number of open watches and election observers. Default: 10,000. */
+  readonly watchersMax?: number | undefined;
+  /** Replaces the clock, for example in a simulation. A coordinator needs no randomness, and ignores other members. */
+  readonly platform?: { readonly clock?: Clock | undefined } | undefined;
+}
+
+/**
+ * Locks, elections, leases and a watched key-value store, over a node or a client. See docs/coordination.md.
+ *
+ * @typeParam Value - The type of the values in the key-value store.
+ */
+export class Coordinator<Value = unknown> implements AsyncDisposable {
+  readonly kv: KeyValueStore<Value>;
+  readonly leases: Leases;
+  readonly locks: Locks;
+  readonly elections: Elections;
+  readonly #connection: Connection;
+  readonly #keeper: LeaseKeeper;
+  #closing: Promise<void> | null = null;
+
+  /**
+   * @param cluster - A node that was opened with `coordination()`, leader or not, or a client of such nodes.
+   * @throws InvalidOptions
+   */
+  constructor(cluster: CoordinationCluster, options: CoordinatorOptions = {}) {
+    if (typeof cluster?.subscribe !== 'function')
+      invalid('expected a RaftNode or a client as the first argument');
+    checkOptions(options, ['ttlMs', 'clockDriftMaxRatio', 'watchersMax', 'platform']);
+    const { ttlMs = 10_000, clockDriftMaxRatio = 0.05, watchersMax = 10_000, platform } = options;
+    if (!Number.isInteger(ttlMs) || ttlMs < LIMITS.ttlMinMs || ttlMs > LIMITS.ttlMaxMs)
+      invalid(`ttlMs: expected an integer from ${LIMITS.ttlMinMs} to ${LIMITS.ttlMaxMs}`);
+    if (!(Number.isFinite(clockDriftMaxRatio) && clockDriftMaxRatio >= 0 && clockDriftMaxRatio <= 0.25))
+      invalid('clockDriftMaxRatio: expected a number from 0 to 0.25');
+    if (!Number.isInteger(watchersMax) || watchersMax < 1)
+      invalid('watchersMax: expected a positive integer');
+    this.#connection = new Connection(cluster, platform?.clock ?? nodeClock(), watchersMax);
+    this.#keeper = new LeaseKeeper(this.#connection, clockDriftMaxRatio);
+    const runner = new LockRunner(this.#keeper, ttlMs);
+    this.kv = new KeyValueStore(this.#connection);
+    this.leases = new Leases(this.#keeper, ttlMs);
+    this.locks = new Locks(this.#connection, runner);
+    this.elections = new Elections(this.#connection, runner);
+  }
+
+  /** Resolves with the current revision, the sizes that the limits apply to, and the settings. */
+  async status(options: ReadOptions = {}): Promise<CoordinationStatus> {
+    this.#connection.refuseWhenClosed();
+    return this.#connection.read(['status'], options);
+  }
+
+  /** Changes settings for the whole cluster. They pass through the log, so all replicas refuse the same commands. */
+  async configure(changes: Partial<CoordinationSettings>, options: RequestOptions = {}): Promise<void> {
+    this.#connection.refuseWhenClosed();
+    await this.#connection.propose(['configure', changes], options);
+  }
+
+  /**
+   * Raises revisions, tokens and lease ids by `by`, as a restore does, and resolves with the new revision. Use it after
+   * restoring one backup a second time. Reads and watches from earlier revisions then fail with `Compacted`.
+   */
+  async jump(by: number, options: RequestOptions = {}): Promise<number> {
+    this.#connection.refuseWhenClosed();
+    return this.#connection.propose(['jump', by], options);
+  }
+
+  /**
+   * Ends all watches and aborts the signals of all leases, locks and leaderships. Waits until the lock callbacks have
+   * returned, but not beyond their leases, and then revokes the leases. Leaves the node or client open. Idempotent.
+   */
+  close(): Promise<void> {
+    this.#connection.close();
+    this.#closing ??= this.#keeper.close();
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * Locks, leader elections, leases and a watched key-value store, as one ready-made state machine.
+ *
+ * @module kontiki/coordination
+ */
+
+export type { KeySelector } from './arguments.ts';
+export type { CoordinationCluster } from './connection.ts';
+export { Coordinator, type CoordinatorOptions } from './coordinator.ts';
+export type { Elections, Leader, Leadership } from './elections.ts';
+export { type CoordinationRefusal, CoordinationRefused, LeaseLost } from './errors.ts';
+export type {
+  GetOptions,
+  KeyValueStore,
+  Listing,
+  Page,
+  PutOptions,
+  RangeOptions,
+  WriteOptions,
+} from './key-value.ts';
+export type { Lease } from './lease-keeper.ts';
+export type { GrantOptions, Leases } from './leases.ts';
+export type { HoldOptions, Lock } from './lock-runner.ts';
+export type { LockOptions, LockQueue, Locks } from './locks.ts';
+export {
+  CoordinationMachine,
+  type CoordinationOptions,
+  coordination,
+} from './machine/coordination-machine.ts';
+export type {
+  CoordinationCommand,
+  CoordinationQuery,
+  CoordinationSettings,
+  CoordinationStatus,
+} from './protocol.ts';
+export type {
+  Comparison,
+  Fence,
+  LeaseReference,
+  Operation,
+  OperationResult,
+  Transaction,
+  TransactionResult,
+} from './transactions.ts';
+export type { Entry } from './values.ts';
+export type { Change, Watch, WatchedRevision, WatchOptions } from './watch.ts';

@@ -1,0 +1,52 @@
+import type { ReadOptions, RequestOptions } from '../index.ts';
+import { checkOptions, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
+import type { Lease, LeaseKeeper } from './lease-keeper.ts';
+import { type LeaseReference, leaseIdOf } from './transactions.ts';
+
+export interface GrantOptions extends RequestOptions {
+  /** The time to live, from 100 ms to 30 days. Default: the coordinator's `ttlMs`. */
+  readonly ttlMs?: number | undefined;
+  /** Renews the lease every third of its time to live, and revokes it when the coordinator closes. Default: true. */
+  readonly keepAlive?: boolean | undefined;
+}
+
+/** Leases, which delete their keys and release their locks when they are no longer renewed. */
+export class Leases {
+  readonly #keeper: LeaseKeeper;
+  readonly #ttlMs: number;
+
+  constructor(keeper: LeaseKeeper, ttlMs: number) {
+    this.#keeper = keeper;
+    this.#ttlMs = ttlMs;
+  }
+
+  async grant(options: GrantOptions = {}): Promise<Lease> {
+    checkOptions(options, [...REQUEST_OPTIONS, 'ttlMs', 'keepAlive']);
+    return this.#keeper.grant(options.ttlMs ?? this.#ttlMs, options.keepAlive ?? true, options);
+  }
+
+  /** Resolves with a lease's time to live and its keys in order, or with null if the lease does not exist. */
+  async get(
+    lease: LeaseReference,
+    options: ReadOptions = {},
+  ): Promise<{ readonly ttlMs: number; readonly keys: readonly string[] } | null> {
+    checkOptions(options, READ_OPTIONS);
+    this.#keeper.connection.refuseWhenClosed();
+    const found = await this.#keeper.connection.read(['lease', leaseIdOf(lease)], options);
+    return found === null ? null : { ttlMs: found[0], keys: found[1] };
+  }
+
+  /**
+   * Deletes any lease at once, with its keys, locks and lock requests. A holder in another process learns of it at
+   * its next renewal, so until then only fencing stops it. `revoked` is false if the lease did not exist.
+   */
+  async revoke(
+    lease: LeaseReference,
+    options: RequestOptions = {},
+  ): Promise<{ readonly revision: number; readonly revoked: boolean }> {
+    checkOptions(options, REQUEST_OPTIONS);
+    this.#keeper.connection.refuseWhenClosed();
+    const [revision, count] = await this.#keeper.revoke(leaseIdOf(lease), options);
+    return { revision, revoked: count > 0 };
+  }
+}

@@ -1,0 +1,166 @@
+import type { TimerHandle } from '../platform/clock.ts';
+import { invalid } from './arguments.ts';
+import { onAbort } from './connection.ts';
+import { HeldLease, type Lease, type LeaseKeeper } from './lease-keeper.ts';
+import { type LockRequest, LockSession, type Ticket } from './lock-session.ts';
+import type { Fence } from './transactions.ts';
+
+/** A granted lock. */
+export interface Lock extends Fence {
+  readonly mode: 'exclusive' | 'shared';
+  /** The fencing token. It is greater than every token that was granted before, for any name. */
+  readonly token: number;
+  /** Aborts when the lease is lost, when the request's own `signal` aborts, and when the lock is released. */
+  readonly signal: AbortSignal;
+  /** The id of the lease that holds the lock. */
+  readonly lease: number;
+}
+
+export interface HoldOptions {
+  /** Withdraws a waiting request, which then rejects with the signal's reason. Later, aborts the lock's signal. */
+  readonly signal?: AbortSignal | undefined;
+  /** The time to live of the lease that holds the lock. Default: the coordinator's `ttlMs`. */
+  readonly ttlMs?: number | undefined;
+  /** Holds the lock with this lease, which this coordinator must have granted, instead of an automatic one. */
+  readonly lease?: Lease | undefined;
+}
+
+/** An automatic lease, which all requests with the same time to live share. */
+interface SharedLease {
+  readonly granted: Promise<HeldLease>;
+  lease: HeldLease | null;
+  requests: number;
+  idleTimer: TimerHandle | null;
+}
+
+/** The reason of a released lock's signal. Creating an error for each release would cost more than the release. */
+const RELEASED = new DOMException('the lock was released', 'AbortError');
+
+/** Runs callbacks under locks, for `Locks` and `Elections`. */
+export class LockRunner {
+  readonly #keeper: LeaseKeeper;
+  readonly #ttlMs: number;
+  readonly #sessions = new WeakMap<HeldLease, LockSession>();
+  readonly #shared = new Map<number, SharedLease>();
+
+  constructor(keeper: LeaseKeeper, ttlMs: number) {
+    this.#keeper = keeper;
+    this.#ttlMs = ttlMs;
+  }
+
+  async run<Result>(
+    request: LockRequest,
+    { signal, ttlMs, lease }: HoldOptions,
+    callback: (lock: Lock | null) => Result | PromiseLike<Result>,
+  ): Promise<Result> {
+    this.#keeper.connection.refuseWhenClosed();
+    signal?.throwIfAborted();
+    if (lease !== undefined) {
+      if (!(lease instanceof HeldLease) || ttlMs !== undefined)
+        invalid('lease: expected a lease from `leases.grant`, and not together with `ttlMs`');
+      return this.#hold(lease, request, signal, callback);
+    }
+    const shared = this.#share(ttlMs ?? this.#ttlMs);
+    try {
+      return await this.#hold(
+        shared.lease ?? (await unlessAborted(shared.granted, signal)),
+        request,
+        signal,
+        callback,
+      );
+    } finally {
+      shared.requests -= 1;
+      this.#revokeWhenIdle(shared);
+    }
+  }
+
+  async #hold<Result>(
+    lease: HeldLease,
+    request: LockRequest,
+    signal: AbortSignal | undefined,
+    callback: (lock: Lock | null) => Result | PromiseLike<Result>,
+  ): Promise<Result> {
+    lease.throwIfLost();
+    signal?.throwIfAborted();
+    const held = new AbortController();
+    const listeners = [signal, lease.signal].map((cause) => onAbort(cause, () => held.abort(cause?.reason)));
+    const ticket = this.#sessionOf(lease).request(request);
+    let token: number | null = null;
+    try {
+      const granted = await unlessAborted(ticket.granted, held.signal);
+      // A grant can arrive after the lease's deadline, when the lock may already have passed to the next waiter.
+      lease.throwIfLost();
+      held.signal.throwIfAborted();
+      token = granted;
+      if (token === null) return await callback(null);
+      lease.countUser(1);
+      const mode = request.isShared ? 'shared' : 'exclusive';
+      return await callback({ name: request.name, mode, token, signal: held.signal, lease: lease.id });
+    } finally {
+      for (const stopListening of listeners) stopListening();
+      await this.#release(lease, ticket, token === null ? null : held);
+    }
+  }
+
+  /** Waits for the release only if the lock was held, and only for as long as the lease lives. */
+  #release(lease: HeldLease, ticket: Ticket, held: AbortController | null): Promise<void> | undefined {
+    held?.abort(RELEASED);
+    const released = ticket.release();
+    if (held === null) return undefined;
+    lease.countUser(-1);
+    return unlessAborted(released, lease.signal).catch(() => {});
+  }
+
+  #sessionOf(lease: HeldLease): LockSession {
+    const session = this.#sessions.get(lease) ?? new LockSession(this.#keeper.connection, lease);
+    this.#sessions.set(lease, session);
+    return session;
+  }
+
+  #share(ttlMs: number): SharedLease {
+    let shared = this.#shared.get(ttlMs);
+    if (shared === undefined || shared.lease?.remainingMs === 0) shared = this.#grant(ttlMs);
+    shared.requests += 1;
+    this.#stopIdleTimer(shared);
+    return shared;
+  }
+
+  #grant(ttlMs: number): SharedLease {
+    const granted = this.#keeper.grant(ttlMs, true, {});
+    const shared: SharedLease = { granted, lease: null, requests: 0, idleTimer: null };
+    const forget = (): void => {
+      this.#stopIdleTimer(shared);
+      if (this.#shared.get(ttlMs) === shared) this.#shared.delete(ttlMs);
+    };
+    this.#shared.set(ttlMs, shared);
+    granted.then((lease) => {
+      shared.lease = lease;
+      onAbort(lease.signal, forget);
+      this.#revokeWhenIdle(shared);
+    }, forget);
+    return shared;
+  }
+
+  /** An unused lease is given up after a while, because its renewals would keep the group from becoming quiescent. */
+  #revokeWhenIdle(shared: SharedLease): void {
+    const { lease, requests } = shared;
+    if (lease === null || requests > 0 || lease.signal.aborted) return;
+    shared.idleTimer ??= this.#keeper.connection.clock.setTimer(lease.ttlMs, () =>
+      lease[Symbol.asyncDispose](),
+    );
+  }
+
+  #stopIdleTimer(shared: SharedLease): void {
+    if (shared.idleTimer !== null) this.#keeper.connection.clock.clearTimer(shared.idleTimer);
+    shared.idleTimer = null;
+  }
+}
+
+/** Settles as `promise` does, or rejects with the signal's reason if it aborts first. */
+function unlessAborted<Value>(promise: Promise<Value>, signal: AbortSignal | undefined): Promise<Value> {
+  return new Promise((resolve, reject) => {
+    const stopListening = onAbort(signal, () => reject(signal?.reason));
+    if (signal?.aborted) reject(signal.reason);
+    promise.then(resolve, reject).then(stopListening);
+  });
+}

@@ -1,0 +1,80 @@
+import type { ReadOptions } from '../index.ts';
+import { checkedText, checkOptions, invalid, READ_OPTIONS } from './arguments.ts';
+import type { Connection } from './connection.ts';
+import type { HoldOptions, Lock, LockRunner } from './lock-runner.ts';
+
+export interface LockOptions extends HoldOptions {
+  /** Any number of `shared` requests can hold a lock together. Default: `exclusive`. */
+  readonly mode?: Lock['mode'] | undefined;
+  /** Calls the callback with null instead of waiting if the lock cannot be granted at once. Default: false. */
+  readonly ifAvailable?: boolean | undefined;
+}
+
+/** The requests for one lock, in the order of their arrival. */
+export interface LockQueue {
+  readonly held: readonly Pick<Lock, 'mode' | 'token' | 'lease'>[];
+  readonly pending: readonly Pick<Lock, 'mode' | 'lease'>[];
+}
+
+type Callback<Argument, Result> = (lock: Argument) => Result | PromiseLike<Result>;
+
+/** Named locks, in the shape of the Web Locks API. They are granted in the order of their requests in the log. */
+export class Locks {
+  readonly #connection: Connection;
+  readonly #runner: LockRunner;
+
+  constructor(connection: Connection, runner: LockRunner) {
+    this.#connection = connection;
+    this.#runner = runner;
+  }
+
+  /**
+   * Waits for the lock, and holds it until the callback settles. Then releases it, and settles as the callback did.
+   * The callback should stop when its `signal` aborts. Only its `token` can stop a holder that was paused.
+   *
+   * @throws LeaseLost if the lease ended while the request was waiting.
+   * @throws The errors of `propose`, if no lease could be granted. The callback has not run.
+   */
+  request<Result>(name: string, callback: Callback<Lock, Result>): Promise<Result>;
+  request<Result>(
+    name: string,
+    options: LockOptions & { readonly ifAvailable?: false | undefined },
+    callback: Callback<Lock, Result>,
+  ): Promise<Result>;
+  request<Result>(
+    name: string,
+    options: LockOptions,
+    callback: Callback<Lock | null, Result>,
+  ): Promise<Result>;
+  async request<Result>(
+    name: string,
+    second: LockOptions | Callback<Lock, Result>,
+    third?: Callback<Lock, Result>,
+  ): Promise<Result> {
+    const [options, callback] = typeof second === 'function' ? [{}, second] : [second, third];
+    checkOptions(options, ['mode', 'ifAvailable', 'signal', 'ttlMs', 'lease']);
+    const { mode = 'exclusive', ifAvailable = false }: LockOptions = options;
+    if (mode !== 'exclusive' && mode !== 'shared') invalid("mode: expected 'exclusive' or 'shared'");
+    if (typeof callback !== 'function') invalid('expected a callback as the last argument');
+    const request = {
+      name: checkedText('name', name),
+      isShared: mode === 'shared',
+      ifAvailable,
+      value: null,
+    };
+    return this.#runner.run(request, options, callback as Callback<Lock | null, Result>);
+  }
+
+  async query(name: string, options: ReadOptions = {}): Promise<LockQueue> {
+    checkOptions(options, READ_OPTIONS);
+    this.#connection.refuseWhenClosed();
+    const queue = await this.#connection.read(['lock', checkedText('name', name)], options);
+    const all = queue.map(([lease, isShared, token]) => ({ mode: modeOf(isShared), token, lease }));
+    return {
+      held: all.filter(({ token }) => token !== 0),
+      pending: all.filter(({ token }) => token === 0).map(({ mode, lease }) => ({ mode, lease })),
+    };
+  }
+}
+
+const modeOf = (isShared: boolean): Lock['mode'] => (isShared ? 'shared' : 'exclusive');

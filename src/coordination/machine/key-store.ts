@@ -1,0 +1,198 @@
+import { EmptyBTree } from 'sorted-btree';
+import type { TimedMeta } from '../../index.ts';
+import { contains, sortKey } from '../key-order.ts';
+import { KEY_STREAM, type KeyEvent, type Row, type StepResult } from '../protocol.ts';
+import { sizeOf } from './checks.ts';
+import { hashRow } from './row-hash.ts';
+
+/** The limits of the history that serves watches and reads at earlier revisions. */
+export interface HistoryLimits {
+  readonly historyEvents: number;
+  readonly historyBytes: number;
+}
+
+/** The part of sorted-btree's class that the store uses. */
+interface Tree {
+  readonly size: number;
+  get(key: string): Row | undefined;
+  set(key: string, row: Row): boolean;
+  delete(key: string): boolean;
+  maxKey(): string | undefined;
+  values(firstKey?: string): IterableIterator<Row>;
+  /** Without a callback, counts the keys a leaf at a time. */
+  forRange(low: string, high: string, includeHigh: boolean): number;
+  /** Takes constant time: the two trees share their nodes, and copy one before they change it. */
+  clone(): Tree;
+}
+
+// The class is the default export of a CommonJS module, which Node.js and bundlers import differently.
+const BTree = EmptyBTree.constructor as new (entries: undefined, compare: typeof compareKeys) => Tree;
+const compareKeys = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1);
+
+interface Change {
+  readonly key: string;
+  readonly before: Row | undefined;
+  readonly after: Row | undefined;
+}
+
+export const sizeOfRow = (row: Row | undefined): number =>
+  row === undefined ? 0 : sizeOf(row[0]) + sizeOf(row[1]);
+
+/**
+ * The ordered keys and their revisions. Writes are visible at once, and are then either committed as one revision
+ * or rolled back. Rows are never modified, so snapshots and answers can share them.
+ */
+export class KeyStore {
+  /** As in etcd, an empty store is at revision 1. */
+  revision = 1;
+  /** The revision that the latest jump led to, or 0. Earlier revisions may have had other contents elsewhere. */
+  jumpedTo = 0;
+  bytes = 0;
+  /** The sum of the rows' hashes. */
+  hash = 0;
+  readonly #tree = new BTree(undefined, compareKeys);
+  readonly #keysByLease = new Map<number, Set<string>>();
+  readonly #limits: HistoryLimits;
+  #uncommitted: Change[] = [];
+  /**
+   * The changes of the latest revisions, by revision. They are not in snapshots and differ between replicas, so
+   * only queries may use them.
+   */
+  readonly #undo = new Map<number, readonly Change[]>();
+  #undoBytes = 0;
+
+  constructor(limits: HistoryLimits) {
+    this.#limits = limits;
+  }
+
+  get size(): number {
+    return this.#tree.size;
+  }
+
+  get uncommittedChanges(): number {
+    return this.#uncommitted.length;
+  }
+
+  /** The oldest revision that `range` can read. */
+  get oldestRevision(): number {
+    return this.revision - this.#undo.size;
+  }
+
+  get(key: string): Row | undefined {
+    return this.#tree.get(sortKey(key));
+  }
+
+  /** Returns the number of keys in the range, and the first `limit` rows. Stops early after `bytesMax`. */
+  range(from: string, to: string | null, limit: number, bytesMax: number, at = this.revision): StepResult {
+    const tree = at === this.revision ? this.#tree : this.#rewound(from, to, at);
+    const low = sortKey(from);
+    const high = to === null ? (tree.maxKey() ?? '') : sortKey(to);
+    const count = low > high ? 0 : tree.forRange(low, high, to === null);
+    const rows: Row[] = [];
+    let bytes = 0;
+    for (const row of tree.values(low)) {
+      if (rows.length >= Math.min(count, limit)) break;
+      bytes += sizeOfRow(row);
+      if (bytes > bytesMax && rows.length > 0) break;
+      rows.push(row);
+    }
+    return [count, rows];
+  }
+
+  countOfLease(lease: number): number {
+    return this.#keysByLease.get(lease)?.size ?? 0;
+  }
+
+  /** Returns the keys that are attached to a lease, in order. */
+  keysOfLease(lease: number): string[] {
+    return [...(this.#keysByLease.get(lease) ?? [])].sort((a, b) => compareKeys(sortKey(a), sortKey(b)));
+  }
+
+  /** Returns the previous row. */
+  put(key: string, value: Row[1], lease: number): Row | undefined {
+    const before = this.get(key);
+    const revision = this.revision + 1;
+    const after: Row = [key, value, before?.[2] ?? revision, revision, (before?.[4] ?? 0) + 1, lease];
+    this.#replace(key, before, after);
+    this.#uncommitted.push({ key, before, after });
+    return before;
+  }
+
+  delete(key: string): void {
+    const before = this.get(key);
+    this.#replace(key, before, undefined);
+    this.#uncommitted.push({ key, before, after: undefined });
+  }
+
+  /** Makes one revision and one event of the uncommitted writes, if there are any. */
+  commit(meta: TimedMeta): void {
+    const changes = this.#uncommitted;
+    if (changes.length === 0) return;
+    this.#uncommitted = [];
+    this.revision += 1;
+    const event: KeyEvent = [this.jumpedTo, changes.map(({ key, after }) => after ?? key)];
+    meta.emit(KEY_STREAM, event, { keys: changes.map(({ key }) => key), sequence: this.revision });
+    this.#undo.set(this.revision, changes);
+    this.#undoBytes += undoBytesOf(changes);
+    while (this.#undo.size > this.#limits.historyEvents || this.#undoBytes > this.#limits.historyBytes) {
+      const oldest = this.oldestRevision + 1;
+      this.#undoBytes -= undoBytesOf(this.#undo.get(oldest) ?? []);
+      this.#undo.delete(oldest);
+    }
+  }
+
+  rollBack(): void {
+    for (const { key, before, after } of this.#uncommitted.splice(0).reverse())
+      this.#replace(key, after, before);
+  }
+
+  jump(by: number): void {
+    this.revision += by;
+    this.jumpedTo = this.revision;
+    this.#undo.clear();
+    this.#undoBytes = 0;
+  }
+
+  /** Returns the current rows in order. Takes constant time, and later writes do not affect the result. */
+  freeze(): Iterable<Row> {
+    return this.#tree.clone().values();
+  }
+
+  load(row: Row): void {
+    this.#replace(row[0], undefined, row);
+  }
+
+  /** Returns a tree in which the given range is as it was at revision `at`. */
+  #rewound(from: string, to: string | null, at: number): Tree {
+    const tree = this.#tree.clone();
+    for (let revision = this.revision; revision > at; revision -= 1) {
+      // A revision changes each key at most once, so the order within it does not matter.
+      for (const { key, before } of this.#undo.get(revision) ?? []) {
+        if (!contains([from, to], key)) continue;
+        if (before === undefined) tree.delete(sortKey(key));
+        else tree.set(sortKey(key), before);
+      }
+    }
+    return tree;
+  }
+
+  #replace(key: string, before: Row | undefined, after: Row | undefined): void {
+    if (after === undefined) this.#tree.delete(sortKey(key));
+    else this.#tree.set(sortKey(key), after);
+    this.bytes += sizeOfRow(after) - sizeOfRow(before);
+    this.hash = (this.hash + (after ? hashRow(after) : 0) - (before ? hashRow(before) : 0)) | 0;
+    const oldLease = before?.[5] ?? 0;
+    const newLease = after?.[5] ?? 0;
+    if (oldLease === newLease) return;
+    const oldKeys = this.#keysByLease.get(oldLease);
+    if (oldKeys?.delete(key) && oldKeys.size === 0) this.#keysByLease.delete(oldLease);
+    if (newLease !== 0)
+      this.#keysByLease.set(newLease, (this.#keysByLease.get(newLease) ?? new Set()).add(key));
+  }
+}
+
+function undoBytesOf(changes: readonly Change[]): number {
+  let bytes = 0;
+  for (const { key, before, after } of changes) bytes += key.length + sizeOfRow(before) + sizeOfRow(after);
+  return bytes;
+}

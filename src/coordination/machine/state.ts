@@ -1,0 +1,117 @@
+import { Buffer } from 'node:buffer';
+import { msgpackCodec } from '../../index.ts';
+import { type CoordinationSettings, DEFAULT_SETTINGS, type Row, type Stored } from '../protocol.ts';
+import { type HistoryLimits, KeyStore } from './key-store.ts';
+import { type LeaseRow, LeaseTable } from './lease-table.ts';
+import { LockTable, type RequestRow } from './lock-table.ts';
+import { hashRow } from './row-hash.ts';
+
+type Counters = readonly [revision: number, jumpedTo: number, lease: number, token: number, sequence: number];
+
+/** A snapshot is a series of these, each encoded with the default codec after its length as a uint32. */
+type Frame =
+  | readonly ['head', format: number, CoordinationSettings, Counters]
+  | readonly ['leases', readonly LeaseRow[]]
+  | readonly ['requests', readonly RequestRow[]]
+  | readonly ['keys', readonly Row[]];
+
+const FORMAT = 1;
+const FRAME_BYTES = 64 * 1024;
+const codec = msgpackCodec<Frame>();
+
+/** The whole replicated state, with its snapshots and its digest. */
+export class State {
+  settings = DEFAULT_SETTINGS;
+  readonly keys: KeyStore;
+  readonly leases = new LeaseTable();
+  readonly locks = new LockTable(this.leases);
+
+  constructor(history: HistoryLimits) {
+    this.keys = new KeyStore(history);
+  }
+
+  /** Captures the state now, without copying the keys, and encodes it in small chunks on demand. */
+  snapshot(): Iterable<Uint8Array> {
+    const head: Frame = ['head', FORMAT, this.settings, this.#counters];
+    const leases = this.leases.rows();
+    const requests = this.locks.rows();
+    const keys = this.keys.freeze();
+    return (function* () {
+      yield encode(head);
+      for (const rows of batches(leases)) yield encode(['leases', rows]);
+      for (const rows of batches(requests)) yield encode(['requests', rows]);
+      for (const rows of batches(keys)) yield encode(['keys', rows]);
+    })();
+  }
+
+  /** Loads a snapshot into an empty state. */
+  async load(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    let held = Buffer.alloc(0);
+    let frames = 0;
+    for await (const chunk of chunks) {
+      held = Buffer.concat([held, chunk]);
+      while (held.length >= 4 && held.length >= 4 + held.readUInt32BE()) {
+        const end = 4 + held.readUInt32BE();
+        this.#loadFrame(codec.decode(held.subarray(4, end)));
+        held = held.subarray(end);
+        frames += 1;
+      }
+    }
+    if (held.length > 0 || frames === 0)
+      throw new Error('the snapshot is not a complete coordination snapshot');
+  }
+
+  /** Takes time in proportion to the leases and lock requests, but not to the keys. */
+  digest(): string {
+    let hash = 0;
+    for (const row of [...this.leases.rows(), ...this.locks.rows()]) hash = hashRow([hash, hashRow(row)]);
+    return JSON.stringify([
+      this.settings,
+      this.#counters,
+      this.keys.size,
+      this.keys.bytes,
+      this.keys.hash,
+      hash,
+    ]);
+  }
+
+  get #counters(): Counters {
+    const { keys, leases, locks } = this;
+    return [keys.revision, keys.jumpedTo, leases.lastId, locks.lastToken, locks.sequence];
+  }
+
+  #loadFrame(frame: Frame): void {
+    const { keys, leases, locks } = this;
+    if (frame[0] === 'keys') for (const row of frame[1]) keys.load(row);
+    else if (frame[0] === 'leases') for (const row of frame[1]) leases.load(row);
+    else if (frame[0] === 'requests') for (const row of frame[1]) locks.load(row);
+    else if (frame[0] === 'head' && frame[1] === FORMAT) {
+      this.settings = frame[2];
+      [keys.revision, keys.jumpedTo, leases.lastId, locks.lastToken, locks.sequence] = frame[3];
+    } else throw new Error(`the snapshot is not a coordination snapshot of format ${FORMAT}`);
+  }
+}
+
+function encode(frame: Frame): Uint8Array {
+  const bytes = codec.encode(frame);
+  const length = Buffer.alloc(4);
+  length.writeUInt32BE(bytes.length);
+  return Buffer.concat([length, bytes]);
+}
+
+function* batches<Fields extends readonly (Stored | boolean | null)[]>(
+  rows: Iterable<Fields>,
+): Generator<Fields[]> {
+  let batch: Fields[] = [];
+  let bytes = 0;
+  for (const row of rows) {
+    batch.push(row);
+    for (const field of row)
+      bytes += typeof field === 'string' || field instanceof Uint8Array ? field.length : 4;
+    if (bytes < FRAME_BYTES) continue;
+    yield batch;
+    batch = [];
+    bytes = 0;
+  }
+  if (batch.length > 0) yield batch;
+}

@@ -1,0 +1,135 @@
+import { Buffer } from 'node:buffer';
+import type { TimedMeta } from '../../index.ts';
+import { contains, sortKey } from '../key-order.ts';
+import {
+  type Commands,
+  type Condition,
+  LIMITS,
+  type Step,
+  type StepResult,
+  type Stored,
+  TARGETS,
+} from '../protocol.ts';
+import { check, checkInteger, checkKey, checkList, checkValue, refuse, sizeOf } from './checks.ts';
+import { sizeOfRow } from './key-store.ts';
+import type { State } from './state.ts';
+
+/** Runs a transaction with etcd's semantics. It makes at most one revision, and changes nothing if refused. */
+export function transact(
+  state: State,
+  meta: TimedMeta,
+  conditions: readonly Condition[],
+  success: readonly Step[],
+  failure: readonly Step[],
+): ReturnType<Commands['transaction']> {
+  const { keys, settings } = state;
+  checkList('comparisons', conditions, LIMITS.steps);
+  for (const condition of conditions) checkCondition(condition);
+  checkBranch(success, settings.valueBytesMax);
+  checkBranch(failure, settings.valueBytesMax);
+  const succeeded = conditions.every((condition) => holds(state, condition));
+  const { size, bytes } = keys;
+  const results: StepResult[] = [];
+  try {
+    let answerBytes = 0;
+    for (const step of succeeded ? success : failure) {
+      const result = run(state, meta, step);
+      for (const row of result[1]) answerBytes += sizeOfRow(row);
+      // The margin admits one full page, and one value of the maximum size with its key.
+      if (answerBytes > LIMITS.bytes + LIMITS.keyBytes) tooLarge(`returns more than ${LIMITS.bytes} bytes`);
+      results.push(result);
+    }
+    // A store that is above a lowered limit still accepts the transactions that do not make it grow.
+    if (keys.size > Math.max(size, settings.keysMax))
+      refuse('store-full', `the store would exceed keysMax (${settings.keysMax})`);
+    if (keys.bytes > Math.max(bytes, settings.storeBytesMax))
+      refuse('store-full', `the store would exceed storeBytesMax (${settings.storeBytesMax})`);
+  } catch (error) {
+    keys.rollBack();
+    throw error;
+  }
+  keys.commit(meta);
+  return [keys.revision, succeeded, results];
+}
+
+function run({ keys, leases }: State, meta: TimedMeta, step: Step): StepResult {
+  if (step[0] === 'get') return keys.range(step[1], step[2], step[3], LIMITS.bytes);
+  const room = LIMITS.keys - keys.uncommittedChanges;
+  if (step[0] === 'delete') {
+    const [count, rows] = keys.range(step[1], step[2], room, Number.POSITIVE_INFINITY);
+    if (count > room) tooLarge(`changes more than ${LIMITS.keys} keys`);
+    for (const [key] of rows) keys.delete(key);
+    return [count, step[3] ? rows : []];
+  }
+  const [, key, value, lease, returnsPrevious] = step;
+  if (room === 0) tooLarge(`changes more than ${LIMITS.keys} keys`);
+  if (lease !== 0) leases.require(lease, meta);
+  const before = keys.put(key, value, lease);
+  if (lease !== 0 && keys.countOfLease(lease) > LIMITS.keys)
+    refuse('lease-full', `lease ${lease} already has ${LIMITS.keys} keys`);
+  return [1, returnsPrevious && before !== undefined ? [before] : []];
+}
+
+const FIELDS = { createRevision: 2, modRevision: 3, version: 4, lease: 5 } as const;
+
+function holds({ keys, locks }: State, condition: Condition): boolean {
+  if (condition[0] === 'lock') return locks.isHeld(condition[1], condition[2]);
+  const [target, key, operator, operand] = condition;
+  const row = keys.get(key);
+  // As in etcd, a missing key has no value to compare, even with `!=`, and its other fields are 0.
+  const actual = target === 'value' ? row?.[1] : (row?.[FIELDS[target]] ?? 0);
+  if (actual === undefined) return false;
+  const order = compare(actual, operand);
+  if (operator === '=') return order === 0;
+  if (operator === '!=') return order !== 0;
+  return operator === '<' ? order < 0 : order > 0;
+}
+
+/** Returns NaN for values that differ and have no order: any but two strings or two numbers. */
+function compare(a: Stored, b: Stored): number {
+  if (typeof a === 'number' && typeof b === 'number') return a - b;
+  if (typeof a === 'string' && typeof b === 'string') return a === b ? 0 : sortKey(a) < sortKey(b) ? -1 : 1;
+  return typeof a === 'object' && typeof b === 'object' && Buffer.compare(a, b) === 0 ? 0 : Number.NaN;
+}
+
+function checkCondition(condition: Condition): void {
+  check(Array.isArray(condition), 'a comparison');
+  checkKey(condition[1]);
+  if (condition[0] === 'lock') checkInteger('token', condition[2]);
+  else {
+    const [target, , operator, operand] = condition;
+    check(TARGETS.includes(target), 'the target of a comparison');
+    check(['=', '!=', '<', '>'].includes(operator), "the operator '=', '!=', '<' or '>'");
+    if (target === 'value') checkValue(operand, LIMITS.bytes);
+    else checkInteger(target, operand as number);
+  }
+}
+
+function checkBranch(steps: readonly Step[], valueBytesMax: number): void {
+  checkList('operations', steps, LIMITS.steps);
+  let bytes = 0;
+  for (const step of steps) {
+    check(Array.isArray(step) && ['put', 'delete', 'get'].includes(step[0]), 'an operation');
+    if (step[0] === 'put') {
+      checkKey(step[1]);
+      checkValue(step[2], valueBytesMax);
+      checkInteger('lease', step[3]);
+      bytes += sizeOf(step[2]);
+    } else check(typeof step[1] === 'string' && (step[2] === null || typeof step[2] === 'string'), 'a range');
+    if (step[0] === 'get') checkInteger('limit', step[3], 0, LIMITS.keys);
+  }
+  if (bytes > LIMITS.bytes) tooLarge(`writes more than ${LIMITS.bytes} bytes`);
+  // As in etcd, a revision changes each key at most once, and the branch that does not run is checked too.
+  for (const step of steps) {
+    if (step[0] === 'put' && steps.some((other) => other !== step && writes(other, step[1])))
+      refuse('duplicate-key', `the transaction writes the key ${JSON.stringify(step[1])} twice`);
+  }
+}
+
+function writes(step: Step, key: string): boolean {
+  return step[0] === 'put' ? step[1] === key : step[0] === 'delete' && contains([step[1], step[2]], key);
+}
+
+function tooLarge(what: string): never {
+  refuse('transaction-too-large', `the transaction ${what}`);
+}

@@ -1,0 +1,159 @@
+/**
+ * The commands, queries and events that pass between a `Coordinator` and the state machine. They are stored in
+ * logs and snapshots, so their meaning must never change. They are tuples, which encode faster than objects.
+ */
+
+/** A string or a finite number as it is, or any other value encoded with the default codec. */
+export type Stored = string | number | Uint8Array;
+
+/** A key as it is sent and stored. A `lease` of 0 means none. */
+export type Row = readonly [
+  key: string,
+  value: Stored,
+  createRevision: number,
+  modRevision: number,
+  version: number,
+  lease: number,
+];
+
+export const TARGETS = ['value', 'version', 'createRevision', 'modRevision', 'lease'] as const;
+export type Operator = '=' | '!=' | '<' | '>';
+
+export type Condition =
+  | readonly [target: (typeof TARGETS)[number], key: string, operator: Operator, operand: Stored]
+  | readonly [target: 'lock', name: string, token: number];
+
+/** `from` is inclusive. `to` is exclusive, and null if the range has no end. */
+export type Bounds = readonly [from: string, to: string | null];
+
+export type Step =
+  | readonly [kind: 'put', key: string, value: Stored, lease: number, returnsPrevious: boolean]
+  | readonly [kind: 'delete', ...Bounds, returnsPrevious: boolean]
+  | readonly [kind: 'get', ...Bounds, limit: number];
+
+export type StepResult = readonly [count: number, rows: readonly Row[]];
+
+/** The arguments and the result of each command. */
+export interface Commands {
+  transaction(
+    conditions: readonly Condition[],
+    success: readonly Step[],
+    failure: readonly Step[],
+  ): readonly [revision: number, succeeded: boolean, results: readonly StepResult[]];
+  /** Returns the new lease's id. */
+  grant(ttlMs: number): number;
+  /** Returns the leases that could not be renewed. */
+  renew(leases: readonly number[]): readonly number[];
+  revoke(leases: readonly number[]): readonly [revision: number, revoked: number];
+  /** Returns the token if the request holds the lock. `value` is null unless the request is a candidacy. */
+  acquire(
+    lease: number,
+    epoch: number,
+    id: number,
+    name: string,
+    isShared: boolean,
+    ifAvailable: boolean,
+    value: Stored | null,
+  ): number | 'waiting' | 'unavailable' | 'stale-epoch';
+  release(lease: number, epoch: number, id: number): null;
+  configure(changes: Partial<CoordinationSettings>): null;
+  /** Returns the new revision. */
+  jump(by: number): number;
+}
+
+/** The arguments and the answer of each query. A `sequence` is that of the last event in `LOCK_STREAM`. */
+export interface Queries {
+  get(key: string): Row | null;
+  /** Reads at revision `at`, or at the current one if `at` is 0. Null if `at` is not between the two revisions. */
+  range(
+    from: string,
+    to: string | null,
+    limit: number,
+    at: number,
+  ): readonly [revision: number, oldestRevision: number, result: StepResult | null];
+  revision(): readonly [revision: number, jumpedTo: number];
+  lease(id: number): readonly [ttlMs: number, keys: readonly string[]] | null;
+  /** Lists the locks that a lease holds. Null if the lease does not exist. */
+  grants(lease: number): readonly [sequence: number, grants: readonly Grant[]] | null;
+  lock(name: string): readonly (readonly [lease: number, isShared: boolean, token: number])[];
+  leader(name: string): readonly [sequence: number, leader: LeaderRow | null];
+  status(): CoordinationStatus;
+}
+
+type Call<Calls> = {
+  [Name in keyof Calls]: Calls[Name] extends (...args: infer Args) => unknown
+    ? readonly [Name, ...Args]
+    : never;
+}[keyof Calls];
+
+/** A command of the coordination state machine. Only a `Coordinator` should create one. */
+export type CoordinationCommand = Call<Commands>;
+/** A query of the coordination state machine. Only a `Coordinator` should create one. */
+export type CoordinationQuery = Call<Queries>;
+
+/** Has one event per revision, whose sequence is the revision. */
+export const KEY_STREAM = 'coordination.keys';
+/** A change is the new row, or the deleted key. `jumpedTo` is the revision that the latest jump led to, or 0. */
+export type KeyEvent = readonly [jumpedTo: number, changes: readonly (Row | string)[]];
+
+/** Has one event for each change of a lock that a waiter or an observer needs to know of. */
+export const LOCK_STREAM = 'coordination.locks';
+export type LockEvent = readonly [grants: readonly Grant[], leader: LeaderRow | null];
+export type Grant = readonly [lease: number, id: number, token: number];
+export type LeaderRow = readonly [value: Stored, token: number];
+
+/** The keys by which subscribers filter `LOCK_STREAM`. */
+export const leaseTopic = (lease: number): string => `l${lease}`;
+export const electionTopic = (name: string): string => `e${name}`;
+
+/** The settings that are part of the replicated state. Change them with `Coordinator.configure`. */
+export interface CoordinationSettings {
+  /** The maximum number of keys. Default: 2,000,000. */
+  readonly keysMax: number;
+  /** The maximum size of one value. Default: 1 MiB. */
+  readonly valueBytesMax: number;
+  /** The maximum size of all keys and values together. Default: 512 MiB. */
+  readonly storeBytesMax: number;
+  /** The maximum number of leases. Default: 100,000. */
+  readonly leasesMax: number;
+  /** The maximum number of lock requests and candidates, holding or waiting. Default: 100,000. */
+  readonly lockRequestsMax: number;
+  /** How far `restore` and `recover` raise revisions, tokens and lease ids. Default: 10^12. */
+  readonly restoreJump: number;
+}
+
+export interface CoordinationStatus {
+  readonly revision: number;
+  readonly keys: number;
+  /** The size of all keys and values together. */
+  readonly storeBytes: number;
+  readonly leases: number;
+  readonly lockRequests: number;
+  readonly settings: CoordinationSettings;
+}
+
+/** Replay depends on these values and on `LIMITS`, so changing one needs a new state machine version. */
+export const DEFAULT_SETTINGS: CoordinationSettings = {
+  keysMax: 2_000_000,
+  valueBytesMax: 1024 * 1024,
+  storeBytesMax: 512 * 1024 * 1024,
+  leasesMax: 100_000,
+  lockRequestsMax: 100_000,
+  restoreJump: 1e12,
+};
+
+/** The fixed limits. They keep every event and every answer below the default frame size of 16 MiB. */
+export const LIMITS = {
+  keyBytes: 1024,
+  candidateBytes: 4096,
+  /** For the conditions of a transaction, and for each of its branches. */
+  steps: 128,
+  /** For one page, the changes of one revision, and the keys of one lease. */
+  keys: 10_000,
+  /** For the values that a transaction writes, and for the entries in one answer. */
+  bytes: 4 * 1024 * 1024,
+  leasesPerCommand: 1000,
+  ttlMinMs: 100,
+  ttlMaxMs: 30 * 24 * 3_600_000,
+  jump: 1e14,
+} as const;
