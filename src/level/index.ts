@@ -1,0 +1,8 @@
+/**
+ * A persistent state machine on any `abstract-level` database. See docs/level.md.
+ *
+ * @module kontiki/level
+ */
+export type { LevelDatabase } from './checked-database.ts';
+export { type LevelStateMachineOptions, levelStateMachine } from './level-state-machine.ts';
+export type { LevelRange, LevelReader, LevelTransaction } from './transaction.ts';

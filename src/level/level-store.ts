@@ -1,0 +1,227 @@
+import type { AbstractSnapshot } from 'abstract-level';
+import { StateDamaged } from '../common/errors.ts';
+import type { Persistence, StateCommit, StoredState } from '../node/persistence/persistence.ts';
+import type { Change, CheckedDatabase, Row } from './checked-database.ts';
+import {
+  anchorKey,
+  dataOf,
+  emptyHead,
+  FORMAT,
+  generationKey,
+  generations,
+  type Head,
+  headKey,
+  heads,
+  type KeySpan,
+  ownKeys,
+  recordsOf,
+} from './layout.ts';
+
+/** Changes that are not in the database yet. Each key is a string with one character per byte. */
+export type Overlay = Map<string, Buffer | null>;
+
+const RESTORE_BATCH_BYTES = 1024 * 1024;
+const RESTORE_BATCH_ROWS = 4096;
+const RECORDS_PER_READ = 1000;
+
+/**
+ * Keeps the data, Kontiki's records and the position in one database.
+ *
+ * Kontiki needs a crash to lose only the latest commits, but LevelDB can lose a batch and keep later ones: it skips
+ * the unreadable parts of a log file, and starts a new log file without syncing the old one. Each batch therefore
+ * deletes the head that its predecessor wrote, and writes one under a new key. A gap leaves two heads behind, and
+ * the loss of the first batch leaves no anchor.
+ */
+export class LevelStore implements Persistence {
+  /** The changes of the commands since the last commit. */
+  readonly uncommitted: Overlay = new Map();
+  readonly database: CheckedDatabase;
+  readonly #destroy: (() => Promise<void>) | null;
+  /** The queries that a commit must wait for, because the database has no explicit snapshots. */
+  readonly #queries = new Set<Promise<unknown>>();
+  #head: Head = emptyHead;
+  #data: KeySpan = dataOf(emptyHead.generation);
+  #syncs: Promise<unknown> = Promise.resolve();
+  #hasFailedWrite = false;
+
+  /** @param destroy - Deletes the files of the closed database. */
+  constructor(database: CheckedDatabase, destroy: (() => Promise<void>) | null) {
+    this.database = database;
+    this.#destroy = destroy;
+  }
+
+  /** The stored keys of the user's data. */
+  get data(): KeySpan {
+    return this.#data;
+  }
+
+  async open(): Promise<StoredState | null> {
+    await this.database.open();
+    this.#adopt(await this.#readHead());
+    await this.#deleteOtherGenerations();
+    const { position, generation } = this.#head;
+    if (position === null) return null;
+    // The records are read here, because only `open` may report damage.
+    const span = recordsOf(generation);
+    const rows = await this.#readAll(span);
+    return {
+      position,
+      records: rows.map(([key, value]) => [key.toString('latin1', span.gte.length), value]),
+    };
+  }
+
+  async commit({ position, records }: StateCommit): Promise<void> {
+    const changes = [
+      ...inSpan(this.#data, this.uncommitted),
+      ...inSpan(recordsOf(this.#head.generation), records),
+    ];
+    await this.#write(changes, { position });
+    this.uncommitted.clear();
+  }
+
+  sync(): Promise<void> {
+    const syncing = this.database.sync();
+    this.#syncs = Promise.allSettled([this.#syncs, syncing]).then(() => {});
+    return syncing;
+  }
+
+  /** Writes the rows as a new generation, and then switches to it in one batch. */
+  async restore(rows: AsyncIterable<Row>, { position, records }: StateCommit): Promise<void> {
+    // No stored key has this generation, because every batch that wrote to an earlier one was counted.
+    const generation = this.#head.batches + 1;
+    const { gte: prefix } = dataOf(generation);
+    try {
+      let changes: Change[] = [];
+      let bytes = 0;
+      for await (const [key, value] of rows) {
+        changes.push([Buffer.concat([prefix, key]), value]);
+        bytes += key.length + value.length;
+        if (bytes < RESTORE_BATCH_BYTES && changes.length < RESTORE_BATCH_ROWS) continue;
+        await this.#write(changes, {});
+        changes = [];
+        bytes = 0;
+      }
+      await this.#write([...changes, ...inSpan(recordsOf(generation), records)], { position, generation });
+    } catch (error) {
+      // A batch that failed may still be found after a restart, so the keys of a failed write must stay.
+      if (!this.#hasFailedWrite) await this.#deleteOtherGenerations().catch(() => {});
+      throw error;
+    }
+    this.uncommitted.clear();
+    // The deletions of `clear` leave no trace in the head, so they must not survive without the switch.
+    await this.sync();
+    await this.#deleteOtherGenerations();
+  }
+
+  async discard(): Promise<void> {
+    const { database } = this;
+    await this.#syncs;
+    if (this.#destroy !== null) {
+      await database.level.close();
+      await this.#destroy();
+      await database.open();
+    } else if (database.level.status === 'open') {
+      await database.invalidate();
+      await database.sync();
+      await database.clear(ownKeys);
+      await database.sync();
+      await database.open();
+    } else {
+      throw new Error(
+        'the Level database is corrupt and does not open. Delete its files, or pass the option `destroy`; the replica then rebuilds it.',
+      );
+    }
+    this.uncommitted.clear();
+    this.#adopt(emptyHead);
+  }
+
+  close(): Promise<void> {
+    this.uncommitted.clear();
+    return this.database.level.close();
+  }
+
+  /** Runs `read` on the committed state, and hides later commits from it until it settles. */
+  async withView<T>(read: (snapshot: AbstractSnapshot | undefined) => Promise<T>): Promise<T> {
+    const { level } = this.database;
+    const snapshot = level.supports.explicitSnapshots ? level.snapshot() : undefined;
+    const reading = read(snapshot);
+    if (snapshot === undefined) this.#queries.add(reading);
+    try {
+      return await reading;
+    } finally {
+      this.#queries.delete(reading);
+      await snapshot?.close();
+    }
+  }
+
+  async #write(changes: Change[], update: Partial<Head>): Promise<void> {
+    while (this.#queries.size > 0) await Promise.allSettled(this.#queries);
+    const { batches } = this.#head;
+    const head = { ...this.#head, ...update, batches: batches + 1 };
+    changes.push(batches === 0 ? [anchorKey, Buffer.of(FORMAT)] : [headKey(batches), null]);
+    changes.push([headKey(head.batches), Buffer.from(JSON.stringify(head))]);
+    try {
+      await this.database.write(changes);
+    } catch (error) {
+      this.#hasFailedWrite = true;
+      throw error;
+    }
+    this.#adopt(head);
+  }
+
+  #adopt(head: Head): void {
+    if (head.generation !== this.#head.generation) this.#data = dataOf(head.generation);
+    this.#head = head;
+  }
+
+  async #readHead(): Promise<Head> {
+    const { database } = this;
+    const anchor = await database.get(anchorKey);
+    if (anchor === undefined) {
+      if (await database.hasKeys(ownKeys))
+        throw new StateDamaged(
+          'the Level database has lost its first batch, or an earlier run found it corrupt',
+        );
+      if (await database.hasKeys({}))
+        throw new Error(
+          'the Level database holds keys that Kontiki did not write. Use an empty database or sublevel.',
+        );
+      return emptyHead;
+    }
+    if (anchor[0] !== FORMAT)
+      throw new Error(
+        `the Level database has format ${anchor[0]}, but this version of Kontiki reads only ${FORMAT}`,
+      );
+    const [head, ...others] = await this.#readAll(heads);
+    if (head === undefined || others.length > 0)
+      throw new StateDamaged('the Level database has lost a batch from the middle of its history');
+    return JSON.parse(head[1].toString()) as Head;
+  }
+
+  async #readAll(span: KeySpan): Promise<Row[]> {
+    const scan = this.database.scan(span);
+    const all: Row[] = [];
+    try {
+      for (
+        let rows = await scan.next(RECORDS_PER_READ);
+        rows.length > 0;
+        rows = await scan.next(RECORDS_PER_READ)
+      )
+        all.push(...rows);
+    } finally {
+      await scan.close();
+    }
+    return all;
+  }
+
+  async #deleteOtherGenerations(): Promise<void> {
+    const { generation } = this.#head;
+    await this.database.clear({ gte: generations.gte, lt: generationKey(generation) });
+    await this.database.clear({ gte: generationKey(generation + 1), lt: generations.lt });
+  }
+}
+
+function inSpan({ gte }: KeySpan, changes: ReadonlyMap<string, Uint8Array | null>): Change[] {
+  const prefix = gte.toString('latin1');
+  return Array.from(changes, ([key, value]) => [Buffer.from(prefix + key, 'latin1'), value]);
+}
