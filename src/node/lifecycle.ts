@@ -192,6 +192,8 @@ export class Lifecycle {
     const { boot } = this.#replica;
     const { queue, pending, reads, membership, leadership, applier, taker } = this.#parts;
     this.#replica.detach();
+    // A repair of the state also waits between two boots, when there is nothing to detach.
+    this.#parts.consistency.end();
     queue.failQueued(new Closed(cause));
     pending.failAll(cause === null ? 'the node was closed' : 'the node was stopped', cause);
     reads.failAll(new Closed(cause));

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
@@ -11,6 +12,20 @@ import { HostWorld, type Node, type Options } from './world.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
+
+/**
+ * Collects garbage until at most `expected` of the objects are left, and returns their names. One collection is not
+ * enough, because V8 sometimes keeps an unreachable object for a moment, such as while it optimizes a function.
+ */
+async function stillHeld(held: Map<string, WeakRef<object>>, expected: number): Promise<string[]> {
+  for (let attempt = 1; ; attempt += 1) {
+    // A WeakRef keeps its target until the end of the turn in which it was used.
+    await sleep(attempt === 1 ? 0 : 100);
+    collectGarbage();
+    const names = [...held].filter(([, state]) => state.deref() !== undefined).map(([name]) => name);
+    if (names.length <= expected || attempt === 20) return names;
+  }
+}
 
 const members = [{ id: 'a', address: 'a' }];
 const raft = { heartbeatIntervalMs: 5, electionTimeoutMinMs: 20, electionTimeoutMaxMs: 40 };
@@ -59,12 +74,7 @@ describe('a host that keeps running', () => {
           () => 'refused',
         ),
       ).toBe('refused');
-      // A WeakRef keeps its target until the end of the turn in which it was used.
-      await new Promise(setImmediate);
-      collectGarbage();
-      expect([...held].filter(([, state]) => state.deref() !== undefined).map(([group]) => group)).toEqual([
-        'running',
-      ]);
+      expect(await stillHeld(held, 1)).toEqual(['running']);
       context.disable();
     },
   );
@@ -82,9 +92,7 @@ describe('a host that keeps running', () => {
     const held = await openAndClose();
     // The simulator keeps cleared timers until they would have been due.
     await world.advance(30_000);
-    await new Promise(setImmediate);
-    collectGarbage();
-    expect([held.deref(), host.nodes.size]).toEqual([undefined, 0]);
+    expect([await stillHeld(new Map([['orders', held]]), 0), host.nodes.size]).toEqual([[], 0]);
   });
 
   it('serves the clients of a group only while the group is open', async () => {

@@ -91,7 +91,7 @@ export class Consistency {
     if (this.#finding.minority.length > 0) this.#tellCore();
   }
 
-  /** Called when the storage closes or fails. */
+  /** Called when the storage closes or fails, and when the node stops. */
   end(): void {
     this.#channel.current = null;
     this.monitor.end();

@@ -66,9 +66,9 @@ export class Ledgers<Machine extends Ledger> extends VirtualCluster {
     return node;
   }
 
-  async restart(node: Node): Promise<Node> {
+  async restart(node: Node, options: Partial<Options> = {}): Promise<Node> {
     await node.close();
-    const next = await this.open(node.id, {});
+    const next = await this.open(node.id, options);
     this.nodes[this.nodes.indexOf(node)] = next;
     return next;
   }

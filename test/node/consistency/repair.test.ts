@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { snapshotPolicy } from '../../../src/index.ts';
+import { memoryStorage } from '../../../src/storage/index.ts';
 import { HostWorld } from '../../host/world.ts';
 import type { Node } from '../nodes.ts';
 import { collect, consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
@@ -130,6 +131,24 @@ describe('repairState', () => {
       await cluster.sleep(500);
       await target?.close();
       expect(await repair).toMatchObject({ name: 'Closed' });
+    });
+  });
+
+  it('rejects with Closed at once if the node closes while its storage is reopening', () => {
+    const cluster = new Ledgers(() => new Ledger());
+    return cluster.run({}, async (leader, follower) => {
+      const storage = memoryStorage();
+      const node = await cluster.restart(follower as typeof leader, { storage });
+      await cluster.sleep(5_000);
+      storage.open = () => Promise.reject(new Error('the disk is away'));
+      let outcome: unknown;
+      node.repairState({ from: leader.id, save }).catch((error: unknown) => {
+        outcome = error;
+      });
+      await new Promise((resolve) => node.once('storage-reopen-failed', resolve));
+      await node.close();
+      await cluster.sleep(0);
+      expect(outcome).toMatchObject({ name: 'Closed' });
     });
   });
 
