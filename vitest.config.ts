@@ -50,6 +50,7 @@ export default defineConfig({
       { find: /^kontiki\/(client|coordination|storage|transport)$/, replacement: at('./src/$1/index.ts') },
       { find: /^kontiki\/storage\/conformance$/, replacement: at('./src/storage/conformance.ts') },
       { find: /^kontiki\/(prom-client|opentelemetry)$/, replacement: at('./src/adapters/$1.ts') },
+      { find: /^kontiki\/sqlite$/, replacement: at('./src/sqlite/index.ts') },
       { find: /^kontiki\/lab$/, replacement: at('./lab/index.ts') },
     ],
   },

@@ -40,6 +40,11 @@ export interface StateMachineHooks extends TimedHooks<TimedMeta> {
    */
   digest?(): string | Uint8Array | Promise<string | Uint8Array>;
   /**
+   * If true, commands are applied while the promise of `digest` is pending. The hook must then fix its view of the
+   * state before it returns, for example in a read transaction.
+   */
+  readonly digestIsConcurrent?: boolean;
+  /**
    * The versions of the state machine's behavior that this code implements, as an inclusive range of integers
    * from 1 to 65,535. A state machine that declares none has only version 1. A fresh instance must start with
    * the state of version `min`.

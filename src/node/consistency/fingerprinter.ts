@@ -68,7 +68,8 @@ export class Fingerprinter {
 
   /** Called between two commands, when a snapshot of the last applied entry begins. */
   onSnapshotBegun(own: Evidence): void {
-    if (this.kind === 'digest') this.#digest(own);
+    // Concurrent digests that take longer than the interval between snapshots must not pile up.
+    if (this.kind === 'digest' && this.#pending.size === 0) this.#digest(own);
   }
 
   /** Called when the state at the snapshot's index is known to be the snapshot's. */
@@ -88,8 +89,8 @@ export class Fingerprinter {
       const digest = this.#stateMachine[hooks]?.digest?.();
       if (isPromiseLike(digest)) {
         const later = Promise.resolve(digest).then(hashOf).catch(failed);
-        // The hook may read the state until it settles.
-        this.#parts.applier.holdUntil(later);
+        // Unless it is concurrent, the hook may read the state until it settles.
+        if (this.#stateMachine[hooks]?.digestIsConcurrent !== true) this.#parts.applier.holdUntil(later);
         this.#addLater(own, index, later);
         return;
       }

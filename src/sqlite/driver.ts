@@ -1,0 +1,88 @@
+import { codeOf, messageOf } from '../platform/thrown-value.ts';
+
+/** The part of a driver's connection that the adapter uses. `node:sqlite` and `better-sqlite3` both have it. */
+export interface DriverConnection {
+  prepare(sql: string): unknown;
+  exec(sql: string): unknown;
+  function(name: string, options: never, implementation: never): unknown;
+  close(): unknown;
+}
+
+/** Opens a new connection to the database file at `path`, and creates the file if it is missing. */
+export type Connect = (path: string) => DriverConnection;
+
+/** A value as the drivers return it when they read integers exactly. */
+export type DriverValue = null | number | bigint | string | Uint8Array;
+export type DriverRow = Record<string, DriverValue>;
+
+export interface DriverStatement {
+  run(...values: DriverValue[]): { changes: number | bigint; lastInsertRowid: number | bigint };
+  get(...values: DriverValue[]): DriverRow | undefined;
+  all(...values: DriverValue[]): DriverRow[];
+  iterate(...values: DriverValue[]): IterableIterator<DriverRow>;
+  /** In `better-sqlite3`, false if the statement returns no rows, in which case only `run` is allowed. */
+  readonly reader?: boolean;
+  setReadBigInts?(enabled: boolean): unknown;
+  safeIntegers?(enabled: boolean): unknown;
+}
+
+/** Prepares a statement that returns every integer as a bigint. */
+export function prepare(connection: DriverConnection, sql: string): DriverStatement {
+  const statement = connection.prepare(sql) as DriverStatement;
+  statement.setReadBigInts?.(true);
+  statement.safeIntegers?.(true);
+  return statement;
+}
+
+/** Defines or overrides an SQL function, which receives any number of arguments and integers as bigints. */
+export function defineFunction(
+  connection: DriverConnection,
+  name: string,
+  { deterministic }: { deterministic: boolean },
+  implementation: (...values: DriverValue[]) => DriverValue,
+): void {
+  const options = { deterministic, varargs: true, useBigIntArguments: true, safeIntegers: true };
+  connection.function(name, options as never, implementation as never);
+}
+
+export function quoteName(name: DriverValue | undefined): string {
+  return `"${String(name).replaceAll('"', '""')}"`;
+}
+
+/**
+ * Classifies an error of a driver. A `statement` error follows from the SQL and the data, so every replica gets it.
+ * A `damage` error means that the files are corrupt. Every other error is `local`, such as a full or failing disk,
+ * a lock or a lack of memory.
+ */
+export function classifyError(error: unknown): 'statement' | 'damage' | 'local' {
+  const name = resultCodeOf(error);
+  if (name === 'CORRUPT' || name === 'NOTADB') return 'damage';
+  if (name === 'ERROR') return /^unsupported file format/.test(messageOf(error)) ? 'damage' : 'statement';
+  return name === 'TOOBIG' || name === 'CONSTRAINT' || name === 'MISMATCH' ? 'statement' : 'local';
+}
+
+function resultCodeOf(error: unknown): string | undefined {
+  const { errcode } = Object(error) as { errcode?: unknown };
+  // The low byte of an extended result code is its primary code.
+  if (typeof errcode === 'number') return RESULT_CODES[errcode & 0xff];
+  if (codeOf(error) !== 'ERR_SQLITE_ERROR') return /^SQLITE_([A-Z]+)/.exec(String(codeOf(error)))?.[1];
+  // `@photostructure/sqlite`, a port of `node:sqlite` to Node 20, omits the number from some errors.
+  const message = messageOf(error);
+  if (/^(database disk image is malformed|malformed database schema|file is not a database)/.test(message))
+    return 'CORRUPT';
+  return LOCAL_MESSAGE.test(message) ? undefined : 'ERROR';
+}
+
+/** SQLite's fixed messages for the result codes that are local. */
+const LOCAL_MESSAGE =
+  /^(disk I\/O error|database or disk is full|out of memory|database (table |schema )?is locked|unable to open database file|attempt to write a readonly database|access permission denied|locking protocol|interrupted|std::bad_alloc)/;
+
+/** The primary result codes that `classifyError` distinguishes. `node:sqlite` reports only the number. */
+const RESULT_CODES: Readonly<Record<number, string>> = {
+  1: 'ERROR',
+  11: 'CORRUPT',
+  18: 'TOOBIG',
+  19: 'CONSTRAINT',
+  20: 'MISMATCH',
+  26: 'NOTADB',
+};

@@ -1,0 +1,53 @@
+import type { StateCommit, StatePosition, StoredState } from '../node/persistence/persistence.ts';
+import { type DriverConnection, type DriverStatement, prepare } from './driver.ts';
+import { EMPTY_BLOB } from './sql-runner.ts';
+
+/** The tables that hold Kontiki's position and records beside the user's data. */
+export class LibraryState {
+  readonly #connection: DriverConnection;
+  readonly #setPosition: DriverStatement;
+  readonly #put: DriverStatement;
+  readonly #delete: DriverStatement;
+
+  constructor(connection: DriverConnection) {
+    this.#connection = connection;
+    connection.exec(`
+      CREATE TABLE IF NOT EXISTS kontiki_position (
+        id INTEGER PRIMARY KEY, log_index INTEGER NOT NULL, term INTEGER NOT NULL, cluster TEXT NOT NULL);
+      CREATE TABLE IF NOT EXISTS kontiki_records (key TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID`);
+    this.#setPosition = prepare(connection, 'REPLACE INTO kontiki_position VALUES (1, ?, ?, ?)');
+    this.#put = prepare(connection, 'REPLACE INTO kontiki_records VALUES (?, ?)');
+    this.#delete = prepare(connection, 'DELETE FROM kontiki_records WHERE key = ?');
+  }
+
+  /** Reads the records at once, so that damage to them is found while the database is being opened. */
+  read(): StoredState | null {
+    const row = prepare(this.#connection, 'SELECT * FROM kontiki_position').get();
+    if (row === undefined) return null;
+    const position: StatePosition = {
+      index: Number(row.log_index),
+      term: Number(row.term),
+      cluster: String(row.cluster),
+    };
+    const records = prepare(this.#connection, 'SELECT key, value FROM kontiki_records')
+      .all()
+      .map(({ key, value }) => [String(key), value as Uint8Array] as const);
+    return { position, records };
+  }
+
+  /** Must be called inside a transaction. */
+  write({ position, records }: StateCommit): void {
+    this.#setPosition.run(BigInt(position.index), BigInt(position.term), position.cluster);
+    for (const [key, value] of records) {
+      if (value === null) this.#delete.run(key);
+      else this.#put.run(key, value.length === 0 ? EMPTY_BLOB : value);
+    }
+  }
+
+  /** Replaces the position and all records in a transaction of its own. */
+  replace(state: StateCommit): void {
+    this.#connection.exec('BEGIN; DELETE FROM kontiki_records');
+    this.write(state);
+    this.#connection.exec('COMMIT');
+  }
+}

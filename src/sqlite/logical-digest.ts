@@ -1,0 +1,75 @@
+import type { Clock } from '../platform/clock.ts';
+import { sha256 } from '../platform/digest.ts';
+import { type DriverConnection, type DriverRow, prepare, quoteName } from './driver.ts';
+
+/** The amount of text that is hashed before the digest yields to the event loop. It takes about 2 ms. */
+const SLICE_LENGTH = 256 * 1024;
+/** What a value adds to a slice besides its text, so that slices of small values take no longer than others. */
+const VALUE_COST = 32;
+
+/**
+ * Hashes the schema and every row with its rowid. The result does not depend on the layout of the pages, on
+ * Kontiki's own table, or on the version of SQLite.
+ *
+ * @param reader - A connection with an open read transaction.
+ * @param assertOpen - Throws if the digest must be abandoned. It is called after every pause.
+ */
+export async function logicalDigest(
+  reader: DriverConnection,
+  clock: Pick<Clock, 'endOfTurn'>,
+  assertOpen: () => void,
+): Promise<string> {
+  const hash = sha256();
+  let text = '';
+  let cost = 0;
+  for (const row of rowsOf(reader)) {
+    for (const name in row) {
+      const value = row[name];
+      text += typeof value === 'number' ? `r${value},` : `${value},`;
+      cost += VALUE_COST;
+    }
+    text += '\n';
+    if (text.length + cost < SLICE_LENGTH) continue;
+    hash.update(Buffer.from(text, 'latin1'));
+    [text, cost] = ['', 0];
+    await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+    assertOpen();
+  }
+  hash.update(Buffer.from(text, 'latin1'));
+  return hash.finish();
+}
+
+function* rowsOf(reader: DriverConnection): Generator<DriverRow> {
+  const objects = prepare(
+    reader,
+    `SELECT type, name, hex(sql) AS sql FROM sqlite_schema WHERE tbl_name NOT GLOB 'kontiki_*' ORDER BY type, name`,
+  ).all();
+  for (const { type, name = null, sql = null } of objects) {
+    yield { sql };
+    if (type !== 'table') continue;
+    // The statement is kept in a variable, so that it is not collected while its iterator is in use.
+    const statement = prepare(reader, selectAll(reader, String(name)));
+    yield* statement.iterate();
+  }
+}
+
+/** Returns a statement that reads a table in its stored order, which needs no sorting. */
+function selectAll(reader: DriverConnection, table: string): string {
+  const names = prepare(reader, 'SELECT name FROM pragma_table_info(?) ORDER BY cid').all(table);
+  const columns = names.map(({ name }) => `own.${quoteName(name)}`);
+  const hasRowid = prepare(reader, 'SELECT wr FROM pragma_table_list(?)').get(table)?.wr === 0n;
+  const order = hasRowid
+    ? ['own._rowid_']
+    : prepare(reader, 'SELECT * FROM pragma_index_xinfo(?) WHERE key ORDER BY seqno')
+        .all(table)
+        .map(
+          ({ name, coll, desc }) => `own.${quoteName(name)} COLLATE ${quoteName(coll)} ${desc ? 'DESC' : ''}`,
+        );
+  // Text is read as hex digits, because the drivers decode invalid UTF-8 and zero bytes differently.
+  const values = [...(hasRowid ? order : []), ...columns].map(
+    (column, position) =>
+      `CASE typeof(${column}) WHEN 'text' THEN 't' || hex(${column}) WHEN 'blob' THEN 'b' || hex(${column})
+       ELSE ${column} END AS c${position}`,
+  );
+  return `SELECT ${values.join()} FROM ${quoteName(table)} AS own ORDER BY ${order.join()}`;
+}

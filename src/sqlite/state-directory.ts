@@ -1,0 +1,104 @@
+import { join } from 'node:path';
+import { type DirectoryLock, type Disk, nullWhenMissing } from '../platform/disk.ts';
+import { createMarkerFile, fileSizeOf } from '../platform/node-file-probes.ts';
+import { messageOf } from '../platform/thrown-value.ts';
+import { decodeSnapshot } from './snapshot-format.ts';
+
+/** The database in use. */
+const CURRENT = 'state.db';
+/** A database that is being restored. It is deleted after a crash. */
+const STAGED = 'staged.db';
+/** A restored database that is complete and durable. It replaces the current one, also after a crash. */
+const READY = 'ready.db';
+/** Exists if SQLite has reported that the current database is corrupt. */
+const DAMAGED = 'damaged';
+
+/** The locked directory of a database. It replaces the database's files atomically. */
+export class StateDirectory {
+  readonly currentPath: string;
+  readonly stagedPath: string;
+  readonly #disk: Disk;
+  readonly #directory: string;
+  #lock: DirectoryLock | null = null;
+
+  constructor(disk: Disk, directory: string) {
+    this.#disk = disk;
+    this.#directory = directory;
+    this.currentPath = this.#pathOf(CURRENT);
+    this.stagedPath = this.#pathOf(STAGED);
+  }
+
+  /** Locks the directory, and completes or undoes an interrupted restore. */
+  async open(): Promise<{ readonly isDamaged: boolean }> {
+    await this.#disk.makeDirectory(this.#directory);
+    this.#lock = await this.#disk.lock(this.#directory);
+    await this.removeStaged();
+    const names = await this.#disk.list(this.#directory);
+    if (names.includes(READY)) await this.#installReady();
+    return { isDamaged: names.includes(DAMAGED) && !names.includes(READY) };
+  }
+
+  async close(): Promise<void> {
+    await this.#lock?.release();
+    this.#lock = null;
+  }
+
+  /** Makes the next `open` report damage, which SQLite would find only when it reads the same page again. */
+  markDamaged(error: unknown): void {
+    createMarkerFile(this.#pathOf(DAMAGED), `${messageOf(error)}\n`);
+  }
+
+  /** Writes a snapshot to the staged database and its WAL, and returns the length of the WAL. */
+  async stage(chunks: AsyncIterable<Uint8Array>): Promise<number> {
+    const options = { create: true, exclusive: true };
+    const database = await this.#disk.open(this.stagedPath, options);
+    try {
+      const wal = await this.#disk.open(`${this.stagedPath}-wal`, options);
+      const walBytes = await decodeSnapshot(chunks, { database, wal }).finally(() => wal.close());
+      await database.sync();
+      return walBytes;
+    } finally {
+      await database.close();
+    }
+  }
+
+  /** Replaces the current database with the staged one. Both must be closed, which empties the staged WAL. */
+  async installStaged(): Promise<void> {
+    if (fileSizeOf(`${this.stagedPath}-wal`) > 0)
+      throw new Error(`SQLite could not checkpoint ${this.stagedPath}`);
+    await this.#disk.rename(this.stagedPath, this.#pathOf(READY));
+    await this.#disk.syncDirectory(this.#directory);
+    await this.#installReady();
+  }
+
+  removeStaged(): Promise<void> {
+    return this.#remove(STAGED, ...companionsOf(STAGED));
+  }
+
+  /** The database file goes first, because without its WAL it could be a mixture of two states. */
+  async removeCurrent(): Promise<void> {
+    await this.#remove(CURRENT);
+    await this.#remove(...companionsOf(CURRENT), DAMAGED);
+  }
+
+  /** The old WAL must be gone before the rename, or SQLite would apply it to the new file. */
+  async #installReady(): Promise<void> {
+    await this.removeCurrent();
+    await this.#disk.rename(this.#pathOf(READY), this.currentPath);
+    await this.#disk.syncDirectory(this.#directory);
+  }
+
+  async #remove(...names: string[]): Promise<void> {
+    const present = (await this.#disk.list(this.#directory)).filter((name) => names.includes(name));
+    for (const name of present) await this.#disk.remove(this.#pathOf(name)).catch(nullWhenMissing);
+    if (present.length > 0) await this.#disk.syncDirectory(this.#directory);
+  }
+
+  #pathOf(name: string): string {
+    return join(this.#directory, name);
+  }
+}
+
+function companionsOf(name: string): string[] {
+  return [`${name}-wal`, `${name}-shm`, `${name}-journal`];
+}

@@ -1,0 +1,232 @@
+import { resolve } from 'node:path';
+import { StateDamaged } from '../common/errors.ts';
+import type { StoredState } from '../node/persistence/persistence.ts';
+import {
+  type ApplyMeta,
+  hooks,
+  type RestoreMeta,
+  type StateMachine,
+  type StateMachineHooks,
+} from '../node/state-machine.ts';
+import { nodeClock } from '../platform/node-clock.ts';
+import { nodeDisk } from '../platform/node-disk.ts';
+import { isPromiseLike } from '../platform/promise-like.ts';
+import { messageOf } from '../platform/thrown-value.ts';
+import { connectionOf, type SqlConnection } from './connection.ts';
+import { classifyError, prepare } from './driver.ts';
+import { LibraryState } from './library-state.ts';
+import { logicalDigest } from './logical-digest.ts';
+import { OpenState } from './open-state.ts';
+import { type SqliteOptions, type SqlMigration, validateOptions } from './options.ts';
+import { StateDirectory } from './state-directory.ts';
+import { WalDatabase } from './wal-database.ts';
+
+/** A persistent state machine whose state is an SQLite database. The node opens and closes it. */
+export interface SqliteStateMachine<Command, Result, Query, Answer>
+  extends Required<StateMachine<Command, Result, Query, Answer>> {
+  /** The version of this replica's SQLite, or null before the database is opened. */
+  readonly sqliteVersion: string | null;
+  snapshot(): AsyncIterable<Uint8Array>;
+}
+
+/**
+ * Returns a state machine that keeps its state in an SQLite database. See docs/keep-the-state-on-disk.md.
+ *
+ * @throws InvalidOptions if an option is invalid.
+ */
+export function sqliteStateMachine<Command, Result, Query, Answer>(
+  options: SqliteOptions<Command, Result, Query, Answer>,
+): SqliteStateMachine<Command, Result, Query, Answer> {
+  validateOptions(options);
+  return new Sqlite(options);
+}
+
+class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Command, Result, Query, Answer> {
+  readonly [hooks]: StateMachineHooks;
+  readonly #options: SqliteOptions<Command, Result, Query, Answer>;
+  readonly #migrations: readonly SqlMigration[];
+  readonly #disk = nodeDisk();
+  readonly #directory: StateDirectory;
+  readonly #forCommands = connectionOf(() => this.#state.commands);
+  readonly #forQueries = connectionOf(() => this.#state.queries);
+  #current: OpenState | null = null;
+  #sqliteVersion: string | null = null;
+  /** Settles when the latest operation that opens, syncs or closes the database has ended. */
+  #turn: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(options: SqliteOptions<Command, Result, Query, Answer>) {
+    this.#options = options;
+    this.#migrations = options.migrations ?? [''];
+    this.#directory = new StateDirectory(this.#disk, resolve(options.directory));
+    const { timers, events, timedSince } = options;
+    this[hooks] = {
+      versions: { min: options.versionMin ?? 1, max: this.#migrations.length },
+      migrate: ({ to }) => this.#migrateTo(to),
+      digest: () => this.#digest(),
+      digestIsConcurrent: true,
+      persistence: {
+        open: () => this.#inTurn(() => this.#open()),
+        commit: (commit) => this.#state.commit(commit),
+        sync: () => this.#inTurn(() => this.#state.database.sync()),
+        discard: () => this.#inTurn(() => this.#createEmpty()),
+        close: () => this.#close(),
+      },
+      ...(timers && {
+        timers: { fire: (timer, meta) => this.#change(meta, (db) => timers.fire(db, timer, meta)) },
+      }),
+      ...(options.clusterChanged && {
+        clusterChanged: (meta) => this.#change(meta, (db) => options.clusterChanged?.(db, meta)),
+      }),
+      ...(events && { events }),
+      ...(timedSince !== undefined && { timedSince }),
+    };
+  }
+
+  get sqliteVersion(): string | null {
+    return this.#sqliteVersion;
+  }
+
+  apply(command: Command, meta: ApplyMeta): Result {
+    return this.#change(meta, (db) => this.#options.apply(db, command, meta));
+  }
+
+  query(query: Query): Answer | Promise<Answer> {
+    return this.#options.query(this.#forQueries, query);
+  }
+
+  snapshot(): AsyncIterable<Uint8Array> {
+    return this.#state.committed().snapshot();
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
+    const { position, records } = meta ?? {};
+    if (position === undefined || records === undefined)
+      throw new TypeError('restore() needs the position and the records of the snapshot');
+    const directory = this.#directory;
+    try {
+      // The chunks can take any time to arrive, so `sync` and `close` do not wait for this step.
+      const walBytes = await directory.stage(chunks);
+      await this.#inTurn(async () => {
+        const staged = await WalDatabase.open(
+          this.#disk,
+          directory.stagedPath,
+          this.#options.connect,
+          walBytes,
+        );
+        try {
+          new LibraryState(staged.writer).replace({ position, records });
+        } finally {
+          await staged.close();
+        }
+        await this.#closeCurrent();
+        await directory.installStaged();
+        await this.#openCurrent();
+      });
+    } finally {
+      // After `close`, the directory may belong to another instance. Opening removes the staged files anyway.
+      if (!this.#isClosed) await directory.removeStaged();
+    }
+  }
+
+  get #state(): OpenState {
+    if (this.#current === null) throw new Error('the SQLite database is not open');
+    return this.#current;
+  }
+
+  #change<T>({ version = 1 }: ApplyMeta, body: (db: SqlConnection) => T): T {
+    // Kontiki does not call `migrate` for the versions up to `versionMin`, which may have been raised.
+    this.#migrateTo(version);
+    return this.#state.change(() => synchronous(body(this.#forCommands)));
+  }
+
+  async #open(): Promise<StoredState | null> {
+    const { currentPath } = this.#directory;
+    const { isDamaged } = await this.#directory.open();
+    if (isDamaged) throw new StateDamaged(`SQLite reported earlier that ${currentPath} is corrupt`);
+    try {
+      await this.#openCurrent();
+      const stored = this.#state.library.read();
+      // A database without a position may hold the schema of earlier code.
+      if (stored === null) await (this.#state.version === 0 ? this.#createSchema() : this.#createEmpty());
+      return stored;
+    } catch (cause) {
+      if (classifyError(cause) !== 'damage') throw cause;
+      throw new StateDamaged(`${currentPath} is corrupt: ${messageOf(cause)}`, { cause });
+    }
+  }
+
+  async #openCurrent(): Promise<void> {
+    const database = await WalDatabase.open(this.#disk, this.#directory.currentPath, this.#options.connect);
+    try {
+      this.#sqliteVersion = String(
+        prepare(database.pin, 'SELECT sqlite_version() AS version').get()?.version,
+      );
+      this.#current = new OpenState(database, (error) => this.#directory.markDamaged(error));
+    } catch (error) {
+      await database.close();
+      throw error;
+    }
+  }
+
+  async #createEmpty(): Promise<void> {
+    await this.#closeCurrent();
+    await this.#directory.removeCurrent();
+    await this.#openCurrent();
+    await this.#createSchema();
+  }
+
+  async #createSchema(): Promise<void> {
+    this.#migrateTo(this.#options.versionMin ?? 1);
+    await this.#state.commit(null);
+  }
+
+  #migrateTo(version: number): void {
+    const state = this.#state;
+    while (state.version < version) {
+      const step = this.#migrations[state.version] as SqlMigration;
+      const db = this.#forCommands;
+      state.migrate(() => (typeof step === 'string' ? db.exec(step) : synchronous(step(db))));
+    }
+  }
+
+  async #digest(): Promise<string> {
+    const state = this.#state;
+    try {
+      return await state
+        .committed()
+        .read((reader, assertOpen) => logicalDigest(reader, nodeClock(), assertOpen));
+    } catch (error) {
+      state.onReadError(error);
+      throw error;
+    }
+  }
+
+  async #closeCurrent(): Promise<void> {
+    const state = this.#current;
+    this.#current = null;
+    await state?.database.close();
+  }
+
+  async #close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#turn;
+    await this.#closeCurrent().finally(() => this.#directory.close());
+  }
+
+  #inTurn<T>(operation: () => Promise<T>): Promise<T> {
+    if (this.#isClosed)
+      return Promise.reject(new Error('the SQLite state machine is closed: create a new one'));
+    const result = this.#turn.then(operation);
+    this.#turn = result.catch(() => {});
+    return result;
+  }
+}
+
+function synchronous<T>(result: T): T {
+  if (!isPromiseLike(result)) return result;
+  Promise.resolve(result).catch(() => {});
+  throw new TypeError(
+    'a function that changes the SQLite database must be synchronous, but it returned a promise',
+  );
+}

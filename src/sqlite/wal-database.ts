@@ -1,0 +1,260 @@
+import { dirname } from 'node:path';
+import type { Disk, DiskFile } from '../platform/disk.ts';
+import { fileSizeOf } from '../platform/node-file-probes.ts';
+import { type Connect, type DriverConnection, prepare } from './driver.ts';
+import { encodeSnapshot } from './snapshot-format.ts';
+
+/** The size of the WAL at which it is copied into the database file. SQLite's default is about the same. */
+const CHECKPOINT_BYTES = 4 * 1024 * 1024;
+/** A snapshot whose first chunk was not read while the WAL grew by this much counts as abandoned. */
+const ABANDONED_BYTES = 16 * CHECKPOINT_BYTES;
+/** Marks a database file as Kontiki's: "Knti". */
+const APPLICATION_ID = 0x4b6e7469;
+
+/** A snapshot or digest in progress. Checkpoints wait until there is none. */
+interface Hold {
+  /** The size of the WAL at which the hold lapses. */
+  untilWalBytes: number;
+}
+
+/**
+ * An SQLite database in WAL mode, whose checkpoints this class schedules. A *pin*, a read transaction that is always
+ * open on a second connection, keeps every other checkpoint from changing the database file. Between two checkpoints
+ * of this class, the database file is therefore constant and the WAL only grows, so a snapshot can read both while
+ * commands continue.
+ */
+export class WalDatabase {
+  readonly #path: string;
+  readonly #connect: Connect;
+  readonly #connections = new Set<DriverConnection>();
+  readonly #holds = new Set<Hold>();
+  /** The file operations and digests in progress, which `close` waits for. */
+  readonly #pending = new Set<Promise<unknown>>();
+  readonly #files: DiskFile[] = [];
+  #writer!: DriverConnection;
+  #pin!: DriverConnection;
+  #checkpointAtBytes = CHECKPOINT_BYTES;
+  #isClosed = false;
+
+  private constructor(path: string, connect: Connect) {
+    this.#path = path;
+    this.#connect = connect;
+  }
+
+  /**
+   * Opens or creates the database, and makes its content durable.
+   *
+   * @param walBytes - The length of the WAL that SQLite must recover, if that is known. SQLite itself silently
+   *   ignores the frames from the first damaged one on.
+   */
+  static async open(disk: Disk, path: string, connect: Connect, walBytes?: number): Promise<WalDatabase> {
+    const database = new WalDatabase(path, connect);
+    try {
+      await database.#open(disk, walBytes);
+      return database;
+    } catch (error) {
+      await database.close().catch(() => {});
+      throw error;
+    }
+  }
+
+  /** The only connection that writes. */
+  get writer(): DriverConnection {
+    return this.#writer;
+  }
+
+  /** A connection that stays open, for statements that read no table. */
+  get pin(): DriverConnection {
+    return this.#pin;
+  }
+
+  /** Opens a connection that cannot write. It is closed by `closeReader` or with the database. */
+  openReader(): DriverConnection {
+    return this.#openConnection('PRAGMA query_only = ON');
+  }
+
+  closeReader(reader: DriverConnection): void {
+    if (!this.#connections.delete(reader)) return;
+    attempt(reader, 'ROLLBACK');
+    reader.close();
+  }
+
+  /** Call it after a commit. If it returns a promise, nothing may be written until the promise resolves. */
+  checkpointIfDue(): void | Promise<void> {
+    const walBytes = fileSizeOf(`${this.#path}-wal`);
+    if (walBytes <= this.#checkpointAtBytes) return;
+    for (const hold of this.#holds) if (walBytes > hold.untilWalBytes) this.#holds.delete(hold);
+    if (this.#holds.size === 0) return this.#checkpoint();
+  }
+
+  /** Makes all commits durable. SQLite has synced the database file before it reused any frame of the WAL. */
+  sync(): Promise<void> {
+    return this.#onFile('wal', (file) => file.sync());
+  }
+
+  /** Returns the chunks of the committed state. Later commits do not change them. */
+  snapshot(): AsyncIterableIterator<Uint8Array> {
+    const part = (name: 'database' | 'wal', length: number): Parameters<typeof encodeSnapshot>[0] => ({
+      length,
+      file: { read: (offset, bytes) => this.#onFile(name, (file) => file.read(offset, bytes)) },
+    });
+    const walBytes = this.#passiveCheckpoint();
+    const chunks = encodeSnapshot(part('database', fileSizeOf(this.#path)), part('wal', walBytes));
+    const hold: Hold = { untilWalBytes: walBytes + ABANDONED_BYTES };
+    this.#holds.add(hold);
+    const release = (): IteratorResult<Uint8Array> => {
+      this.#holds.delete(hold);
+      return { done: true, value: undefined };
+    };
+    // A generator would not release the hold if it were closed before its first chunk.
+    const iterator: AsyncIterableIterator<Uint8Array> = {
+      [Symbol.asyncIterator]: () => iterator,
+      return: async () => release(),
+      next: async () => {
+        if (!this.#holds.has(hold)) throw new Error('the snapshot of the SQLite database was read too late');
+        hold.untilWalBytes = Number.POSITIVE_INFINITY;
+        try {
+          const step = await chunks.next();
+          return step.done === true ? release() : step;
+        } catch (error) {
+          release();
+          throw error;
+        }
+      },
+    };
+    return iterator;
+  }
+
+  /** Runs `body` on a connection that keeps seeing the state as it is committed now. */
+  read<T>(body: (reader: DriverConnection, assertOpen: () => void) => Promise<T>): Promise<T> {
+    return this.#tracked(async () => {
+      const reader = this.openReader();
+      const hold: Hold = { untilWalBytes: Number.POSITIVE_INFINITY };
+      this.#holds.add(hold);
+      try {
+        reader.exec(BEGIN_READ);
+        return await body(reader, () => this.#assertOpen());
+      } finally {
+        this.#holds.delete(hold);
+        this.closeReader(reader);
+      }
+    });
+  }
+
+  /** Rolls back the open transaction, and ends the snapshots and digests in progress with an error. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.allSettled(this.#pending);
+    // A driver may keep a closed connection, and its transaction, until its statements are garbage-collected.
+    for (const connection of this.#connections) attempt(connection, 'ROLLBACK');
+    if (this.#files.length > 0)
+      attempt(this.#writer, 'PRAGMA busy_timeout = 0; PRAGMA wal_checkpoint(TRUNCATE)');
+    // Closing any descriptor of a file releases the process's POSIX locks on it, so the connections go first.
+    const closed = [...[...this.#connections].reverse(), ...this.#files.splice(0)].map(async (each) =>
+      each.close(),
+    );
+    this.#connections.clear();
+    for (const outcome of await Promise.allSettled(closed))
+      if (outcome.status === 'rejected') throw outcome.reason;
+  }
+
+  async #open(disk: Disk, walBytes: number | undefined): Promise<void> {
+    const writer = this.#openConnection(WRITER_SETTINGS);
+    this.#writer = writer;
+    const { application_id: id } = prepare(writer, 'PRAGMA application_id').get() ?? {};
+    if (id !== BigInt(APPLICATION_ID) && prepare(writer, 'SELECT 1 FROM sqlite_schema').get() !== undefined)
+      throw new Error(
+        `${this.#path} was not created by kontiki/sqlite: move it away, or use another directory`,
+      );
+    if (prepare(writer, 'PRAGMA journal_mode = WAL').get()?.journal_mode !== 'wal')
+      throw new Error(
+        `SQLite cannot use WAL mode for ${this.#path}: connect() must open that file on a local disk`,
+      );
+    this.#pin = this.openReader();
+    this.#pin.exec(BEGIN_READ);
+    for (const path of [this.#path, `${this.#path}-wal`]) this.#files.push(await disk.open(path));
+    await this.sync();
+    if (walBytes !== undefined && walBytes !== this.#committedWal().bytes)
+      throw new Error('the write-ahead log in the snapshot of the SQLite database is damaged');
+    await this.#checkpoint();
+    await disk.syncDirectory(dirname(this.#path));
+  }
+
+  /**
+   * Copies the WAL into the database file. SQLite syncs both files during a checkpoint, on the calling thread. To
+   * keep those syncs short without disabling them, the bulk is synced on the thread pool first.
+   */
+  async #checkpoint(): Promise<void> {
+    this.#pin.exec(`COMMIT; ${BEGIN_READ}`);
+    // One frame beyond the pin keeps the first pass incomplete, and SQLite syncs the database file only after a
+    // complete pass.
+    this.#writer.exec(`PRAGMA application_id = ${APPLICATION_ID}`);
+    await this.sync();
+    this.#passiveCheckpoint();
+    await this.#onFile('database', (file) => file.sync());
+    this.#pin.exec('COMMIT');
+    const remainingBytes = this.#passiveCheckpoint();
+    this.#pin.exec(BEGIN_READ);
+    // A reader in another process can block the checkpoint. That is harmless, and the next attempt comes later.
+    this.#checkpointAtBytes = remainingBytes + CHECKPOINT_BYTES;
+  }
+
+  /** Checkpoints as far as the readers allow. Returns the length of the WAL, or 0 if all of it is copied. */
+  #passiveCheckpoint(): number {
+    const { bytes, isCopied } = this.#committedWal();
+    return isCopied ? 0 : bytes;
+  }
+
+  /** Measures the WAL by a passive checkpoint, which is the only way that every version of SQLite offers. */
+  #committedWal(): { readonly bytes: number; readonly isCopied: boolean } {
+    const { log, checkpointed } = prepare(this.#writer, 'PRAGMA main.wal_checkpoint(PASSIVE)').get() ?? {};
+    if (Number(log) < 0) throw new Error(`another process is running a checkpoint of ${this.#path}`);
+    const pageBytes = Number(prepare(this.#writer, 'PRAGMA page_size').get()?.page_size);
+    // The WAL has a header of 32 bytes, and each frame has one of 24 bytes.
+    return { bytes: log === 0n ? 0 : 32 + Number(log) * (24 + pageBytes), isCopied: log === checkpointed };
+  }
+
+  #openConnection(settings: string): DriverConnection {
+    const connection = this.#connect(this.#path);
+    this.#connections.add(connection);
+    connection.exec(settings);
+    return connection;
+  }
+
+  #onFile<T>(name: 'database' | 'wal', operation: (file: DiskFile) => Promise<T>): Promise<T> {
+    return this.#tracked(() => operation(this.#files[name === 'database' ? 0 : 1] as DiskFile));
+  }
+
+  async #tracked<T>(operation: () => Promise<T>): Promise<T> {
+    this.#assertOpen();
+    const promise = operation();
+    this.#pending.add(promise);
+    const result = await promise.finally(() => this.#pending.delete(promise));
+    this.#assertOpen();
+    return result;
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw new Error('the SQLite database was closed or replaced');
+  }
+}
+
+/** Runs SQL that fails if no transaction is open, or whose work the next opening repeats. */
+function attempt(connection: DriverConnection, sql: string): void {
+  try {
+    connection.exec(sql);
+  } catch {
+    // The connection is closed next in any case.
+  }
+}
+
+const BEGIN_READ = 'BEGIN; PRAGMA user_version';
+
+/** SQLite truncates the WAL to `journal_size_limit` when it reuses it, so a larger file means a due checkpoint. */
+const WRITER_SETTINGS = `
+  PRAGMA synchronous = NORMAL;
+  PRAGMA checkpoint_fullfsync = ON;
+  PRAGMA wal_autocheckpoint = 0;
+  PRAGMA journal_size_limit = ${CHECKPOINT_BYTES};
+  PRAGMA foreign_keys = ON;
+  PRAGMA trusted_schema = ON`;
