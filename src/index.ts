@@ -114,6 +114,7 @@ export type {
   Timer,
   Timers,
 } from './node/time/timed-hooks.ts';
+export type { TimerStatus } from './node/time/timed-state.ts';
 export type { VersionStatus } from './node/versions/applied-versions.ts';
 export type { MissingEntries } from './raft/effect.ts';
 export type { MembershipProgress, Stalled } from './raft/event.ts';

@@ -203,6 +203,28 @@ export const metricCatalogue = {
     help: 'Sessions that expired after being idle for sessionTimeoutMs, as applied on this replica.',
   },
 
+  // ---- timers and events
+  raft_timers_pending: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'Pending timers of the state machine, according to the entries applied on this replica.',
+  },
+  raft_timers_fired_total: {
+    kind: 'counter',
+    unit: 'count',
+    help: 'Timers of the state machine that fired on this replica, including during a replay.',
+  },
+  raft_events_emitted_total: {
+    kind: 'counter',
+    unit: 'count',
+    help: 'Events that the state machine emitted on this replica, including during a replay.',
+  },
+  raft_event_history_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    help: 'Bytes of events retained for subscriptions in all streams; limited by the historyBytes of each stream.',
+  },
+
   // ---- latency
   raft_proposal_latency_seconds: {
     kind: 'histogram',

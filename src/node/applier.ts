@@ -9,6 +9,7 @@ import type { Entry, Index, Position } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import { StorageRefused } from '../storage/errors.ts';
 import { initialVersions, isLibraryRecord } from '../storage/library-format.ts';
+import { parseTimeRecord } from '../storage/time-record.ts';
 import type { PersistentState } from './persistence/persistent-state.ts';
 import type { PendingRequests } from './requests/pending-requests.ts';
 import type { AppliedSessions } from './sessions/applied-sessions.ts';
@@ -17,13 +18,13 @@ import { verifiedHead } from './sessions/snapshot-head.ts';
 import type { SnapshotContent } from './snapshots/snapshot-content.ts';
 import type { StateMachine } from './state-machine.ts';
 import { LibraryState } from './tables/library-state.ts';
-import type { LibraryTable } from './tables/library-table.ts';
+import { type TimeAdvanced, TimedState } from './time/timed-state.ts';
 import { type Activated, AppliedVersions } from './versions/applied-versions.ts';
 
 /**
  * The outcome of applying an entry. Undefined for an entry that is neither a command nor a session record.
  */
-type Outcome = ApplyOutcome | SessionOutcome | Activated | undefined;
+type Outcome = ApplyOutcome | SessionOutcome | Activated | TimeAdvanced | undefined;
 
 /**
  * The applier's place in a batch: the entry being applied, its position in the batch, and when the current
@@ -51,6 +52,7 @@ export class Applier<Command, Result> {
   readonly #pending: PendingRequests;
   readonly #sessions: AppliedSessions;
   readonly #versions: AppliedVersions;
+  readonly #timed: TimedState;
   readonly #clock: Pick<Clock, 'now' | 'endOfTurn'>;
   readonly #onApplied: (entry: Entry, result: unknown, isRefused: boolean) => void;
   #appliedIndex: Index = 0;
@@ -79,9 +81,10 @@ export class Applier<Command, Result> {
     clock: Pick<Clock, 'now' | 'endOfTurn'>,
     onApplied: (entry: Entry, result: unknown, isRefused: boolean) => void,
     versions: AppliedVersions = new AppliedVersions(),
-    tables: readonly LibraryTable[] = [],
+    timed: TimedState = new TimedState({}, versions),
   ) {
-    this.library = new LibraryState(sessions, versions, tables);
+    this.library = new LibraryState(sessions, versions, [timed.timers, timed.events]);
+    this.#timed = timed;
     this.#stateMachine = stateMachine;
     this.#codec = codec;
     this.#pending = pending;
@@ -369,8 +372,11 @@ export class Applier<Command, Result> {
 
   #applyEntry(entry: Entry): Outcome | Promise<Outcome> {
     if (entry.kind !== 'command' && entry.kind !== 'session') return undefined;
-    if (entry.kind === 'session' && isLibraryRecord(entry)) return this.#versions.apply(entry);
+    const isLibrary = entry.kind === 'session' && isLibraryRecord(entry);
+    const timeRecord = isLibrary ? parseTimeRecord(entry.payload) : null;
+    if (isLibrary && timeRecord === null) return this.#versions.apply(entry);
     if (!this.#versions.isSupported) throw this.#versions.refusalOf('entry', entry.index);
+    if (timeRecord !== null) return this.#timed.applyRecord(entry, timeRecord);
     try {
       if (entry.kind === 'command') return this.#applyCommand(entry.payload, entry);
       return this.#sessions.apply(entry, this.#applyCommand);
@@ -381,7 +387,7 @@ export class Applier<Command, Result> {
 
   readonly #applyCommand = (command: Uint8Array, entry: Entry): ApplyOutcome | Promise<ApplyOutcome> => {
     try {
-      const result = this.#stateMachine.apply(this.#codec.decode(command), this.#versions.metaOf(entry));
+      const result = this.#timed.apply(this.#stateMachine, this.#codec.decode(command), entry);
       return isPromiseLike(result) ? Promise.resolve(result).then(resultOf, refusalOf) : resultOf(result);
     } catch (error) {
       return refusalOf(error);

@@ -29,6 +29,7 @@ import { snapshotPolicy } from './snapshots/snapshot-policy.ts';
 import { SnapshotTaker } from './snapshots/snapshot-taker.ts';
 import { hooks, type StateMachine } from './state-machine.ts';
 import { DiskSpace } from './storage/disk-space.ts';
+import { TimedState } from './time/timed-state.ts';
 import { AppliedVersions } from './versions/applied-versions.ts';
 
 /** The default request timeout, in milliseconds. */
@@ -58,6 +59,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly queue: ProposalQueue<Command, Result>;
   readonly sessions: NodeSessions<Command, Result>;
   readonly versions: AppliedVersions;
+  readonly timed: TimedState;
   readonly applier: Applier<Command, Result>;
   readonly taker: SnapshotTaker;
   readonly reads: ReadQueue<Query, Answer>;
@@ -108,6 +110,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.queue = new ProposalQueue(this, limits, codec);
     this.sessions = new NodeSessions(this, options, limits, codec);
     this.versions = new AppliedVersions(stateMachine[hooks]);
+    this.timed = new TimedState(stateMachine[hooks], this.versions);
     const observed = observedStateMachine(stateMachine, this.instruments);
     this.applier = new Applier(
       observed,
@@ -123,6 +126,7 @@ export class NodeParts<Command, Result, Query, Answer> {
         this.reads.answerReady();
       },
       this.versions,
+      this.timed,
     );
     const persistence = stateMachine[hooks]?.persistence;
     if (persistence !== undefined) {

@@ -347,7 +347,7 @@ export class Replica implements ReplicaHandle {
 
   #takeEffects(running: RunningBoot): void {
     const { core } = running.boot;
-    if (!this.#parts.queue.isEmpty && !running.agreement.holdsProposals) this.#flushProposals(core);
+    if (!this.#parts.queue.isEmpty && !running.agreement.holdsProposals) this.#flushProposals(running);
     this.#parts.reads.flush();
     const effects = core.takeEffects();
     this.#parts.instruments.observe(core.state);
@@ -357,7 +357,7 @@ export class Replica implements ReplicaHandle {
     for (const effect of effects) this.#runEffect(running, effect);
   }
 
-  #flushProposals(core: Raft): void {
+  #flushProposals({ boot: { core }, time }: RunningBoot): void {
     const { stall, role } = core.state;
     // A result would come from the diverged state machine, even if the command were forwarded.
     if (stall.isolated) {
@@ -365,7 +365,7 @@ export class Replica implements ReplicaHandle {
       return;
     }
     this.#parts.queue.flush(
-      (proposals) => core.propose(this.#now(core), proposals),
+      (proposals) => time.propose(this.#now(core), core, proposals),
       (refused) => proposalRefusal(refused, core.state),
     );
   }

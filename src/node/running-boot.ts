@@ -12,6 +12,8 @@ import type { ProposalQueue } from './requests/proposal-queue.ts';
 import type { SessionStamps } from './sessions/session-stamps.ts';
 import { LogRepair } from './storage/log-repair.ts';
 import type { StallLimits } from './storage/stall-watch.ts';
+import { TimeKeeper } from './time/time-keeper.ts';
+import type { TimedState } from './time/timed-state.ts';
 import { VersionAdmission, type VersionAdmissionParts } from './versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from './versions/version-agreement.ts';
 
@@ -24,12 +26,13 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
   readonly queue: ProposalQueue<unknown, unknown>;
   readonly instruments: Instruments;
   readonly consistency: Consistency;
+  readonly timed: TimedState;
   readonly sessions: { readonly stamps: SessionStamps };
 }
 
 /**
  * The components that live for one boot (one opening of the storage): cluster bootstrap or join, log repair,
- * feature negotiation, version agreement, proposal forwarding, and the runner of the core's storage and state machine effects.
+ * feature negotiation, version agreement, timekeeping, proposal forwarding, and the runner of the core's storage and state machine effects.
  */
 export class RunningBoot {
   readonly boot: Boot;
@@ -37,6 +40,7 @@ export class RunningBoot {
   readonly negotiation: Negotiation;
   readonly agreement: VersionAgreement;
   readonly admission: VersionAdmission;
+  readonly time: TimeKeeper;
   readonly startup: ClusterStartup;
   readonly repair: LogRepair;
   readonly forwarding: Forwarding;
@@ -63,6 +67,7 @@ export class RunningBoot {
       parts,
       actions,
     );
+    this.time = new TimeKeeper(this.state, this.#clock, parts.timed, this.agreement, actions);
     this.startup = new ClusterStartup(boot, settings, actions);
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
     this.forwarding = new Forwarding(
@@ -74,6 +79,7 @@ export class RunningBoot {
         stamps: parts.sessions.stamps,
         negotiation: this.negotiation,
         agreement: this.agreement,
+        time: this.time,
       },
       actions,
     );
@@ -116,12 +122,14 @@ export class RunningBoot {
     this.effects.afterDrain();
     this.admission.afterDrain();
     this.agreement.afterDrain();
+    this.time.afterDrain();
   }
 
   end(): void {
     this.forwarding.stop();
     this.agreement.stop();
     this.admission.stop();
+    this.time.stop();
     this.#clock.end();
     this.startup.stop();
     this.repair.stop();

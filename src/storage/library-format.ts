@@ -22,7 +22,7 @@ import type { Entry, Index } from '../raft/log/entry.ts';
  * Neither is written before the first activation, so until then the cluster can return to an earlier release.
  */
 export interface Versions {
-  /** The version of Kontiki's replicated formats: 1 in the first two releases, and 2 with library tables. */
+  /** The version of Kontiki's replicated formats: 1 in the first two releases, 2 with library tables, and 3 with time. */
   readonly format: number;
   /** The version of the user's state machine. */
   readonly stateMachine: number;
@@ -37,8 +37,10 @@ export interface ActiveVersions extends Versions {
 export const initialVersions: ActiveVersions = { format: 1, stateMachine: 1, index: 0 };
 /** The first `format` that has library tables. */
 export const TABLES_FORMAT = 2;
+/** The first `format` that has time records (see `time-record.ts`), and the tables of timers and events. */
+export const TIME_FORMAT = 3;
 /** The highest `format` that this release supports. */
-export const FORMAT_MAX = TABLES_FORMAT;
+export const FORMAT_MAX = TIME_FORMAT;
 /** The highest version that can be stored. */
 export const VERSION_MAX = 0xffff;
 

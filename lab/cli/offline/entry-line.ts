@@ -4,6 +4,7 @@ import type { Entry } from '../../../src/raft/log/entry.ts';
 import { encodeEntryPayload } from '../../../src/raft/log/entry-codec.ts';
 import { parseActivation } from '../../../src/storage/library-format.ts';
 import type { FoundEntry } from '../../../src/storage/offline/found-entries.ts';
+import { parseTimeRecord } from '../../../src/storage/time-record.ts';
 import { formatCount, formatCounted } from '../../report/quantities.ts';
 
 const TEXT_SHOWN = 200;
@@ -44,6 +45,9 @@ function formatSession(payload: Uint8Array): string {
   const activated = parseActivation(payload);
   if (activated !== null)
     return `activates state machine version ${activated.stateMachine}, format ${activated.format}`;
+  const time = parseTimeRecord(payload);
+  if (time !== null)
+    return `advances the time by ${time.elapsedMs} ms${time.settings === null ? '' : `  ${truncate(JSON.stringify(time.settings))}`}`;
   const record = parseSessionRecord(payload);
   if (record.kind === 'malformed') return `${record.reason}: ${formatHex(payload)}`;
   if (record.kind !== 'command') return truncate(JSON.stringify(record));

@@ -169,6 +169,11 @@ export function parseSessionRecord(bytes: Uint8Array): SessionRecord | Malformed
   }
 }
 
+/** Whether the payload of a session entry is a record of kind `time`. */
+export function isTimestampOnly(bytes: Uint8Array): boolean {
+  return bytes[0] === VERSION && kinds[bytes[1] ?? kinds.length] === 'time';
+}
+
 /** Thrown for a session record whose format version is newer than this release supports. */
 export class UnknownRecordVersion extends Error {
   constructor(version: number) {

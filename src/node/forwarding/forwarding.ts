@@ -8,6 +8,7 @@ import type { Negotiation } from '../negotiation/negotiation.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { OutgoingProposals } from '../requests/outgoing-proposals.ts';
 import type { SessionStamps } from '../sessions/session-stamps.ts';
+import type { TimeKeeper } from '../time/time-keeper.ts';
 import { answerForwardingProbe } from './capability-probe.ts';
 import { ForwardedProposals } from './forwarded-proposals.ts';
 import { Forwarder } from './forwarder.ts';
@@ -17,6 +18,7 @@ interface ForwardingParts {
   readonly stamps: Pick<SessionStamps, 'catchUp'>;
   readonly negotiation: Negotiation;
   readonly agreement: { readonly holdsProposals: boolean };
+  readonly time: Pick<TimeKeeper, 'propose'>;
 }
 
 /**
@@ -33,7 +35,7 @@ export class Forwarding {
     boot: Boot,
     clock: Clock,
     outgoing: OutgoingProposals,
-    { instruments, stamps, negotiation, agreement }: ForwardingParts,
+    { instruments, stamps, negotiation, agreement, time }: ForwardingParts,
     actions: BootActions,
   ) {
     const { state } = boot.core;
@@ -49,7 +51,7 @@ export class Forwarding {
         if (proposals.some(({ kind }) => kind === 'session')) stamps.catchUp();
         let result: ReturnType<Raft['propose']> | null = null;
         actions.input((now, core) => {
-          result = core.propose(now, proposals, forwardedBy);
+          result = time.propose(now, core, proposals, forwardedBy);
           if (result.accepted) instruments.appended(proposals.length, result);
         });
         return result;

@@ -58,6 +58,7 @@ export function metricsOf(parts: AnyNodeParts, counters: EventCounters): Metrics
   const running = replica.boot !== null && replica.stopped === undefined;
   const { appliedIndex } = parts.applier;
   const sessions = parts.sessions.applied;
+  const { timed } = parts;
   const storage = parts.storage.stats();
   const disk = parts.disk.last;
   const consistency = parts.consistency.status;
@@ -116,6 +117,11 @@ export function metricsOf(parts: AnyNodeParts, counters: EventCounters): Metrics
     raft_session_retries_answered_total: sessions.counts.repeated,
     raft_sessions_evicted_total: sessions.counts.evicted,
     raft_sessions_expired_total: sessions.counts.expired,
+
+    raft_timers_pending: timed.timers.size,
+    raft_timers_fired_total: timed.counts.fired,
+    raft_events_emitted_total: timed.counts.emitted,
+    raft_event_history_bytes: timed.events.bytes,
 
     raft_proposal_latency_seconds: latencies.proposal.value(),
     raft_read_latency_seconds: latencies.read.value(),

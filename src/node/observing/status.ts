@@ -24,6 +24,7 @@ import { latestConfiguration, leaderOf } from '../leader.ts';
 import type { Replica } from '../replica.ts';
 import { whyNoLeader } from '../requests/why-no-leader.ts';
 import type { DamageStatus } from '../storage/log-repair.ts';
+import type { TimerStatus } from '../time/timed-state.ts';
 import type { VersionStatus } from '../versions/applied-versions.ts';
 import { noQuorum, type QuorumStatus, quorumOf } from './quorum-status.ts';
 
@@ -56,6 +57,8 @@ export interface NodeStatus {
   readonly sessions: number;
   /** The active and the supported versions, of the state machine and of Kontiki's replicated format. */
   readonly versions: VersionStatus;
+  /** The log's time and the pending timers. Present only if the state machine has timers or events. */
+  readonly timers?: TimerStatus;
   readonly configuration: Configuration;
   /**
    * An upper bound, in milliseconds, on how stale this replica's state machine is: it reflects every command
@@ -119,6 +122,7 @@ export function statusOf({
   applier,
   sessions,
   versions,
+  timed,
   disk,
   consistency,
   settings,
@@ -161,6 +165,7 @@ export function statusOf({
       stalenessMs,
       consistency.isolation ?? applier.unfinishedReplay ?? versions.whyWaiting,
     ),
+    ...(timed.isDeclared ? { timers: timed.status } : {}),
     ...(bootstrap === null ? {} : { bootstrap }),
     ...(certificates === undefined ? {} : { certificates }),
   };

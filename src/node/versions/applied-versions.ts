@@ -1,6 +1,13 @@
 import { messageOf, StateMachineFailed } from '../../common/errors.ts';
 import type { Index, Position, SessionEntry } from '../../raft/log/entry.ts';
-import { type ActiveVersions, initialVersions, parseActivation } from '../../storage/library-format.ts';
+import {
+  type ActiveVersions,
+  initialVersions,
+  parseActivation,
+  TABLES_FORMAT,
+  TIME_FORMAT,
+  type Versions,
+} from '../../storage/library-format.ts';
 import type { ApplyMeta, RestoreMeta, StateMachineHooks } from '../state-machine.ts';
 import { type Support, supportOf, whyUnsupported } from './support.ts';
 
@@ -50,6 +57,18 @@ export class AppliedVersions {
    */
   get isSupported(): boolean {
     return this.#isSupported;
+  }
+
+  /** Returns the versions that an activation of this version of the state machine sets. */
+  versionsFor(stateMachine: number): Versions {
+    const isTimed = this.support.format.max >= TIME_FORMAT && stateMachine >= (this.#hooks.timedSince ?? 1);
+    return { format: isTimed ? TIME_FORMAT : TABLES_FORMAT, stateMachine };
+  }
+
+  /** Whether the state machine uses time, timers or events in that version, but the format lacks them. */
+  lacksTime({ format, stateMachine }: Versions): boolean {
+    if (format >= TIME_FORMAT || this.support.format.max < TIME_FORMAT) return false;
+    return this.versionsFor(stateMachine).format >= TIME_FORMAT;
   }
 
   /** Describes the wait for such an activation, for the status. Null if the active version is supported. */

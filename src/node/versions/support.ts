@@ -1,9 +1,10 @@
 import { validateMethods } from '../../common/option-checks.ts';
 import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
-import { FORMAT_MAX, VERSION_MAX, type Versions } from '../../storage/library-format.ts';
+import { TABLES_FORMAT, TIME_FORMAT, VERSION_MAX, type Versions } from '../../storage/library-format.ts';
 import type { Features } from '../negotiation/feature-report.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
 import { hooks, type StateMachineHooks, type VersionRange } from '../state-machine.ts';
+import { hasTimedHooks, validateTimedHooks } from '../time/hook-validation.ts';
 
 /** The versions that one replica's code supports. */
 export type Support = { readonly [Name in keyof Versions]: VersionRange };
@@ -12,8 +13,13 @@ const onlyFirst: VersionRange = { min: 1, max: 1 };
 const FORMAT = 'format';
 const STATE_MACHINE = 'state-machine';
 
-export function supportOf({ versions: { min, max } = onlyFirst }: StateMachineHooks): Support {
-  return { format: { min: 1, max: FORMAT_MAX }, stateMachine: { min, max } };
+/** A state machine without `TimedHooks` could not fire timers, so its replica does not support their format. */
+export function supportOf(given: StateMachineHooks): Support {
+  const { min, max } = given.versions ?? onlyFirst;
+  return {
+    format: { min: 1, max: hasTimedHooks(given) ? TIME_FORMAT : TABLES_FORMAT },
+    stateMachine: { min, max },
+  };
 }
 
 export function offerSupport(negotiation: Negotiation, support: Support): void {
@@ -34,10 +40,11 @@ export function supportIn(features: Features): Support {
  * of a replica.
  */
 export function whyUnsupported(support: Support, versions: Versions): string | null {
-  return (
-    whyOutside("Kontiki's replicated format", support.format, versions.format) ??
-    whyOutside('the state machine', support.stateMachine, versions.stateMachine)
-  );
+  const why = whyOutside("Kontiki's replicated format", support.format, versions.format);
+  if (why === null) return whyOutside('the state machine', support.stateMachine, versions.stateMachine);
+  return versions.format === TIME_FORMAT
+    ? `${why}, which needs a state machine with a \`timers\`, \`events\` or \`clusterChanged\` hook`
+    : why;
 }
 
 function whyOutside(what: string, { min, max }: VersionRange, version: number): string | null {
@@ -87,7 +94,7 @@ function validateHooks(at: string, given: unknown): string[] {
     );
   if (given.versions !== undefined) problems.push(...validateRange(`${at}.versions`, given.versions));
   else if (given.migrate !== undefined) problems.push(`${at}.migrate: would never run without \`versions\``);
-  return problems;
+  return [...problems, ...validateTimedHooks(at, given)];
 }
 
 function validateRange(at: string, range: unknown): string[] {

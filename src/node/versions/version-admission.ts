@@ -4,7 +4,7 @@ import { isMember } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { Envelope } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { initialVersions } from '../../storage/library-format.ts';
+import { initialVersions, TIME_FORMAT } from '../../storage/library-format.ts';
 import type { BootActions } from '../boot.ts';
 import type { Negotiation, PeerReport } from '../negotiation/negotiation.ts';
 import type { AppliedVersions } from './applied-versions.ts';
@@ -35,7 +35,7 @@ interface Inquiry {
  * of a wiped member. See `VersionAgreement` for the races.
  *
  * Earlier releases send no report. Before the first activation, a server that was asked and stays silent is
- * therefore added. A leader whose state machine has only version 1 does not ask at all.
+ * therefore added. A leader whose state machine has only version 1, and no timers or events, does not ask at all.
  */
 export class VersionAdmission {
   readonly #state: RaftState;
@@ -140,14 +140,15 @@ export class VersionAdmission {
     isSilent: boolean,
   ): AdmissionObstacle | null {
     const state = this.#state;
-    const hasVersions = this.#parts.versions.support.stateMachine.max > 1;
+    const { stateMachine, format } = this.#parts.versions.support;
+    const hasVersions = stateMachine.max > 1 || format.max >= TIME_FORMAT;
     if (!hasVersions || state.role !== 'leader' || isMember(currentConfiguration(state), server)) return null;
     const { required } = this.#agreement;
     if (required === null) return { kind: 'own-term' };
     const report = this.#negotiation.reportOf(server);
     if (report === null || !isCurrent(report)) {
       if (isSilent && required.format === initialVersions.format) return null;
-      const why = `${server.id} did not report support for version ${required.stateMachine} of the state machine`;
+      const why = `${server.id} did not report support for version ${required.stateMachine} of the state machine${required.format >= TIME_FORMAT ? ' with timers and events' : ''}`;
       return { kind: 'unreported', why };
     }
     const why = whyUnsupported(supportIn(report.features), required);

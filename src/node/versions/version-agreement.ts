@@ -6,7 +6,7 @@ import type { Position } from '../../raft/log/entry.ts';
 import { members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { encodeActivation, TABLES_FORMAT, type Versions } from '../../storage/library-format.ts';
+import { encodeActivation, TIME_FORMAT, type Versions } from '../../storage/library-format.ts';
 import type { BootActions } from '../boot.ts';
 import { leaderOf } from '../leader.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
@@ -101,9 +101,38 @@ export class VersionAgreement {
   /**
    * Whether proposals must wait, because this leader's state machine lacks the version that they would have. The
    * leader of a new cluster then activates its lowest version. Any other such leader is about to stop.
+   *
+   * Proposals also wait while they may need a time record, but the format does not allow one yet.
    */
   get holdsProposals(): boolean {
-    return !this.#parts.versions.isSupported && this.#state.role === 'leader';
+    const { versions } = this.#parts;
+    if (this.#state.role !== 'leader') return false;
+    if (!versions.isSupported) return true;
+    if (versions.support.format.max < TIME_FORMAT || this.recordsTime) return false;
+    const { required } = this;
+    return required === null || versions.lacksTime(required);
+  }
+
+  /** Whether this replica is the leader, and its log allows time records. */
+  get recordsTime(): boolean {
+    const { support, active } = this.#parts.versions;
+    if (support.format.max < TIME_FORMAT || this.#state.role !== 'leader') return false;
+    return (this.required ?? active).format >= TIME_FORMAT;
+  }
+
+  /** Explains, for error messages, that commands wait for the format with time. Null if they do not. */
+  get whyTimeIsAwaited(): string | null {
+    const { versions } = this.#parts;
+    if (!versions.lacksTime(versions.active)) return null;
+    const lacking = this.#members().filter((member) => {
+      const report = this.#negotiation.reportOf(member);
+      return report === null || supportIn(report.features).format.max < TIME_FORMAT;
+    });
+    const names = this.#state.role === 'leader' ? lacking.map(({ id }) => id).join(', ') : '';
+    return (
+      'the state machine uses time, timers or events, so commands wait until every member has reported support for them' +
+      (names === '' ? '' : `, and ${names} may be down or run earlier code`)
+    );
   }
 
   /** See `RaftNode.activateVersion`. */
@@ -153,11 +182,12 @@ export class VersionAgreement {
 
   #mayActivateUnasked(): boolean {
     const { versions, settings } = this.#parts;
+    if (versions.lacksTime(versions.active)) return true;
     const hasLater = versions.support.stateMachine.max > versions.active.stateMachine;
     return hasLater && (settings.versionActivation === 'automatic' || !versions.isSupported);
   }
 
-  /** Returns the highest later version that no member is known to lack, or null. */
+  /** Returns the highest version that is worth activating and that no member is known to lack, or null. */
   #versionToActivateUnasked(): number | null {
     if (!this.#mayActivateUnasked()) return null;
     const { versions, settings } = this.#parts;
@@ -165,9 +195,13 @@ export class VersionAgreement {
     const reports = this.#members().flatMap((member) => this.#negotiation.reportOf(member) ?? []);
     const supports = reports.map(({ features }) => supportIn(features));
     const limit = settings.versionActivation === 'automatic' ? max : min;
-    const version = Math.min(limit, ...supports.map(({ stateMachine }) => stateMachine.max));
-    const isSupported = supports.every((support) => whyUnsupported(support, versionsOf(version)) === null);
-    return isSupported && version > versions.active.stateMachine ? version : null;
+    const { active } = versions;
+    const highest = Math.min(limit, ...supports.map(({ stateMachine }) => stateMachine.max));
+    const version = Math.max(highest, active.stateMachine);
+    const isSupported = supports.every(
+      (support) => whyUnsupported(support, versions.versionsFor(version)) === null,
+    );
+    return isSupported && (version > active.stateMachine || versions.lacksTime(active)) ? version : null;
   }
 
   /** @returns true if the call has ended. */
@@ -219,7 +253,7 @@ export class VersionAgreement {
 
   #append(version: number): void {
     if (this.#isRefused) return;
-    const versions = versionsOf(version);
+    const versions = this.#parts.versions.versionsFor(version);
     this.#actions.input((now, core) => {
       const result = core.propose(now, [{ kind: 'session', payload: encodeActivation(versions) }]);
       this.#isRefused = !result.accepted;
@@ -259,7 +293,7 @@ export class VersionAgreement {
     return this.#members().flatMap((member) => {
       const report = this.#negotiation.reportOf(member);
       if (report === null || report.round < round) return [];
-      const why = whyUnsupported(supportIn(report.features), versionsOf(version));
+      const why = whyUnsupported(supportIn(report.features), this.#parts.versions.versionsFor(version));
       return why === null ? [] : [{ id: member.id, why }];
     });
   }
@@ -275,6 +309,3 @@ export class VersionAgreement {
     for (const { call } of this.#requests.splice(0)) call.fail(error);
   }
 }
-
-/** A state machine version is stored in a library table, so activating one also activates that format. */
-const versionsOf = (stateMachine: number): Versions => ({ format: TABLES_FORMAT, stateMachine });

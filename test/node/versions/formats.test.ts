@@ -71,7 +71,7 @@ describe('a snapshot head', () => {
   });
 
   it.each([
-    ['a later format', 22, 3, 'other-format'],
+    ['a later format', 22, 4, 'other-format'],
     ['a wrong length', 11, 0x36, 'damaged'],
     ['another first table', 13, 1, 'damaged'],
     ['a second prefix in place of the session table', 38, 3, 'other-format'],

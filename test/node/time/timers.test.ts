@@ -1,0 +1,261 @@
+import { describe, expect, it } from 'vitest';
+import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
+import { simulatedDial } from '../../../lab/world/simulated/network/dial.ts';
+import { connect } from '../../../src/client/index.ts';
+import { adoptGroup } from '../../../src/host/adopt-group.ts';
+import { CommandRefused, type StateMachineHooks, snapshotPolicy } from '../../../src/index.ts';
+import { recoverCluster, restoreBackup } from '../../../src/storage/index.ts';
+import { AlarmCluster } from './alarm-cluster.ts';
+
+// All times in this file are simulated, so the bounds on them are exact.
+
+function expectBetween(value: number, min: number, max: number): void {
+  expect(value).toBeGreaterThanOrEqual(min);
+  expect(value).toBeLessThanOrEqual(max);
+}
+
+function expectEqualCalls({ machines }: AlarmCluster): void {
+  for (const { calls } of machines) expect(calls).toEqual(machines[0]?.calls);
+}
+
+describe('a timer', () => {
+  it('fires once, in order and at the same index everywhere, unless it was replaced, cancelled or refused', async () => {
+    const cluster = await AlarmCluster.ready();
+    const { leader } = cluster;
+    await cluster.settle(leader.propose({ set: { moved: 100, z: 200, a: 200, early: 150, gone: 100 } }));
+    await cluster.settle(leader.propose({ set: { moved: 300 }, cancel: 'gone' }));
+    const refused = leader.propose({ set: { never: 1 }, cancel: 'a', refuse: true });
+    await expect(cluster.settle(refused)).rejects.toThrow(CommandRefused);
+    expect(leader.status().timers).toMatchObject({ pending: 4 });
+    await cluster.advance(1000);
+    expect(cluster.machines[0]?.query()).toEqual(['early', 'z', 'a', 'moved']);
+    expectEqualCalls(cluster);
+    expect(leader.status().timers).toMatchObject({ pending: 0, nextDueAt: null });
+    expect(leader.metrics()).toMatchObject({
+      raft_timers_fired_total: 4,
+      raft_events_emitted_total: 4,
+      raft_event_history_bytes: 10,
+    });
+  });
+
+  it('starts when its command is appended, whichever way the command came to an idle leader', async () => {
+    const cluster = await AlarmCluster.ready({ serveClients: true });
+    const process = new SimulatedProcess(cluster.simulation, 'client');
+    const clock = cluster.machine('n1').clock.forProcess(process);
+    const random = cluster.simulation.random.stream('client');
+    const { network } = cluster;
+    const dial = simulatedDial({ network, process, clock, random, sharesLinksOf: 'n1', breaksPerMille: 0 });
+    const client = connect({
+      members: [{ id: 'n1', address: 'n1' }],
+      group: 'alarms',
+      platform: { clock, random, dial },
+    });
+    const session = await cluster.settle(cluster.follower.session());
+    for (const [name, caller] of Object.entries({
+      leader: cluster.leader,
+      follower: cluster.follower,
+      session,
+      client,
+    })) {
+      await cluster.advance(2000);
+      const proposedAt = cluster.nowMs;
+      await cluster.settle<unknown>(caller.propose({ set: { [name]: 1000 } }));
+      expectBetween((await cluster.fired(name)) - proposedAt, 1000, 1030);
+    }
+  });
+
+  it('is not early if its command shares the time record of an earlier one', async () => {
+    const cluster = await AlarmCluster.ready({}, ['n1']);
+    const first = await cluster.settle(cluster.leader.propose({}));
+    await cluster.advance(7);
+    const proposedAt = cluster.nowMs;
+    expect(await cluster.settle(cluster.leader.propose({ set: { a: 100 } }))).toBe(first);
+    expectBetween((await cluster.fired('a')) - proposedAt, 100, 112);
+  });
+
+  it('does not count the time that its command waited for a leader', async () => {
+    const cluster = await AlarmCluster.ready();
+    cluster.kill(cluster.leader.id);
+    const proposedAt = cluster.nowMs;
+    const session = cluster.follower.session();
+    await cluster.elected();
+    const electedAt = cluster.nowMs;
+    await cluster.settle(session);
+    const resume = cluster.machine(cluster.leader.id).pause();
+    const queued = cluster.follower.propose({ set: { a: 500 } });
+    await cluster.advance(200);
+    const resumedAt = cluster.nowMs;
+    resume();
+    // The log's time has also counted the election.
+    expect(await cluster.settle(queued)).toBeGreaterThan(electedAt - proposedAt);
+    expectBetween((await cluster.fired('a')) - resumedAt, 500, 530);
+  });
+
+  it('is not early, and hardly late, when the leaders keep dying', async () => {
+    const cluster = await AlarmCluster.ready();
+    const proposedAt = cluster.nowMs;
+    await cluster.settle(cluster.leader.propose({ set: { a: 8000 } }));
+    await cluster.advance(100);
+    while (cluster.nowMs - proposedAt < 6000) {
+      await cluster.start(cluster.leader.id);
+      await cluster.elected();
+      await cluster.advance(100);
+    }
+    expect(cluster.leader.status().term).toBeGreaterThan(4);
+    // Only a replica that leads directly after its own restart loses time.
+    expectBetween((await cluster.fired('a')) - proposedAt, 8000, 8500);
+    expectEqualCalls(cluster);
+  });
+
+  it('is not early if the next leader had been idle for long before it received the command', async () => {
+    const cluster = await AlarmCluster.ready();
+    await cluster.advance(5000);
+    const proposedAt = cluster.nowMs;
+    await cluster.settle(cluster.leader.propose({ set: { a: 3000 } }));
+    cluster.kill(cluster.leader.id);
+    expectBetween((await cluster.fired('a')) - proposedAt, 3000, 3030);
+  });
+
+  it('survives snapshots, and fires although the only replica keeps restarting', async () => {
+    const cluster = await AlarmCluster.ready({ snapshots: snapshotPolicy({ entries: 3, keepEntries: 0 }) }, [
+      'n1',
+    ]);
+    const proposedAt = cluster.nowMs;
+    await cluster.settle(cluster.leader.propose({ set: { a: 6000 } }));
+    while (cluster.machines[0]?.calls.length === 0 && cluster.nowMs - proposedAt < 20_000) {
+      await cluster.start('n1');
+      await cluster.advance(1100);
+    }
+    expect(cluster.leader.status().floorIndex).toBeGreaterThan(6);
+    expectBetween((await cluster.fired('a')) - proposedAt, 6000, 8000);
+    await cluster.start('n1');
+    await cluster.advance(1000);
+    expect(cluster.machines[0]?.query()).toEqual(['a']);
+  });
+
+  it('and the event history reach a replica that installs a snapshot', async () => {
+    const cluster = await AlarmCluster.ready({ snapshots: snapshotPolicy({ entries: 4, keepEntries: 0 }) });
+    const { id } = cluster.follower;
+    cluster.kill(id);
+    for (const name of 'abcde')
+      await cluster.settle(cluster.leader.propose({ set: { [name]: 0, last: 5000 } }));
+    await cluster.advance(2500);
+    const late = await cluster.start(id);
+    await cluster.fired('last');
+    expect(late.metrics()).toMatchObject({ raft_timers_fired_total: 1, raft_event_history_bytes: 9 });
+    expectEqualCalls(cluster);
+  });
+});
+
+describe('the leader', () => {
+  it('spreads many due timers over several entries', async () => {
+    const cluster = await AlarmCluster.ready({}, ['n1']);
+    const set = Object.fromEntries(Array.from({ length: 600 }, (_, at) => [`t${at}`, 50]));
+    await cluster.settle(cluster.leader.propose({ set }));
+    await cluster.fired('t599');
+    const perEntry = new Map<string | undefined, number>();
+    for (const entry of cluster.machines[0]?.calls.map((call) => call.split(' ')[3]) ?? [])
+      perEntry.set(entry, (perEntry.get(entry) ?? 0) + 1);
+    expect([...perEntry.values()]).toEqual([256, 256, 88]);
+  });
+
+  it('appends at most one time record in 10 ms of commands, and lets a group without timers rest', async () => {
+    let sent = 0;
+    const cluster = await AlarmCluster.ready({
+      observer: ({ kind }) => {
+        if (kind === 'sent') sent += 1;
+      },
+    });
+    const { leader } = cluster;
+    const [before, beganAt] = [leader.status().lastIndex, cluster.nowMs];
+    for (let count = 0; count < 50; count += 1) await cluster.settle(leader.propose({ set: { a: 500 } }));
+    expectBetween(leader.status().lastIndex - before - 50, 1, 1 + (cluster.nowMs - beganAt) / 10);
+    await cluster.fired('a');
+    await cluster.advance(3000);
+    sent = 0;
+    await cluster.advance(20_000);
+    expect(sent).toBe(0);
+  });
+});
+
+describe('the format with time', () => {
+  const withoutHooks = {
+    timers: undefined,
+    events: undefined,
+    clusterChanged: undefined,
+  } as unknown as StateMachineHooks;
+  const plain = { stateMachine: { apply: () => -1, query: () => [] } };
+
+  it('is activated once the last member has the hooks, and commands wait until then', async () => {
+    const cluster = new AlarmCluster();
+    await cluster.start('n1');
+    await cluster.start('n2');
+    await cluster.start('n3', withoutHooks, plain);
+    await cluster.elected();
+    await cluster.advance(200);
+    if (cluster.leader.id === 'n3') await cluster.settle(cluster.leader.transferLeadership('n1'));
+    await expect(cluster.settle(cluster.leader.propose({}, { timeoutMs: 500 }))).rejects.toThrow(
+      /commands wait until every member has reported support for them, and n3 may be down/,
+    );
+    const waiting = cluster.leader.propose({ set: { a: 10 } });
+    await cluster.start('n3');
+    await cluster.settle(waiting);
+    await cluster.fired('a');
+
+    const joining = await cluster.start('n4', withoutHooks, plain);
+    await cluster.advance(1000);
+    const adding = cluster.leader.changeMembership({ add: [{ id: joining.id, address: 'n4' }] });
+    await expect(cluster.settle(adding)).rejects.toThrow(/needs a state machine with a `timers`/);
+  });
+
+  it('waits for the version named by `timedSince`, before which commands flow and set no timers', async () => {
+    const cluster = new AlarmCluster();
+    const next = { versions: { min: 1, max: 2 }, timedSince: 2 };
+    for (const id of cluster.ids) await cluster.start(id, next);
+    await cluster.elected();
+    expect(await cluster.settle(cluster.leader.propose({ set: { ignored: 1 } }))).toBe(0);
+    expect(cluster.leader.status().versions.active.format).toBe(1);
+    await cluster.settle(cluster.leader.activateVersion(2));
+    await cluster.settle(cluster.leader.propose({ set: { a: 100 } }));
+    await cluster.start(cluster.follower.id, next);
+    await cluster.fired('a');
+    for (const alarms of cluster.machines) expect(alarms.query()).toEqual(['a']);
+  });
+});
+
+it.each(['a backup', 'a survivor'])(
+  'clusterChanged runs once, before any timer, in a cluster rebuilt from %s',
+  async (source) => {
+    const cluster = await AlarmCluster.ready({}, ['n1']);
+    await cluster.settle(cluster.leader.propose({ set: { a: 400 } }));
+    const chunks: Uint8Array[] = [];
+    const backUp = async (): Promise<void> => {
+      for await (const chunk of cluster.leader.backup()) chunks.push(chunk);
+    };
+    if (source === 'a backup') await cluster.settle(backUp());
+    await cluster.settle(cluster.running.get('n1')?.host.close() as Promise<void>);
+    cluster.kill('n1');
+    const machine = cluster.machine('n1');
+    const content = machine.disk.copy();
+    machine.disk.replace({
+      ...content,
+      files: [...content.files, ['/backup', Buffer.concat(chunks)] as const],
+    });
+    const platform = machine.platform();
+    const target = { out: '/new', members: [{ id: 'n1', address: 'n1' }], platform };
+    if (source === 'a backup') await cluster.settle(restoreBackup({ ...target, backup: '/backup' }));
+    else {
+      const recovery = { ...target, survivors: ['/data'] };
+      const { account } = await cluster.settle(recoverCluster(recovery));
+      await cluster.settle(recoverCluster({ ...recovery, confirm: account.phrase }));
+    }
+    await cluster.settle(adoptGroup({ made: '/new/n1', into: '/data', replace: true, platform }));
+    machine.kill();
+
+    await cluster.start('n1');
+    await cluster.fired('a');
+    await cluster.start('n1');
+    await cluster.settle(cluster.nodes[0]?.propose({}) as Promise<number>);
+    expect(cluster.machines[0]?.query()).toEqual(['changed', 'a']);
+  },
+);
