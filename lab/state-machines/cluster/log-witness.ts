@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
 import { parseActivation } from '../../../src/storage/library-format.ts';
+import { parseTimeRecord, type TimeRecord } from '../../../src/storage/time-record.ts';
 import { fail } from '../fault.ts';
 import { Instance } from '../instance/instance.ts';
 import { describeQuery, printBriefly } from '../instance/print.ts';
@@ -24,6 +25,7 @@ export class LogWitness {
   readonly #subject: Subject;
   readonly #committed = new Map<Index, Committed>();
   readonly #activations = new Map<Index, Activation>();
+  readonly #timeRecords = new Map<Index, AppliedTimeRecord>();
 
   constructor(subject: Subject) {
     this.#subject = subject;
@@ -56,6 +58,9 @@ export class LogWitness {
     const version = entry.kind === 'session' ? parseActivation(entry.payload)?.stateMachine : undefined;
     if (version !== undefined && !this.#activations.has(entry.index))
       this.#activations.set(entry.index, { index: entry.index, term: entry.term, version, atMs });
+    const record = entry.kind === 'session' ? parseTimeRecord(entry.payload) : null;
+    if (record !== null && !this.#timeRecords.has(entry.index))
+      this.#timeRecords.set(entry.index, { index: entry.index, term: entry.term, record, atMs });
     if (entry.kind !== 'command') return;
     const text = textOf(result);
     const known = this.#committed.get(entry.index);
@@ -95,10 +100,12 @@ export class LogWitness {
       )
       .sort((a, b) => a.call.calledAtMs - b.call.calledAtMs);
     let position = 0;
-    for (const entry of [...log, ...this.#activations.values()].sort((a, b) => a.index - b.index)) {
+    const entries = [...log, ...this.#activations.values(), ...this.#timeRecords.values()];
+    for (const entry of entries.sort((a, b) => a.index - b.index)) {
       await this.#matchQueries(instance, queries, position, entry.atMs);
       if ('version' in entry)
         await instance.migrateTo(entry.version, { index: entry.index, term: entry.term });
+      else if ('record' in entry) await instance.applyTimeRecord(entry, entry.record);
       else {
         await this.#replayEntry(instance, entry, calls);
         checkAgainstModel?.(userBytes(entry.bytes), entry.text);
@@ -221,6 +228,10 @@ interface Committed {
 
 interface Activation extends Pick<Committed, 'index' | 'term' | 'atMs'> {
   readonly version: number;
+}
+
+interface AppliedTimeRecord extends Pick<Committed, 'index' | 'term' | 'atMs'> {
+  readonly record: TimeRecord;
 }
 
 interface QueryCheck {

@@ -80,12 +80,20 @@ export class ReplicaMachines {
   }
 
   #wrapHooks(given: StateMachineHooks, environment: Environment): StateMachineHooks {
-    const { versions, migrate, digest } = given;
+    const { versions, migrate, digest, timers, events, clusterChanged, timedSince } = given;
     const run = <T>(name: string, call: () => T): T =>
       this.#trackPending(() => name, withEnvironment(environment, call)) as T;
     return {
       ...(versions && { versions }),
       ...(migrate && { migrate: (migration) => run('migrate()', () => migrate.call(given, migration)) }),
+      ...(timers && {
+        timers: { fire: (timer, meta) => run('timers.fire()', () => timers.fire(timer, meta)) },
+      }),
+      ...(events && { events }),
+      ...(clusterChanged && {
+        clusterChanged: (meta) => run('clusterChanged()', () => clusterChanged.call(given, meta)),
+      }),
+      ...(timedSince && { timedSince }),
       ...(digest && { digest: () => run('digest()', () => digest.call(given)) }),
     };
   }

@@ -3,12 +3,14 @@ import { CommandRefused } from '../../../src/common/errors.ts';
 import { hooks } from '../../../src/node/state-machine.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
+import type { TimeRecord } from '../../../src/storage/time-record.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { textOf } from '../cluster/calls.ts';
 import { FaultFound, fail, failWaiting } from '../fault.ts';
 import { type CapturedTimer, type Environment, withEnvironment } from './environment.ts';
 import { describeQuery, print, printBriefly } from './print.ts';
 import { type Code, type Subject, type UntypedStateMachine, versionsOf } from './subject.ts';
+import { TimedDriver } from './timed-driver.ts';
 
 /** The outcome of one command or query. */
 export interface Outcome {
@@ -37,6 +39,7 @@ export class Instance {
   #version: number;
   readonly #subject: Subject;
   readonly #environment: Environment;
+  readonly #timed: TimedDriver;
   #index = 0;
   #isApplying = false;
   #isMigrating = false;
@@ -95,6 +98,11 @@ export class Instance {
     this.#subject = subject;
     this.code = start.code ?? 'new';
     this.machine = subject.make(this.#environment, this.code);
+    this.#timed = new TimedDriver(this.machine, ({ index, term }) => ({
+      index,
+      term,
+      ...this.#versionMeta[0],
+    }));
     const { min, max } = versionsOf(this.machine);
     this.#version = min;
     this.ready = this.migrateTo(start.version ?? max);
@@ -163,26 +171,47 @@ export class Instance {
   /**
    * Applies an encoded command.
    *
-   * @param meta - The command's log position. Default: the index after the last command.
+   * @param position - The command's position in a real log. Without it, the command gets the index after the last
+   *   one, and time passes after it unless it is refused.
    * @throws FaultFound, or any error from `apply` other than `CommandRefused`.
    */
-  async apply(bytes: Uint8Array, meta = { index: this.#index + 1, term: 1 }): Promise<Outcome> {
+  async apply(bytes: Uint8Array, position?: Position): Promise<Outcome> {
     await this.ready;
+    if (position === undefined) this.#timed.startIfUsed(this.#version);
+    const meta = position ?? { index: this.#index + 1, term: 1 };
     this.#index = meta.index;
     const command = this.#subject.decode(bytes);
     const call = `apply(${printBriefly(command)})`;
     this.#isApplying = true;
     try {
       const value = await settled(
-        withEnvironment(this.#environment, () =>
-          this.machine.apply(command, { ...meta, ...this.#versionMeta[0] }),
-        ),
+        withEnvironment(this.#environment, () => this.#timed.apply(command, meta)),
         call,
       );
-      return { kind: 'result', text: textOf(value), value };
+      const outcome = { kind: 'result', text: textOf(value), value } as const;
+      const record = position === undefined ? this.#timed.recordAfter(meta.index) : null;
+      if (record !== null) await this.applyTimeRecord(meta, record);
+      return outcome;
     } catch (error) {
       if (!(error instanceof CommandRefused)) throw error;
       return { kind: 'refusal', text: textOf(error), value: error.details };
+    } finally {
+      this.#isApplying = false;
+    }
+  }
+
+  /**
+   * Advances the log's time, and fires the timers that are due.
+   *
+   * @throws FaultFound if `fire` throws.
+   */
+  async applyTimeRecord(position: Position, record: TimeRecord): Promise<void> {
+    this.#isApplying = true;
+    try {
+      await settled(
+        withEnvironment(this.#environment, () => this.#timed.applyRecord(position, record)),
+        'timers.fire()',
+      );
     } finally {
       this.#isApplying = false;
     }
@@ -228,7 +257,8 @@ export class Instance {
   snapshot(): () => Promise<Buffer> {
     const chunks = this.#takeSnapshot();
     if (chunks === undefined) fail('snapshot-forgets', 'snapshot() returned nothing: is a `return` missing?');
-    if (!isPromiseLike(chunks)) return () => this.#read(chunks);
+    const withTables = this.#timed.freeze();
+    if (!isPromiseLike(chunks)) return () => this.#read(chunks).then(withTables);
     // Returning a promise from `snapshot()` is reported as a bug below. Ignore a later rejection of that
     // promise, so that it does not become an unhandled rejection.
     chunks.then(undefined, () => {});
@@ -277,6 +307,7 @@ export class Instance {
       isRead = true;
     };
     let isRead = false;
+    this.#timed.load(content);
     this.#index = index;
     try {
       const restored = withEnvironment(this.#environment, () =>

@@ -63,6 +63,8 @@ export class Subject {
       ]);
     }
     const problems = validateVersioning({ stateMachine: machine });
+    if (this.#options.model !== undefined && (machine as UntypedStateMachine)[hooks]?.timers !== undefined)
+      problems.push('model: a model receives only commands, so it cannot follow a state machine with timers');
     if (problems.length === 0) return machine as UntypedStateMachine;
     throw new InvalidOptions(problems.map((problem) => problem.replace(/^stateMachine/, option)));
   }

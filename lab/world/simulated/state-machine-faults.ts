@@ -76,14 +76,18 @@ export class StateMachineFaults {
     };
   }
 
-  /** The faults affect `migrate` and `digest` as they affect a command. */
+  /** The faults affect the hooks as they affect a command. */
   #wrapHooks(inner: StateMachineHooks, process: ApplyingProcess): StateMachineHooks {
     const delayed = <T>(call: () => T | Promise<T>): T | Promise<T> =>
       this.#beforeApply(process)?.then(call) ?? call();
-    const { versions, migrate, digest } = inner;
+    const { versions, migrate, digest, timers, events, clusterChanged, timedSince } = inner;
     return {
       ...(versions && { versions }),
       ...(migrate && { migrate: (migration) => delayed(() => migrate.call(inner, migration)) }),
+      ...(timers && { timers: { fire: (timer, meta) => delayed(() => timers.fire(timer, meta)) } }),
+      ...(events && { events }),
+      ...(clusterChanged && { clusterChanged: (meta) => delayed(() => clusterChanged.call(inner, meta)) }),
+      ...(timedSince && { timedSince }),
       ...(digest && { digest: () => delayed(() => digest.call(inner)) }),
     };
   }
