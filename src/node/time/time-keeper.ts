@@ -52,7 +52,7 @@ export class TimeKeeper {
   #recordIndex: Index = 0;
   #recordTerm: Term = 0;
   #firstRecordAt = 0;
-  #retryAt = Number.NEGATIVE_INFINITY;
+  #refusedAt = Number.NEGATIVE_INFINITY;
 
   /** @param clock - The clock of the boot. */
   constructor(
@@ -128,16 +128,19 @@ export class TimeKeeper {
     // The applied time corresponds to `#countsFrom` only once every record in the log is applied.
     if (!this.#agreement.recordsTime || appliedIndex < Math.max(termStartIndex, this.#ownRecordIndex))
       return null;
+    const isPaused = now >= this.#refusedAt && now < this.#refusedAt + RETRY_MS;
+    const earliest = isPaused ? this.#refusedAt + RETRY_MS : now;
     const isFirst = this.#recordTerm !== hardState.term;
     const remainingMs = this.#timed.timers.untilNextMs;
     if (isFirst && (remainingMs !== null || !this.#timed.hasOwnSettings(clusterId)))
-      return Math.max(now, this.#retryAt);
+      return earliest;
     if (remainingMs === null) return null;
+    // If the clock has jumped back, a record restarts the count.
+    if (now < this.#countsFrom) return earliest;
     // The interval grows with the leader's tenure, so that even frequent restarts lose only part of the time.
     const tenureMs = this.#countsFrom - this.#firstRecordAt;
     const intervalMs = Math.max(CHECKPOINT_MIN_MS, Math.min(remainingMs / 4, tenureMs, CHECKPOINT_MAX_MS));
-    if (now < this.#countsFrom) return now;
-    return Math.max(this.#countsFrom + Math.min(remainingMs, intervalMs), this.#retryAt);
+    return Math.max(this.#countsFrom + Math.min(remainingMs, intervalMs), earliest);
   }
 
   get #ownRecordIndex(): Index {
@@ -157,7 +160,7 @@ export class TimeKeeper {
     if (at === null || at > now) this.#arm(at);
     else
       this.#actions.input((inputAt, core) => {
-        if (!this.propose(inputAt, core, []).accepted) this.#retryAt = inputAt + RETRY_MS;
+        if (!this.propose(inputAt, core, []).accepted) this.#refusedAt = inputAt;
       });
   }
 }

@@ -117,7 +117,7 @@ export class VersionAgreement {
   get recordsTime(): boolean {
     const { support, active } = this.#parts.versions;
     if (support.format.max < TIME_FORMAT || this.#state.role !== 'leader') return false;
-    return (this.required ?? active).format >= TIME_FORMAT;
+    return active.format >= TIME_FORMAT || (this.required?.format ?? 0) >= TIME_FORMAT;
   }
 
   /** Explains, for error messages, that commands wait for the format with time. Null if they do not. */

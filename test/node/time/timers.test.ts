@@ -116,6 +116,14 @@ describe('a timer', () => {
     expectBetween((await cluster.fired('a')) - proposedAt, 3000, 3030);
   });
 
+  it("is on time if the leader's clock has jumped back since the last time record", async () => {
+    const cluster = await AlarmCluster.ready({}, ['n1']);
+    cluster.machine('n1').clock.jump(-30_000_000);
+    const proposedAt = cluster.nowMs;
+    await cluster.settle(cluster.leader.propose({ set: { a: 1000 } }));
+    expectBetween((await cluster.fired('a')) - proposedAt, 1000, 1030);
+  });
+
   it('survives snapshots, and fires although the only replica keeps restarting', async () => {
     const cluster = await AlarmCluster.ready({ snapshots: snapshotPolicy({ entries: 3, keepEntries: 0 }) }, [
       'n1',
