@@ -232,7 +232,7 @@ export class TimedState {
       );
     if (given !== undefined && !Array.isArray(given))
       throw new TypeError(`meta.emit: expected a list of keys, found ${formatValue(given)}`);
-    const keys = given === undefined ? NO_KEYS : Array.from(given, (key) => textOf('an event key', key));
+    const keys = given === undefined ? NO_KEYS : [...given].map(keyOf);
     changes.push({ kind: 'emit', stream, event: { sequence, keys, bytes: this.#codec.encode(event) } });
     this.#sequences.set(stream, sequence);
     return sequence;
@@ -243,6 +243,10 @@ export class TimedState {
 function textOf(what: string, value: unknown): string {
   if (typeof value === 'string') return value.toWellFormed();
   throw new TypeError(`${what} must be a string, found ${formatValue(value)}`);
+}
+
+function keyOf(value: unknown): string {
+  return textOf('an event key', value);
 }
 
 function hookFailed(hook: string, index: Index, cause: unknown): StateMachineFailed {

@@ -3,8 +3,9 @@ import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts
 import { simulatedDial } from '../../../lab/world/simulated/network/dial.ts';
 import { connect } from '../../../src/client/index.ts';
 import { adoptGroup } from '../../../src/host/adopt-group.ts';
-import { CommandRefused, type StateMachineHooks, snapshotPolicy } from '../../../src/index.ts';
+import { CommandRefused, hooks, type StateMachineHooks, snapshotPolicy } from '../../../src/index.ts';
 import { recoverCluster, restoreBackup } from '../../../src/storage/index.ts';
+import { StateDisk, StoredTotal } from '../persistence/stored-total.ts';
 import { AlarmCluster } from './alarm-cluster.ts';
 
 // All times in this file are simulated, so the bounds on them are exact.
@@ -59,7 +60,9 @@ describe('a timer', () => {
     })) {
       await cluster.advance(2000);
       const proposedAt = cluster.nowMs;
-      await cluster.settle<unknown>(caller.propose({ set: { [name]: 1000 } }));
+      const before = cluster.leader.status().timers?.time ?? 0;
+      const time = await cluster.settle<unknown>(caller.propose({ set: { [name]: 1000 } }));
+      expectBetween(Number(time) - before, 2000, 2200);
       expectBetween((await cluster.fired(name)) - proposedAt, 1000, 1030);
     }
   });
@@ -139,6 +142,23 @@ describe('a timer', () => {
     await cluster.start('n1');
     await cluster.advance(1000);
     expect(cluster.machines[0]?.query()).toEqual(['a']);
+  });
+
+  it('and the event history are stored with a persistent state machine, which replays nothing', async () => {
+    const cluster = new AlarmCluster();
+    cluster.ids = ['n1'];
+    const disk = new StateDisk();
+    const start = async () => {
+      const { persistence } = new StoredTotal(disk)[hooks];
+      const node = await cluster.start('n1', persistence === undefined ? {} : { persistence });
+      await cluster.elected();
+      return node;
+    };
+    await cluster.settle((await start()).propose({ set: { a: 0, b: 2000 } }));
+    await cluster.fired('a');
+    await start();
+    await cluster.fired('b');
+    expect(cluster.machines[0]?.calls).toEqual([expect.stringMatching(/^b at .* sequence 2$/)]);
   });
 
   it('and the event history reach a replica that installs a snapshot', async () => {
