@@ -7,14 +7,12 @@ import { isPromiseLike } from '../platform/promise-like.ts';
 import { isInstance } from '../platform/thrown-value.ts';
 import type { Entry, Index, Position } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
-import { StorageRefused } from '../storage/errors.ts';
-import { initialVersions, isLibraryRecord } from '../storage/library-format.ts';
+import { isLibraryRecord } from '../storage/library-format.ts';
 import { parseTimeRecord } from '../storage/time-record.ts';
 import type { PersistentState } from './persistence/persistent-state.ts';
 import type { PendingRequests } from './requests/pending-requests.ts';
 import type { AppliedSessions } from './sessions/applied-sessions.ts';
-import { ChunkReader } from './sessions/chunk-reader.ts';
-import { verifiedHead } from './sessions/snapshot-head.ts';
+import { restoreState } from './snapshots/restore-state.ts';
 import type { SnapshotContent } from './snapshots/snapshot-content.ts';
 import type { StateMachine } from './state-machine.ts';
 import { LibraryState } from './tables/library-state.ts';
@@ -58,8 +56,6 @@ export class Applier<Command, Result> {
   #appliedIndex: Index = 0;
   #replayIndex: Index = 0;
   #running: Promise<void> = Promise.resolve();
-  /** The latest call to the state machine's `restore`, which `#running` abandons when the applier stops. */
-  #restoring: Promise<unknown> = Promise.resolve();
   /**
    * A promise that pauses the applier: no entry is applied until it resolves. It never rejects. Null while
    * applying is not paused.
@@ -146,9 +142,9 @@ export class Applier<Command, Result> {
     while (this.#held !== null) await this.#held;
   }
 
-  /** Resolves once no call to the user's state machine is in progress, even if the applier was stopped. */
-  settled(): Promise<unknown> {
-    return Promise.allSettled([this.#running, this.#restoring]);
+  /** Like `idle`, but waits for the entry that is being applied even if the applier was stopped. */
+  settled(): Promise<void> {
+    return this.#running;
   }
 
   /** Continues after `position`, which the state machine and the library state have reached by other means. */
@@ -210,7 +206,7 @@ export class Applier<Command, Result> {
   }
 
   async #restore(meta: SnapshotMeta, content: SnapshotContent): Promise<void> {
-    const { index, term } = meta;
+    const { index } = meta;
     if (this.#stateMachine.restore === undefined) {
       throw new StateMachineFailed(
         `the state machine has no restore(), but entries up to ${index} are available only in a snapshot. ` +
@@ -222,63 +218,32 @@ export class Applier<Command, Result> {
     this.#replayIndex = Math.max(this.#replayIndex, this.#appliedIndex);
     this.#midCommand = true;
     this.#isTorn = true;
-    let adoptHead: (() => void) | StateMachineFailed | undefined;
+    const target = {
+      stateMachine: this.#stateMachine,
+      versions: this.#versions,
+      persistent: this.persistent,
+    };
+    let head: Awaited<ReturnType<typeof restoreState>> | undefined;
     try {
       // A `restore` that never settles must not prevent the node from closing.
       const stopped = this.#whenStopped.then(() => undefined);
-      const restoring = this.#restoreFrom(meta, content);
-      this.#restoring = restoring.then(
-        () => {},
-        () => {},
-      );
-      adoptHead = await Promise.race([restoring, stopped]);
-    } catch (cause) {
-      if (content.failure !== null) throw content.failure.error;
-      if (isInstance(cause, StorageRefused)) throw cause;
-      throw new StateMachineFailed(
-        `the state machine failed to restore the snapshot of entry ${index} (term ${term}): ${messageOf(cause)}. ` +
-          'This replica has stopped; restart it with a state machine that can restore this snapshot.',
-        { reason: 'restore-failed', cause },
-      );
+      head = await Promise.race([restoreState(target, meta, content), stopped]);
     } finally {
       this.#midCommand = false;
     }
-    if (this.#stopped || adoptHead === undefined) return;
+    if (this.#stopped || head === undefined) return;
     // The digest is verified first, so that a corrupt snapshot is not mistaken for one of another version.
     try {
       await content.finish();
     } catch (error) {
       // A state machine that did not read `chunks` to their end has stored unverified data with a valid position.
-      if (typeof adoptHead === 'function') await this.persistent?.discard();
+      if (!(head instanceof StateMachineFailed)) await this.persistent?.discard();
       throw error;
     }
-    if (typeof adoptHead !== 'function') throw adoptHead;
-    adoptHead();
+    if (head instanceof StateMachineFailed) throw head;
+    this.library.load(head);
     if (this.persistent !== null) await this.persistent.afterRestore(index);
     this.resumeAt(meta);
-  }
-
-  /**
-   * Reads the head of the snapshot, then passes the remaining chunks to the
-   * state machine's `restore`.
-   *
-   * @returns a function that installs the head's tables, or the error to stop with if this replica lacks the
-   *   snapshot's versions.
-   */
-  async #restoreFrom(at: Position, content: SnapshotContent): Promise<(() => void) | StateMachineFailed> {
-    const reader = new ChunkReader(content.chunks());
-    const head = await verifiedHead(reader, content);
-    const { versions = initialVersions } = head;
-    const refusal = this.#versions.refusalOf('the snapshot of entry', at.index, versions);
-    if (refusal !== null) return refusal;
-    if (this.persistent === null) {
-      await this.#stateMachine.restore?.(reader.rest(), ...this.#versions.restoreArguments(versions));
-    } else {
-      const meta = await this.persistent.beforeRestore(at, head);
-      // The state machine of a stopped node is closed.
-      if (!this.#stopped) await this.#stateMachine.restore?.(reader.rest(), meta);
-    }
-    return () => this.library.load(head);
   }
 
   /**

@@ -158,7 +158,7 @@ export async function openBoot(
     if (applier.appliedIndex === 0) applier.replayTo(log.recovered.committed?.index ?? 0);
     const resumedAt =
       persistent?.hasResumed === false
-        ? await persistent.resume(snapshot?.index ?? 0, !namesOthers(settings))
+        ? await persistent.resume(log.recovered, snapshot?.index ?? 0, !namesOthers(settings))
         : null;
     if (resumedAt !== null) applier.resumeAt?.(resumedAt);
     const isBehind = snapshot !== null && (applier.isTorn || applier.appliedIndex < snapshot.index);

@@ -5,7 +5,7 @@ import { isInstance, messageOf } from '../../platform/thrown-value.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { Entry, Index, Position } from '../../raft/log/entry.ts';
 import type { RaftState } from '../../raft/state.ts';
-import type { StorageInstance } from '../../storage/contract.ts';
+import type { RecoveredLog, StorageInstance } from '../../storage/contract.ts';
 import { initialVersions } from '../../storage/library-format.ts';
 import type { SnapshotHead } from '../sessions/snapshot-head.ts';
 import type { RestoreMeta } from '../state-machine.ts';
@@ -57,7 +57,9 @@ export class PersistentState {
   #rebuilt: StateRebuilt | null = null;
   /** The position at which the state was resumed, until the log is known to be committed that far. */
   #unconfirmed: StatePosition | null = null;
-  /** Settles when the latest `sync` has ended. It stays rejected once one has failed. */
+  /** Resolves when the latest call to `sync`, `restore` or `discard` has ended. */
+  #queue: Promise<void> = Promise.resolve();
+  /** The outcome of the latest `sync`. It stays rejected once one has failed. */
   #synced: Promise<void> = Promise.resolve();
   #isClosed = false;
 
@@ -93,11 +95,17 @@ export class PersistentState {
    * @returns the position to continue from, or null if the state is empty or must be restored from the snapshot.
    * @throws StateMachineFailed
    */
-  async resume(snapshotIndex: Index, isAlone: boolean): Promise<StatePosition | null> {
+  async resume(log: RecoveredLog, snapshotIndex: Index, isAlone: boolean): Promise<StatePosition | null> {
+    // A quarantined replica may keep its cluster id, but it is a new server and must join with an empty state.
+    const isEmpty = log.lastIndex === 0 && log.damage === null && snapshotIndex === 0;
     const found = await this.#open();
     this.#found = null;
     this.#hasResumed = true;
-    this.#rebuilt = whyRebuild(found, this.#storage?.identity.clusterId ?? null, snapshotIndex);
+    this.#rebuilt = whyRebuild(
+      found,
+      isEmpty ? null : (this.#storage?.identity.clusterId ?? null),
+      snapshotIndex,
+    );
     if (this.#rebuilt !== null) {
       const { reason, why } = this.#rebuilt;
       if (reason === 'empty-storage' && isAlone) throw mismatch(`${why}, and it knows of no other replica`);
@@ -174,11 +182,14 @@ export class PersistentState {
     this.isUncommitted = false;
   };
 
-  /** Waits until no `sync` is pending, and returns the `meta` for the state machine's `restore`. */
-  async beforeRestore(at: Position, head: SnapshotHead): Promise<RestoreMeta> {
-    await this.#synced;
+  /** Calls the state machine's `restore` with the position and records of a snapshot. */
+  restore(
+    at: Position,
+    head: SnapshotHead,
+    restore: (meta: RestoreMeta) => void | Promise<void>,
+  ): Promise<void> {
     const version = (head.versions ?? initialVersions).stateMachine;
-    return { version, position: this.#positionOf(at), records: recordsOf(head) };
+    return this.#inTurn(() => restore({ version, position: this.#positionOf(at), records: recordsOf(head) }));
   }
 
   /** Called when the state machine and the library state both hold the snapshot of entry `index`. */
@@ -189,13 +200,13 @@ export class PersistentState {
   }
 
   /**
-   * Makes the commits so far durable. Calls run one after another. None is made after one has failed, because a
-   * later success would not prove that the earlier writes reached the disk.
+   * Makes the commits so far durable.
    *
    * @throws StateMachineFailed
    */
   sync(): Promise<void> {
-    this.#synced = this.#synced.then(() => this.#call('sync', () => this.#hooks.sync()));
+    // After a failed sync, a later success would not prove that the earlier writes reached the disk.
+    this.#synced = this.#synced.then(() => this.#call('sync'));
     return this.#synced;
   }
 
@@ -217,7 +228,7 @@ export class PersistentState {
   }
 
   discard(): Promise<void> {
-    return this.#call('discard', () => this.#hooks.discard());
+    return this.#call('discard');
   }
 
   /**
@@ -228,7 +239,7 @@ export class PersistentState {
     this.#isClosed = true;
     // The node may be closed from within a call, which is registered as running only when it returns.
     await Promise.resolve();
-    await unsettledAfter(clock, CALLS_END_WITHIN_MS, { running: running(), synced: this.#synced });
+    await unsettledAfter(clock, CALLS_END_WITHIN_MS, { running: running(), queue: this.#queue });
     try {
       await this.#hooks.close();
     } catch {}
@@ -241,12 +252,17 @@ export class PersistentState {
     return this.#found;
   }
 
-  async #call(name: keyof Persistence, hook: () => void | Promise<void>): Promise<void> {
-    try {
-      if (!this.#isClosed) await hook();
-    } catch (cause) {
+  #call(name: 'sync' | 'discard'): Promise<void> {
+    return this.#inTurn(() => this.#hooks[name]()).catch((cause: unknown) => {
       throw hookFailed(name, cause);
-    }
+    });
+  }
+
+  /** Runs one call at a time, because a restore or a discard may replace the files that a sync is using. */
+  #inTurn(call: () => void | Promise<void>): Promise<void> {
+    const outcome = this.#queue.then(() => (this.#isClosed ? undefined : call()));
+    this.#queue = outcome.catch(() => {});
+    return outcome;
   }
 
   #positionOf({ index, term }: Position): StatePosition {

@@ -20,7 +20,7 @@ export interface StateRebuilt {
   /**
    * - `damaged`: `open` threw `StateDamaged`, or the position or one of Kontiki's records is corrupt.
    * - `other-cluster`: the state belongs to another cluster, for example after a restore from a backup.
-   * - `empty-storage`: the replica's storage is new, wiped or quarantined, so it belongs to no cluster yet.
+   * - `empty-storage`: the replica's storage is new, wiped or quarantined.
    * - `behind`: the state is empty, or older than the latest snapshot.
    */
   readonly reason: 'damaged' | 'other-cluster' | 'empty-storage' | 'behind';
@@ -70,6 +70,7 @@ export async function readStoredState(persistence: Persistence): Promise<FoundSt
  * A state of another cluster says nothing about this one, even if its index and term are in this log: a cluster
  * that was restored from a backup uses the same indexes and terms for other commands.
  *
+ * @param cluster - The cluster of the storage, or null if the storage is empty.
  * @returns null if the state can be kept.
  */
 export function whyRebuild(

@@ -58,7 +58,13 @@ async function* headAndChunks(
   content: SnapshotHead,
   chunks: Chunks | Promise<Chunks> | undefined,
 ): AsyncGenerator<Uint8Array> {
-  yield* inPieces(encodeHead(content));
+  let isAbandoned = true;
+  try {
+    yield* inPieces(encodeHead(content));
+    isAbandoned = false;
+  } finally {
+    if (isAbandoned) release(chunks).catch(() => {});
+  }
   // Accept a promise too. The `StateMachine` type does not allow an async `snapshot()`, but untyped code may
   // have one.
   const given: unknown = await chunks;
@@ -68,6 +74,13 @@ async function* headAndChunks(
     );
   }
   yield* given;
+}
+
+/** Ends an iteration that never began, because `snapshot()` may have acquired something, such as a transaction. */
+async function release(chunks: Chunks | Promise<Chunks> | undefined): Promise<void> {
+  const given: unknown = await chunks;
+  if (!isIterable(given)) return;
+  await (Symbol.asyncIterator in given ? given[Symbol.asyncIterator]() : given[Symbol.iterator]()).return?.();
 }
 
 function isIterable(given: unknown): given is Chunks {

@@ -8,6 +8,7 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
   readonly #chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   #failure: { readonly error: unknown } | null = null;
   #cancelError: Error | null = null;
+  #hasBegun = false;
   #rejectNext: (error: Error) => void = () => {};
 
   constructor(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>) {
@@ -26,9 +27,20 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
   cancel(): void {
     this.#cancelError = new Error('the snapshot was cancelled');
     this.#rejectNext(this.#cancelError);
+    if (!this.#hasBegun) this.#release().catch(() => {});
+  }
+
+  /** Ends the chunks of a write that has read none. A generator runs its `finally` only if it has been started. */
+  async #release(): Promise<void> {
+    this.#hasBegun = true;
+    const iterator = this.#iterator();
+    await iterator.next();
+    await iterator.return?.();
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array> {
+    if (this.#cancelError !== null) throw this.#cancelError;
+    this.#hasBegun = true;
     const iterator = this.#iterator();
     try {
       for (;;) {

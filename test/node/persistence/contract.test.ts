@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { hooks, snapshotPolicy } from '../../../src/index.ts';
+import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
 import { HeldStorage } from '../held-storage.ts';
 import { Total } from '../nodes.ts';
+import { wrapInstance } from '../wrap-instance.ts';
 import { StoredCluster } from './stored-cluster.ts';
 import { StateDisk, type StoredTotalOptions } from './stored-total.ts';
 
@@ -126,6 +128,61 @@ describe('the log is compacted', () => {
       await cluster.until(() => server.node.status().floorIndex === 10);
       expect(server.disk.durableIndex).toBeGreaterThanOrEqual(10);
     }));
+});
+
+it('a sync waits for a restore that is in progress', () =>
+  run({ node: compacting }, async (cluster, _leader, follower) => {
+    let isRestoring = false;
+    const before = async (call: string): Promise<void> => {
+      if (call === 'sync' && isRestoring) follower.machine.breaches.push('sync was called during a restore');
+      if (call !== 'restore') return;
+      isRestoring = true;
+      await cluster.sleep(1_000);
+      isRestoring = false;
+    };
+    await cluster.start(follower, { before });
+    await cluster.add(1);
+    const chunks = follower.machine.snapshot();
+    follower.machine.snapshot = async function* () {
+      await cluster.until(() => isRestoring);
+      yield* chunks;
+    } as never;
+    const taken = follower.node.snapshot();
+    const heal = cluster.partition([follower.node]);
+    await Promise.all(Array.from({ length: 25 }, () => cluster.leader.propose(1)));
+    await cluster.sleep(100);
+    heal();
+    await taken;
+    await cluster.settle();
+    expect([follower.machine.total, follower.machine.count('sync')]).toEqual([26, 2]);
+  }));
+
+it.each([0, 1])('a snapshot that the storage abandons after %i chunks is ended', (count) => {
+  const storage = (): Storage => {
+    const inner = memoryStorage();
+    const write = async (_at: unknown, chunks: unknown): Promise<never> => {
+      if (count > 0) for await (const _chunk of chunks as AsyncIterable<Uint8Array>) break;
+      throw new Error('ENOSPC');
+    };
+    return {
+      open: async (request) => wrapInstance(await inner.open(request), { snapshots: () => ({ write }) }),
+    };
+  };
+  return run({ size: 1, storage }, async (cluster, { node, machine }) => {
+    let held = 0;
+    machine.snapshot = () => {
+      held += 1;
+      const end = (): IteratorResult<Uint8Array> => {
+        held -= 1;
+        return { done: true, value: undefined };
+      };
+      return { [Symbol.iterator]: () => ({ next: end, return: end }) };
+    };
+    node.once('storage-failed', () => void node.close());
+    await expect(node.snapshot()).rejects.toMatchObject({ code: 'KONTIKI_CLOSED' });
+    await cluster.sleep(10);
+    expect(held).toBe(0);
+  });
 });
 
 describe('a failing hook', () => {

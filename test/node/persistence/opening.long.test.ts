@@ -138,3 +138,10 @@ describe('a stored state that is ahead of the log', () => {
       });
     }));
 });
+
+it('a persistent state machine gets the scaling policy by default, so 10,000 small entries cause no snapshot', () =>
+  run({ size: 1 }, async (cluster, { node }) => {
+    await cluster.add(10_000);
+    await cluster.sleep(100);
+    expect(node.status().snapshot).toBeNull();
+  }));
