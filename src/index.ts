@@ -64,6 +64,7 @@ export type {
   Divergence,
   StateRepaired,
 } from './node/consistency/verdict.ts';
+export type { Leadership, WhileLeaderOptions } from './node/leader-tasks.ts';
 export type {
   ApplyMessage,
   EventMessage,
@@ -98,6 +99,7 @@ export {
   type ApplyMeta,
   hooks,
   type Migration,
+  type QueryContext,
   type RestoreMeta,
   type StateMachine,
   type StateMachineHooks,

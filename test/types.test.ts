@@ -44,6 +44,7 @@ it('an option set to undefined is treated as omitted', async () => {
     raft: undefined,
     requestTimeoutMs: undefined,
     pendingRequestsMax: undefined,
+    subscriptionsMax: undefined,
     commandBytesMax: undefined,
     forwardProposals: undefined,
     versionActivation: undefined,

@@ -12,11 +12,13 @@ import {
   type RequestOptions,
   refusalOf,
 } from '../common/requests/request.ts';
+import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
 import type { ClusterId, NodeId } from '../raft/identity.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { ManagedSession } from './managed-session.ts';
 import { type ClientOptions, type ClientSettings, type ConnectOptions, clientSettings } from './options.ts';
 import { ReadCall, type ReadCallContext } from './read-call.ts';
+import { RemoteSubscriptions } from './remote-subscriptions.ts';
 
 /**
  * Creates a client, which uses a cluster from a process that is not a member. Returns immediately; the client
@@ -52,6 +54,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   readonly #readContext: ReadCallContext<Answer>;
   readonly #dispatcher: Dispatcher;
   readonly #session: ManagedSession<Result>;
+  readonly #subscriptions: RemoteSubscriptions;
   #pendingCalls = 0;
   #closing: Promise<void> | null = null;
 
@@ -62,6 +65,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     this.#settings = settings;
     this.#dispatcher = dispatcher;
     this.#session = new ManagedSession(dispatcher, codecs.result, timeoutMs, onEnded);
+    this.#subscriptions = new RemoteSubscriptions(dispatcher);
     this.#readContext = {
       dispatcher,
       answerOf: (outcome) => {
@@ -142,6 +146,16 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   }
 
   /**
+   * Subscribes to the events that the state machine emits on a stream. They arrive in order, without gaps or
+   * duplicates. If the replica fails or loses its leader, the client continues on another one.
+   *
+   * This method never throws: the iteration and `ready()` report every failure (see docs/subscriptions.md).
+   */
+  subscribe<Event = unknown>(stream: string, options: SubscribeOptions = {}): Subscription<Event> {
+    return this.#subscriptions.subscribe(stream, options);
+  }
+
+  /**
    * Resolves with the leader's id and address once a leader is known.
    *
    * @throws ReadFailed if no leader is known within `timeoutMs` (default: `requestTimeoutMs`), or the call is
@@ -156,10 +170,11 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
 
   /**
    * Closes the client's session, waiting at most one second for the cluster to confirm, then disconnects and
-   * rejects any calls that are still pending. Idempotent.
+   * rejects any calls that are still pending. Subscriptions fail with `Closed` at once. Idempotent.
    */
   close(): Promise<void> {
     this.#dispatcher.isClosing = true;
+    this.#subscriptions.close();
     this.#closing ??= this.#session.close(CLOSE_WITHIN_MS).finally(() => this.#dispatcher.close());
     return this.#closing;
   }

@@ -39,6 +39,8 @@ export class Dispatcher {
   readonly timers: SharedTimer;
   /** True once the client is closing. Failed attempts are then not retried. */
   isClosing = false;
+  /** Called after the route to the leader, or an obstacle, may have changed. */
+  onClusterChange = (): void => {};
   readonly clock: Clock;
   readonly #random: Random;
   readonly cluster: ClusterView;
@@ -79,7 +81,7 @@ export class Dispatcher {
     const isLocal = request.kind === 'read' && request.consistency === 'local';
     const link = isLocal ? this.cluster.linkForLocalRead(call.timesBehind) : this.cluster.routeToLeader;
     if (link === null) {
-      const failure = this.#failureSince(call.begunAt);
+      const failure = this.failureSince(call.begunAt);
       if (failure !== null) call.abandon(failure.why, { reason: failure.reason });
       else {
         this.#waiting.add(call);
@@ -164,7 +166,7 @@ export class Dispatcher {
    * Returns why a call that began at this time cannot succeed, or null if it should keep waiting. A call
    * therefore always waits for a connection attempt, and a program that retries in a loop does not spin.
    */
-  #failureSince(begunAt: number): { readonly reason: UnusableReason; readonly why: string } | null {
+  failureSince(begunAt: number): { readonly reason: UnusableReason; readonly why: string } | null {
     const { obstacle } = this.cluster;
     if (obstacle === null || obstacle.confirmedAt <= begunAt) return null;
     return {
@@ -176,7 +178,7 @@ export class Dispatcher {
   #onChange(): void {
     const { leader, routeToLeader } = this.cluster;
     for (const [request, begunAt] of [...this.#waitingForLeader]) {
-      const failure = this.#failureSince(begunAt);
+      const failure = this.failureSince(begunAt);
       if (leader !== null) request.succeed(leader);
       else if (failure !== null)
         request.fail(new ReadFailed(`no leader was found: ${failure.why}`, { reason: failure.reason }));
@@ -185,6 +187,7 @@ export class Dispatcher {
     if (routeToLeader !== null && routeToLeader !== this.#leader)
       this.#onDeposed(this.#leader, routeToLeader);
     for (const call of [...this.#waiting]) if (this.#waiting.has(call)) this.#dispatchWithRemainingTime(call);
+    this.onClusterChange();
   }
 
   /**

@@ -3,6 +3,7 @@ import { type KontikiError, OutcomeUnknown, ReadFailed } from '../common/errors.
 import type { RequestLimits } from '../common/requests/request.ts';
 import { ClientCall, type DeliveredOutcome } from './client-call.ts';
 import type { Dispatcher, FailureOptions } from './dispatcher.ts';
+import type { ReplicaLink } from './replica-link.ts';
 
 export interface ReadCallContext<Answer> {
   readonly dispatcher: Dispatcher;
@@ -18,6 +19,9 @@ export interface ReadCallContext<Answer> {
 export class ReadCall<Answer> extends ClientCall<Answer> {
   readonly #context: ReadCallContext<Answer>;
   readonly #clientRequest: ClientRequest;
+  /** The connection and the request id of the latest attempt. */
+  #link: ReplicaLink | null = null;
+  #id = 0;
 
   constructor(context: ReadCallContext<Answer>, clientRequest: ClientRequest, limits: RequestLimits) {
     super(context.dispatcher, limits, context.onEnded);
@@ -27,6 +31,17 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
 
   nextRequest(): ClientRequest {
     return this.#clientRequest;
+  }
+
+  onSent(link: ReplicaLink, id: number): void {
+    this.#link = link;
+    this.#id = id;
+  }
+
+  /** Reports an abort to the replica, which notices a timeout by itself. */
+  override giveUp(isSent: boolean, why: string, options: FailureOptions): KontikiError {
+    if (options.reason === 'aborted') this.#link?.cancel(this.#id);
+    return super.giveUp(isSent, why, options);
   }
 
   end(error: KontikiError): void {

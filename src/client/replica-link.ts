@@ -4,7 +4,12 @@ import {
   type RequestOutcome,
   type TopologyUpdate,
 } from '../common/client-protocol/client-answer.ts';
-import { type ClientRequest, encodeClientRequest } from '../common/client-protocol/client-request.ts';
+import {
+  type ClientRequest,
+  encodeClientRequest,
+  type StreamRequest,
+} from '../common/client-protocol/client-request.ts';
+import type { AddressedShipment } from '../common/client-protocol/event-message.ts';
 import { RenewedMap } from '../common/collections/renewed-map.ts';
 import type { Clock, TimerHandle } from '../platform/clock.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
@@ -45,6 +50,10 @@ export type Outcome = RequestOutcome | { readonly kind: 'lost'; readonly why: st
 
 export interface ResponseHandler {
   onOutcome(outcome: Outcome): void;
+  /** Present if the request can be cancelled. */
+  onSent?(link: ReplicaLink, id: number): void;
+  /** Present for a subscription. */
+  onShipment?(shipment: AddressedShipment): void;
 }
 
 /**
@@ -166,8 +175,25 @@ export class ReplicaLink {
     }
     this.#lastRequest = id;
     this.#handlers.set(id, handler);
+    handler.onSent?.(this, id);
     this.#channel?.send(message);
     return null;
+  }
+
+  /** Ends a read or subscription, if it is still outstanding. Its handler is not called again. */
+  cancel(id: number): void {
+    if (this.#handlers.delete(id)) this.#notify(id, { kind: 'cancel' });
+  }
+
+  /** Lets the replica send more events for a subscription. */
+  grant(id: number, credit: number): void {
+    this.#notify(id, { kind: 'credit', credit });
+  }
+
+  /** A replica of version 1001 would close the connection at such a message. */
+  #notify(id: number, request: StreamRequest): void {
+    if (isExtendedVersion(this.#welcome?.version))
+      this.#channel?.send(encodeClientRequest({ id, timeoutMs: 1 }, request));
   }
 
   /**
@@ -182,6 +208,7 @@ export class ReplicaLink {
   /** Stops waiting for all outstanding requests, and reports each of them as lost. */
   abandonRequests(why: string): void {
     const waiting = [...this.#handlers.values()];
+    for (const [id, handler] of this.#handlers) if (handler.onSent) this.#notify(id, { kind: 'cancel' });
     this.#handlers.clear();
     for (const handler of waiting) handler.onOutcome({ kind: 'lost', why });
   }
@@ -227,6 +254,15 @@ export class ReplicaLink {
     if (answer.kind === 'news') {
       this.#report = answer;
       this.#owner.onTopologyUpdate();
+      return;
+    }
+    if (answer.kind === 'events') {
+      for (const shipment of answer.shipments) {
+        const subscription = this.#handlers.get(shipment.id);
+        if (subscription === undefined) continue;
+        this.#owner.seenIndex = Math.max(this.#owner.seenIndex, answer.appliedIndex);
+        subscription.onShipment?.(shipment);
+      }
       return;
     }
     // A late answer finds no handler, and is ignored, if the client has already given up its request as lost.

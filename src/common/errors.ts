@@ -128,7 +128,9 @@ export type OverloadReason =
   /** The total size of the commands proposed in one event-loop turn exceeds `raft.uncommittedBytesMax`. */
   | 'queued-bytes'
   /** The session already has as many unanswered commands as the `sessionWindow` option allows. */
-  | 'session-window';
+  | 'session-window'
+  /** The replica already serves `subscriptionsMax` subscriptions. */
+  | 'subscriptions';
 
 /**
  * A limit on pending work was reached, and nothing was proposed. Wait, then retry. `reason` identifies the

@@ -176,6 +176,28 @@ export const metricCatalogue = {
     help: 'The highest version of the state machine that the code of this replica supports.',
   },
 
+  // ---- subscriptions
+  raft_subscriptions: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'Subscriptions that this replica serves, to its own process and to clients; limited by subscriptionsMax.',
+  },
+  raft_subscriptions_behind: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'Subscriptions whose reader is slow or is catching up with the event history.',
+  },
+  raft_subscriptions_compacted_total: {
+    kind: 'counter',
+    unit: 'count',
+    help: 'Subscriptions that failed because their cursor was below the event history.',
+  },
+  raft_subscription_events_total: {
+    kind: 'counter',
+    unit: 'count',
+    help: 'Events sent to readers, counted once per subscription.',
+  },
+
   // ---- client sessions
   raft_sessions: {
     kind: 'gauge',

@@ -9,6 +9,7 @@ import { Applier } from './applier.ts';
 import { OwnAddress } from './cluster/own-address.ts';
 import { Consistency } from './consistency/consistency.ts';
 import { bindClockToAsyncContext } from './context-bound-clock.ts';
+import { LeaderTasks } from './leader-tasks.ts';
 import { Lifecycle } from './lifecycle.ts';
 import type { Emit } from './observing/events.ts';
 import { Instruments } from './observing/instruments.ts';
@@ -29,6 +30,7 @@ import { snapshotPolicy } from './snapshots/snapshot-policy.ts';
 import { SnapshotTaker } from './snapshots/snapshot-taker.ts';
 import { hooks, type StateMachine } from './state-machine.ts';
 import { DiskSpace } from './storage/disk-space.ts';
+import { SubscriptionHub } from './subscriptions/subscription-hub.ts';
 import { TimedState } from './time/timed-state.ts';
 import { AppliedVersions } from './versions/applied-versions.ts';
 
@@ -64,6 +66,8 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly taker: SnapshotTaker;
   readonly reads: ReadQueue<Query, Answer>;
   readonly consistency: Consistency;
+  readonly subscriptions: SubscriptionHub;
+  readonly leaderTasks: LeaderTasks;
 
   constructor(options: RaftNodeOptions<Command, Result, Query, Answer>, raft: RaftOptions, emit: Emit) {
     const { id, group = 'default', transport, stateMachine, observer = null } = options;
@@ -146,6 +150,8 @@ export class NodeParts<Command, Result, Query, Answer> {
     );
     this.reads = new ReadQueue(this, limits, stateMachine);
     this.consistency = new Consistency(this, options);
+    this.subscriptions = new SubscriptionHub(this, options.subscriptionsMax);
+    this.leaderTasks = new LeaderTasks(this);
   }
 
   /** Starts a snapshot of the session table and the state machine. */

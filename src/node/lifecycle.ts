@@ -18,6 +18,8 @@ const CLOSE_WITHIN_MS = 10_000;
 interface LifecycleParts extends ReplicaParts {
   readonly replica: Replica;
   readonly pending: PendingRequests;
+  readonly leaderTasks: { update(): void };
+  readonly subscriptions: { update(): void };
 }
 
 /**
@@ -76,6 +78,7 @@ export class Lifecycle {
   close(): Promise<void> {
     this.#closing ??= this.#transferLeadershipAndStop();
     this.#replica.isClosing = true;
+    this.#parts.leaderTasks.update();
     return this.#closing;
   }
 
@@ -199,6 +202,8 @@ export class Lifecycle {
     reads.failAll(new Closed(cause));
     membership.stop(cause);
     leadership.stop(cause);
+    this.#parts.leaderTasks.update();
+    this.#parts.subscriptions.update();
     taker.stop(new Closed(cause));
     this.#settings.observer?.({ kind: 'stopped', error: cause });
     // A user's `apply` that never settles must not prevent the node from closing, so it is abandoned.

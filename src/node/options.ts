@@ -112,6 +112,8 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
    * `Overloaded`. Default: 65,536.
    */
   readonly pendingRequestsMax?: number | undefined;
+  /** The maximum number of subscriptions, of this process and of clients together. Default: 65,536. */
+  readonly subscriptionsMax?: number | undefined;
   /**
    * The maximum size of an encoded command, in bytes. Larger commands fail with `ProposalDropped`. Default:
    * 16 MiB.
@@ -181,6 +183,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof AnyOptions, true>> = {
   raft: true,
   requestTimeoutMs: true,
   pendingRequestsMax: true,
+  subscriptionsMax: true,
   commandBytesMax: true,
   logger: true,
   platform: true,
@@ -253,6 +256,7 @@ export function resolveRaftOptions(options: AnyOptions): RaftOptions {
   for (const name of [
     'requestTimeoutMs',
     'pendingRequestsMax',
+    'subscriptionsMax',
     'commandBytesMax',
     'storageStallMs',
     'applyStallMs',

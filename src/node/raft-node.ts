@@ -3,6 +3,7 @@ import type { Logger } from 'pino';
 import { BackupFailed, InvalidOptions, type LeaderAddress, NotLeader } from '../common/errors.ts';
 import { type Anything, type ReadOptions, validateReadConsistency } from '../common/requests/read-options.ts';
 import type { ProposeOptions, RequestLimits, RequestOptions } from '../common/requests/request.ts';
+import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
 import type { Metrics } from '../metrics/catalogue.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
@@ -17,6 +18,7 @@ import type { ConsistencyCheck } from './consistency/checks.ts';
 import type { RepairStateOptions } from './consistency/state-repair.ts';
 import type { StateRepaired } from './consistency/verdict.ts';
 import { hostingOf } from './hosting.ts';
+import type { Leadership, WhileLeaderOptions } from './leader-tasks.ts';
 import { channels } from './observing/channels.ts';
 import { EventReporter } from './observing/event-reporter.ts';
 import type { EventName, RaftNodeEvents } from './observing/events.ts';
@@ -31,6 +33,7 @@ import { validateChange } from './requests/validate-change.ts';
 import type { ClientSession } from './sessions/client-session.ts';
 import type { SessionOptions } from './sessions/node-sessions.ts';
 import { streamBackup } from './snapshots/backup.ts';
+import { subscribeLocally } from './subscriptions/local-subscription.ts';
 import { validateVersion } from './versions/support.ts';
 
 /**
@@ -160,6 +163,27 @@ export class RaftNode<Command, Result, Query, Answer>
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  /**
+   * Subscribes to the events that the state machine emits on a stream. They arrive in order, without gaps or
+   * duplicates. Works on any replica.
+   *
+   * This method never throws: the iteration and `ready()` report every failure (see docs/subscriptions.md).
+   */
+  subscribe<Event = unknown>(stream: string, options: SubscribeOptions = {}): Subscription<Event> {
+    return subscribeLocally(this.#parts.subscriptions, stream, options);
+  }
+
+  /**
+   * Runs `work` each time this replica becomes the leader, and aborts its signal when the replica learns that it no
+   * longer is. A paused leader learns that late, so fence external writes with `term` (see docs/while-leader.md).
+   * Resolves once the node is closed or `options.signal` is aborted, and the last run has ended.
+   *
+   * @throws Closed if the node is already closed, or any error that `work` threw before its signal was aborted.
+   */
+  whileLeader(work: (leadership: Leadership) => unknown, options: WhileLeaderOptions = {}): Promise<void> {
+    return this.#parts.leaderTasks.run(work, options);
   }
 
   /**
@@ -389,6 +413,8 @@ export class RaftNode<Command, Result, Query, Answer>
 
   #onEvent(name: EventName, event: object): void {
     this.#clients?.updateTopology(this.#parts.replica.running?.state ?? null);
+    this.#parts.leaderTasks.update();
+    this.#parts.subscriptions.update();
     if (name === 'consistency-changed') this.#clients?.refuseAll(this.#parts.consistency.isolation);
     countEvent(this.#counters, name, event);
     if (channels.event.hasSubscribers) {

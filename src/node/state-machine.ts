@@ -26,6 +26,12 @@ export interface RestoreMeta {
   readonly records?: ReadonlyMap<string, Uint8Array>;
 }
 
+/** The second argument of `query`. See `StateMachineHooks.querySignal` for when it is passed. */
+export interface QueryContext {
+  /** Aborted when the caller aborts, times out or disconnects, or the node stops, before the query has answered. */
+  readonly signal: AbortSignal;
+}
+
 /**
  * The key under which a state machine offers its optional hooks: `stateMachine[hooks] = { digest }`. It is a
  * symbol, so Kontiki never mistakes one of the state machine's own methods for a hook.
@@ -56,6 +62,11 @@ export interface StateMachineHooks extends TimedHooks<TimedMeta> {
    * Any error stops the replica.
    */
   migrate?(migration: Migration): void | Promise<void>;
+  /**
+   * Whether `query` receives a `QueryContext`. Default: only if it is written like `query(query, { signal })`, with a
+   * required second parameter and the word `signal` in its source. Set it if `query` is bound, wrapped or delegates.
+   */
+  readonly querySignal?: boolean;
   /** Declares that the state machine keeps its state on disk, so that a restart does not rebuild it. */
   readonly persistence?: Persistence;
 }
@@ -98,8 +109,14 @@ export interface StateMachine<Command, Result, Query, Answer> {
    *   treated as a bug, and stops this replica and every other replica that reaches the same command.
    */
   apply(command: Command, meta: ApplyMeta): Result | Promise<Result>;
-  /** Answers a query from the current state. Must not change the state. */
-  query(query: Query): Answer | Promise<Answer>;
+  /**
+   * Answers a query from the current state. Must not change the state. A pending promise delays neither commands nor
+   * other reads.
+   *
+   * @param context - A `QueryContext`; see `StateMachineHooks.querySignal`.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: a state machine may have an optional second parameter of its own.
+  query(query: Query, context?: any): Answer | Promise<Answer>;
   /**
    * Serializes the current state as a sequence of chunks. It is called between two commands, but the chunks
    * are read while later commands are applied and must not reflect them: copy the state, or use an immutable

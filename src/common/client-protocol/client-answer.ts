@@ -8,6 +8,7 @@ import { readMembers, writeMembers } from '../../transport/wire/membership.ts';
 import type { SessionRefusal } from '../sessions/session-outcome.ts';
 import type { SessionId } from '../sessions/session-record.ts';
 import { type Failure, failureOf, firstVersionOf, readFailure, writeFailure } from './client-failure.ts';
+import { type EventMessage, encodeEventMessage, readEventMessage } from './event-message.ts';
 
 /**
  * A message from a replica to a client. On the wire it is a MessagePack array with fixed positions, followed
@@ -15,6 +16,7 @@ import { type Failure, failureOf, firstVersionOf, readFailure, writeFailure } fr
  */
 export type ClientAnswer =
   | (TopologyUpdate & { readonly kind: 'news' })
+  | EventMessage
   /** The outcome of the request with this `id`. */
   | ({
       readonly id: number;
@@ -59,6 +61,8 @@ export type RequestOutcome =
   | { readonly kind: 'refused'; readonly reason: SessionRefusal; readonly why: string }
   /** The encoded result of a query. */
   | { readonly kind: 'answered'; readonly payload: Uint8Array }
+  /** The subscription has ended, because the events up to `sequence` were discarded. */
+  | { readonly kind: 'compacted'; readonly sequence: number }
   | { readonly kind: 'failed'; readonly failure: Failure };
 
 /** Whether a connection of this protocol version carries applied indexes, cluster ids and all error reasons. */
@@ -71,6 +75,7 @@ export function failed(error: unknown): RequestOutcome {
 }
 
 export function encodeClientAnswer(answer: ClientAnswer): Uint8Array {
+  if (answer.kind === 'events') return encodeEventMessage(answer);
   if (answer.kind !== 'news') return encodeOutcome(answer.id, answer, answer.appliedIndex);
   const writer = new HeaderWriter().checkedText(answer.kind).integer('term', answer.term);
   writeMembers(answer.leader === null ? null : [answer.leader], writer);
@@ -100,6 +105,8 @@ export function encodeOutcome(id: number, answer: RequestOutcome, appliedIndex?:
       return writer.integer('reason', refusals.indexOf(answer.reason)).text(answer.why).pack();
     case 'answered':
       return writer.pack([answer.payload]);
+    case 'compacted':
+      return writer.integer('sequence', answer.sequence).pack();
     case 'failed':
       return writeFailure(
         appliedIndex === undefined ? firstVersionOf(answer.failure) : answer.failure,
@@ -117,7 +124,8 @@ export function decodeClientAnswer(message: Uint8Array): ClientAnswer {
   const reader = new HeaderReader(message);
   const count = reader.arrayLength('answer');
   const kind = reader.text('kind');
-  const isExtended = count - 1 === FIELD_COUNTS[kind as ClientAnswer['kind']];
+  if (kind === 'events') return readEventMessage(reader, count, message);
+  const isExtended = count - 1 === FIELD_COUNTS[kind as Reply['kind']];
   const answer =
     kind === 'news' ? readTopologyUpdate(reader, isExtended) : readOutcome(reader, kind, message, isExtended);
   if (!isExtended && count !== FIELD_COUNTS[answer.kind])
@@ -127,18 +135,21 @@ export function decodeClientAnswer(message: Uint8Array): ClientAnswer {
   return answer;
 }
 
+type Reply = Exclude<ClientAnswer, EventMessage>;
+
 /** The number of fields in each kind of answer in version 1001, including the kind. Version 1002 adds one. */
-const FIELD_COUNTS: Readonly<Record<ClientAnswer['kind'], number>> = {
+const FIELD_COUNTS: Readonly<Record<Reply['kind'], number>> = {
   news: 5,
   'session-opened': 5,
   'session-closed': 2,
   applied: 3,
   refused: 4,
   answered: 2,
+  compacted: 3,
   failed: 6,
 };
 
-function readTopologyUpdate(reader: HeaderReader, hasClusterId: boolean): ClientAnswer {
+function readTopologyUpdate(reader: HeaderReader, hasClusterId: boolean): Reply {
   const term = reader.integer('term');
   const leaders = reader.skipNull() ? null : readMembers(reader);
   if (leaders !== null && leaders.length !== 1)
@@ -154,12 +165,7 @@ function readTopologyUpdate(reader: HeaderReader, hasClusterId: boolean): Client
   };
 }
 
-function readOutcome(
-  reader: HeaderReader,
-  kind: string,
-  message: Uint8Array,
-  hasIndex: boolean,
-): ClientAnswer {
+function readOutcome(reader: HeaderReader, kind: string, message: Uint8Array, hasIndex: boolean): Reply {
   const id = reader.integer('id');
   const appliedIndex = hasIndex ? reader.integer('appliedIndex') : undefined;
   switch (kind) {
@@ -180,6 +186,8 @@ function readOutcome(
     }
     case 'answered':
       return { kind, id, appliedIndex, payload: message.subarray(reader.position) };
+    case 'compacted':
+      return { kind, id, appliedIndex, sequence: reader.integer('sequence') };
     case 'failed':
       return { kind, id, appliedIndex, failure: readFailure(reader) };
     default:

@@ -4,6 +4,8 @@ import { HeaderReader } from '../../transport/wire/header-reader.ts';
 import { HeaderWriter } from '../../transport/wire/header-writer.ts';
 import type { ReadConsistency } from '../requests/read-options.ts';
 import type { SessionId } from '../sessions/session-record.ts';
+import type { SubscriptionRequest } from '../subscriptions/buffered-subscription.ts';
+import { FILTER_BYTES_MAX } from '../subscriptions/subscribe-options.ts';
 
 /** A request from a client to a replica. */
 export type ClientRequest =
@@ -27,7 +29,18 @@ export type ClientRequest =
       readonly maxStalenessMs: number | null;
       /** The query, encoded with the query codec. */
       readonly query: Uint8Array;
-    };
+    }
+  | StreamRequest;
+
+/**
+ * The requests that version 1002 adds. They have no timeout. A subscription is answered with event messages, and with
+ * an outcome only if the replica ends it. `credit` and `cancel` carry the id of an earlier request, and get no answer.
+ */
+export type StreamRequest =
+  | ({ readonly kind: 'subscribe' } & SubscriptionRequest)
+  | { readonly kind: 'credit'; readonly credit: number }
+  /** Ends a subscription, or aborts the signal of a query. */
+  | { readonly kind: 'cancel' };
 
 export interface RequestHead {
   /** The request id. The client chooses it, and the answer repeats it. */
@@ -55,7 +68,12 @@ export function encodeClientRequest(
     .checkedText(request.kind);
   switch (request.kind) {
     case 'open-session':
+    case 'cancel':
       return writer.pack();
+    case 'credit':
+      return writer.integer('credit', request.credit).pack();
+    case 'subscribe':
+      return writeSubscription(writer, request).pack();
     case 'close-session':
       return writeSession(writer, request.session).pack();
     case 'command':
@@ -102,7 +120,12 @@ export function decodeClientRequest(message: Uint8Array): { head: RequestHead; r
 function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): ClientRequest {
   switch (kind) {
     case 'open-session':
+    case 'cancel':
       return { kind };
+    case 'credit':
+      return { kind, credit: reader.integer('credit') };
+    case 'subscribe':
+      return { kind, ...readSubscription(reader) };
     case 'close-session':
       return { kind, session: readSession(reader) };
     case 'command': {
@@ -125,15 +148,47 @@ function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): C
 }
 
 /**
- * The number of fields in each kind of request in version 1001, including the id, the timeout and the kind.
- * Version 1002 adds one to a read.
+ * The number of fields in each kind of request, including the id, the timeout and the kind. Version 1002 adds one to
+ * a read.
  */
 const FIELD_COUNTS: ReadonlyMap<string, number> = new Map([
   ['open-session', 3],
   ['close-session', 5],
   ['command', 7],
   ['read', 5],
+  ['subscribe', 8],
+  ['credit', 4],
+  ['cancel', 3],
 ]);
+
+function writeSubscription(
+  writer: HeaderWriter,
+  { stream, after, keys, credit }: SubscriptionRequest,
+): HeaderWriter {
+  writer.checkedText(stream).integer('credit', credit);
+  if (after === null) writer.nullValue();
+  else writer.integer('after', after);
+  for (const bound of [keys?.from, keys?.to]) {
+    if (bound === undefined) writer.nullValue();
+    else writer.checkedText(bound);
+  }
+  return writer;
+}
+
+function readSubscription(reader: HeaderReader): SubscriptionRequest {
+  const text = (label: string): string => {
+    const value = reader.unicode(label);
+    if (value.length > FILTER_BYTES_MAX) throw new MalformedFrame(`${label} is too long`);
+    return value;
+  };
+  const stream = text('stream');
+  const credit = reader.integer('credit');
+  const after = reader.skipNull() ? null : reader.integer('after');
+  const from = reader.skipNull() ? null : text('keys.from');
+  const to = reader.skipNull() ? undefined : text('keys.to');
+  if (from === null && to !== undefined) throw new MalformedFrame('a key range has an end, but no start');
+  return { stream, credit, after, keys: from === null ? null : { from, to } };
+}
 
 function writeSession(writer: HeaderWriter, { index, salt }: SessionId): HeaderWriter {
   return writer.integer('session', index, 1).hexId('salt', salt);

@@ -24,6 +24,8 @@ interface Answer {
 export class AnswerQueue {
   /** The total size of the results in the queue. */
   bytes = 0;
+  /** The total size of the messages that were passed to the channel. */
+  sentBytes = 0;
   readonly #clock: Clock;
   readonly #channel: ClientChannel;
   readonly #owner: AnswerQueueOwner;
@@ -72,6 +74,7 @@ export class AnswerQueue {
       const why = `the answer has ${message.length} bytes, but at most ${messageBytesMax} can be sent to this client`;
       message = encodeOutcome(id, this.#owner.tooLarge(outcome, why), appliedIndex);
     }
+    this.sentBytes += message.length;
     this.#channel.send(message);
   }
 

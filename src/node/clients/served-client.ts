@@ -4,20 +4,18 @@ import {
   type RequestOutcome,
 } from '../../common/client-protocol/client-answer.ts';
 import { isSerializableError } from '../../common/client-protocol/client-failure.ts';
-import { type ClientRequest, decodeClientRequest } from '../../common/client-protocol/client-request.ts';
 import {
-  InvalidOptions,
-  NotLeader,
-  Overloaded,
-  ProposalDropped,
-  ReadFailed,
-  TooStale,
-} from '../../common/errors.ts';
-import { SignalWatchers } from '../../common/requests/abort-signal.ts';
-import { AwaitingCaller, type Caller } from '../../common/requests/caller.ts';
+  type ClientRequest,
+  decodeClientRequest,
+  type StreamRequest,
+} from '../../common/client-protocol/client-request.ts';
+import { RenewedMap } from '../../common/collections/renewed-map.ts';
+import { InvalidOptions, Overloaded, ProposalDropped, ReadFailed, TooStale } from '../../common/errors.ts';
+import { type SignalWatcher, SignalWatchers } from '../../common/requests/abort-signal.ts';
+import { AwaitingCaller } from '../../common/requests/caller.ts';
 import type { ProposeOptions } from '../../common/requests/request.ts';
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
-import type { SessionId, Unstamped } from '../../common/sessions/session-record.ts';
+import type { SessionId } from '../../common/sessions/session-record.ts';
 import { isInstance, messageOf } from '../../platform/thrown-value.ts';
 import type { ChannelOwner, ClientChannel } from '../../transport/client-channel.ts';
 import type { ReadRecipient } from '../requests/queued-read.ts';
@@ -25,6 +23,8 @@ import type { ServedReadOptions } from '../requests/read-queue.ts';
 import { parseSessionToken } from '../sessions/session-token.ts';
 import { AnswerQueue } from './answer-queue.ts';
 import { QueryPacer } from './query-pacer.ts';
+import { type AcceptedRequest, ServedCommand } from './served-command.ts';
+import { ServedSubscriptions } from './served-subscriptions.ts';
 import type { ServingNode } from './serving-node.ts';
 
 /** The maximum number of requests per client that are in flight, or whose answers wait to be sent. */
@@ -51,6 +51,8 @@ type RequestOf<Kind extends ClientRequest['kind']> = Extract<ClientRequest, { re
  */
 export class ServedClient implements ChannelOwner {
   readonly pacer: QueryPacer;
+  /** The in-flight reads whose query takes a signal, by request id. */
+  readonly abortableReads = new RenewedMap<number, SignalWatcher>();
   readonly #node: ServingNode;
   readonly #channel: ClientChannel;
   /** Aborted when the connection closes, which ends the client's pending requests. */
@@ -59,6 +61,7 @@ export class ServedClient implements ChannelOwner {
   readonly #answers: AnswerQueue;
   /** The commands that arrived while answers were waiting to be sent. */
   readonly #deferred: DeferredCommand[] = [];
+  #subscriptions: ServedSubscriptions | null = null;
   #isDisconnected = false;
   #inFlight = 0;
   /** The total size of this client's in-flight requests. */
@@ -88,10 +91,13 @@ export class ServedClient implements ChannelOwner {
 
   receive(message: Uint8Array): void {
     const { head, request } = decodeClientRequest(message);
+    if (request.kind === 'subscribe' || request.kind === 'credit' || request.kind === 'cancel') {
+      this.#onStreamRequest(head.id, request);
+      return;
+    }
     const refused = this.#overload(message.length);
     if (refused !== null) {
-      if (this.#answers.length < REQUESTS_MAX + REFUSALS_MAX) this.#sendOutcome(head.id, failed(refused));
-      else this.#channel.close('the client is not reading its answers');
+      this.#refuse(head.id, failed(refused));
       return;
     }
     this.#inFlight += 1;
@@ -120,6 +126,7 @@ export class ServedClient implements ChannelOwner {
   /** Sends the outcome of a request to the client. Must be called exactly once per accepted request. */
   finish({ id, bytes }: AcceptedRequest, outcome: RequestOutcome): void {
     this.#inFlight -= 1;
+    if (this.abortableReads.size > 0) this.abortableReads.delete(id);
     this.#countRequestBytes(-bytes);
     if (!this.#isDisconnected) this.#sendOutcome(id, outcome);
   }
@@ -142,8 +149,31 @@ export class ServedClient implements ChannelOwner {
     this.#disconnect.abort(reason);
     this.#node.channels.delete(this.#channel);
     this.#answers.close();
+    this.#subscriptions?.close();
     for (const { accepted } of this.#deferred.splice(0)) this.#countRequestBytes(-accepted.bytes);
     this.#node.reads.resumeHeld();
+  }
+
+  /** Subscriptions do not count as in-flight requests, because `subscriptionsMax` limits them. */
+  #onStreamRequest(id: number, request: StreamRequest): void {
+    if (request.kind === 'subscribe') {
+      this.#subscriptions ??= new ServedSubscriptions(
+        this.#node,
+        this.#channel,
+        this.#answers,
+        (ended, outcome) => this.#refuse(ended, outcome),
+      );
+      this.#subscriptions.subscribe(id, request);
+    } else if (request.kind === 'credit') this.#subscriptions?.grant(id, request.credit);
+    else {
+      this.#subscriptions?.cancel(id);
+      this.abortableReads.get(id)?.onAborted('cancelled by the client');
+    }
+  }
+
+  #refuse(id: number, outcome: RequestOutcome): void {
+    if (this.#answers.length < REQUESTS_MAX + REFUSALS_MAX) this.#sendOutcome(id, outcome);
+    else this.#channel.close('the client is not reading its answers');
   }
 
   /**
@@ -261,13 +291,6 @@ const queryFailure = (error: unknown): RequestOutcome =>
       : new ReadFailed(`the query failed: ${messageOf(error)}`, { reason: 'query-failed' }),
   );
 
-/** A client request that the replica has accepted and not yet answered. */
-interface AcceptedRequest {
-  readonly id: number;
-  /** The size of the request message, in bytes. */
-  readonly bytes: number;
-}
-
 interface DeferredCommand {
   readonly request: RequestOf<'command'>;
   readonly accepted: AcceptedRequest;
@@ -290,6 +313,10 @@ class ServedRead implements ReadRecipient {
     return this.#client.holdsQueries;
   }
 
+  onAbortable(request: SignalWatcher): void {
+    this.#client.abortableReads.set(this.#accepted.id, request);
+  }
+
   onPending(): void {
     this.#client.pacer.onStarted();
   }
@@ -307,70 +334,3 @@ class ServedRead implements ReadRecipient {
     this.#client.finish(this.#accepted, this.#client.answered(answer));
   }
 }
-
-/** Waits for a command on a client's behalf, and converts its outcome to an answer in the client protocol. */
-class ServedCommand implements Caller<SessionOutcome> {
-  readonly #client: ServedClient;
-  readonly #node: ServingNode;
-  readonly #record: Unstamped;
-  readonly #accepted: AcceptedRequest;
-
-  constructor(client: ServedClient, node: ServingNode, record: Unstamped, accepted: AcceptedRequest) {
-    this.#client = client;
-    this.#node = node;
-    this.#record = record;
-    this.#accepted = accepted;
-  }
-
-  resolve(outcome: SessionOutcome): void {
-    const checked = this.#node.sessions.checkRetry(this.#record, outcome);
-    if (checked instanceof Promise) this.#finishAfter(checked);
-    else this.#finish(outcomeOf(checked));
-  }
-
-  /**
-   * Reports a failed proposal to the client. A client gives up on a command after `ProposalDropped`, but
-   * retries after `NotLeader`. So `ProposalDropped` is reserved for commands that this node cannot accept at
-   * all, and a proposal that was merely lost is reported as `NotLeader`.
-   */
-  reject(error: unknown): void {
-    this.#finish(failed(error instanceof ProposalDropped ? new NotLeader(null) : error));
-  }
-
-  #finishAfter(checked: Promise<SessionOutcome>): void {
-    checked.then(outcomeOf, failed).then((outcome) => this.#finish(outcome));
-  }
-
-  #finish(outcome: RequestOutcome): void {
-    this.#client.finish(this.#accepted, outcome);
-  }
-}
-
-function outcomeOf(outcome: SessionOutcome): RequestOutcome {
-  switch (outcome.kind) {
-    case 'executed': {
-      const { result, answer, whyNotEncoded } = outcome;
-      if (whyNotEncoded !== undefined)
-        return {
-          kind: 'refused',
-          reason: 'result-dropped',
-          why: `its result cannot be encoded: ${whyNotEncoded}`,
-        };
-      if (result === null) return resultDropped;
-      return { kind: 'applied', isRefusal: answer.kind === 'refusal', payload: result };
-    }
-    case 'repeated':
-      if (outcome.isLoose === true) return resultDropped;
-      return { kind: 'applied', isRefusal: outcome.isRefusal, payload: outcome.result };
-    case 'refused':
-      return { kind: 'refused', reason: outcome.reason, why: outcome.why };
-    default:
-      return failed(new Error(`unexpected outcome for a session command: ${outcome.kind}`));
-  }
-}
-
-const resultDropped: RequestOutcome = {
-  kind: 'refused',
-  reason: 'result-dropped',
-  why: 'its result could not be stored or sent',
-};

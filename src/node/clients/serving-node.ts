@@ -17,6 +17,7 @@ export class ServingNode {
   readonly clock: AnyNodeParts['clock'];
   readonly reads: Pick<AnyNodeParts['reads'], 'resumeHeld'>;
   readonly sessions: AnyNodeParts['sessions'];
+  readonly subscriptions: AnyNodeParts['subscriptions'];
   readonly queries: CommandCodec<unknown>;
   readonly answers: CommandCodec<unknown>;
   readonly channels = new Set<ClientChannel>();
@@ -35,6 +36,7 @@ export class ServingNode {
     this.clock = parts.clock;
     this.reads = parts.reads;
     this.sessions = parts.sessions;
+    this.subscriptions = parts.subscriptions;
     this.queries = remoteCodec('queryCodec', options.queryCodec);
     this.answers = remoteCodec('answerCodec', options.answerCodec);
     this.#parts = parts;

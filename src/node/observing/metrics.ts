@@ -110,6 +110,11 @@ export function metricsOf(parts: AnyNodeParts, counters: EventCounters): Metrics
     raft_reads_failed_total: byReason(requests.read.failedBy),
     raft_requests_pending: parts.queue.unsettled + parts.reads.unsettled,
 
+    raft_subscriptions: parts.subscriptions.size,
+    raft_subscriptions_behind: parts.subscriptions.behind,
+    raft_subscriptions_compacted_total: parts.subscriptions.compactions,
+    raft_subscription_events_total: parts.subscriptions.delivered,
+
     raft_state_machine_version: parts.versions.active.stateMachine,
     raft_state_machine_version_max: parts.versions.support.stateMachine.max,
     raft_sessions: sessions.table.size,

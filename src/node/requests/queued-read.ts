@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { ReadFailed } from '../../common/errors.ts';
+import type { SignalWatcher } from '../../common/requests/abort-signal.ts';
 import type { Caller } from '../../common/requests/caller.ts';
 import {
   type Interruption,
@@ -10,6 +11,7 @@ import {
 import type { Timers } from '../../common/requests/shared-timer.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
+import type { LazyQueryContext } from './query-context.ts';
 
 /**
  * The reads of one consistency level that were made in one event-loop turn. They share one read index request
@@ -41,6 +43,8 @@ export interface ReadOwner<Query, Answer> {
 export interface ReadRecipient {
   /** While this is true, the query is not run. The recipient calls `ReadQueue.resumeHeld` afterwards. */
   readonly isBusy: boolean;
+  /** Called with the read's request if the query takes a signal, so that the recipient can abort it. */
+  onAbortable(request: SignalWatcher): void;
   /** Called when the query has returned a promise. */
   onPending(): void;
   /** Called before the read fails with what the query threw or rejected with. */
@@ -72,6 +76,8 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
    * no read index, and until the request is made.
    */
   batch: Batch<Query, Answer> | null = null;
+  /** The second argument of `query`, while a query that takes one is running. */
+  queryContext: LazyQueryContext | null = null;
   readonly recipient: ReadRecipient | undefined;
   readonly #owner: ReadOwner<Query, Answer>;
   readonly #caller: Caller<Answer>;
@@ -93,7 +99,9 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
 
   /** Fails the read with what its query threw or rejected with. */
   failInQuery(error: unknown): void {
-    if (!this.request.settled) this.recipient?.onQueryThrew();
+    if (this.request.settled) return;
+    this.queryContext = null;
+    this.recipient?.onQueryThrew();
     this.request.fail(error);
   }
 
@@ -106,5 +114,6 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
   onFailed(error: unknown): void {
     this.#owner.onSettled(this, { error });
     this.#caller.reject(error);
+    this.queryContext?.abort(error);
   }
 }

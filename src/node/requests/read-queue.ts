@@ -17,8 +17,9 @@ import type { Applier } from '../applier.ts';
 import { channels } from '../observing/channels.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { ReplicaHandle } from '../replica-handle.ts';
-import type { StateMachine } from '../state-machine.ts';
+import type { hooks, StateMachine } from '../state-machine.ts';
 import type { ProposalLimits } from './proposal-queue.ts';
+import { LazyQueryContext, takesQueryContext } from './query-context.ts';
 import { type Batch, QueuedRead, type ReadOwner, type ReadRecipient } from './queued-read.ts';
 import { whyReadsWait } from './why-no-leader.ts';
 
@@ -28,7 +29,7 @@ interface ReadQueueParts {
   readonly instruments: Instruments;
   readonly replica: Pick<
     ReplicaHandle,
-    'running' | 'requestRead' | 'cancelRead' | 'staleness' | 'wakeIfQuiescent'
+    'running' | 'requestRead' | 'cancelRead' | 'staleness' | 'wake' | 'wakeIfQuiescent'
   >;
   readonly applier: Pick<Applier<unknown, unknown>, 'readableIndex' | 'unfinishedReplay'>;
 }
@@ -41,7 +42,7 @@ export interface ServedReadOptions extends ReadOptions {
 }
 
 type ReadLimits = Pick<ProposalLimits, 'timeoutMs' | 'pendingMax'>;
-type Queried<Query, Answer> = Pick<StateMachine<never, unknown, Query, Answer>, 'query'>;
+type Queried<Query, Answer> = Pick<StateMachine<never, unknown, Query, Answer>, 'query' | typeof hooks>;
 
 /**
  * The pending reads of a node. A read is queued during an event-loop turn, granted a read index by the core
@@ -60,6 +61,7 @@ export class ReadQueue<Query, Answer> {
   readonly #timers: SharedTimer;
   readonly #limits: ReadLimits;
   readonly #stateMachine: Queried<Query, Answer>;
+  readonly #passesContext: boolean;
   readonly #applier: ReadQueueParts['applier'];
   readonly #replica: ReadQueueParts['replica'];
   readonly #instruments: Instruments;
@@ -105,6 +107,7 @@ export class ReadQueue<Query, Answer> {
     this.#timers = new SharedTimer(clock, limits.timeoutMs);
     this.#limits = limits;
     this.#stateMachine = stateMachine;
+    this.#passesContext = takesQueryContext(stateMachine);
     this.#applier = parts.applier;
     this.#replica = parts.replica;
     this.#instruments = instruments;
@@ -139,6 +142,17 @@ export class ReadQueue<Query, Answer> {
     return channels.read.tracePromise(() => this.#read(query, consistency, options), message);
   }
 
+  /** Makes a linearizable read without calling `query`. It has no timeout, so the caller must abort it in the end. */
+  barrier(signal: AbortSignal): Promise<unknown> {
+    const read = this.#read(NO_QUERY as Query, 'linearizable', { signal });
+    this.#replica.wake();
+    return read.catch((error: unknown) =>
+      error instanceof ReadFailed && error.reason === 'timed-out'
+        ? this.barrier(signal)
+        : Promise.reject(error),
+    );
+  }
+
   #read(query: Query, consistency: ReadConsistency, options: ServedReadOptions): Promise<Answer> {
     const refused =
       refusalOf(options, notStartedError) ??
@@ -168,6 +182,7 @@ export class ReadQueue<Query, Answer> {
         signal: options.signal,
       },
     );
+    if (this.#passesContext) options.recipient?.onAbortable(read.request);
     if (consistency === 'local') this.#local.add(read);
     else this.#queued[consistency].push(read);
     return caller.promise;
@@ -403,13 +418,13 @@ export class ReadQueue<Query, Answer> {
    * running.
    */
   #answer(read: QueuedRead<Query, Answer>): void {
-    const { query, context, request } = read;
+    const { context, request } = read;
     if (request.settled) return;
     this.#highestQueried = Math.max(this.#highestQueried, this.#applier.readableIndex ?? 0);
     try {
-      const answer = context.runInAsyncScope(() => this.#stateMachine.query(query));
+      const answer = context.runInAsyncScope(() => this.#query(read));
       if (isPromiseLike(answer)) {
-        this.#answering.add(read);
+        if (!request.settled) this.#answering.add(read);
         this.#delayed.delete(read);
         read.recipient?.onPending();
         answer.then(
@@ -423,7 +438,16 @@ export class ReadQueue<Query, Answer> {
       read.failInQuery(error);
     }
   }
+
+  #query(read: QueuedRead<Query, Answer>): Answer | Promise<Answer> {
+    if (read.query === NO_QUERY) return undefined as Answer;
+    if (!this.#passesContext) return this.#stateMachine.query(read.query);
+    read.queryContext = new LazyQueryContext();
+    return this.#stateMachine.query(read.query, read.queryContext);
+  }
 }
+
+const NO_QUERY: unknown = Symbol('barrier');
 
 /** How long reads are answered before yielding to the event loop. */
 const ANSWER_SLICE_MS = 10;

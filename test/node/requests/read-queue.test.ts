@@ -35,6 +35,7 @@ function setUp(pendingMax = 10) {
         },
         cancelRead: ({ sequence }) => void cancelled.push(sequence),
         staleness: () => core.staleness,
+        wake: () => {},
         wakeIfQuiescent: () => core.isQuiescent,
       },
     },

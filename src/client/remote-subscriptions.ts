@@ -1,0 +1,183 @@
+import { errorOf } from '../common/client-protocol/client-failure.ts';
+import type { AddressedShipment } from '../common/client-protocol/event-message.ts';
+import { untrustedMsgpackCodec } from '../common/codec/command-codec.ts';
+import { Closed, NotLeader, ReadFailed } from '../common/errors.ts';
+import { BufferedSubscription, type EventSource } from '../common/subscriptions/buffered-subscription.ts';
+import { Compacted } from '../common/subscriptions/cursor-errors.ts';
+import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
+import type { TimerHandle } from '../platform/clock.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import type { Outcome, ReplicaLink, ResponseHandler } from './replica-link.ts';
+
+/**
+ * The subscriptions of a client. They use the same replica as its commands, which is the leader if it is reachable,
+ * because the leader applies an entry first. When that replica changes, each one continues from its cursor.
+ */
+export class RemoteSubscriptions {
+  readonly #dispatcher: Dispatcher;
+  readonly #codec = untrustedMsgpackCodec();
+  readonly #open = new Set<RemoteSubscription>();
+  #timer: TimerHandle | null = null;
+
+  constructor(dispatcher: Dispatcher) {
+    this.#dispatcher = dispatcher;
+    dispatcher.onClusterChange = () => {
+      for (const remote of this.#open) remote.route();
+    };
+  }
+
+  subscribe<Event>(stream: string, options: SubscribeOptions): Subscription<Event> {
+    const subscription = new BufferedSubscription<unknown>(this.#dispatcher.clock, this.#codec);
+    const remote = new RemoteSubscription(this.#dispatcher, subscription, () => this.#remove(remote));
+    if (this.#dispatcher.isClosing) subscription.fail(new Closed(null, 'client'));
+    else if (subscription.open(stream, options, remote)) {
+      this.#open.add(remote);
+      if (this.#timer === null) this.#checkConnections();
+      remote.route();
+    }
+    return subscription as Subscription<Event>;
+  }
+
+  close(): void {
+    for (const { subscription } of this.#open) subscription.interrupt({ error: new Closed(null, 'client') });
+  }
+
+  #remove(remote: RemoteSubscription): void {
+    this.#open.delete(remote);
+    if (this.#open.size > 0 || this.#timer === null) return;
+    this.#dispatcher.clock.clearTimer(this.#timer);
+    this.#timer = null;
+  }
+
+  /** A client that only listens sends nothing, and would not notice a replica that disappears without a word. */
+  #checkConnections(): void {
+    this.#timer = this.#dispatcher.clock.setTimer(CHECK_INTERVAL_MS, () => this.#checkConnections());
+    this.#dispatcher.cluster.expectNews();
+  }
+}
+
+const CHECK_INTERVAL_MS = 1000;
+
+/** Keeps one subscription attached to a replica. */
+class RemoteSubscription implements EventSource, ResponseHandler {
+  readonly subscription: BufferedSubscription<unknown>;
+  readonly #dispatcher: Dispatcher;
+  readonly #onReleased: () => void;
+  #attempt: { readonly link: ReplicaLink; readonly id: number } | null = null;
+  /** The sequence up to which events have arrived, for the `Compacted` error. */
+  #sequence = 0;
+  /** The time since which no replica has served the subscription. */
+  #unservedSince: number | null;
+  #failures = 0;
+  #isBackingOff = false;
+  #isReleased = false;
+
+  constructor(dispatcher: Dispatcher, subscription: BufferedSubscription<unknown>, onReleased: () => void) {
+    this.subscription = subscription;
+    this.#dispatcher = dispatcher;
+    this.#onReleased = onReleased;
+    this.#unservedSince = dispatcher.clock.now();
+  }
+
+  /** Moves the subscription to the client's current replica, unless it is there already. */
+  route(): void {
+    const { cluster } = this.#dispatcher;
+    const link = cluster.routeToLeader;
+    if (this.#isReleased || this.#isBackingOff || (link !== null && link === this.#attempt?.link)) return;
+    const unservedSince = this.#detach();
+    if (link !== null) {
+      this.#attach(link);
+      return;
+    }
+    const failure = this.#dispatcher.failureSince(unservedSince);
+    if (failure !== null) this.#fail(failure.why, failure.reason);
+  }
+
+  onSent(link: ReplicaLink, id: number): void {
+    this.#attempt = { link, id };
+  }
+
+  onShipment({ events, sequence }: AddressedShipment): void {
+    if (this.#unservedSince !== null) {
+      this.#unservedSince = null;
+      this.#failures = 0;
+      this.subscription.setServed(true);
+    }
+    this.#sequence = sequence;
+    this.subscription.receive(events, sequence);
+  }
+
+  onOutcome(outcome: Outcome): void {
+    this.#attempt = null;
+    this.#detach();
+    if (outcome.kind === 'compacted') this.subscription.fail(new Compacted(this.#sequence, outcome.sequence));
+    else if (outcome.kind === 'lost') this.#retry();
+    else if (outcome.kind !== 'failed')
+      this.subscription.fail(new Error(`unexpected answer to a subscription: ${outcome.kind}`));
+    else {
+      const error = errorOf(outcome.failure);
+      if (mayOtherReplicaServe(error)) this.#retry();
+      else this.subscription.fail(error);
+    }
+  }
+
+  grant(credit: number): void {
+    this.#attempt?.link.grant(this.#attempt.id, credit);
+  }
+
+  release(): void {
+    this.#isReleased = true;
+    this.#detach();
+    this.#onReleased();
+  }
+
+  whyUnserved(): string {
+    return this.#dispatcher.cluster.whyNoLeader;
+  }
+
+  #attach(link: ReplicaLink): void {
+    const clusterId = link.topology?.clusterId;
+    // A link that has just been closed remains the route until the view has handled that.
+    if (link.topology === null || clusterId === null) return;
+    if (clusterId === undefined) {
+      this.#fail(`${link.id} runs a release of kontiki without subscriptions: upgrade it`, 'other-version');
+      return;
+    }
+    if (!this.subscription.bindTo(clusterId)) return;
+    const request = this.subscription.request();
+    this.#sequence = request.after ?? 0;
+    this.#dispatcher.cluster.isUsed = true;
+    const tooLarge = link.send({ kind: 'subscribe', ...request }, 1, this);
+    if (tooLarge !== null) this.#fail(`the request was not sent: ${tooLarge}`, 'too-large');
+  }
+
+  /** Leaves the current replica, and returns the time since which the subscription has been without one. */
+  #detach(): number {
+    this.#attempt?.link.cancel(this.#attempt.id);
+    this.#attempt = null;
+    this.subscription.setServed(false);
+    this.#unservedSince ??= this.#dispatcher.clock.now();
+    return this.#unservedSince;
+  }
+
+  #retry(): void {
+    this.#failures += 1;
+    this.#isBackingOff = true;
+    this.#dispatcher.afterBackoff(this.#failures, () => {
+      this.#isBackingOff = false;
+      this.route();
+    });
+  }
+
+  #fail(why: string, reason: ReadFailed['reason']): void {
+    this.subscription.fail(new ReadFailed(`the subscription cannot be served: ${why}`, { reason }));
+  }
+}
+
+function mayOtherReplicaServe(error: unknown): boolean {
+  return (
+    error instanceof NotLeader ||
+    error instanceof Closed ||
+    (error instanceof ReadFailed && error.reason === 'isolated')
+  );
+}

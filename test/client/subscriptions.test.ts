@@ -1,0 +1,268 @@
+import { expect, it } from 'vitest';
+import {
+  type ClientAnswer,
+  decodeClientAnswer,
+  encodeClientAnswer,
+} from '../../src/common/client-protocol/client-answer.ts';
+import { decodeClientRequest, encodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
+import { msgpackCodec } from '../../src/index.ts';
+import type { AcceptClient, ChannelOwner, ClientChannel, Dial } from '../../src/transport/client-channel.ts';
+import { memoryNetwork } from '../../src/transport/index.ts';
+import type { Node } from '../node/nodes.ts';
+import {
+  Emitter,
+  type Numbered,
+  numbers,
+  proposeAll,
+  Reader,
+  withStreams,
+} from '../node/subscriptions/streams.ts';
+import { VirtualCluster } from '../node/virtual-cluster.ts';
+import { VirtualClient } from './virtual-client.ts';
+
+const ids = ['a', 'b', 'c'];
+const defaults = () => ({});
+const served = (node: Node): number => node.metrics().raft_subscriptions;
+
+it('a subscription continues without a gap or duplicate through lost messages, a partition and a shutdown', () =>
+  withStreams(defaults, async ({ cluster, leader, follower, sleep }) => {
+    const virtual = new VirtualClient(cluster, ids);
+    const reader = new Reader(virtual.client.subscribe('numbers', { after: 0 }));
+    await proposeAll(leader, numbers(1, 5));
+    await cluster.until(() => reader.values.length === 5);
+
+    virtual.losesAnswers = true;
+    await proposeAll(leader, numbers(6, 10));
+    await sleep(50);
+    virtual.reachOnly([follower.id]);
+    virtual.losesAnswers = false;
+    await cluster.until(() => reader.values.length >= 10);
+    expect([served(leader), served(follower)]).toEqual([0, 1]);
+
+    virtual.reachOnly(ids);
+    await cluster.until(() => served(leader) === 1 && served(follower) === 0);
+    const heal = cluster.partition([leader]);
+    await cluster.until(() =>
+      cluster.nodes.some((node) => node !== leader && node.status().role === 'leader'),
+    );
+    for (const value of numbers(11, 15)) await virtual.client.propose(value);
+    await cluster.until(() => reader.values.length >= 15);
+    expect(served(leader)).toBe(0);
+
+    heal();
+    await sleep(1000);
+    await cluster.leader.close();
+    for (const value of numbers(16, 20)) await virtual.client.propose(value);
+    await cluster.until(() => reader.values.length >= 20);
+    expect(reader).toMatchObject({ values: numbers(1, 20), error: null });
+    await virtual.client.close();
+  }));
+
+it('a filtered subscription can move after the history has turned over', () =>
+  withStreams(
+    () => ({ stateMachine: new Emitter(16) }),
+    async ({ cluster, leader, follower }) => {
+      const virtual = new VirtualClient(cluster, ids);
+      const subscription = virtual.client.subscribe<Numbered>('numbers', { keys: { from: 'k3', to: 'k4' } });
+      await subscription.ready();
+      for (let count = 0; count < 50; count += 1) await leader.propose(0);
+      virtual.reachOnly([follower.id]);
+      await leader.propose(3);
+      expect((await subscription.next()).value.cursor.sequence).toBe(51);
+      await virtual.client.close();
+    },
+  ));
+
+it('a client checks its idle connections only while it has a subscription', () =>
+  withStreams(defaults, async ({ cluster, sleep }) => {
+    const platform = cluster.clientPlatform;
+    let checks = 0;
+    const dial: Dial = (...args) =>
+      Object.assign(platform.dial(...args), { expectNews: () => (checks += 1) });
+    const { client } = new VirtualClient(cluster, ids, { platform: { ...platform, dial } });
+    const subscription = client.subscribe('numbers');
+    await subscription.ready();
+    checks = 0;
+    await sleep(2000);
+    subscription.close();
+    await sleep(2000);
+    expect(checks).toBe(2 * ids.length);
+    await client.close();
+  }));
+
+it('a replica of protocol version 1001 is sent no new message, and a subscription fails clearly', () =>
+  withStreams(defaults, async ({ cluster }) => {
+    const platform = cluster.clientPlatform;
+    const sent: string[] = [];
+    const dial: Dial = (to, hello, owner) => {
+      const channel = platform.dial(to, hello, {
+        ...owner,
+        opened: (welcome) => owner.opened({ ...welcome, version: 1001 }),
+        receive(message) {
+          const { clusterId: _, ...answer } = decodeClientAnswer(message) as ClientAnswer & {
+            clusterId?: string;
+          };
+          if (answer.kind === 'news') owner.receive(encodeClientAnswer(answer));
+        },
+      });
+      return Object.assign(channel, {
+        send: (message: Uint8Array) => sent.push(decodeClientRequest(message).request.kind),
+      });
+    };
+    const { client } = new VirtualClient(cluster, ids, { platform: { ...platform, dial } });
+    await expect(client.subscribe('numbers').next()).rejects.toMatchObject({
+      reason: 'other-version',
+      message: expect.stringContaining('without subscriptions: upgrade it'),
+    });
+    const controller = new AbortController();
+    const read = client.read('total', { signal: controller.signal });
+    controller.abort();
+    await expect(read).rejects.toMatchObject({ reason: 'aborted' });
+    expect(sent).toEqual(['read']);
+    await client.close();
+  }));
+
+/** A client that speaks the protocol directly. Its messages stay in the channel until the test reads them. */
+class ManualChannel implements ClientChannel {
+  readonly version = 1002;
+  messageBytesMax: number | undefined;
+  readonly queue: Uint8Array[] = [];
+  readonly owner: ChannelOwner;
+
+  constructor(accept: AcceptClient) {
+    this.owner = accept(this);
+    this.queue.length = 0;
+  }
+
+  get queuedBytes(): number {
+    return this.queue.reduce((sum, { length }) => sum + length, 0);
+  }
+
+  send(message: Uint8Array): void {
+    this.queue.push(message);
+  }
+
+  close(reason: string): void {
+    this.owner.closed(reason);
+  }
+
+  subscribe(id: number, from = ''): void {
+    const request = { kind: 'subscribe', stream: 'numbers', after: 0, keys: { from }, credit: 1e9 } as const;
+    this.owner.receive(encodeClientRequest({ id, timeoutMs: 1 }, request));
+  }
+
+  read(id: number): void {
+    const request = {
+      kind: 'read',
+      consistency: null,
+      maxStalenessMs: null,
+      query: msgpackCodec().encode(''),
+    } as const;
+    this.owner.receive(encodeClientRequest({ id, timeoutMs: 60_000 }, request));
+  }
+
+  take(count = this.queue.length): ClientAnswer[] {
+    return this.queue.splice(0, count).map(decodeClientAnswer);
+  }
+}
+
+async function withChannel(
+  stateMachine: Emitter,
+  script: (node: Node, channel: ManualChannel, sleep: (ms: number) => Promise<void>) => Promise<void>,
+): Promise<void> {
+  const cluster = new VirtualCluster();
+  const { clock } = cluster.clientPlatform;
+  const accepts: AcceptClient[] = [];
+  const transport = memoryNetwork({ clock }).transport('a');
+  transport.serveClients = (_group, accept) => void accepts.push(accept);
+  await cluster.play(async () => {
+    const { leader } = await cluster.bootstrap(['a'], { stateMachine, transport, serveClients: true });
+    const sleep = (ms: number): Promise<void> => new Promise((resolve) => void clock.setTimer(ms, resolve));
+    await script(leader, new ManualChannel(accepts[0] as AcceptClient), sleep);
+    await cluster.close();
+  });
+}
+
+const KiB = 1024;
+
+it('the subscriptions of one client share a message and the bytes of an event, and end with its connection', () =>
+  withChannel(new Emitter(10, 10 * KiB), async (node, channel, sleep) => {
+    for (const id of numbers(1, 100)) channel.subscribe(id);
+    await sleep(10);
+    channel.take();
+    await node.propose(1);
+    await sleep(10);
+    expect(channel.queuedBytes).toBeLessThan(11 * KiB);
+    expect(channel.take()).toMatchObject([
+      { shipments: numbers(1, 100).map((id) => ({ id, events: [{ sequence: 1 }] })) },
+    ]);
+    channel.close('gone');
+    expect(served(node)).toBe(0);
+  }));
+
+it('events do not fill the channel of a client that does not read, and follow when it does', () =>
+  withChannel(new Emitter(100, 100 * KiB), async (node, channel, sleep) => {
+    await proposeAll(node, numbers(1, 3));
+    for (const id of numbers(1, 3)) channel.subscribe(id);
+    await sleep(10);
+    channel.take();
+    await proposeAll(node, numbers(4, 30));
+    for (const id of numbers(4, 9)) channel.subscribe(id, `last/${id}`);
+    channel.read(100);
+    await sleep(1000);
+    expect(channel.queuedBytes).toBeLessThanOrEqual(512 * KiB);
+    const answers = channel.take();
+    expect(answers).toContainEqual(expect.objectContaining({ kind: 'answered' }));
+    for (await sleep(200); channel.queue.length > 0; await sleep(200)) answers.push(...channel.take());
+    const shipments = answers.flatMap((answer) => (answer.kind === 'events' ? answer.shipments : []));
+    const ofLast = shipments.filter(({ id }) => id === 9).flatMap(({ events }) => events);
+    expect(ofLast.map(({ sequence }) => sequence)).toEqual([9, 19, 29]);
+  }));
+
+it('answers that keep the channel full do not starve events', () => {
+  const stateMachine = Object.assign(new Emitter(), { query: () => Buffer.alloc(1024 * KiB) as never });
+  return withChannel(stateMachine, async (node, channel, sleep) => {
+    channel.subscribe(1);
+    await sleep(10);
+    for (const id of numbers(2, 11)) channel.read(id);
+    await sleep(10);
+    await node.propose(1);
+    await sleep(10);
+    expect(channel.take().at(-1)).toMatchObject({ shipments: [{ events: [{ sequence: 1 }] }] });
+  });
+});
+
+it('an event that exceeds the frame size fails the subscription', () =>
+  withChannel(new Emitter(10, 2 * KiB), async (node, channel, sleep) => {
+    channel.messageBytesMax = KiB;
+    channel.subscribe(1);
+    await node.propose(1);
+    await sleep(10);
+    expect(channel.take().at(-1)).toMatchObject({ id: 1, failure: { reason: 'too-large' } });
+    expect(served(node)).toBe(0);
+  }));
+
+it('a replica that is cut off from its leader ends its streams, and refuses new ones', () =>
+  withStreams(defaults, async ({ cluster, follower, sleep }) => {
+    const outcomes: ClientAnswer[] = [];
+    const receive = (message: Uint8Array): void => {
+      const answer = decodeClientAnswer(message);
+      if ('id' in answer) outcomes.push(answer);
+    };
+    const to = { id: follower.id, address: follower.id };
+    const channel = cluster.clientPlatform.dial(
+      to,
+      { group: 'default' },
+      { opened() {}, closed() {}, receive },
+    );
+    const request = { kind: 'subscribe', stream: 'numbers', after: 0, keys: null, credit: 1 } as const;
+    await sleep(10);
+    channel.send(encodeClientRequest({ id: 1, timeoutMs: 1 }, request));
+    await cluster.until(() => served(follower) === 1);
+    cluster.partition([follower]);
+    await cluster.until(() => outcomes.length === 1);
+    channel.send(encodeClientRequest({ id: 2, timeoutMs: 1 }, request));
+    await cluster.until(() => outcomes.length === 2);
+    expect(outcomes).toMatchObject([1, 2].map((id) => ({ id, failure: { code: 'KONTIKI_NOT_LEADER' } })));
+    expect(served(follower)).toBe(0);
+  }));

@@ -1,0 +1,78 @@
+import { once } from 'node:events';
+import { expect, it } from 'vitest';
+import { Closed, type Leadership } from '../../src/index.ts';
+import { type Node, Total } from './nodes.ts';
+import { withStreams } from './subscriptions/streams.ts';
+
+const plain = () => ({ stateMachine: new Total() });
+
+type Run = Leadership & { readonly id: string };
+
+function record(node: Node, runs: Run[]): Promise<void> {
+  return node.whileLeader(async (leadership) => {
+    runs.push({ ...leadership, id: node.id });
+    await once(leadership.signal, 'abort');
+    throw new Error('an error after the abort');
+  });
+}
+
+it('work runs on each leader in turn with a higher term, and is aborted by a partition and by closing', () =>
+  withStreams(plain, async ({ cluster, leader }) => {
+    const runs: Run[] = [];
+    const ended = Promise.all(cluster.nodes.map((node) => record(node, runs)));
+    await cluster.until(() => runs.length === 1);
+    expect(runs).toMatchObject([{ id: leader.id, term: leader.status().term, signal: { aborted: false } }]);
+    const heal = cluster.partition([leader]);
+    await cluster.until(() => runs.length === 2 && runs[0]?.signal.aborted === true);
+    expect(runs[1]?.id).toBe(cluster.leader.id);
+    expect(runs[1]?.term).toBeGreaterThan(runs[0]?.term ?? 0);
+    heal();
+    const closed = cluster.close();
+    expect(runs[1]?.signal.reason).toBeInstanceOf(Closed);
+    await Promise.all([closed, ended]);
+    await expect(record(leader, runs)).rejects.toThrow(Closed);
+  }));
+
+it('work does not start on a leader that has lost its quorum without knowing it', () =>
+  withStreams(plain, async ({ cluster, leader, sleep }) => {
+    const runs: Run[] = [];
+    cluster.partition([leader]);
+    expect(leader.status().role).toBe('leader');
+    const ended = record(leader, runs);
+    await sleep(3000);
+    await Promise.all([leader.close(), ended]);
+    expect(runs).toEqual([]);
+  }));
+
+it('work is aborted when a transfer begins, and starts again after the earlier run has ended if it fails', () =>
+  withStreams(plain, async ({ cluster, leader, follower, sleep }) => {
+    const steps: string[] = [];
+    const controller = new AbortController();
+    const work = async ({ signal }: Leadership): Promise<void> => {
+      steps.push('started');
+      await once(signal, 'abort');
+      steps.push(`aborted as ${leader.status().role}`);
+      await sleep(3000);
+      steps.push('ended');
+    };
+    const ended = leader.whileLeader(work, { signal: controller.signal });
+    await cluster.until(() => steps.length === 1);
+    cluster.partition([follower]);
+    await expect(leader.transferLeadership(follower.id)).rejects.toMatchObject({ reason: 'timed-out' });
+    await cluster.until(() => steps.length === 4);
+    controller.abort();
+    await ended;
+    const run = ['started', 'aborted as leader', 'ended'];
+    expect(steps).toEqual([...run, ...run]);
+  }));
+
+it('work that returns runs once per leadership, and work that throws rejects the call', () =>
+  withStreams(plain, async ({ leader, sleep }) => {
+    let runs = 0;
+    const ended = leader.whileLeader(() => (runs += 1));
+    await expect(leader.whileLeader(() => Promise.reject(new Error('a bug')))).rejects.toThrow('a bug');
+    await leader.snapshot();
+    await sleep(1000);
+    await Promise.all([leader.close(), ended]);
+    expect(runs).toBe(1);
+  }));
