@@ -4,6 +4,7 @@ import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { benchClient } from './client.ts';
 import { benchCore } from './core.ts';
+import { benchDiskState } from './disk-state.ts';
 import { benchGroups } from './groups.ts';
 import { benchGrowth } from './growth.ts';
 import { benchManyGroups } from './many-groups.ts';
@@ -40,6 +41,10 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   opening: (entriesMax = 10_000_000) => benchOpening(scratch, entriesMax),
   overload: (seconds = 6) => benchOverload(scratch, seconds),
   snapshot: (mebibytes = 2048) => benchSnapshot(scratch, mebibytes),
+  'disk-state': async (megabytes) => {
+    for (const each of megabytes === undefined ? [100, 1000] : [megabytes])
+      await benchDiskState(scratch, each);
+  },
   sustained: (gigabytes = 10) => benchSustained(scratch, gigabytes),
   simulator: () => benchSimulator(),
   toxiproxy: () => benchToxiproxy(),
@@ -58,6 +63,6 @@ if (unknown.length > 0) {
 
 /** Parses an argument such as `snapshot` or `snapshot=256`. */
 function parseSection(argument: string): [name: string, size: number | undefined] {
-  const [, name = '', size] = /^([a-z]+)(?:=([1-9][0-9]*))?$/.exec(argument) ?? [null, argument];
+  const [, name = '', size] = /^([a-z-]+)(?:=([1-9][0-9]*))?$/.exec(argument) ?? [null, argument];
   return [name, size === undefined ? undefined : Number(size)];
 }

@@ -10,9 +10,9 @@ export async function callChild<ParentRequest extends { readonly kind: string },
 ): Promise<Reply> {
   const controller = new AbortController();
   const answered = once(child, 'message', { signal: controller.signal }) as Promise<[Reply]>;
-  const exited = once(child, 'exit', { signal: controller.signal }).then(([code]) => {
+  const exited = once(child, 'exit', { signal: controller.signal }).then(([code, signal]) => {
     throw new Error(
-      `a child process exited with code ${String(code)} while handling the ${request.kind} request`,
+      `a child process exited with ${String(signal ?? `code ${code}`)} while handling the ${request.kind} request`,
     );
   });
   child.send(request);

@@ -1,28 +1,34 @@
 import type { Clock } from '../platform/clock.ts';
 import { sha256 } from '../platform/digest.ts';
-import { type DriverConnection, type DriverRow, prepare, quoteName } from './driver.ts';
+import { type DriverConnection, type DriverRow, type DriverStatement, prepare, quoteName } from './driver.ts';
+import type { ReadView } from './wal-database.ts';
 
 /** The amount of text that is hashed before the digest yields to the event loop. It takes about 2 ms. */
 const SLICE_LENGTH = 256 * 1024;
 /** What a value adds to a slice besides its text, so that slices of small values take no longer than others. */
 const VALUE_COST = 32;
+/**
+ * While commands are applied, the digest pauses between slices, because a command needs several turns of the event
+ * loop. But the WAL cannot be checkpointed meanwhile, and a large checkpoint blocks the event loop. So once the WAL has
+ * grown by `BACKLOG_BYTES`, the digest stops pausing, and takes one slice per turn for each multiple of that size.
+ */
+const PAUSE_MS = 2;
+const BACKLOG_BYTES = 16 * 1024 * 1024;
+const SLICES_PER_TURN_MAX = 8;
 
 /**
  * Hashes the schema and every row with its rowid. The result does not depend on the layout of the pages, on
  * Kontiki's own table, or on the version of SQLite.
- *
- * @param reader - A connection with an open read transaction.
- * @param assertOpen - Throws if the digest must be abandoned. It is called after every pause.
  */
 export async function logicalDigest(
-  reader: DriverConnection,
-  clock: Pick<Clock, 'endOfTurn'>,
-  assertOpen: () => void,
+  view: ReadView,
+  clock: Pick<Clock, 'endOfTurn' | 'setTimer'>,
 ): Promise<string> {
   const hash = sha256();
   let text = '';
   let cost = 0;
-  for (const row of rowsOf(reader)) {
+  let slices = 0;
+  for (const row of rowsOf(view.reader)) {
     for (const name in row) {
       const value = row[name];
       text += typeof value === 'number' ? `r${value},` : `${value},`;
@@ -32,12 +38,21 @@ export async function logicalDigest(
     if (text.length + cost < SLICE_LENGTH) continue;
     hash.update(Buffer.from(text, 'latin1'));
     [text, cost] = ['', 0];
-    await new Promise<void>((resolve) => clock.endOfTurn(resolve));
-    assertOpen();
+    slices += 1;
+    const backlog = view.walGrowthBytes() / BACKLOG_BYTES;
+    if (slices < Math.min(backlog, SLICES_PER_TURN_MAX)) continue;
+    slices = 0;
+    await new Promise<void>((resolve) =>
+      backlog > 0 && backlog < 1 ? clock.setTimer(PAUSE_MS, resolve) : clock.endOfTurn(resolve),
+    );
+    view.assertOpen();
   }
   hash.update(Buffer.from(text, 'latin1'));
   return hash.finish();
 }
+
+/** Keeps statements alive. With some drivers, an iterator whose statement is garbage-collected crashes the process. */
+const iterated = new Set<DriverStatement>();
 
 function* rowsOf(reader: DriverConnection): Generator<DriverRow> {
   const objects = prepare(
@@ -47,9 +62,13 @@ function* rowsOf(reader: DriverConnection): Generator<DriverRow> {
   for (const { type, name = null, sql = null } of objects) {
     yield { sql };
     if (type !== 'table') continue;
-    // The statement is kept in a variable, so that it is not collected while its iterator is in use.
     const statement = prepare(reader, selectAll(reader, String(name)));
-    yield* statement.iterate();
+    iterated.add(statement);
+    try {
+      yield* statement.iterate();
+    } finally {
+      iterated.delete(statement);
+    }
   }
 }
 

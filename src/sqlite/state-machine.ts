@@ -193,9 +193,7 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
   async #digest(): Promise<string> {
     const state = this.#state;
     try {
-      return await state
-        .committed()
-        .read((reader, assertOpen) => logicalDigest(reader, nodeClock(), assertOpen));
+      return await state.committed().read((view) => logicalDigest(view, nodeClock()));
     } catch (error) {
       state.onReadError(error);
       throw error;

@@ -11,6 +11,15 @@ const ABANDONED_BYTES = 16 * CHECKPOINT_BYTES;
 /** Marks a database file as Kontiki's: "Knti". */
 const APPLICATION_ID = 0x4b6e7469;
 
+/** A connection with an open read transaction. */
+export interface ReadView {
+  readonly reader: DriverConnection;
+  /** Estimates how much was written since the transaction began. It is 0 only if nothing was. */
+  walGrowthBytes(): number;
+  /** Throws if the database is being closed, which waits until the reader gives up. */
+  assertOpen(): void;
+}
+
 /** A snapshot or digest in progress. Checkpoints wait until there is none. */
 interface Hold {
   /** The size of the WAL at which the hold lapses. */
@@ -34,6 +43,9 @@ export class WalDatabase {
   #writer!: DriverConnection;
   #pin!: DriverConnection;
   #checkpointAtBytes = CHECKPOINT_BYTES;
+  #commits = 0;
+  /** The size of the WAL's file after the latest commit. */
+  #walBytes = 0;
   #isClosed = false;
 
   private constructor(path: string, connect: Connect) {
@@ -82,6 +94,8 @@ export class WalDatabase {
   /** Call it after a commit. If it returns a promise, nothing may be written until the promise resolves. */
   checkpointIfDue(): void | Promise<void> {
     const walBytes = fileSizeOf(`${this.#path}-wal`);
+    this.#walBytes = walBytes;
+    this.#commits += 1;
     if (walBytes <= this.#checkpointAtBytes) return;
     for (const hold of this.#holds) if (walBytes > hold.untilWalBytes) this.#holds.delete(hold);
     if (this.#holds.size === 0) return this.#checkpoint();
@@ -126,14 +140,19 @@ export class WalDatabase {
   }
 
   /** Runs `body` on a connection that keeps seeing the state as it is committed now. */
-  read<T>(body: (reader: DriverConnection, assertOpen: () => void) => Promise<T>): Promise<T> {
+  read<T>(body: (view: ReadView) => Promise<T>): Promise<T> {
     return this.#tracked(async () => {
       const reader = this.openReader();
       const hold: Hold = { untilWalBytes: Number.POSITIVE_INFINITY };
       this.#holds.add(hold);
       try {
         reader.exec(BEGIN_READ);
-        return await body(reader, () => this.#assertOpen());
+        const [commits, walBytes] = [this.#commits, this.#walBytes];
+        return await body({
+          reader,
+          walGrowthBytes: () => (this.#commits === commits ? 0 : Math.max(1, this.#walBytes - walBytes)),
+          assertOpen: () => this.#assertOpen(),
+        });
       } finally {
         this.#holds.delete(hold);
         this.closeReader(reader);

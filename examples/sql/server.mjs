@@ -1,0 +1,137 @@
+// One server of a replicated SQL database. Start three of them: node server.mjs n1, then n2 and n3.
+//
+//   POST /execute   [["INSERT INTO notes (text) VALUES (?) RETURNING id", "milk"], ["DELETE FROM drafts"]]
+//                   Runs a batch of statements atomically, and returns the rows of each.
+//   POST /query     ["SELECT * FROM notes WHERE id > :id", { "id": 0 }]
+//                   Add ?consistency=lease or ?consistency=local for a faster read than a linearizable one.
+//   GET  /status
+//
+// The server runs any SQL that it receives, and a statement cannot be interrupted. Serve only trusted clients.
+import { createServer } from 'node:http';
+import { createRequire } from 'node:module';
+import { CommandRefused, InvalidOptions, KontikiError, RaftNode } from 'kontiki';
+import { sqliteStateMachine } from 'kontiki/sqlite';
+import { fileStorage } from 'kontiki/storage';
+import { tcpTransport } from 'kontiki/transport';
+
+const BODY_BYTES_MAX = 1024 * 1024;
+
+// `node:sqlite` needs Node 22.13 or later. On Node 20, install better-sqlite3 and set SQLITE=better-sqlite3.
+const driver = createRequire(import.meta.url)(process.env.SQLITE ?? 'node:sqlite');
+const Database = driver.DatabaseSync ?? driver;
+
+// MEMBERS lists the Raft address of each server, and PORT is the HTTP port of this one.
+const members = (process.env.MEMBERS ?? 'n1=127.0.0.1:7101,n2=127.0.0.1:7102,n3=127.0.0.1:7103')
+  .split(',')
+  .map((member) => ({ id: member.split('=')[0], address: member.split('=')[1] }));
+const self = members.find(({ id }) => id === process.argv[2]);
+if (self === undefined) {
+  console.error(`usage: node server.mjs ${members.map(({ id }) => id).join('|')}`);
+  process.exit(2);
+}
+const port = Number(process.env.PORT ?? 8101 + members.indexOf(self));
+
+const rowsOf = (db, [sql, ...parameters]) => db.prepare(sql).all(...parameters);
+
+const stateMachine = sqliteStateMachine({
+  directory: `data/${self.id}/sqlite`,
+  connect: (path) => new Database(path),
+  // A command is atomic. If one statement fails, the whole batch is refused and changes nothing.
+  apply: (db, batch) => batch.map((statement) => rowsOf(db, statement)),
+  query: rowsOf,
+});
+
+const node = await RaftNode.open({
+  id: self.id,
+  group: 'sql',
+  bootstrap: { members },
+  storage: fileStorage({ directory: `data/${self.id}/raft` }),
+  transport: tcpTransport({ listen: self.address }),
+  stateMachine,
+  // A follower forwards commands to the leader, so clients can write to any server.
+  forwardProposals: true,
+  // Lease reads are correct as long as the clocks' rates differ by less than this.
+  raft: { clockDriftMaxRatio: 0.1 },
+});
+
+class BadRequest extends Error {
+  constructor(status, message) {
+    super(message);
+    this.status = status;
+  }
+}
+
+const isStatement = (value) => Array.isArray(value) && typeof value[0] === 'string';
+
+async function answer(request) {
+  const [path, search] = request.url.split('?');
+  const route = `${request.method} ${path}`;
+  if (route === 'POST /execute') {
+    const batch = await readJson(request);
+    // Validate before proposing, because an unexpected error in `apply` would stop every replica.
+    if (!Array.isArray(batch) || !batch.every(isStatement))
+      throw new BadRequest(400, 'expected a list of statements: [[sql, ...parameters], ...]');
+    return node.propose(batch);
+  }
+  if (route === 'POST /query') {
+    const statement = await readJson(request);
+    if (!isStatement(statement)) throw new BadRequest(400, 'expected a statement: [sql, ...parameters]');
+    const consistency = new URLSearchParams(search).get('consistency') ?? 'linearizable';
+    return node.read(statement, { consistency });
+  }
+  if (route === 'GET /status') return { sqliteVersion: stateMachine.sqliteVersion, ...node.status() };
+  throw new BadRequest(404, 'expected POST /execute, POST /query or GET /status');
+}
+
+async function readJson(request) {
+  const chunks = [];
+  let bytes = 0;
+  for await (const chunk of request) {
+    bytes += chunk.length;
+    if (bytes <= BODY_BYTES_MAX) chunks.push(chunk);
+  }
+  if (bytes > BODY_BYTES_MAX) throw new BadRequest(413, `the body exceeds ${BODY_BYTES_MAX} bytes`);
+  try {
+    return JSON.parse(Buffer.concat(chunks).toString());
+  } catch (error) {
+    throw new BadRequest(400, error.message);
+  }
+}
+
+function statusOf(error) {
+  if (error instanceof BadRequest) return error.status;
+  if (error instanceof CommandRefused || error instanceof InvalidOptions) return 400;
+  // After a 503 the batch can be sent again. After a 504 it may have been applied.
+  if (error instanceof KontikiError) return error.outcomeKnown ? 503 : 504;
+  return 500;
+}
+
+// JSON has neither big integers nor bytes, so they are sent as decimal and base64 strings.
+function toJson(key, value) {
+  if (typeof value === 'bigint') return String(value);
+  return this[key] instanceof Uint8Array ? Buffer.from(this[key]).toString('base64') : value;
+}
+
+const server = createServer(async (request, response) => {
+  const send = (status, body) => {
+    const text = `${JSON.stringify(body, toJson)}\n`;
+    response.writeHead(status, { 'content-type': 'application/json' }).end(text);
+  };
+  try {
+    send(200, await answer(request));
+  } catch (error) {
+    send(statusOf(error), { error: error.message });
+  }
+});
+server.listen(port, '127.0.0.1', () => console.log(`${self.id} serves http://127.0.0.1:${port}`));
+
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => node.close());
+// The node closes the database when it stops.
+node.once('stopped', ({ error }) => {
+  if (error !== null) {
+    console.error(`${self.id} has stopped: ${error.message}`);
+    process.exitCode = 1;
+  }
+  server.close();
+  setTimeout(() => server.closeAllConnections(), 1_000).unref();
+});

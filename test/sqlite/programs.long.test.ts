@@ -1,0 +1,87 @@
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { expect, it, onTestFinished } from 'vitest';
+import { sqliteDriverName } from '../../bench/support/sqlite-driver.ts';
+import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { eventually } from '../examples/kv-cluster.ts';
+import { scratchDirectory } from './driven-machine.ts';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+
+it('the program that ends the guide prints the output shown in its comment', async () => {
+  const [, program = ''] =
+    /```js\n([\s\S]*?)```/.exec(readFileSync(join(root, 'docs/keep-the-state-on-disk.md'), 'utf8')) ?? [];
+  const driver = `import { connectSqlite } from '../bench/support/sqlite-driver.js';
+    function DatabaseSync(path) { return connectSqlite(path); }`;
+  // Use a directory inside the package, so that `kontiki` resolves to the built package as it does for users.
+  const directory = await mkdtemp(join(root, 'dist', 'guide-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  await writeFile(join(directory, 'theatre.mjs'), program.replace(/^.*'node:sqlite';/, driver));
+  const { stdout } = await promisify(execFile)(process.execPath, ['theatre.mjs'], { cwd: directory });
+  expect(stdout.trim()).toBe(/console\.log\(.*\); \/\/ (.*)/.exec(program)?.[1]);
+});
+
+it('examples/sql runs atomic batches and queries, refuses bad requests, and keeps its data', async () => {
+  const [raftPort, port] = await freePorts(2);
+  const cwd = scratchDirectory();
+  const post = async (path: string, body: unknown): Promise<[number, unknown]> => {
+    const text = typeof body === 'string' ? body : JSON.stringify(body);
+    const response = await fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST', body: text });
+    return [response.status, await response.json()];
+  };
+  const start = async (): Promise<ChildProcess> => {
+    const env = {
+      ...process.env,
+      SQLITE: sqliteDriverName,
+      MEMBERS: `n1=127.0.0.1:${raftPort}`,
+      PORT: String(port),
+    };
+    const child = spawn(process.execPath, [join(root, 'examples/sql/server.mjs'), 'n1'], {
+      cwd,
+      env,
+      stdio: 'ignore',
+    });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    await eventually('the server answers', 60_000, () =>
+      post('/query', ['SELECT 1']).then(
+        ([status]) => status === 200 || null,
+        () => null,
+      ),
+    );
+    return child;
+  };
+
+  const first = await start();
+  const insert = (text: string): unknown => ['INSERT INTO notes VALUES (?) RETURNING rowid', text];
+  expect(await post('/execute', [['CREATE TABLE notes (text UNIQUE)'], insert('milk')])).toEqual([
+    200,
+    [[], [{ rowid: 1 }]],
+  ]);
+  for (const [path, body, message] of [
+    ['/execute', [insert('eggs'), insert('milk')], 'UNIQUE'],
+    ['/execute', [['SELECT random()']], 'random()'],
+    ['/execute', [['SELECT ?', [1]]], 'parameter 1'],
+    ['/execute', [null], 'expected a list'],
+    ['/execute', '[', 'JSON'],
+    ['/query', ['DELETE FROM notes'], 'a query can run only'],
+    ['/query?consistency=any', ['SELECT 1'], 'linearizable'],
+  ] as const)
+    expect(await post(path, body)).toEqual([400, { error: expect.stringContaining(message) }]);
+  first.kill('SIGKILL');
+  await once(first, 'exit');
+
+  const second = await start();
+  const select = [`SELECT text, x'ff' AS bytes, 1 << 60 AS big FROM notes WHERE rowid > :id`, { id: 0 }];
+  for (const consistency of ['linearizable', 'lease', 'local'])
+    expect(await post(`/query?consistency=${consistency}`, select)).toEqual([
+      200,
+      [{ text: 'milk', bytes: '/w==', big: '1152921504606846976' }],
+    ]);
+  second.kill();
+  await once(second, 'exit');
+});
