@@ -37,6 +37,7 @@ export type {
   TimelineStep,
   WorkloadSpec,
 } from './scenario/scenario.ts';
+export { replicaDirectory } from './state-machines/disk/directories.ts';
 export type { FaultKind } from './state-machines/fault.ts';
 export { StateMachineAtFault } from './state-machines/fault.ts';
 export type {

@@ -26,7 +26,9 @@ export function describeStandaloneFailure(
   const { commands, snapshotAfter } = trial;
   const lines = commands.map((command, at) => `${at + 1}. ${printBriefly(command)}`);
   // Mark where in the command list the snapshot was taken, but only if the bug is in `snapshot` or `restore`.
-  if (/^(snapshot|restore)/.test(fault.kind)) lines.splice(snapshotAfter, 0, '   -- snapshot taken here --');
+  // The crash checks choose a point of their own, and name it in their message.
+  if (/^(snapshot|restore)/.test(fault.kind) && !fault.message.includes('persistence.open()'))
+    lines.splice(snapshotAfter, 0, '   -- snapshot taken here --');
   if (fault.kind === 'upgrade-snapshot') lines.splice(snapshotAfter, 0, '   -- snapshot taken here --');
   if (fault.kind === 'migration' || /\bmigrate\(\)/.test(fault.message))
     lines.splice(snapshotAfter, 0, '   -- new version activated here --');

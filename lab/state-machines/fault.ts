@@ -38,6 +38,13 @@ export const rules = {
     'Until a new version is active, the new and the previous code can restore the snapshots of each other.',
   migration: 'migrate() succeeds, and gives every replica the same state, which snapshots preserve.',
   digest: 'digest() returns a string or bytes, which are equal for equal states.',
+  persistence: 'The calls to a persistent state machine succeed while its disk works.',
+  'commit-dependent': 'Results and state do not depend on how many commands share a commit().',
+  'applied-twice':
+    'Only commit() stores the changes of a command; otherwise a restart applies the command twice.',
+  'position-apart': 'The data, the position and the records are stored in one atomic step.',
+  'restart-forgets': 'After a restart, the state machine has the state that it had committed and synced.',
+  'discard-keeps': 'discard() leaves an empty state.',
   'replicas-differ': 'The same commands produce the same results and the same state on every replica.',
   'lost-or-late':
     'Every acknowledged command is in the log exactly once, and clients observe commands in real-time order.',

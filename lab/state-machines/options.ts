@@ -25,7 +25,7 @@ export interface Arbitrary<T> {
 export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
   /**
    * Creates the state machine. It must return a new instance each time, because it is called for every
-   * replica and every restart.
+   * replica and every restart. A persistent state machine gets its directory from `replicaDirectory()`.
    */
   readonly stateMachine: () => Machine;
   /**
@@ -37,7 +37,7 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
   readonly commands: Arbitrary<CommandOf<Machine>>;
   /**
    * A condition that must hold after every command on every replica. Returning false or throwing fails the
-   * test.
+   * test. For a persistent state machine, it may return a promise.
    */
   readonly invariant?: (machine: Machine) => unknown;
   /**
@@ -54,7 +54,7 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
   readonly codec?: CommandCodec<CommandOf<Machine>>;
   /**
    * Selects the state that must be equal on every replica. Default: all enumerable fields of the state
-   * machine. Use this option to exclude fields that are only caches.
+   * machine, or none if it is persistent. Use this option to exclude fields that are only caches.
    */
   readonly state?: (machine: Machine) => unknown;
   /**
@@ -111,4 +111,9 @@ export interface UnderFaultsReport {
   readonly commands: number;
   /** The total number of faults injected into the clusters. */
   readonly faults: number;
+  /**
+   * The reasons why the test has shown little, such as too few commands. Absent if there are none. They are also
+   * emitted as a process warning.
+   */
+  readonly warnings?: readonly string[];
 }

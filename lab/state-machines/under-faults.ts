@@ -1,11 +1,15 @@
+import { emitWarning } from 'node:process';
 import fc from 'fast-check';
 import { type ClusterOutcome, runClusterTrial } from './cluster/cluster-trial.ts';
+import { RESTARTING } from './cluster/generate-faults.ts';
 import { type ClusterSearch, generateTrial, shrinkTrial } from './cluster/search-clusters.ts';
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
 import { StateMachineAtFault } from './fault.ts';
 import { interceptTimeAndRandomness } from './instance/environment.ts';
 import { Instance } from './instance/instance.ts';
-import { Subject } from './instance/subject.ts';
+import { QueryWaits, Subject } from './instance/subject.ts';
+import { takesQuerySignal } from './instance/untyped-machine.ts';
+import { doQueriesWaitForCommands } from './instance/waiting-queries.ts';
 import {
   type AnyStateMachine,
   faultFamilies,
@@ -16,6 +20,7 @@ import { realNow } from './real-clock.ts';
 import { clusterReplay, parseReplay } from './replay.ts';
 import { faultOf, firstTrial, searchStandalone } from './standalone/search-standalone.ts';
 import { validateOptions } from './validate-options.ts';
+import { warningsOf } from './warnings.ts';
 
 const TIME_MS = 4_000;
 const SEQUENCES = 200;
@@ -51,10 +56,14 @@ const QUERIES_REPLAYED = 5;
 export async function underFaults<Machine extends AnyStateMachine>(
   options: UnderFaultsOptions<Machine>,
 ): Promise<UnderFaultsReport> {
+  const untyped = options as unknown as UnderFaultsOptions<AnyStateMachine>;
+  validateOptions(untyped);
+  const subject = new Subject(untyped);
   const restoreGlobals = interceptTimeAndRandomness();
   try {
-    return await new Trials(options as unknown as UnderFaultsOptions<AnyStateMachine>).run();
+    return await new Trials(subject, untyped).run();
   } finally {
+    await subject.releaseAll();
     restoreGlobals();
   }
 }
@@ -67,10 +76,9 @@ class Trials {
   readonly #seed: number;
   readonly #tried = { sequences: 0, clusters: 0, commands: 0, faults: 0 };
 
-  constructor(options: UnderFaultsOptions<AnyStateMachine>) {
-    validateOptions(options);
+  constructor(subject: Subject, options: UnderFaultsOptions<AnyStateMachine>) {
     this.#options = options;
-    this.#subject = new Subject(options);
+    this.#subject = subject;
     const [one, other] = [
       new Instance(this.#subject, 1, { version: 1 }),
       new Instance(this.#subject, 2, { version: 1 }),
@@ -81,6 +89,7 @@ class Trials {
       previous.map((number) => new Instance(this.#subject, number, { code: 'previous', version: 1 }).machine),
     );
     this.#subject.compareNewInstances(one.machine, other.machine);
+    if (subject.isPersistent && takesQuerySignal(one.machine)) subject.queriesWait = true;
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
     const noArguments = one.machine.query.length === 0 ? fc.constant(undefined) : null;
     this.#search = {
@@ -95,6 +104,34 @@ class Trials {
   }
 
   async run(): Promise<UnderFaultsReport> {
+    try {
+      await this.#runPhases();
+    } catch (error) {
+      if (!(error instanceof QueryWaits)) throw error;
+      this.#subject.queriesWait = await doQueriesWaitForCommands(this.#subject, this.#search, error.query);
+      await this.#runPhases();
+    }
+    const report = { seed: this.#seed, ...this.#tried };
+    const warnings = this.#options.replay === undefined ? this.#warnings() : [];
+    if (warnings.length === 0) return report;
+    emitWarning(`underFaults passed, but tested little: ${warnings.join('; ')}.`, {
+      code: 'KONTIKI_TESTED_LITTLE',
+    });
+    return { ...report, warnings };
+  }
+
+  #warnings(): string[] {
+    const { families, scenario } = this.#search;
+    const { coverage, isPersistent } = this.#subject;
+    return warningsOf(this.#tried, coverage, {
+      clusters: this.#options.runs !== 0,
+      faults: (scenario?.timeline ?? families).length > 0,
+      resumes: isPersistent && scenario === null && families.some((family) => RESTARTING.includes(family)),
+      isPersistent,
+    });
+  }
+
+  async #runPhases(): Promise<void> {
     const replay = parseReplay(this.#options.replay);
     if (replay?.kind === 'alone') await this.#searchStandalone(replay.seed, replay.path);
     else if (replay?.kind === 'cluster') await this.#runCluster(replay.seed, replay.endsAfterMs);
@@ -102,7 +139,6 @@ class Trials {
       await this.#searchStandalone(this.#seed);
       await this.#searchClusters();
     }
-    return { seed: this.#seed, ...this.#tried };
   }
 
   async #searchStandalone(seed: number, path?: string): Promise<void> {
@@ -115,6 +151,7 @@ class Trials {
       runsMax: SEQUENCES,
       timeMs: this.#remainingMs(path === undefined ? STANDALONE_UNTIL : SHRINK_UNTIL),
       examples: [first],
+      skipsExamples: this.#subject.hasFiles && path === undefined && fault === null,
       ...(path === undefined ? {} : { path }),
     });
     this.#tried.sequences += Math.max(1, sequences);

@@ -18,6 +18,8 @@ export interface ClientsOptions {
   readonly steps: readonly Step[];
   /** The period over which the clients spread their commands and queries. */
   readonly durationMs: number;
+  /** Whether a query may wait for a later command. A client then does not wait long for the answer. */
+  readonly queriesWait: boolean;
   /** Sends a command or query to the replica on a machine. Returns null if no replica is running there. */
   readonly send: (machine: NodeId, step: Step & { readonly operation: number }) => Promise<unknown> | null;
 }
@@ -28,9 +30,10 @@ const PAUSE_RANGE_MIN_MS = 60;
 const CALL_TIMEOUT_MS = 2_000;
 const ATTEMPT_TIMEOUT_MS = 1_000;
 const RETRY_MS = 20;
+const QUERY_PATIENCE_MS = 30;
 
 /**
- * A few simulated clients, each with one call in flight at a time. A command is retried on another replica
+ * A few simulated clients, each with one call in flight at a time, apart from queries that wait. A command is retried on another replica
  * only if it is known not to have been applied.
  */
 export class Clients {
@@ -71,9 +74,19 @@ export class Clients {
       this.#next += 1;
       const call: Call = { operation, ...step, calledAtMs: clock.now(), response: null };
       this.calls.push(call);
-      at = await this.#performCall(call, at);
+      const done = this.#performCall(call, at);
+      at = await (call.kind === 'query' && this.#options.queriesWait ? this.#leaveWaiting(done, at) : done);
     }
     this.#activeClients -= 1;
+  }
+
+  /** Lets a query continue in the background. Otherwise all clients could wait for a command that none sends. */
+  #leaveWaiting(done: Promise<number>, at: number): Promise<number> {
+    this.#activeClients += 1;
+    const ended = done.finally(() => {
+      this.#activeClients -= 1;
+    });
+    return Promise.race([ended, this.#sleep(QUERY_PATIENCE_MS).then(() => at)]);
   }
 
   /**

@@ -8,11 +8,12 @@ import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import { Simulation, SimulationFailed } from '../../world/simulated/engine/simulation.ts';
 import { Timeline } from '../../world/timeline.ts';
-import { type Fault, FaultFound, fail, failWaiting } from '../fault.ts';
-import { firstChangedKey } from '../instance/external-state.ts';
+import { type Fault, FaultFound, fail } from '../fault.ts';
 import type { Subject } from '../instance/subject.ts';
 import { Clients, type Step } from './clients.ts';
+import { checkFinalState } from './final-state.ts';
 import { LogWitness } from './log-witness.ts';
+import { RealCalls } from './real-calls.ts';
 import { ReplicaMachines } from './replica-machines.ts';
 import { Rollout } from './rollout.ts';
 import { type SentCommand, sentCommandCodec } from './sent-command.ts';
@@ -90,6 +91,8 @@ export async function runClusterTrial(
     if (error instanceof FaultFound) fault = error.fault;
     else if (error instanceof OutOfTime) isAborted = true;
     else throw error;
+  } finally {
+    await run.release();
   }
   const { commands, injections, endsAfterMs } = run;
   return { fault, commands, injections, trial: { ...trial, endsAfterMs }, isAborted };
@@ -104,6 +107,7 @@ class ClusterRun {
   readonly #clients: Clients;
   readonly #timeline: Timeline;
   readonly #machines: ReplicaMachines;
+  readonly #realCalls: RealCalls;
   readonly #rollout: Rollout;
   /** The queries that were sent to the previous code, which need not answer as the new code does. */
   readonly #uncheckedQueries = new Set<number>();
@@ -119,7 +123,10 @@ class ClusterRun {
     this.#witness = new LogWitness(subject);
     this.#simulation = new Simulation({ seed });
     const simulation = this.#simulation;
-    this.#machines = new ReplicaMachines(subject, (fault) => this.#recordFault(fault));
+    this.#realCalls = new RealCalls(simulation);
+    this.#machines = new ReplicaMachines(subject, simulation, this.#realCalls, (fault) =>
+      this.#recordFault(fault),
+    );
     this.#rollout = new Rollout(
       subject,
       () => this.#cluster,
@@ -128,13 +135,7 @@ class ClusterRun {
     this.#cluster = new SimulatedCluster({
       simulation,
       scenario,
-      stateMachine: (name) =>
-        this.#machines.create(
-          name,
-          this.#rollout.codeOf(name),
-          this.#cluster.machine(name).clock,
-          simulation.random.stream(`chance of ${name} at ${simulation.nowUs}`),
-        ),
+      stateMachine: (name) => this.#machines.create(this.#cluster.machine(name), this.#rollout.codeOf(name)),
       operate: (step, { on }) => this.#rollout.act(step, on),
       codec: sentCommandCodec(subject.codec),
       observe: (observation) => this.#observe(observation),
@@ -147,6 +148,7 @@ class ClusterRun {
       machines: this.#cluster.machineIds,
       steps,
       durationMs: scenario.durationMs,
+      queriesWait: subject.queriesWait === true,
       send: (machine, { kind, value, operation }) =>
         this.#cluster.machine(machine).call((node) => {
           if (kind === 'command') return node.propose({ operation, command: value });
@@ -201,12 +203,24 @@ class ClusterRun {
         `the replicas did not converge within ${CONVERGES_WITHIN_MS / 1000} s after the last fault`,
       );
     }
-    const state = await this.#witness.check(
+    const expected = await this.#witness.check(
       this.#clients.calls.map((call) =>
         this.#uncheckedQueries.has(call.operation) ? { ...call, response: null } : call,
       ),
     );
-    for (const { id } of members(this.#cluster.settled() ?? emptyConfiguration)) this.#checkState(id, state);
+    const queries = this.#clients.calls.filter(({ kind }) => kind === 'query').map(({ value }) => value);
+    for (const { id } of members(this.#cluster.settled() ?? emptyConfiguration)) {
+      const replica = this.#machines.running.get(id);
+      if (replica?.code === 'new')
+        await checkFinalState(this.#subject, id, replica.machine, expected, queries);
+    }
+  }
+
+  /** Closes the state machines, after the calls in progress have ended. */
+  async release(): Promise<void> {
+    this.#machines.endAll();
+    await this.#realCalls.drain().catch(() => {});
+    await this.#subject.releaseAll();
   }
 
   /**
@@ -254,6 +268,7 @@ class ClusterRun {
   }
 
   #check(world: WorldObservation): void {
+    this.#machines.observe(world);
     if (world.kind !== 'replica') return;
     const { replica, observation, atMs } = world;
     if (observation.kind === 'applied') {
@@ -278,22 +293,10 @@ class ClusterRun {
   #checkInvariant(replica: NodeId, index: number): void {
     const { machine, code } = this.#machines.running.get(replica) ?? {};
     // The invariant describes the new code at its latest version.
-    if (machine === undefined || code === 'previous') return;
+    if (machine === undefined || code === 'previous' || this.#subject.isPersistent) return;
     if (this.#witness.versionAt(index) < this.#subject.versions.after) return;
     const broken = this.#subject.checkInvariant(machine);
     if (broken !== null) fail('invariant', `${broken}, on ${replica}`);
-  }
-
-  /** Compares a replica's final state with the expected state. The replica must have applied all entries. */
-  #checkState(replica: NodeId, expected: ReadonlyMap<string, string>): void {
-    const { machine, code } = this.#machines.running.get(replica) ?? {};
-    if (machine === undefined || code === 'previous') return;
-    const field = firstChangedKey(expected, this.#subject.stateOf(machine));
-    if (field === null) return;
-    fail(
-      'replicas-differ',
-      `after the same commands, ${field} on ${replica} differs from that of a state machine that was never restarted`,
-    );
   }
 
   /** Records a failure. Only the first one is kept. */
@@ -302,7 +305,8 @@ class ClusterRun {
   }
 
   async #runUntil(atMs: number, when: () => boolean): Promise<void> {
-    const isOver = (): boolean => this.#found !== null || this.#machines.pendingCalls.size > 0;
+    const isOver = (): boolean =>
+      this.#found !== null || this.#machines.pendingCalls.size > 0 || this.#realCalls.isBusy;
     while (this.#nowMs < atMs && !when()) {
       const sliceEndMs = Math.min(atMs, this.#nowMs + SLICE_MS);
       try {
@@ -311,10 +315,10 @@ class ClusterRun {
         if (!(error instanceof SimulationFailed)) throw error;
         this.#recordFault({ kind: 'stopped', message: error.message });
       }
+      await this.#realCalls.drain();
       if (!this.#time.hasTimeLeft()) throw new OutOfTime();
-      const [call] = this.#machines.pendingCalls;
       if (this.#found !== null) throw new FaultFound(this.#found);
-      if (call !== undefined) failWaiting(call);
+      this.#machines.checkNothingWaits();
     }
   }
 

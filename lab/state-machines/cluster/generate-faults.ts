@@ -2,6 +2,9 @@ import type { Fault, Selector, TimelineStep } from '../../scenario/scenario.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { FaultFamily } from '../options.ts';
 
+/** The faults after which a replica restarts with its files. */
+export const RESTARTING: readonly FaultFamily[] = ['crash', 'power-cut'];
+
 const FAULTS_MAX = 4;
 /** The minimum fault-free time between the end of one fault and the start of the next. */
 const RECOVERY_MS = 300;
@@ -10,11 +13,14 @@ const RECOVERY_MS = 300;
  * Generates a few random faults that do not overlap. At most one is a disk wipe, and it happens while all
  * other replicas are healthy. Wiping two disks at once can lose acknowledged data, which would not be a bug
  * in the code under test.
+ *
+ * @param beginsWithRestart - Whether the first fault is to be one of `RESTARTING`, if `families` has one.
  */
 export function generateFaults(
   random: SimulatedRandom,
   families: readonly FaultFamily[],
   durationMs: number,
+  beginsWithRestart: boolean,
 ): TimelineStep[] {
   if (families.length === 0) return [];
   const count = random.integer(1, FAULTS_MAX + 1);
@@ -22,7 +28,9 @@ export function generateFaults(
   let left = families;
   const steps: TimelineStep[] = [];
   for (let at = 0; at < count && left.length > 0; at += 1) {
-    const family = left[random.integer(0, left.length)] ?? 'crash';
+    const restarting = at === 0 && beginsWithRestart ? left.filter((one) => RESTARTING.includes(one)) : [];
+    const choices = restarting.length > 0 ? restarting : left;
+    const family = choices[random.integer(0, choices.length)] ?? 'crash';
     if (family === 'wipe') left = left.filter((other) => other !== 'wipe');
     const beginsMs = at * share + random.integer(0, Math.floor(share / 3));
     const longestMs = (at + 1) * share - RECOVERY_MS - beginsMs;

@@ -83,10 +83,10 @@ export class LogWitness {
   /**
    * Checks the history. Call it after the last client call has finished.
    *
-   * @returns The state that all replicas should be in.
+   * @returns An instance with the state that all replicas should be in.
    * @throws FaultFound if the history is not linearizable.
    */
-  async check(calls: readonly Call[]): Promise<ReadonlyMap<string, string>> {
+  async check(calls: readonly Call[]): Promise<Instance> {
     const log = this.#inOrder();
     const positions = this.#positionsOf(log, calls);
     const instance = new Instance(this.#subject, 9, { version: 1 });
@@ -100,6 +100,7 @@ export class LogWitness {
       )
       .sort((a, b) => a.call.calledAtMs - b.call.calledAtMs);
     let position = 0;
+    await instance.ready;
     const entries = [...log, ...this.#activations.values(), ...this.#timeRecords.values()];
     for (const entry of entries.sort((a, b) => a.index - b.index)) {
       await this.#matchQueries(instance, queries, position, entry.atMs);
@@ -111,9 +112,14 @@ export class LogWitness {
         checkAgainstModel?.(userBytes(entry.bytes), entry.text);
         position += 1;
       }
+      if (this.#subject.isPersistent && this.versionAt(entry.index) >= after) {
+        // On its replicas, a persistent state can be read only between batches.
+        const broken = await this.#subject.awaitInvariant(instance.machine);
+        if (broken !== null) fail('invariant', `${broken}, after entry ${entry.index}`);
+      }
     }
     await this.#matchQueries(instance, queries, position, Number.POSITIVE_INFINITY);
-    return this.#subject.stateOf(instance.machine);
+    return instance;
   }
 
   /**
@@ -130,10 +136,11 @@ export class LogWitness {
     for (const query of queries) {
       if (query.position !== null || position < earliestPosition(query, queries)) continue;
       const { value, response } = query.call;
-      const { text } = await instance.query(value);
+      const { kind, text } = await instance.query(value);
       // A query may use the clock or randomness. Its result then cannot be reproduced, so any result is
-      // accepted.
-      if (text === response?.text || instance.hasNondeterministicQueries) query.position = position;
+      // accepted. The same holds for a query that waits here: its answer depends on where a replica's batch ended.
+      if (text === response?.text || kind === 'waiting' || instance.hasNondeterministicQueries)
+        query.position = position;
       else if (nextAtMs > (response?.atMs ?? 0)) {
         if (!(await isReplicaSpecific(this.#subject, value))) {
           fail(

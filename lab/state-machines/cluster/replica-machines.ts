@@ -1,14 +1,16 @@
-import { CommandRefused } from '../../../src/common/errors.ts';
-import { hooks, type StateMachine, type StateMachineHooks } from '../../../src/node/state-machine.ts';
+import type { StateMachine } from '../../../src/node/state-machine.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
+import type { WorldObservation } from '../../checkers/checker.ts';
 import type { SimulatedClock } from '../../world/simulated/engine/clock.ts';
-import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
-import type { Fault } from '../fault.ts';
-import { type Environment, withEnvironment } from '../instance/environment.ts';
-import { copyQuery, randomFraction } from '../instance/instance.ts';
+import type { Simulation } from '../../world/simulated/engine/simulation.ts';
+import { type Fault, failWaiting } from '../fault.ts';
+import { type Environment, randomFraction } from '../instance/environment.ts';
 import { printBriefly } from '../instance/print.ts';
-import type { Code, Subject, UntypedStateMachine } from '../instance/subject.ts';
+import type { Code, Subject } from '../instance/subject.ts';
+import type { RealCalls } from './real-calls.ts';
+import { ReplicaFiles } from './replica-files.ts';
+import { ReplicaMachine } from './replica-machine.ts';
 import type { SentCommand } from './sent-command.ts';
 
 /**
@@ -18,31 +20,125 @@ import type { SentCommand } from './sent-command.ts';
 const CLOCK_READ_MS = 0.01;
 const EPOCH_MS = 1_767_222_000_000;
 
-/** Runs the user's state machines on the replicas of one cluster, with each replica's clock and randomness. */
+/** The simulated computer on which a replica runs. */
+interface Host {
+  readonly name: NodeId;
+  readonly clock: SimulatedClock;
+  readonly running: boolean;
+}
+
+interface PendingCall {
+  readonly name: string;
+  readonly query: { readonly value: unknown } | undefined;
+}
+
+/** Runs the user's state machines on the replicas of one cluster, with each replica's clock, randomness and files. */
 export class ReplicaMachines {
   /** The most recently created state machine of each replica. */
-  readonly running = new Map<NodeId, { readonly machine: UntypedStateMachine; readonly code: Code }>();
-  /** The calls of the user's code whose returned promise has not settled yet. */
-  readonly pendingCalls = new Set<string>();
+  readonly running = new Map<NodeId, ReplicaMachine>();
+  /** The calls to state machines in memory whose returned promise has not settled yet. */
+  readonly pendingCalls = new Set<PendingCall>();
   /** The command whose `apply` threw and stopped a replica, if any. It never appears among the applied commands. */
   fatal: readonly unknown[] = [];
   readonly #subject: Subject;
+  readonly #simulation: Simulation;
+  readonly #realCalls: RealCalls;
   readonly #recordFault: (fault: Fault) => void;
+  readonly #files = new Map<NodeId, ReplicaFiles>();
 
-  constructor(subject: Subject, recordFault: (fault: Fault) => void) {
+  constructor(
+    subject: Subject,
+    simulation: Simulation,
+    realCalls: RealCalls,
+    recordFault: (fault: Fault) => void,
+  ) {
     this.#subject = subject;
+    this.#simulation = simulation;
+    this.#realCalls = realCalls;
     this.#recordFault = recordFault;
   }
 
   /** Creates the state machine for a replica that is starting. */
-  create(
-    name: NodeId,
-    code: Code,
-    clock: SimulatedClock,
-    random: SimulatedRandom,
-  ): StateMachine<SentCommand, unknown, unknown, unknown> {
+  create(host: Host, code: Code): StateMachine<SentCommand, unknown, unknown, unknown> {
+    const { name } = host;
+    this.#end(name);
+    const files = this.#filesOf(name);
+    const environment = this.#environmentOf(host);
+    const created = this.#subject.make(environment, code, files.surviving);
+    const caller = { isAlive: () => replica.isAlive, isPaused: () => !host.running };
+    const replica: ReplicaMachine = new ReplicaMachine(created, code, {
+      environment,
+      deliver: (call, outcome, query) => {
+        if (!isPromiseLike(outcome)) return outcome;
+        if (created.isPersistent)
+          return this.#realCalls.deliver(caller, call(), outcome, query?.mayWait) as typeof outcome;
+        if (query !== undefined && this.#subject.queriesWait === true) return outcome;
+        return this.#trackPending({ name: call(), query }, outcome) as typeof outcome;
+      },
+      onThrown: (command, error) => {
+        if (this.fatal.length > 0) return;
+        this.fatal = [command];
+        this.#recordFault({
+          kind: 'throws',
+          message: `apply(${printBriefly(command)}) threw ${String(error)}`,
+        });
+      },
+      onResumed: () => {
+        this.#subject.coverage.resumes += 1;
+      },
+      onSynced: () => {
+        if (created.directory !== null) files.onSynced(created.directory);
+      },
+    });
+    this.running.set(name, replica);
+    return replica.wrap();
+  }
+
+  /** Applies a crash or a wipe to the replica's files. */
+  observe(world: WorldObservation): void {
+    if (world.kind === 'wiped') this.#filesOf(world.replica).onWiped();
+    if (world.kind !== 'crashed') return;
+    this.#end(world.replica);
+    if (world.power) this.#filesOf(world.replica).onPowerCut();
+  }
+
+  endAll(): void {
+    for (const replica of this.running.values()) this.#release(replica);
+  }
+
+  /** @throws FaultFound or QueryWaits if a state machine in memory has a pending call. */
+  checkNothingWaits(): void {
+    for (const { name, query } of this.pendingCalls)
+      if (query === undefined || !this.#subject.acceptsWaiting(query.value)) failWaiting(name);
+  }
+
+  #end(name: NodeId): void {
+    const replica = this.running.get(name);
+    if (replica?.isAlive !== true) return;
+    if (replica.created.directory !== null) this.#filesOf(name).onProcessEnded(replica.created.directory);
+    this.#release(replica);
+  }
+
+  #release(replica: ReplicaMachine): void {
+    if (!replica.isAlive) return;
+    replica.isAlive = false;
+    if (replica.created.directory === null) return;
+    this.#realCalls.afterCalls(() =>
+      replica.endSnapshots().then(() => this.#subject.release(replica.created)),
+    );
+  }
+
+  #filesOf(name: NodeId): ReplicaFiles {
+    const files =
+      this.#files.get(name) ?? new ReplicaFiles(this.#simulation.random.stream(`files of ${name}`));
+    this.#files.set(name, files);
+    return files;
+  }
+
+  #environmentOf({ name, clock }: Host): Environment {
+    const random = this.#simulation.random.stream(`chance of ${name} at ${this.#simulation.nowUs}`);
     let latestMs = 0;
-    const environment: Environment = {
+    return {
       now: () => {
         latestMs = Math.max(latestMs + CLOCK_READ_MS, EPOCH_MS + clock.localUs / 1000);
         return latestMs;
@@ -50,85 +146,13 @@ export class ReplicaMachines {
       random: () => randomFraction(random),
       onUse: () => {},
     };
-    const machine = this.#subject.make(environment, code);
-    this.running.set(name, { machine, code });
-    const { snapshot, restore, [hooks]: given } = machine;
-    return {
-      apply: ({ command }, meta) =>
-        this.#trackPending(
-          () => `apply(${printBriefly(command)})`,
-          this.#recordFatalError(command, () =>
-            withEnvironment(environment, () => machine.apply(command, meta)),
-          ),
-        ),
-      query: (query) =>
-        this.#trackPending(
-          () => `query(${printBriefly(query)})`,
-          withEnvironment(environment, () => machine.query(copyQuery(query))),
-        ),
-      ...(snapshot === undefined
-        ? {}
-        : { snapshot: () => withEnvironment(environment, () => snapshot.call(machine)) }),
-      ...(restore === undefined
-        ? {}
-        : {
-            restore: async (...parts) =>
-              void (await withEnvironment(environment, () => restore.call(machine, ...parts))),
-          }),
-      ...(given === undefined ? {} : { [hooks]: this.#wrapHooks(given, environment) }),
-    };
-  }
-
-  #wrapHooks(given: StateMachineHooks, environment: Environment): StateMachineHooks {
-    const { versions, migrate, digest, timers, events, clusterChanged, timedSince } = given;
-    const run = <T>(name: string, call: () => T): T =>
-      this.#trackPending(() => name, withEnvironment(environment, call)) as T;
-    return {
-      ...(versions && { versions }),
-      ...(migrate && { migrate: (migration) => run('migrate()', () => migrate.call(given, migration)) }),
-      ...(timers && {
-        timers: { fire: (timer, meta) => run('timers.fire()', () => timers.fire(timer, meta)) },
-      }),
-      ...(events && { events }),
-      ...(clusterChanged && {
-        clusterChanged: (meta) => run('clusterChanged()', () => clusterChanged.call(given, meta)),
-      }),
-      ...(timedSince && { timedSince }),
-      ...(digest && { digest: () => run('digest()', () => digest.call(given)) }),
-    };
   }
 
   /**
-   * Calls `apply` and records a failure if it throws anything but `CommandRefused`, because such an error
-   * stops the replica.
+   * Tracks a promise until it settles. The simulation runs all promise callbacks of one event before it starts the
+   * next event, so a promise that is still pending by then must be waiting for real I/O or timers, which is a bug.
    */
-  #recordFatalError(command: unknown, apply: () => unknown): unknown {
-    const onError = (error: unknown): never => {
-      if (!(error instanceof CommandRefused) && this.fatal.length === 0) {
-        this.fatal = [command];
-        this.#recordFault({
-          kind: 'throws',
-          message: `apply(${printBriefly(command)}) threw ${String(error)}`,
-        });
-      }
-      throw error;
-    };
-    try {
-      const outcome = apply();
-      return isPromiseLike(outcome) ? Promise.resolve(outcome).catch(onError) : outcome;
-    } catch (error) {
-      return onError(error);
-    }
-  }
-
-  /**
-   * Tracks a promise returned by the user's `apply` or `query` until it settles. The simulation runs all
-   * promise callbacks of one event before it starts the next event, so a promise that is still pending by
-   * then must be waiting for real I/O or timers, which is a bug.
-   */
-  #trackPending(name: () => string, outcome: unknown): unknown {
-    if (!isPromiseLike(outcome)) return outcome;
-    const call = name();
+  #trackPending(call: PendingCall, outcome: PromiseLike<unknown>): unknown {
     this.pendingCalls.add(call);
     return Promise.resolve(outcome).finally(() => this.pendingCalls.delete(call));
   }

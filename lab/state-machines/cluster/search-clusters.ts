@@ -45,7 +45,12 @@ export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial
   const scenario = search.scenario ?? defaultScenario(search.replicas);
   const faults =
     search.scenario?.timeline ??
-    generateFaults(random.stream('faults'), tolerableFaults(search), scenario.durationMs);
+    generateFaults(
+      random.stream('faults'),
+      tolerableFaults(search),
+      scenario.durationMs,
+      search.subject.isPersistent,
+    );
   const timeline = [...faults, ...generateRollout(random.stream('rollout'), search.subject, scenario)];
   return { scenario: { ...scenario, timeline }, seed, steps, endsAfterMs: null };
 }

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 
 /** The simulated clock, randomness and timers that one state machine instance sees. */
 export interface Environment {
@@ -36,6 +37,11 @@ const current = new AsyncLocalStorage<Environment>();
 
 export function withEnvironment<T>(environment: Environment, call: () => T): T {
   return current.run(environment, call);
+}
+
+/** Returns a random number in [0, 1) with 53 bits of precision, like `Math.random`. */
+export function randomFraction(random: SimulatedRandom): number {
+  return (random.integer(0, 2 ** 26) * 2 ** 27 + random.integer(0, 2 ** 27)) / 2 ** 53;
 }
 
 /**

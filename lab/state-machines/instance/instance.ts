@@ -1,24 +1,38 @@
-import { setImmediate } from 'node:timers';
 import { CommandRefused } from '../../../src/common/errors.ts';
-import { hooks } from '../../../src/node/state-machine.ts';
-import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import { hooks, type RestoreMeta } from '../../../src/node/state-machine.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { textOf } from '../cluster/calls.ts';
+import { type DirectoryImage, emptyImage } from '../disk/directory-image.ts';
 import { FaultFound, fail, failWaiting } from '../fault.ts';
-import { type CapturedTimer, type Environment, withEnvironment } from './environment.ts';
-import { describeQuery, print, printBriefly } from './print.ts';
-import { type Code, type Subject, type UntypedStateMachine, versionsOf } from './subject.ts';
-import { TimedDriver } from './timed-driver.ts';
+import type { CreatedMachine } from './created-machine.ts';
+import { type CapturedTimer, type Environment, randomFraction, withEnvironment } from './environment.ts';
+import { copyQuery, describeQuery, printBriefly } from './print.ts';
+import { PENDING, QUERY_PATIENCE_MS, settled, settledWithin, settledWithoutIo } from './settle.ts';
+import { beginSnapshot, piecesOf } from './snapshot-chunks.ts';
+import { StoreDriver, type Stored } from './store-driver.ts';
+import type { Code, Subject } from './subject.ts';
+import { type Tables, TimedDriver } from './timed-driver.ts';
+import { takesQuerySignal, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
 
 /** The outcome of one command or query. */
 export interface Outcome {
-  readonly kind: 'result' | 'refusal';
+  /** `waiting`: a query has no answer until a later command. */
+  readonly kind: 'result' | 'refusal' | 'waiting';
   /** The result as canonical text, captured when it was returned. */
   readonly text: string;
   /** The actual object that the caller received. */
   readonly value: unknown;
+}
+
+/** The part of a state that Kontiki would keep in its records, and load after a restart. */
+export interface Checkpoint {
+  /** The number of commands so far. */
+  readonly count: number;
+  readonly index: number;
+  readonly version: number;
+  readonly tables: Tables;
 }
 
 /** A call that a state machine made to the clock or to a source of randomness, and its source location. */
@@ -34,16 +48,21 @@ export interface NondeterministicCall {
 export class Instance {
   readonly machine: UntypedStateMachine;
   readonly code: Code;
-  /** Settles once the new instance has migrated to its starting version. */
+  /** Settles once the new instance is open, and has migrated to its starting version. */
   readonly ready: Promise<void>;
+  /** What a persistent state machine found in its directory. */
+  stored: Stored = { kind: 'empty' };
+  /** While false, a persistent state machine commits after every command. */
+  defersCommits = false;
   #version: number;
+  readonly #created: CreatedMachine;
+  readonly #store: StoreDriver | null;
   readonly #subject: Subject;
   readonly #environment: Environment;
   readonly #timed: TimedDriver;
-  #index = 0;
+  #index: number;
   #isApplying = false;
   #isMigrating = false;
-  #isQuerying = false;
   /**
    * The first call that the state machine's `apply` made to the clock or to a source of randomness, or null.
    * Such a call can make replicas diverge.
@@ -71,12 +90,13 @@ export class Instance {
    *
    * @param number - Selects the clock and random seed. Instances with different numbers see different times
    *   and random values.
-   * @param start - The code and the version to begin with. Default: the new code at its latest version.
+   * @param start - The code and the version to begin with. Default: the new code at its latest version. With an
+   *   `image` of a directory, a persistent state machine is only opened, and `resume` continues from there.
    */
   constructor(
     subject: Subject,
     number: number,
-    start: { readonly code?: Code; readonly version?: number } = {},
+    start: { readonly code?: Code; readonly version?: number; readonly image?: DirectoryImage } = {},
   ) {
     const random = SimulatedRandom.fromSeed(number).stream('life');
     // Set the instances' clocks years apart, some in the past and some in the future. Code that compares the
@@ -89,25 +109,102 @@ export class Instance {
       onUse: (what, where) => {
         if (this.#isApplying) this.callInApply ??= { what, where };
         else if (this.#isMigrating) this.callInMigrate ??= { what, where };
-        else if (this.#isQuerying) this.hasNondeterministicQueries = true;
         else this.callInSetup ??= { what, where };
       },
+      // The I/O of a persistent state machine may need its timers.
       captureTimers: () =>
-        this.#isApplying || this.#isMigrating ? (timer) => this.timers.push(timer) : null,
+        (this.#isApplying || this.#isMigrating) && this.#store === null
+          ? (timer) => this.timers.push(timer)
+          : null,
     };
     this.#subject = subject;
     this.code = start.code ?? 'new';
-    this.machine = subject.make(this.#environment, this.code);
-    this.#timed = new TimedDriver(this.machine, ({ index, term }) => ({
+    this.#created = subject.make(this.#environment, this.code, start.image ?? emptyImage);
+    this.machine = this.#created.machine;
+    const persistence = this.machine[hooks]?.persistence;
+    this.#store = persistence === undefined ? null : new StoreDriver(persistence, this.#environment);
+    this.#index = subject.startIndex;
+    this.#timed = new TimedDriver(this.machine, !subject.hasModel, ({ index, term }) => ({
       index,
       term,
       ...this.#versionMeta[0],
     }));
     const { min, max } = versionsOf(this.machine);
     this.#version = min;
-    this.ready = this.migrateTo(start.version ?? max);
+    this.ready = this.#open(start.version ?? max, start.image !== undefined);
+    this.#created.opening = this.ready;
     // The first call reports a failure.
     this.ready.catch(() => {});
+  }
+
+  async #open(version: number, isRestart: boolean): Promise<void> {
+    if (this.#store !== null) {
+      this.stored = await this.#store.open();
+      if (isRestart) return;
+      if (this.stored.kind !== 'empty') {
+        const what =
+          'error' in this.stored ? `threw ${this.stored.error}` : 'returned a position instead of null';
+        fail('persistence', `in an empty directory, persistence.open() ${what}`);
+      }
+    }
+    await this.#migrate(version, this.#position);
+  }
+
+  get store(): StoreDriver {
+    if (this.#store === null) throw new Error('the state machine is not persistent');
+    return this.#store;
+  }
+
+  get directory(): string {
+    if (this.#created.directory === null) throw new Error('the state machine has no directory');
+    return this.#created.directory;
+  }
+
+  /** The pending timers and the latest events, as text. */
+  get timedState(): ReadonlyMap<string, string> {
+    return this.#timed.describe();
+  }
+
+  get #position(): Position {
+    return { index: this.#index, term: 1 };
+  }
+
+  checkpoint(): Checkpoint {
+    const index = this.#index;
+    return {
+      count: index - this.#subject.startIndex,
+      index,
+      version: this.#version,
+      tables: this.#timed.freeze(),
+    };
+  }
+
+  resume({ index, version, tables }: Checkpoint): void {
+    this.#index = index;
+    this.#version = version;
+    this.#timed.load(tables);
+  }
+
+  async commit(position = this.#position): Promise<void> {
+    await this.#store?.commit(position);
+  }
+
+  /** @throws FaultFound if `persistence.close()` fails. */
+  async close(): Promise<void> {
+    await this.#created.close().catch((error: unknown) => {
+      if (error instanceof FaultFound) throw error;
+      fail('persistence', `persistence.close() threw ${String(error)}`);
+    });
+  }
+
+  /** Frees the instance's files now, instead of at the end of the test case. */
+  release(): Promise<void> {
+    return this.#subject.release(this.#created);
+  }
+
+  /** Calls the user's code with this instance's clock and randomness, and waits for its outcome. */
+  #call<T>(name: string, call: () => T | PromiseLike<T>): Promise<T> {
+    return settled(withEnvironment(this.#environment, call), name, this.#store !== null);
   }
 
   /**
@@ -115,14 +212,19 @@ export class Instance {
    *
    * @throws FaultFound if `migrate` throws.
    */
-  async migrateTo(version: number, position: Position = { index: this.#index, term: 1 }): Promise<void> {
+  async migrateTo(version: number, position?: Position): Promise<void> {
+    await this.ready;
+    await this.#migrate(version, position ?? this.#position);
+  }
+
+  async #migrate(version: number, position: Position): Promise<void> {
+    if (this.#version >= version) return;
     for (; this.#version < version; this.#version += 1) {
       const migration = { from: this.#version, to: this.#version + 1, ...position };
       const call = `migrate() from version ${migration.from} to ${migration.to}`;
       this.#isMigrating = true;
       try {
-        const done = withEnvironment(this.#environment, () => this.machine[hooks]?.migrate?.(migration));
-        if (isPromiseLike(done)) await settled(done, call);
+        await this.#call(call, () => this.machine[hooks]?.migrate?.(migration));
       } catch (error) {
         if (error instanceof FaultFound) throw error;
         fail('migration', `${call} threw ${String(error)}`);
@@ -130,6 +232,7 @@ export class Instance {
         this.#isMigrating = false;
       }
     }
+    await this.commit(position);
   }
 
   /**
@@ -143,10 +246,7 @@ export class Instance {
     if (given?.digest === undefined) return null;
     let digest: unknown;
     try {
-      digest = await settled(
-        withEnvironment(this.#environment, () => given.digest?.()),
-        'digest()',
-      );
+      digest = await this.#call('digest()', () => given.digest?.());
     } catch (error) {
       if (error instanceof FaultFound) throw error;
       fail('digest', `digest() threw ${String(error)}`);
@@ -180,18 +280,21 @@ export class Instance {
     if (position === undefined) this.#timed.startIfUsed(this.#version);
     const meta = position ?? { index: this.#index + 1, term: 1 };
     this.#index = meta.index;
-    const command = this.#subject.decode(bytes);
-    const call = `apply(${printBriefly(command)})`;
+    const outcome = await this.#applyCommand(this.#subject.decode(bytes), meta);
+    const record =
+      position === undefined && outcome.kind === 'result' ? this.#timed.recordAfter(meta.index) : null;
+    if (record !== null) await this.applyTimeRecord(meta, record);
+    else if (this.#store !== null && !this.defersCommits) await this.commit(meta);
+    return outcome;
+  }
+
+  async #applyCommand(command: unknown, position: Position): Promise<Outcome> {
     this.#isApplying = true;
     try {
-      const value = await settled(
-        withEnvironment(this.#environment, () => this.#timed.apply(command, meta)),
-        call,
+      const value = await this.#call(`apply(${printBriefly(command)})`, () =>
+        this.#timed.apply(command, position),
       );
-      const outcome = { kind: 'result', text: textOf(value), value } as const;
-      const record = position === undefined ? this.#timed.recordAfter(meta.index) : null;
-      if (record !== null) await this.applyTimeRecord(meta, record);
-      return outcome;
+      return { kind: 'result', text: textOf(value), value };
     } catch (error) {
       if (!(error instanceof CommandRefused)) throw error;
       return { kind: 'refusal', text: textOf(error), value: error.details };
@@ -201,20 +304,19 @@ export class Instance {
   }
 
   /**
-   * Advances the log's time, and fires the timers that are due.
+   * Advances the log's time, and calls the hooks that are due.
    *
-   * @throws FaultFound if `fire` throws.
+   * @throws FaultFound if a hook throws.
    */
   async applyTimeRecord(position: Position, record: TimeRecord): Promise<void> {
+    await this.ready;
     this.#isApplying = true;
     try {
-      await settled(
-        withEnvironment(this.#environment, () => this.#timed.applyRecord(position, record)),
-        'timers.fire()',
-      );
+      await this.#call('timers.fire() or clusterChanged()', () => this.#timed.applyRecord(position, record));
     } finally {
       this.#isApplying = false;
     }
+    if (!this.defersCommits) await this.commit(position);
   }
 
   /**
@@ -232,163 +334,110 @@ export class Instance {
     }
   }
 
+  /** @throws FaultFound, or `QueryWaits` for the first query of the test that is not answered at once. */
   async query(query: unknown): Promise<Outcome> {
     await this.ready;
-    const call = describeQuery(query);
-    this.#isQuerying = true;
-    try {
-      const value = await settled(
-        withEnvironment(this.#environment, () => this.machine.query(copyQuery(query))),
-        call,
-      );
-      return { kind: 'result', text: textOf(value), value };
-    } catch (error) {
-      if (error instanceof FaultFound) throw error;
+    const abort = takesQuerySignal(this.machine) ? new AbortController() : undefined;
+    const answer = this.startQuery(query, abort?.signal).catch((error: unknown): Outcome => {
       const text = error instanceof CommandRefused ? textOf(error) : String(error);
       return { kind: 'refusal', text, value: null };
-    } finally {
-      this.#isQuerying = false;
-    }
+    });
+    if (this.#store !== null && abort === undefined) return settled(answer, describeQuery(query), true);
+    const outcome = await (this.#store === null
+      ? settledWithoutIo(answer)
+      : settledWithin(answer, QUERY_PATIENCE_MS));
+    if (outcome !== PENDING) return outcome;
+    abort?.abort();
+    if (this.#store === null && !this.#subject.acceptsWaiting(query)) failWaiting(describeQuery(query));
+    return { kind: 'waiting', text: 'no answer yet', value: null };
+  }
+
+  /** Calls `query` without a limit on how long it takes. */
+  async startQuery(query: unknown, signal?: AbortSignal): Promise<Outcome> {
+    const environment: Environment = {
+      ...this.#environment,
+      onUse: () => {
+        this.hasNondeterministicQueries = true;
+      },
+      // A query that waits often sets a timeout, which would outlast the test.
+      captureTimers: () => (this.#store === null ? () => {} : null),
+    };
+    const context = signal !== undefined && takesQuerySignal(this.machine) ? [{ signal }] : [];
+    const value = await withEnvironment(environment, () => this.machine.query(copyQuery(query), ...context));
+    return { kind: 'result', text: textOf(value), value };
   }
 
   /**
    * Calls the state machine's `snapshot` now, and returns a function that reads the snapshot's content later.
    */
   snapshot(): () => Promise<Buffer> {
-    const chunks = this.#takeSnapshot();
-    if (chunks === undefined) fail('snapshot-forgets', 'snapshot() returned nothing: is a `return` missing?');
-    const withTables = this.#timed.freeze();
-    if (!isPromiseLike(chunks)) return () => this.#read(chunks).then(withTables);
-    // Returning a promise from `snapshot()` is reported as a bug below. Ignore a later rejection of that
-    // promise, so that it does not become an unhandled rejection.
-    chunks.then(undefined, () => {});
-    return fail(
-      'snapshot-forgets',
-      'snapshot() returned a promise, but must return its chunks synchronously: remove `async`, or write `async *snapshot()`',
-    );
-  }
-
-  #takeSnapshot(): Iterable<Uint8Array> | AsyncIterable<Uint8Array> | undefined {
-    try {
-      return withEnvironment(this.#environment, () => this.machine.snapshot?.());
-    } catch (error) {
-      return failSnapshot(error);
-    }
-  }
-
-  async #read(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<Buffer> {
-    const read: Buffer[] = [];
-    try {
-      await withEnvironment(this.#environment, async () => {
-        for await (const chunk of chunks) read.push(bytesOf(chunk));
-      });
-    } catch (error) {
-      if (error instanceof FaultFound) throw error;
-      return failSnapshot(error);
-    }
-    return Buffer.concat(read);
+    const read = beginSnapshot(this.machine, this.#environment);
+    const tables = this.#timed.freeze();
+    return async () => {
+      const content = await (this.#store === null ? read() : settled(read(), 'snapshot()', true));
+      tablesOfSnapshots.set(content, tables);
+      return content;
+    };
   }
 
   /**
-   * Passes a snapshot's content to the state machine's `restore`, in chunks whose boundaries differ from
-   * those that `snapshot` produced, because `restore` must not rely on them. The next command is applied at
-   * `index + 1`.
+   * Passes a snapshot's content to the state machine's `restore`.
    *
+   * @param count - The number of commands that the snapshot reflects.
    * @param version - The version of the snapshot. As on a replica, `migrate` does not run.
    */
-  async restore(content: Uint8Array, index: number, onError = failRestore, version?: number): Promise<void> {
+  async restore(content: Uint8Array, count: number, onError = failRestore, version?: number): Promise<void> {
     await this.ready;
-    this.#version = version ?? this.#version;
-    const bytes = content.length <= SHORT_BYTES ? 1 : PIECE_BYTES;
-    const pieces = async function* (): AsyncGenerator<Uint8Array> {
-      for (let from = 0; from < content.length; from += bytes) {
-        yield Buffer.from(content.subarray(from, from + bytes));
-      }
-      isRead = true;
-    };
+    const index = this.#subject.startIndex + count;
+    this.resume({
+      count,
+      index,
+      version: version ?? this.#version,
+      tables: tablesOfSnapshots.get(content) ?? [],
+    });
     let isRead = false;
-    this.#timed.load(content);
-    this.#index = index;
+    const pieces = piecesOf(content, this.#store !== null, () => {
+      isRead = true;
+    });
     try {
-      const restored = withEnvironment(this.#environment, () =>
-        this.machine.restore?.(pieces(), ...this.#versionMeta),
-      );
       // Record whether the whole snapshot was read at the moment when the user's `restore` resolves. If
       // `restore` forgot to await its reading, that reading could finish before this method resumes and hide
       // the bug.
-      const done = Promise.resolve(restored).then(() => {
+      await this.#call('restore()', async () => {
+        await this.machine.restore?.(pieces, ...this.#restoreMeta(index));
         this.hasReadAll = isRead;
       });
-      await settled(done, 'restore()');
     } catch (error) {
       if (error instanceof FaultFound) throw error;
       onError(String(error));
     }
   }
-}
 
-/**
- * Copies a query, because the state machine may mutate it. A query that cannot be cloned faithfully is
- * returned as it is.
- */
-export function copyQuery(query: unknown): unknown {
-  if (typeof query !== 'object') return query;
-  try {
-    const copy: unknown = structuredClone(query);
-    return print(copy) === print(query) ? copy : query;
-  } catch {
-    return query;
+  /** Calls `restore` with chunks that throw at their end, as those of a snapshot with a wrong checksum do. */
+  async restoreCorrupt(content: Uint8Array, count: number): Promise<void> {
+    const pieces = piecesOf(content, this.#store !== null, () => {
+      throw new Error('the snapshot is corrupt');
+    });
+    const meta = this.#restoreMeta(this.#subject.startIndex + count);
+    await this.#call('restore()', async () => this.machine.restore?.(pieces, ...meta)).catch(
+      (error: unknown) => {
+        if (error instanceof FaultFound) throw error;
+      },
+    );
+  }
+
+  #restoreMeta(index: number): [] | [RestoreMeta] {
+    if (this.#store === null) return this.#versionMeta;
+    return [{ version: this.#version, ...this.#store.beforeRestore({ index, term: 1 }) }];
   }
 }
 
-function bytesOf(chunk: unknown): Buffer {
-  if (chunk instanceof Uint8Array) return Buffer.from(chunk);
-  return fail(
-    'snapshot-forgets',
-    `snapshot() returned ${printBriefly(chunk)} as a chunk, but chunks must be bytes: use Buffer.from(text)`,
-  );
-}
+/** The timers and events that belong to the content of a snapshot. */
+const tablesOfSnapshots = new WeakMap<Uint8Array, Tables>();
 
 function failRestore(error: string): never {
   fail('snapshot-forgets', `restore() cannot read what snapshot() wrote: ${error}`);
 }
 
-function failSnapshot(error: unknown): never {
-  fail('snapshot-forgets', `snapshot() threw ${String(error)}`);
-}
-
 const NEW_YEAR_2026 = 1_767_225_600_000;
 const YEARS_MS = 100_000_000_000;
-
-/**
- * The size of the chunks in which a snapshot is passed to the user's `restore`. It is odd, so that chunk
- * boundaries fall inside multi-byte numbers and characters and expose code that does not handle this.
- */
-const PIECE_BYTES = 61;
-/**
- * A snapshot up to this size is restored one byte per chunk, which exposes code that reads only one chunk or
- * decodes each chunk separately.
- */
-const SHORT_BYTES = 512;
-
-/** Returns a random number in [0, 1) with 53 bits of precision, like `Math.random`. */
-export function randomFraction(random: SimulatedRandom): number {
-  return (random.integer(0, 2 ** 26) * 2 ** 27 + random.integer(0, 2 ** 27)) / 2 ** 53;
-}
-
-const PENDING = Symbol('pending');
-
-/**
- * Awaits a promise from the user's code, and reports a bug if it does not settle promptly. Node finishes all
- * promise callbacks before the next `setImmediate`, so a promise that takes longer is waiting for real I/O or
- * timers, which makes runs unrepeatable.
- */
-async function settled<T>(value: T | PromiseLike<T>, call: string): Promise<T> {
-  if (!isPromiseLike(value)) return value;
-  const later = new Promise<typeof PENDING>((resolve) => {
-    setImmediate(() => setImmediate(() => resolve(PENDING)));
-  });
-  const outcome = await Promise.race([value, later]);
-  if (outcome === PENDING) failWaiting(call);
-  return outcome;
-}

@@ -66,3 +66,17 @@ const fullDepth = {
 export function describeQuery(query: unknown): string {
   return `query(${query === undefined ? '' : printBriefly(query)})`;
 }
+
+/**
+ * Copies a query, because the state machine may mutate it. A query that cannot be cloned faithfully is
+ * returned as it is.
+ */
+export function copyQuery(query: unknown): unknown {
+  if (typeof query !== 'object') return query;
+  try {
+    const copy: unknown = structuredClone(query);
+    return print(copy) === print(query) ? copy : query;
+  } catch {
+    return query;
+  }
+}

@@ -1,6 +1,7 @@
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { textOf } from '../cluster/calls.ts';
 import { fail } from '../fault.ts';
+import { firstChangedKey } from './external-state.ts';
 import { Instance, type Outcome } from './instance.ts';
 import { describeQuery, printBriefly } from './print.ts';
 import type { Subject } from './subject.ts';
@@ -21,7 +22,7 @@ export const describeCommand = (subject: Subject, bytes: Uint8Array | undefined)
 
 /**
  * Describes the first query for which two instances return different results, or returns null if there is
- * none.
+ * none. It also compares the other state that no field shows: timers, events and the digest of a persistent state.
  */
 export async function findQueryDifference(
   subject: Subject,
@@ -29,13 +30,16 @@ export async function findQueryDifference(
   queries: readonly unknown[],
 ): Promise<string | null> {
   for (const query of queries) {
-    const [{ text }, again] = [await one.query(query), await other.query(query)];
+    const [{ kind, text }, again] = [await one.query(query), await other.query(query)];
+    // A query of a persistent state machine may have been slow rather than waiting.
+    if (subject.isPersistent && (kind === 'waiting' || again.kind === 'waiting')) continue;
     // A query is allowed to use the clock or randomness, so different results from such a query are not a
     // bug.
     if (text === again.text || one.hasNondeterministicQueries) continue;
     if (!(await isReplicaSpecific(subject, query))) return `the result of ${describeQuery(query)}`;
   }
-  return null;
+  if (subject.isPersistent && (await haveDifferentDigests(one, other))) return 'digest()';
+  return firstChangedKey(one.timedState, other.timedState);
 }
 
 /** Returns false if either instance has no `digest()` hook. */
@@ -50,7 +54,9 @@ export async function haveDifferentDigests(one: Instance, other: Instance): Prom
  */
 export async function isReplicaSpecific(subject: Subject, query: unknown): Promise<boolean> {
   const [one, other] = [new Instance(subject, 1), new Instance(subject, 2)];
-  return (await one.query(query)).text !== (await other.query(query)).text;
+  const isSpecific = (await one.query(query)).text !== (await other.query(query)).text;
+  await Promise.all([one.release(), other.release()]);
+  return isSpecific;
 }
 
 /**
@@ -75,7 +81,7 @@ export async function firstDifference(
     const call = `apply(${describeCommand(subject, bytes)})`;
     const { text: found } = await instance.attempt(bytes);
     if (found !== expected) return `${call} returned ${expected} in one run, but ${found} in another`;
-    const broken = subject.checkInvariant(instance.machine);
+    const broken = await subject.awaitInvariant(instance.machine);
     if (broken !== null) return `${broken} after ${call}`;
   }
   return null;

@@ -1,41 +1,50 @@
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { msgpackCodec, userCodec } from '../../../src/common/codec/command-codec.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
-import {
-  type ApplyMeta,
-  hooks,
-  type RestoreMeta,
-  type StateMachineHooks,
-  type VersionRange,
-} from '../../../src/node/state-machine.ts';
+import { hooks } from '../../../src/node/state-machine.ts';
 import { validateVersioning } from '../../../src/node/versions/support.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
+import { Directories } from '../disk/directories.ts';
+import type { DirectoryImage } from '../disk/directory-image.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../options.ts';
+import type { Coverage } from '../warnings.ts';
+import { CreatedMachine } from './created-machine.ts';
 import { type Environment, withEnvironment } from './environment.ts';
 import { ExternalState } from './external-state.ts';
 import { print } from './print.ts';
-
-/** The user's state machine with its command, query and result types erased. */
-export interface UntypedStateMachine {
-  apply(command: unknown, meta: ApplyMeta): unknown;
-  query(query: unknown): unknown;
-  snapshot?(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
-  restore?(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): unknown;
-  readonly [hooks]?: StateMachineHooks;
-}
+import { settled } from './settle.ts';
+import { type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
 
 /** Which of the user's state machines an instance runs: the option `previous`, or `stateMachine`. */
 export type Code = 'previous' | 'new';
 
-export function versionsOf(machine: UntypedStateMachine): VersionRange {
-  return machine[hooks]?.versions ?? { min: 1, max: 1 };
+/** Thrown when the first query waits, so that the test can find out what it waits for, and then start again. */
+export class QueryWaits extends Error {
+  readonly query: unknown;
+  constructor(query: unknown) {
+    super('a query waits');
+    this.query = query;
+  }
 }
 
 /** The state machine under test: how to create instances of it, and which properties they must satisfy. */
 export class Subject {
   readonly codec: CommandCodec<unknown>;
   readonly hasPrevious: boolean;
+  readonly hasModel: boolean;
+  readonly coverage: Coverage = { accepted: 0, refused: 0, crashedChanges: 0, resumes: 0 };
+  /** Whether the new code has the hook `persistence`. It is known once an instance has been made. */
+  isPersistent = false;
+  /** Whether the new code calls `replicaDirectory()`. */
+  hasFiles = false;
+  /** Whether pending queries wait for later commands rather than for I/O. Null until a query is pending. */
+  queriesWait: boolean | null = null;
+  /** The index before the first command of a standalone run. A stored position cannot have the index 0. */
+  startIndex = 0;
+  readonly #directories = new Directories();
+  /** The state machines that have files. */
+  readonly #unreleased = new Set<CreatedMachine>();
   #versions: { readonly before: number; readonly after: number } | null = null;
   readonly #options: UnderFaultsOptions<AnyStateMachine>;
   /**
@@ -48,13 +57,17 @@ export class Subject {
   constructor(options: UnderFaultsOptions<AnyStateMachine>) {
     this.#options = options;
     this.hasPrevious = options.previous !== undefined;
+    this.hasModel = options.model !== undefined;
     const { codec } = options;
     this.codec = codec === undefined ? msgpackCodec() : userCodec('codec', codec as CommandCodec<unknown>);
   }
 
-  make(environment: Environment, code: Code = 'new'): UntypedStateMachine {
+  /** @param image - The content of the state machine's directory, if it asks for one. */
+  make(environment: Environment, code: Code, image: DirectoryImage): CreatedMachine {
     const option = code === 'new' ? 'stateMachine' : 'previous';
-    const machine: unknown = withEnvironment(environment, () => this.#options[option]?.());
+    const { created: machine, directory } = this.#directories.provide(image, (): unknown =>
+      withEnvironment(environment, () => this.#options[option]?.()),
+    );
     const { apply, query } = (machine ?? {}) as Partial<UntypedStateMachine>;
     if (typeof apply !== 'function' || typeof query !== 'function') {
       const found = isPromiseLike(machine) ? 'a promise' : formatValue(machine);
@@ -62,11 +75,41 @@ export class Subject {
         `${option}: expected the function to return an object with apply() and query(), found ${found}`,
       ]);
     }
+    const created = new CreatedMachine(machine as UntypedStateMachine, directory, environment);
+    if (directory !== null) this.#unreleased.add(created);
+    if (created.isPersistent) this.startIndex = 1;
+    if (code === 'new') [this.isPersistent, this.hasFiles] = [created.isPersistent, directory !== null];
     const problems = validateVersioning({ stateMachine: machine });
-    if (this.#options.model !== undefined && (machine as UntypedStateMachine)[hooks]?.timers !== undefined)
+    // The test discards and overwrites the state, so it must never open files that are kept elsewhere.
+    if (created.isPersistent && directory === null)
+      problems.push(
+        `${option}: a persistent state machine must keep its files in replicaDirectory(); call it in this function`,
+      );
+    if (this.hasModel && created.machine[hooks]?.timers !== undefined)
       problems.push('model: a model receives only commands, so it cannot follow a state machine with timers');
-    if (problems.length === 0) return machine as UntypedStateMachine;
+    if (problems.length === 0) return created;
     throw new InvalidOptions(problems.map((problem) => problem.replace(/^stateMachine/, option)));
+  }
+
+  async release(created: CreatedMachine): Promise<void> {
+    await created.release();
+    this.#unreleased.delete(created);
+  }
+
+  /** Closes every state machine that has files, and removes all directories. */
+  async releaseAll(): Promise<void> {
+    await Promise.all([...this.#unreleased].map((created) => this.release(created)));
+    this.#directories.removeAll();
+  }
+
+  /**
+   * Returns whether a query of a state machine in memory may stay pending.
+   *
+   * @throws QueryWaits if that is not known yet.
+   */
+  acceptsWaiting(query: unknown): boolean {
+    if (this.queriesWait === null) throw new QueryWaits(query);
+    return this.queriesWait;
   }
 
   /** The active version before and after the upgrade. Without previous code, it begins at the lowest version. */
@@ -125,9 +168,12 @@ export class Subject {
       );
     }
     this.#externalState = new ExternalState(one, other);
-    if (this.#options.state !== undefined) return;
-    const others = this.stateOf(other);
-    for (const [name, text] of this.stateOf(one)) if (others.get(name) !== text) this.ignoreField(name);
+    if (this.#options.state === undefined) this.ignoreChangedFields(this.stateOf(one), other);
+  }
+
+  ignoreChangedFields(before: ReadonlyMap<string, string>, machine: UntypedStateMachine): void {
+    const after = this.stateOf(machine);
+    for (const [name, text] of before) if (after.get(name) !== text) this.ignoreField(name);
   }
 
   /**
@@ -142,7 +188,10 @@ export class Subject {
     return true;
   }
 
-  /** Returns the comparable state of an instance as text, keyed by field name. */
+  /**
+   * Returns the comparable state of an instance as text, keyed by field name. The fields of a persistent state
+   * machine are handles and buffers, so they are not compared.
+   */
   stateOf(
     machine: UntypedStateMachine,
     toText: (value: unknown) => string = print,
@@ -150,6 +199,7 @@ export class Subject {
     const { state } = this.#options;
     if (state !== undefined)
       return new Map([['the result of `state`', toText(state(machine as AnyStateMachine))]]);
+    if (machine[hooks]?.persistence !== undefined) return new Map();
     const fields = Object.entries(machine).filter(
       ([name, value]) =>
         value !== undefined && typeof value !== 'function' && !this.#ignoredFields.has(`\`${name}\``),
@@ -161,17 +211,26 @@ export class Subject {
    * Evaluates the user's invariant. Returns null if it holds, or else a message that describes the violation.
    */
   checkInvariant(machine: UntypedStateMachine): string | null {
-    const { invariant } = this.#options;
-    if (invariant === undefined) return null;
-    let answer: unknown;
+    const answer = this.#evaluateInvariant(machine);
+    if (!isPromiseLike(answer)) return answer;
+    throw new TypeError('invariant: the function returned a promise, but must be synchronous');
+  }
+
+  /** Like `checkInvariant`, but the invariant of a persistent state machine may be asynchronous. */
+  async awaitInvariant(machine: UntypedStateMachine): Promise<string | null> {
+    if (machine[hooks]?.persistence === undefined) return this.checkInvariant(machine);
+    return settled(this.#evaluateInvariant(machine), 'the invariant', true);
+  }
+
+  #evaluateInvariant(machine: UntypedStateMachine): string | null | Promise<string | null> {
+    const verdict = (answer: unknown): string | null => (answer === false ? 'the invariant is broken' : null);
+    const onError = (error: unknown): string =>
+      `the invariant is broken: ${error instanceof Error ? error.message : String(error)}`;
     try {
-      answer = invariant(machine as AnyStateMachine);
+      const answer = this.#options.invariant?.(machine as AnyStateMachine);
+      return isPromiseLike(answer) ? Promise.resolve(answer).then(verdict, onError) : verdict(answer);
     } catch (error) {
-      return `the invariant is broken: ${error instanceof Error ? error.message : String(error)}`;
+      return onError(error);
     }
-    if (isPromiseLike(answer)) {
-      throw new TypeError('invariant: the function returned a promise, but must be synchronous');
-    }
-    return answer === false ? 'the invariant is broken' : null;
   }
 }

@@ -6,7 +6,7 @@ import type { Position } from '../../../src/raft/log/entry.ts';
 import { initialVersions, TIME_FORMAT } from '../../../src/storage/library-format.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
 import { fail } from '../fault.ts';
-import type { UntypedStateMachine } from './subject.ts';
+import type { UntypedStateMachine } from './untyped-machine.ts';
 
 /**
  * The time that passes after each command of a standalone run, in rotation. Timers of any length then both
@@ -14,19 +14,31 @@ import type { UntypedStateMachine } from './subject.ts';
  */
 const STEPS_MS = [0, 20, 0, 2_000, 0, 0, 200_000, 20, 0, 2_000, 3_000_000_000];
 
-/** The rows of the timer and event tables that belong to a snapshot of the state machine. */
-const savedTables = new WeakMap<Uint8Array, readonly (readonly Row[])[]>();
+/** Every so many commands of a standalone run, the cluster is restored from a backup. */
+const CLUSTER_CHANGES_EVERY = 7;
+
+/** The rows of the timer table and of the event table. */
+export type Tables = readonly (readonly Row[])[];
 
 /** Gives an instance without a cluster the `meta`, timers and events that it would have on a replica. */
 export class TimedDriver {
   readonly #machine: UntypedStateMachine;
   readonly #state: TimedState;
+  readonly #changesCluster: boolean;
 
-  /** @param metaOf - Returns the `meta` of an entry without time, timers and events. */
-  constructor(machine: UntypedStateMachine, metaOf: (position: Position) => ApplyMeta) {
+  /**
+   * @param mayChangeCluster - Whether a standalone run calls the hook `clusterChanged`.
+   * @param metaOf - Returns the `meta` of an entry without time, timers and events.
+   */
+  constructor(
+    machine: UntypedStateMachine,
+    mayChangeCluster: boolean,
+    metaOf: (position: Position) => ApplyMeta,
+  ) {
     // The first time record of a log directly follows the activation of its format.
     const isStarted = (): boolean => this.#isStarted;
     this.#machine = machine;
+    this.#changesCluster = mayChangeCluster && machine[hooks]?.clusterChanged !== undefined;
     this.#state = new TimedState(machine[hooks], {
       metaOf,
       get active() {
@@ -49,7 +61,8 @@ export class TimedDriver {
       await this.#state.applyRecord(position, record);
     } catch (error) {
       if (!(error instanceof StateMachineFailed)) throw error;
-      fail('throws', `timers.fire() threw ${String(error.cause)}`);
+      const hook = error.message.includes('clusterChanged() failed') ? 'clusterChanged()' : 'timers.fire()';
+      fail('throws', `${hook} threw ${String(error.cause)}`);
     }
   }
 
@@ -64,21 +77,38 @@ export class TimedDriver {
   /** Returns the time record that follows the command at `index` in a standalone run, if any. */
   recordAfter(index: number): TimeRecord | null {
     const elapsedMs = STEPS_MS[index % STEPS_MS.length] ?? 0;
-    return this.#isStarted && elapsedMs > 0 ? { elapsedMs, settings: null } : null;
+    if (!this.#isStarted) return null;
+    if (this.#changesCluster && index % CLUSTER_CHANGES_EVERY === 3)
+      return {
+        elapsedMs,
+        settings: { cluster: `restored at ${index}`, streams: this.#state.events.declared },
+      };
+    return elapsedMs > 0 ? { elapsedMs, settings: null } : null;
   }
 
-  /** Copies the tables now, and returns a function that attaches them to the content of a snapshot. */
-  freeze(): (content: Buffer) => Buffer {
-    const tables = [[...this.#state.timers.freeze()], [...this.#state.events.freeze()]];
-    return (content) => {
-      savedTables.set(content, tables);
-      return content;
-    };
+  /** Returns the tables as text, by the words that name them in a failure. */
+  describe(): ReadonlyMap<string, string> {
+    if (!this.#isStarted) return new Map();
+    const [timers = [], events = []] = this.freeze();
+    return new Map([
+      ['the set of pending timers', textOf(timers)],
+      ['the history of events', textOf(events)],
+    ]);
   }
 
-  load(content: Uint8Array): void {
-    const [timers, events] = savedTables.get(content) ?? [];
+  freeze(): Tables {
+    return [[...this.#state.timers.freeze()], [...this.#state.events.freeze()]];
+  }
+
+  load([timers, events]: Tables): void {
     this.#state.timers.load(new Map(timers));
     this.#state.events.load(new Map(events));
   }
+}
+
+function textOf(rows: readonly Row[]): string {
+  return rows
+    .map(([key, bytes]) => `${key} ${Buffer.from(bytes).toString('hex')}`)
+    .sort()
+    .join();
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { type Fault, FaultFound, type FaultKind } from '../fault.ts';
-import type { Subject } from '../instance/subject.ts';
+import { QueryWaits, type Subject } from '../instance/subject.ts';
 import { realNow } from '../real-clock.ts';
 import { runStandaloneTrial, type Trial } from './standalone-trial.ts';
 
@@ -35,6 +35,8 @@ export interface StandaloneLimits {
    * case.
    */
   readonly examples?: readonly Trial[];
+  /** True if the examples are known to pass. They then only keep their place in the replay paths. */
+  readonly skipsExamples?: boolean;
 }
 
 const COMMANDS_MAX = 30;
@@ -43,6 +45,8 @@ const COMMANDS_MAX = 30;
  * bug in a bounded structure, such as a list of the last 40 items, may show only once the structure is full.
  */
 const COMMANDS_MANY = 120;
+/** The maximum for a state machine with files, where a command costs a write in each of dozens of instances. */
+const COMMANDS_ON_DISK = 10;
 const SNAPSHOT_EVERY = 7;
 /**
  * The extra time allowed for removing unneeded commands from a failing sequence (`trim`), as a fraction of
@@ -74,13 +78,15 @@ export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | n
   } catch (error) {
     if (error instanceof FaultFound) return error.fault;
     throw error;
+  } finally {
+    await subject.releaseAll();
   }
 }
 
 /** Runs random command sequences on the state machine until one fails, and then shrinks that sequence. */
 export async function searchStandalone(
   { subject, commands, queries }: StandaloneSearch,
-  { seed, runsMax, timeMs, path, examples = [] }: StandaloneLimits,
+  { seed, runsMax, timeMs, path, examples = [], skipsExamples = false }: StandaloneLimits,
 ): Promise<{ readonly found: StandaloneFailure | null; readonly sequences: number }> {
   const untilMs = realNow() + timeMs * (1 + TRIM_TIME_SHARE);
   // Store the position at which to take the snapshot as a mark on the following command rather than as an
@@ -88,21 +94,34 @@ export async function searchStandalone(
   const steps = fc.record({ command: commands, snapshots: fc.nat({ max: SNAPSHOT_EVERY }) });
   const sequences = fc.record({
     // Generate short command sequences about as often as long ones.
-    steps: fc.oneof(
-      { weight: 6, arbitrary: fc.array(steps, { maxLength: 6 }) },
-      { weight: 5, arbitrary: fc.array(steps, { minLength: 1, maxLength: COMMANDS_MAX, size: 'max' }) },
-      {
-        weight: 1,
-        arbitrary: fc.array(steps, { minLength: COMMANDS_MAX, maxLength: COMMANDS_MANY, size: 'max' }),
-      },
-    ),
+    steps: subject.hasFiles
+      ? fc.array(steps, { minLength: 1, maxLength: COMMANDS_ON_DISK, size: 'max' })
+      : fc.oneof(
+          { weight: 6, arbitrary: fc.array(steps, { maxLength: 6 }) },
+          { weight: 5, arbitrary: fc.array(steps, { minLength: 1, maxLength: COMMANDS_MAX, size: 'max' }) },
+          {
+            weight: 1,
+            arbitrary: fc.array(steps, { minLength: COMMANDS_MAX, maxLength: COMMANDS_MANY, size: 'max' }),
+          },
+        ),
     queries:
       queries === null ? fc.constant<unknown[]>([]) : fc.array(queries, { minLength: 1, maxLength: 3 }),
   });
   // While shrinking, accept a smaller sequence only if it exposes the same kind of bug as the first failure.
   let kind: FaultKind | null = null;
+  let running: Promise<Fault | null> = Promise.resolve(null);
+  let waits: QueryWaits | null = null;
+  let skips = skipsExamples ? examples.length : 0;
   const property = fc.asyncProperty(sequences, async (sequence) => {
-    const fault = await faultOf(subject, trialOf(sequence));
+    // Shrinking is of no use if the test starts again.
+    if (waits !== null) return;
+    skips -= 1;
+    if (skips >= 0) return;
+    running = faultOf(subject, trialOf(sequence));
+    const fault = await running.catch((error: unknown) => {
+      if (error instanceof QueryWaits) waits = error;
+      throw error;
+    });
     if (fault === null) return;
     kind ??= fault.kind;
     if (kind === fault.kind) throw new FaultFound(fault);
@@ -115,6 +134,8 @@ export async function searchStandalone(
     examples: examples.map((trial) => [sequenceOf(trial)]),
     ...(path === undefined ? {} : { path }),
   });
+  // At its time limit, fast-check abandons the test case in progress, which may still have open files.
+  await running.catch(() => {});
   const { numRuns, errorInstance: error, counterexample, counterexamplePath, numShrinks } = details;
   if (error === null || counterexample === null) return { found: null, sequences: numRuns };
   if (!(error instanceof FaultFound)) throw error;

@@ -12,6 +12,7 @@ import {
   type Reference,
 } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
+import { CrashTrial, checkStartsEmpty } from './crash-checks.ts';
 import { scramble } from './scramble.ts';
 import { SnapshotTrial } from './snapshot-checks.ts';
 import { UpgradeTrial } from './upgrade-checks.ts';
@@ -51,6 +52,9 @@ export async function runStandaloneTrial(
   if (machine.snapshot !== undefined && machine.restore !== undefined) {
     await new SnapshotTrial(subject, reference, snapshotAfter, queries).run();
   }
+  if (subject.isPersistent)
+    await new CrashTrial(subject, reference, queries).run(Math.floor(snapshotAfter / 2));
+  else if (subject.hasFiles) await checkStartsEmpty(subject, reference, queries);
   await new UpgradeTrial(subject, encoded, snapshotAfter, queries).run();
 }
 
@@ -80,11 +84,12 @@ async function runReference(subject: Subject, commands: readonly Uint8Array[]): 
       fail('throws', `apply(${describeCommand(subject, bytes)}) threw ${String(error)}${partialHint}`);
     });
     outcomes.push(outcome);
+    subject.coverage[outcome.kind === 'result' ? 'accepted' : 'refused'] += 1;
     checkAgainstModel(bytes, outcome.text);
     const broken =
       outcomes.length === commands.length
-        ? checkInvariantIsReadOnly(subject, instance)
-        : subject.checkInvariant(instance.machine);
+        ? await checkInvariantIsReadOnly(subject, instance)
+        : await subject.awaitInvariant(instance.machine);
     if (broken === null) continue;
     const field = outcome.kind === 'refusal' ? await findPartialChange(subject, before, bytes) : null;
     if (field !== null) failPartialChange(subject, bytes, field);
@@ -97,9 +102,9 @@ async function runReference(subject: Subject, commands: readonly Uint8Array[]): 
  * Evaluates the invariant, and throws if doing so mutates the state machine. Such an invariant would make a
  * correct state machine appear buggy.
  */
-function checkInvariantIsReadOnly(subject: Subject, { machine }: Instance): string | null {
+async function checkInvariantIsReadOnly(subject: Subject, { machine }: Instance): Promise<string | null> {
   const before = subject.stateOf(machine, printInOrder);
-  const broken = subject.checkInvariant(machine);
+  const broken = await subject.awaitInvariant(machine);
   const field = firstChangedKey(before, subject.stateOf(machine, printInOrder));
   if (field === null) return broken;
   throw new TypeError(`invariant: the function changes ${field} of the state machine, but must only read it`);
@@ -169,7 +174,11 @@ async function checkDeterminism(subject: Subject, reference: Reference): Promise
   if (differs !== null) failNondeterministic(reference.instance, again, differs);
   const field = firstChangedKey(reference.state, subject.stateOf(again.machine));
   if (field !== null) failNondeterministic(reference.instance, again, describeDivergence(field));
-  if (await haveDifferentDigests(reference.instance, again)) fail('digest', describeDivergence('digest()'));
+  if (!(await haveDifferentDigests(reference.instance, again))) return;
+  // The fields of a persistent state machine do not show that its states are equal.
+  if (subject.isPersistent && (again.callInApply ?? again.callInMigrate) !== null)
+    failNondeterministic(reference.instance, again, describeDivergence('digest()'));
+  fail('digest', describeDivergence('digest()'));
 }
 
 /**

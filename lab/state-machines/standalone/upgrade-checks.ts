@@ -178,7 +178,7 @@ export class UpgradeTrial {
       const call = one.callInMigrate ?? one.callInApply;
       const use = call === null ? '' : `; it calls ${call.what}, at ${call.where}`;
       if (what !== null) fail('migration', `${when}, ${what} differs between two state machines${use}`);
-      const broken = subject.checkInvariant(one.machine);
+      const broken = await subject.awaitInvariant(one.machine);
       if (broken !== null) fail('invariant', `${broken}, ${when}`);
     };
     await check(`after ${event}`, null);

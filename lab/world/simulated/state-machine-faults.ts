@@ -69,7 +69,7 @@ export class StateMachineFaults {
         if (inner instanceof KvStateMachine) inner.beginApply(command as KvCommand);
         return wait.then(() => inner.apply(command, meta));
       },
-      query: (query) => inner.query(query),
+      query: (...given) => inner.query(...given),
       ...(inner.snapshot === undefined ? {} : { snapshot: () => inner.snapshot?.() ?? [] }),
       ...(inner.restore === undefined ? {} : { restore: (...given) => inner.restore?.(...given) }),
       ...(inner[hooks] === undefined ? {} : { [hooks]: this.#wrapHooks(inner[hooks], process) }),
@@ -82,6 +82,7 @@ export class StateMachineFaults {
       this.#beforeApply(process)?.then(call) ?? call();
     const { versions, migrate, digest, timers, events, clusterChanged, timedSince } = inner;
     return {
+      ...inner,
       ...(versions && { versions }),
       ...(migrate && { migrate: (migration) => delayed(() => migrate.call(inner, migration)) }),
       ...(timers && { timers: { fire: (timer, meta) => delayed(() => timers.fire(timer, meta)) } }),

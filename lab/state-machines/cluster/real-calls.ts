@@ -1,0 +1,96 @@
+import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import type { Simulation } from '../../world/simulated/engine/simulation.ts';
+import { PENDING, QUERY_PATIENCE_MS, settled, settledWithin } from '../instance/settle.ts';
+
+/** The process that made a call, and so receives its outcome. */
+export interface Caller {
+  readonly isAlive: () => boolean;
+  readonly isPaused: () => boolean;
+}
+
+/** The virtual time that a call takes. Other events, such as crashes, can fall within it. */
+const LATENCY = { fromUs: 50, toUs: 2_000 };
+const PAUSE_POLL_US = 10_000;
+
+/**
+ * Lets real I/O run inside a simulation without making it depend on real time. The simulation stands still from the
+ * end of the event that starts a call until the call has settled. The outcome is then delivered by an event, whose
+ * time was drawn when the call started.
+ *
+ * A call must therefore not wait for a later event. `restore` would, for its chunks, so they are read beforehand.
+ */
+export class RealCalls {
+  readonly #simulation: Simulation;
+  readonly #random: SimulatedRandom;
+  #started: Promise<unknown>[] = [];
+
+  constructor(simulation: Simulation) {
+    this.#simulation = simulation;
+    this.#random = simulation.random.stream('real calls');
+  }
+
+  /** True if the simulation must stop for `drain`. That does not depend on how fast the calls are. */
+  get isBusy(): boolean {
+    return this.#started.length > 0;
+  }
+
+  /** @throws FaultFound if a call is stuck. */
+  async drain(): Promise<void> {
+    while (this.isBusy) await Promise.all(this.#started.splice(0));
+  }
+
+  /** Runs `work` once the calls in progress have ended, and stops the simulation for it. */
+  afterCalls(work: () => Promise<unknown>): void {
+    this.#waitFor(Promise.allSettled(this.#started).then(work));
+  }
+
+  #waitFor(work: Promise<unknown>): void {
+    work.catch(() => {});
+    this.#started.push(work);
+  }
+
+  /**
+   * Returns the outcome of a call as the simulated process receives it.
+   *
+   * @param mayWait - Whether the call may be waiting for a later command. The simulation then continues without it.
+   */
+  deliver<T>(caller: Caller, name: string, outcome: T | PromiseLike<T>, mayWait = false): T | Promise<T> {
+    if (!isPromiseLike(outcome)) return outcome as T;
+    const ended = Promise.allSettled([outcome]);
+    const awaited = mayWait ? settledWithin(ended, QUERY_PATIENCE_MS) : settled(ended, name, true);
+    const delayUs = this.#random.duration(LATENCY);
+    return new Promise<T>((resolve) => {
+      let hasEnded = true;
+      const arrive = (): void => {
+        if (!caller.isAlive()) return;
+        if (caller.isPaused()) this.#simulation.schedule(PAUSE_POLL_US, 'a real call waits', arrive);
+        else resolve(outcome as PromiseLike<T>);
+      };
+      this.#simulation.schedule(delayUs, 'a real call ends', () => {
+        if (hasEnded) arrive();
+        else void ended.then(() => this.#simulation.schedule(0, 'a waiting query ends', arrive));
+      });
+      this.#waitFor(
+        awaited.then((result) => {
+          hasEnded = result !== PENDING;
+        }),
+      );
+    });
+  }
+}
+
+/** Reads all chunks, and returns an iterable that repeats them at once, and then their error, if any. */
+export async function readAhead(chunks: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
+  const read: Uint8Array[] = [];
+  const errors: unknown[] = [];
+  try {
+    for await (const chunk of chunks) read.push(Buffer.from(chunk));
+  } catch (error) {
+    errors.push(error);
+  }
+  return (async function* () {
+    yield* read;
+    if (errors.length > 0) throw errors[0];
+  })();
+}

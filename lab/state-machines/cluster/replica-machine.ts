@@ -1,0 +1,179 @@
+import { CommandRefused } from '../../../src/common/errors.ts';
+import type { Persistence } from '../../../src/node/persistence/persistence.ts';
+import { hooks, type StateMachine, type StateMachineHooks } from '../../../src/node/state-machine.ts';
+import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import type { CreatedMachine } from '../instance/created-machine.ts';
+import { type Environment, withEnvironment } from '../instance/environment.ts';
+import { copyQuery, printBriefly } from '../instance/print.ts';
+import type { Code } from '../instance/subject.ts';
+import { takesQuerySignal, type UntypedStateMachine } from '../instance/untyped-machine.ts';
+import { readAhead } from './real-calls.ts';
+import type { SentCommand } from './sent-command.ts';
+
+/** What a replica's state machine needs from the cluster run. */
+export interface Surroundings {
+  readonly environment: Environment;
+  /** Returns the outcome of a call as the replica receives it. `query` is set if the call is a query. */
+  readonly deliver: <T>(
+    name: () => string,
+    outcome: T,
+    query?: { readonly value: unknown; readonly mayWait: boolean },
+  ) => T;
+  readonly onThrown: (command: unknown, error: unknown) => void;
+  readonly onResumed: () => void;
+  readonly onSynced: () => void;
+}
+
+/** The user's state machine during one process of a replica. */
+export class ReplicaMachine {
+  readonly created: CreatedMachine;
+  readonly machine: UntypedStateMachine;
+  readonly code: Code;
+  isAlive = true;
+  readonly #around: Surroundings;
+  /** The snapshots that are being read. They may hold files open. */
+  readonly #snapshots = new Set<Iterator<Uint8Array> | AsyncIterator<Uint8Array>>();
+
+  constructor(created: CreatedMachine, code: Code, around: Surroundings) {
+    this.created = created;
+    this.machine = created.machine;
+    this.code = code;
+    this.#around = around;
+  }
+
+  /** Returns the state machine that the node gets. */
+  wrap(): StateMachine<SentCommand, unknown, unknown, unknown> {
+    const { machine } = this;
+    const { environment, deliver } = this.#around;
+    const { snapshot, restore, [hooks]: given } = machine;
+    const { isPersistent } = this.created;
+    // A query that waits often sets a timeout, which would outlast the test.
+    const forQueries: Environment = isPersistent
+      ? environment
+      : { ...environment, captureTimers: () => () => {} };
+    return {
+      apply: ({ command }, meta) =>
+        this.#call(
+          () => `apply(${printBriefly(command)})`,
+          () => this.#reportThrow(command, () => machine.apply(command, meta)),
+        ),
+      query: (query, ...context: []) =>
+        deliver(
+          () => `query(${printBriefly(query)})`,
+          withEnvironment(forQueries, () => machine.query(copyQuery(query), ...context)),
+          { value: query, mayWait: takesQuerySignal(machine) },
+        ),
+      ...(snapshot && {
+        snapshot: () => {
+          const chunks = withEnvironment(environment, () => snapshot.call(machine));
+          return isPersistent ? this.#wrapChunks(chunks) : chunks;
+        },
+      }),
+      ...(restore && {
+        restore: async (chunks, ...meta) => {
+          if (!isPersistent)
+            return void (await withEnvironment(environment, () => restore.call(machine, chunks, ...meta)));
+          const content = await readAhead(chunks);
+          await this.#call(
+            () => 'restore()',
+            () => restore.call(machine, content, ...meta),
+          );
+        },
+      }),
+      ...(given && { [hooks]: this.#wrapHooks(given) }),
+    };
+  }
+
+  /** Abandons the snapshots in progress. */
+  async endSnapshots(): Promise<void> {
+    await Promise.allSettled([...this.#snapshots].map(async (iterator) => iterator.return?.()));
+  }
+
+  /** The code of a killed process may still be running its last promise callbacks, but must not reach the files. */
+  #call<T>(name: () => string, call: () => T): T {
+    if (!this.isAlive && this.created.isPersistent) return new Promise(() => {}) as T;
+    return this.#around.deliver(name, withEnvironment(this.#around.environment, call));
+  }
+
+  #wrapHooks(given: StateMachineHooks): StateMachineHooks {
+    const { versions, migrate, digest, timers, events, clusterChanged, timedSince, persistence } = given;
+    const run = <T>(name: string, call: () => T): T => this.#call(() => name, call);
+    const flags = FLAGS.filter((name) => name in given).map((name) => [name, Reflect.get(given, name)]);
+    return {
+      ...Object.fromEntries(flags),
+      ...(versions && { versions }),
+      ...(migrate && { migrate: (migration) => run('migrate()', () => migrate.call(given, migration)) }),
+      ...(timers && {
+        timers: { fire: (timer, meta) => run('timers.fire()', () => timers.fire(timer, meta)) },
+      }),
+      ...(events && { events }),
+      ...(clusterChanged && {
+        clusterChanged: (meta) => run('clusterChanged()', () => clusterChanged.call(given, meta)),
+      }),
+      ...(timedSince && { timedSince }),
+      ...(digest && { digest: () => run('digest()', () => digest.call(given)) }),
+      ...(persistence && { persistence: this.#wrapPersistence(persistence) }),
+    } satisfies StateMachineHooks;
+  }
+
+  #wrapPersistence(given: Persistence): Persistence {
+    const run = <T>(name: string, call: () => T): T => this.#call(() => `persistence.${name}()`, call);
+    return {
+      commitEveryEntry: given.commitEveryEntry === true,
+      open: () =>
+        run('open', async () => {
+          const stored = await given.open();
+          if (stored === null) return null;
+          const records: (readonly [string, Uint8Array])[] = [];
+          for await (const [key, bytes] of stored.records) records.push([key, Buffer.from(bytes)]);
+          this.#around.onResumed();
+          return { position: stored.position, records };
+        }),
+      commit: (commit) => run('commit', () => given.commit(commit)),
+      sync: () =>
+        run('sync', async () => {
+          await given.sync();
+          if (this.isAlive) this.#around.onSynced();
+        }),
+      discard: () => run('discard', () => given.discard()),
+      close: () => run('close', () => this.created.close()),
+    };
+  }
+
+  #wrapChunks(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+    const iterator =
+      Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
+    this.#snapshots.add(iterator);
+    const step = (call: () => IteratorResult<Uint8Array> | Promise<IteratorResult<Uint8Array>>) =>
+      this.#call(
+        () => 'snapshot()',
+        async () => {
+          const result = await call();
+          if (result.done === true) this.#snapshots.delete(iterator);
+          return result;
+        },
+      );
+    return {
+      [Symbol.asyncIterator]: () => ({
+        next: () => step(() => iterator.next()),
+        return: () => step(() => iterator.return?.() ?? { done: true, value: undefined }),
+      }),
+    };
+  }
+
+  /** Calls `apply`, and reports any error but `CommandRefused`, because such an error stops the replica. */
+  #reportThrow(command: unknown, apply: () => unknown): unknown {
+    const onError = (error: unknown): never => {
+      if (!(error instanceof CommandRefused)) this.#around.onThrown(command, error);
+      throw error;
+    };
+    try {
+      const outcome = apply();
+      return isPromiseLike(outcome) ? Promise.resolve(outcome).catch(onError) : outcome;
+    } catch (error) {
+      return onError(error);
+    }
+  }
+}
+
+const FLAGS = ['querySignal', 'digestIsConcurrent'];

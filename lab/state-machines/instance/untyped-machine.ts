@@ -1,0 +1,24 @@
+import {
+  type ApplyMeta,
+  hooks,
+  type RestoreMeta,
+  type StateMachineHooks,
+  type VersionRange,
+} from '../../../src/node/state-machine.ts';
+
+/** The user's state machine with its command, query and result types erased. */
+export interface UntypedStateMachine {
+  apply(command: unknown, meta: ApplyMeta): unknown;
+  query(query: unknown, context?: { readonly signal: AbortSignal }): unknown;
+  snapshot?(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  restore?(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): unknown;
+  readonly [hooks]?: StateMachineHooks;
+}
+
+export function versionsOf(machine: UntypedStateMachine): VersionRange {
+  return machine[hooks]?.versions ?? { min: 1, max: 1 };
+}
+
+export function takesQuerySignal(machine: UntypedStateMachine): boolean {
+  return Reflect.get(machine[hooks] ?? {}, 'querySignal') === true;
+}

@@ -1,0 +1,53 @@
+import type { UnderFaultsReport } from './options.ts';
+
+/** What a test that passed has exercised, beyond the figures of its report. */
+export interface Coverage {
+  /** The commands that the state machine accepted and refused, with and without a cluster. */
+  accepted: number;
+  refused: number;
+  /** The crashes without a cluster that interrupted a visible change of the state. */
+  crashedChanges: number;
+  /** The restarts in clusters after which a replica continued from its stored state. */
+  resumes: number;
+}
+
+/** What the options asked for. */
+export interface Intent {
+  readonly clusters: boolean;
+  readonly faults: boolean;
+  /** Whether the state machine is persistent, and its replicas are to crash. */
+  readonly resumes: boolean;
+  readonly isPersistent: boolean;
+}
+
+const SEQUENCES_MIN = 3;
+const COMMANDS_MIN = 30;
+
+/** Returns the reasons why a test that passed has shown little. */
+export function warningsOf(
+  { sequences, commands, faults }: Omit<UnderFaultsReport, 'seed' | 'warnings'>,
+  { accepted, refused, crashedChanges, resumes }: Coverage,
+  intent: Intent,
+): string[] {
+  const reasons: readonly (readonly [boolean, string])[] = [
+    [accepted === 0 && refused > 0, 'every command was refused: make `commands` generate some that succeed'],
+    [
+      sequences < SEQUENCES_MIN,
+      `fewer than ${SEQUENCES_MIN} command sequences ran without a cluster: raise \`timeMs\``,
+    ],
+    [
+      intent.clusters && commands < COMMANDS_MIN,
+      `the clusters committed fewer than ${COMMANDS_MIN} commands: raise \`timeMs\` or \`runs\``,
+    ],
+    [intent.clusters && intent.faults && faults === 0, 'no fault was injected: raise `timeMs`'],
+    [
+      intent.clusters && intent.resumes && resumes === 0,
+      'no replica restarted from its stored state: raise `timeMs` or `runs`',
+    ],
+    [
+      intent.isPersistent && crashedChanges === 0,
+      'no command made a visible change to the stored state: pass `queries` that read it, or add a digest() hook',
+    ],
+  ];
+  return reasons.filter(([holds]) => holds).map(([, warning]) => warning);
+}

@@ -1,0 +1,118 @@
+import { readFile } from 'node:fs/promises';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { type AnyStateMachine, underFaults } from '../../../lab/index.ts';
+import { CommandRefused, hooks, type StateMachineHooks, type TimedMeta } from '../../../src/index.ts';
+import { FileCounters } from './file-counters.ts';
+
+// With no time, only the first test case runs, and nothing is shrunk.
+const run = (stateMachine: () => AnyStateMachine, more: object = {}) =>
+  underFaults({ stateMachine, commands: fc.constant('a'), seed: 1, runs: 0, timeMs: 1, ...more } as never);
+
+class Revisions {
+  revision = 0;
+  waiters: (() => void)[] = [];
+
+  apply(): number {
+    this.revision += 1;
+    for (const wake of this.waiters.splice(0)) wake();
+    return this.revision;
+  }
+
+  async query(ahead: number): Promise<unknown> {
+    const from = this.revision;
+    while (this.revision < from + ahead) await new Promise<void>((wake) => this.waiters.push(wake));
+    return [from, this.revision];
+  }
+}
+
+describe('underFaults with queries that wait', () => {
+  const queries = fc.constantFrom(0, 1, 3, 1_000_000);
+
+  it('accepts queries that later commands answer, and ignores the field that holds them', async () => {
+    await expect(run(() => new Revisions(), { queries })).resolves.toMatchObject({ sequences: 1 });
+  });
+
+  it('keeps sending commands while queries wait in a cluster', async () => {
+    const { commands } = await run(() => new Revisions(), { queries, replay: 'cluster:1:1000', faults: [] });
+    expect(commands).toBeGreaterThan(40);
+  });
+
+  it('still reports a query that waits for I/O', async () => {
+    class ReadsFile extends Revisions {
+      override async query(): Promise<unknown> {
+        for (let reads = 0; reads < 5; reads += 1) await readFile('package.json');
+        return 0;
+      }
+    }
+    await expect(run(() => new ReadsFile())).rejects.toMatchObject({ kind: 'waits' });
+  });
+
+  it('aborts the signal of a query that it abandons', async () => {
+    const signals: AbortSignal[] = [];
+    class Signalled extends Revisions {
+      readonly [hooks] = { querySignal: true };
+      override query(_: number, context?: { signal: AbortSignal }): Promise<unknown> {
+        if (context !== undefined) signals.push(context.signal);
+        return new Promise(() => {});
+      }
+    }
+    await run(() => new Signalled() as never, { queries });
+    expect(new Set(signals.map(({ aborted }) => aborted))).toEqual(new Set([true]));
+  });
+});
+
+describe('underFaults compares timers and events', () => {
+  const timed =
+    (apply: (meta: TimedMeta) => unknown, more: StateMachineHooks = {}) =>
+    () => ({
+      apply: (_: unknown, meta: TimedMeta) => void apply(meta),
+      query: () => null,
+      [hooks]: { events: { log: {} }, timers: { fire() {} }, ...more },
+    });
+
+  it.each([
+    [timed(({ emit }) => emit('log', Date.now())), 'time-or-chance', /the history of events differs/],
+    [
+      timed(({ timers }) => timers.set('t', 1e12 * Math.random())),
+      'time-or-chance',
+      /the set of pending timers differs/,
+    ],
+    [
+      timed(() => {}, { clusterChanged: ({ emit }) => void emit('other', 1) }),
+      'throws',
+      /clusterChanged\(\) threw/,
+    ],
+  ])('and reports mistake %#', async (create, kind, message) => {
+    await expect(run(create)).rejects.toMatchObject({ kind, message: expect.stringMatching(message) });
+  });
+});
+
+describe('underFaults says that it tested little', () => {
+  it('if every command is refused, in the report and as a process warning', async () => {
+    const refuses = () => ({
+      apply(): never {
+        throw new CommandRefused('no');
+      },
+      query: () => null,
+    });
+    const emitted: string[] = [];
+    const listener = ({ message }: Error): void => void emitted.push(message);
+    process.on('warning', listener);
+    const { warnings } = await run(refuses);
+    await new Promise((resolve) => process.nextTick(resolve));
+    process.off('warning', listener);
+    expect(warnings).toContainEqual(expect.stringMatching(/every command was refused/));
+    expect(emitted).toContainEqual(expect.stringMatching(/tested little: every command was refused/));
+  });
+
+  it('if nothing shows the stored state', async () => {
+    class Opaque extends FileCounters {
+      override query(): null {
+        return null;
+      }
+    }
+    const { warnings } = await run(() => new Opaque());
+    expect(warnings).toContainEqual(expect.stringMatching(/no command made a visible change/));
+  });
+});

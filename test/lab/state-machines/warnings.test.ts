@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { warningsOf } from '../../../lab/state-machines/warnings.ts';
+
+const figures = {
+  sequences: 3,
+  clusters: 1,
+  commands: 30,
+  faults: 1,
+  accepted: 1,
+  refused: 9,
+  crashedChanges: 1,
+  resumes: 1,
+};
+const everything = { clusters: true, faults: true, resumes: true, isPersistent: true };
+
+it.each([
+  [{ sequences: 2 }, /command sequences/, null],
+  [{ commands: 29 }, /fewer than 30 commands/, { clusters: false }],
+  [{ faults: 0 }, /no fault/, { faults: false }],
+  [{ resumes: 0 }, /no replica restarted/, { resumes: false }],
+  [{ crashedChanges: 0 }, /visible change/, { isPersistent: false }],
+])('a test with %o gets a warning, unless the options ask for no more', (lacking, warning, excuse) => {
+  const tried = { ...figures, ...lacking };
+  expect(warningsOf(figures, figures, everything)).toEqual([]);
+  expect(warningsOf(tried, tried, everything)).toEqual([expect.stringMatching(warning)]);
+  if (excuse !== null) expect(warningsOf(tried, tried, { ...everything, ...excuse })).toEqual([]);
+});
