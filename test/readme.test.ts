@@ -12,6 +12,7 @@ it.each([
   ['docs/change-your-state-machine.md', 1],
   ['docs/clients.md', 3],
   ['docs/consistency.md', 1],
+  ['docs/coordination.md', 1],
   ['docs/groups.md', 1],
   ['docs/operations.md', 1],
   ['docs/metrics.md', 2],

@@ -4,7 +4,7 @@ import {
   type SnapshotPolicy,
   type StateMachine,
   type StateMachineHooks,
-  snapshotPolicy,
+  scalingSnapshotPolicy,
   type TimedMeta,
 } from '../../index.ts';
 import { checkOptions } from '../arguments.ts';
@@ -41,7 +41,7 @@ export function coordination(options?: CoordinationOptions): {
   readonly stateMachine: CoordinationMachine;
   readonly snapshots: SnapshotPolicy;
 } {
-  return { stateMachine: new CoordinationMachine(options), snapshots: snapshotPolicy() };
+  return { stateMachine: new CoordinationMachine(options), snapshots: scalingSnapshotPolicy() };
 }
 
 /**

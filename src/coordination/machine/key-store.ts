@@ -33,6 +33,8 @@ interface Change {
   readonly key: string;
   readonly before: Row | undefined;
   readonly after: Row | undefined;
+  /** The size of both rows. */
+  readonly bytes: number;
 }
 
 export const sizeOfRow = (row: Row | undefined): number =>
@@ -113,15 +115,13 @@ export class KeyStore {
     const before = this.get(key);
     const revision = this.revision + 1;
     const after: Row = [key, value, before?.[2] ?? revision, revision, (before?.[4] ?? 0) + 1, lease];
-    this.#replace(key, before, after);
-    this.#uncommitted.push({ key, before, after });
+    this.#uncommitted.push({ key, before, after, bytes: this.#replace(key, before, after) });
     return before;
   }
 
   delete(key: string): void {
     const before = this.get(key);
-    this.#replace(key, before, undefined);
-    this.#uncommitted.push({ key, before, after: undefined });
+    this.#uncommitted.push({ key, before, after: undefined, bytes: this.#replace(key, before, undefined) });
   }
 
   /** Makes one revision and one event of the uncommitted writes, if there are any. */
@@ -176,13 +176,18 @@ export class KeyStore {
     return tree;
   }
 
-  #replace(key: string, before: Row | undefined, after: Row | undefined): void {
+  /** Returns the size of both rows. */
+  #replace(key: string, before: Row | undefined, after: Row | undefined): number {
     if (after === undefined) this.#tree.delete(sortKey(key));
     else this.#tree.set(sortKey(key), after);
-    this.bytes += sizeOfRow(after) - sizeOfRow(before);
+    const [bytesBefore, bytesAfter] = [sizeOfRow(before), sizeOfRow(after)];
+    this.bytes += bytesAfter - bytesBefore;
     this.hash = (this.hash + (after ? hashRow(after) : 0) - (before ? hashRow(before) : 0)) | 0;
-    const oldLease = before?.[5] ?? 0;
-    const newLease = after?.[5] ?? 0;
+    this.#reattach(key, before?.[5] ?? 0, after?.[5] ?? 0);
+    return bytesBefore + bytesAfter;
+  }
+
+  #reattach(key: string, oldLease: number, newLease: number): void {
     if (oldLease === newLease) return;
     const oldKeys = this.#keysByLease.get(oldLease);
     if (oldKeys?.delete(key) && oldKeys.size === 0) this.#keysByLease.delete(oldLease);
@@ -191,8 +196,5 @@ export class KeyStore {
   }
 }
 
-function undoBytesOf(changes: readonly Change[]): number {
-  let bytes = 0;
-  for (const { key, before, after } of changes) bytes += key.length + sizeOfRow(before) + sizeOfRow(after);
-  return bytes;
-}
+const undoBytesOf = (changes: readonly Change[]): number =>
+  changes.reduce((sum, { bytes }) => sum + bytes, 0);

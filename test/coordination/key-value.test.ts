@@ -1,0 +1,196 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { Coordinator, coordination } from '../../src/coordination/index.ts';
+import { adoptGroup } from '../../src/host/adopt-group.ts';
+import { Compacted, ForeignCursor, InvalidOptions } from '../../src/index.ts';
+import { restoreBackup } from '../../src/storage/index.ts';
+import { Cluster, collect } from './cluster.ts';
+
+it.each(['client', 'n1'])('the store works from %s', async (name) => {
+  const cluster = await Cluster.ready(['n1']);
+  const { kv } = cluster.user(name).coordinator;
+  const play = async (): Promise<void> => {
+    const value = { at: new Date(5), list: [1, null] };
+    expect(await kv.put('a', value, { ifRevision: 0 })).toEqual({ revision: 2, previous: null });
+    const entry = { key: 'a', value, createRevision: 2, modRevision: 2, version: 1, lease: null };
+    expect(await kv.get('a')).toEqual(entry);
+    await expect(kv.put('a', 1, { ifRevision: 0 })).rejects.toMatchObject({ reason: 'condition-failed' });
+    await expect(kv.put('a', 1, { lease: 9 })).rejects.toMatchObject({ reason: 'lease-not-found' });
+    const result = await kv.transaction({
+      compare: [
+        { key: 'a', value },
+        { key: 'a', lease: null },
+        { key: 'b/1', version: 1, operator: '<' },
+      ],
+      success: [
+        { put: 'b/1', value: 1 },
+        { put: 'b/2', value: 2 },
+        { put: 'b0', value: 3 },
+        { get: {}, limit: 1 },
+      ],
+    });
+    expect([result.revision, result.succeeded, result.results[3]]).toEqual([
+      3,
+      true,
+      { count: 4, entries: [entry] },
+    ]);
+    const first = await kv.range({ prefix: 'b/', limit: 1 });
+    expect(await kv.delete({ prefix: 'b/' })).toEqual({ revision: 4, deleted: 2, previous: [] });
+    const second = await kv.range(first.next ?? {});
+    expect([first.count, second.entries.map(({ key }) => key), second.next]).toEqual([2, ['b/2'], null]);
+    expect((await kv.get('b/1', { revision: 3 }))?.value).toBe(1);
+    await expect(kv.get('a', { revision: 5 })).rejects.toMatchObject({ reason: 'future-revision' });
+    expect(await kv.put('a', 0, { previous: true })).toEqual({ revision: 5, previous: entry });
+  };
+  await cluster.settle(play());
+});
+
+it('mistakes that would widen or weaken a write are refused before anything is proposed', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  const { coordinator, proposed } = cluster.user('n1');
+  const { kv } = coordinator;
+  const calls = [
+    kv.put('a', 1, { ifRevison: 1 } as never),
+    kv.put('\ud800', 1),
+    kv.delete({ prefix: undefined }),
+    kv.delete({ prefx: 'a' } as never),
+    kv.delete({ key: 'a', prefix: 'a' }),
+    kv.delete({ prefix: 'a' }, { ifRevision: 1 }),
+    kv.transaction({ if: [] } as never),
+    kv.transaction({ compare: [{ key: 'a' } as never] }),
+    coordinator.locks.request('a', { mode: 'read' } as never, () => {}),
+  ];
+  await Promise.all(calls.map((call) => expect(call).rejects.toThrow(InvalidOptions)));
+  expect(proposed).toEqual([]);
+  expect(() => new Coordinator(cluster.leader, { ttlMs: 10 })).toThrow(InvalidOptions);
+  expect(() => coordination({ historyRevisions: 0 })).toThrow(InvalidOptions);
+});
+
+describe('a watch', () => {
+  it('equals the log, deletions included, while each replica in turn is killed and restored', async () => {
+    const cluster = await Cluster.ready();
+    const { kv } = cluster.user('writer').coordinator;
+    const watch = cluster.user('watcher').coordinator.kv.watch({ prefix: 'in/' });
+    await cluster.settle(watch.ready());
+    const seen = collect(watch);
+    const expected = [];
+    for (const id of cluster.ids) {
+      await cluster.settle(cluster.nodes.get(id)?.snapshot() as Promise<unknown>);
+      cluster.kill(id);
+      await cluster.settle(kv.put('out', id));
+      const success = ['in/a', 'out', 'in/b'].map((key) => ({ put: key, value: id }));
+      const { revision } = await cluster.settle(kv.transaction({ success }));
+      await cluster.settle(kv.delete({ prefix: 'in/' }));
+      for (const [type, at] of [
+        ['put', revision],
+        ['delete', revision + 1],
+      ] as const)
+        expected.push({ type, revision: at, key: 'in/a' }, { type, revision: at, key: 'in/b' });
+      await cluster.start(id);
+      await cluster.until(() => seen.items.length >= expected.length);
+    }
+    expect(seen.items).toMatchObject(expected);
+    expect(await cluster.settle(cluster.leader.checkConsistency())).toMatchObject({ verdict: 'agreed' });
+  });
+
+  it('starts at a past or a future revision, and fails below the history', async () => {
+    const cluster = await Cluster.ready(['n1'], { historyRevisions: 3 });
+    const { kv } = cluster.user('client').coordinator;
+    const future = collect(kv.watch({ fromRevision: 5 }));
+    for (let value = 2; value <= 6; value += 1) await cluster.settle(kv.put('key', value));
+    const past = collect(kv.watch({ key: 'key', fromRevision: 4 }));
+    expect(await cluster.settle(collect(kv.watch({ fromRevision: 3 })).ended)).toBeInstanceOf(Compacted);
+    await expect(cluster.settle(kv.get('key', { revision: 2 }))).rejects.toThrow(Compacted);
+    await cluster.advance(100);
+    expect([future, past].map(({ items }) => items.map(({ revision }) => revision))).toEqual([
+      [5, 6],
+      [4, 5, 6],
+    ]);
+  });
+
+  it('with `initial` continues its listing exactly, while writes go on', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const { kv } = cluster.user('n1').coordinator;
+    const write = async (): Promise<void> => {
+      for (let value = 2; value <= 40; value += 1) await kv.put('key', value);
+    };
+    const writing = write();
+    await cluster.settle(kv.put('other', 0));
+    const seen = collect(cluster.user('client').coordinator.kv.watch({ key: 'key', initial: true }));
+    await cluster.settle(writing);
+    await cluster.advance(100);
+    const values = seen.items.map((change) => change.type === 'put' && change.value);
+    expect(values.length).toBeGreaterThan(1);
+    expect(values).toEqual(values.map((_, at) => 41 - values.length + at));
+  });
+
+  it('counts towards watchersMax until it is closed, aborted or left, and an unread one delays nothing', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const { coordinator } = cluster.user('client', { watchersMax: 3 });
+    const { kv } = coordinator;
+    const controller = new AbortController();
+    const [closed, aborted, left] = [kv.watch(), kv.watch({ signal: controller.signal }), kv.watch()];
+    expect(() => kv.watch()).toThrow('watchersMax');
+    await cluster.settle(left.ready());
+    for (let at = 0; at < 8; at += 1) await cluster.settle(kv.put('key', 'x'.repeat(100_000)));
+    const iterator = left[Symbol.asyncIterator]();
+    await cluster.settle(iterator.next());
+    await iterator.return();
+    closed.close();
+    controller.abort('enough');
+    const last = [kv.watch(), kv.watch(), kv.watch()].map(collect);
+    await cluster.settle(coordinator.close());
+    const ends = [collect(closed), collect(aborted), ...last].map(({ ended }) => ended);
+    expect(await cluster.settle(Promise.all(ends))).toEqual([null, 'enough', null, null, null]);
+  });
+});
+
+it('a restore voids leases, never reuses a revision or a token, and fails the watches of the former cluster', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  const user = cluster.user('client', { ttlMs: 30_000 });
+  const { kv, locks } = user.coordinator;
+  const holding = await cluster.hold(user);
+  await cluster.settle(kv.put('leased', 1, { lease: holding.lock?.lease }));
+  const backup = collect(cluster.leader.backup());
+  await cluster.settle(backup.ended);
+  const { revision } = await cluster.settle(kv.put('undone', 1));
+  const running = collect(kv.watch());
+  await cluster.advance(100);
+
+  cluster.kill('n1');
+  const machine = cluster.machine('n1');
+  const content = machine.disk.copy();
+  machine.disk.replace({ ...content, files: [...content.files, ['/backup', Buffer.concat(backup.items)]] });
+  const platform = machine.platform();
+  await cluster.settle(
+    restoreBackup({ backup: '/backup', out: '/new', members: [{ id: 'n1', address: 'n1' }], platform }),
+  );
+  await cluster.settle(adoptGroup({ made: '/new/n1', into: '/data', replace: true, platform }));
+  machine.kill();
+  await cluster.start('n1');
+
+  const resumed = collect(
+    cluster.user('n1').coordinator.kv.watch({ key: 'undone', fromRevision: revision + 1 }),
+  );
+  expect(await cluster.settle(resumed.ended)).toBeInstanceOf(Compacted);
+  expect(await cluster.settle(running.ended)).toBeInstanceOf(ForeignCursor);
+  expect(await cluster.settle(kv.list())).toEqual({ entries: [], revision: 1e12 + 3 });
+  await cluster.until(() => holding.abortedAt !== undefined);
+  expect(await cluster.settle(locks.request('job', ({ token }) => token))).toBe(1e12 + 2);
+});
+
+it('docs/coordination.md names every option, setting and reason', () => {
+  const read = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
+  const files = readdirSync(new URL('../../src/coordination', import.meta.url), {
+    recursive: true,
+    encoding: 'utf8',
+  });
+  const source = files.filter((file) => file.endsWith('.ts')).map((file) => read(`src/coordination/${file}`));
+  const declarations =
+    source.join('').match(/^export interface \w*(?:Options|Settings)\b[\s\S]*?^\}/gm) ?? [];
+  const options = declarations.join('').match(/(?<=^ {2}readonly )\w+/gm) ?? [];
+  const reasons = read('src/coordination/errors.ts').match(/(?<=(?:\||reason:) ')[a-z-]+/g) ?? [];
+  const page = read('docs/coordination.md');
+  expect(Math.min(options.length, reasons.length)).toBeGreaterThan(15);
+  expect([...options, ...reasons].filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
+});
