@@ -15,6 +15,8 @@ import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 
 const BODY_BYTES_MAX = 1024 * 1024;
+// Parameters are passed as arguments, and too many of those would overflow the stack in `apply`.
+const PARAMETERS_MAX = 5_000;
 
 // `node:sqlite` needs Node 22.13 or later. On Node 20, install better-sqlite3 and set SQLITE=better-sqlite3.
 const driver = createRequire(import.meta.url)(process.env.SQLITE ?? 'node:sqlite');
@@ -61,7 +63,8 @@ class BadRequest extends Error {
   }
 }
 
-const isStatement = (value) => Array.isArray(value) && typeof value[0] === 'string';
+const isStatement = (value) =>
+  Array.isArray(value) && typeof value[0] === 'string' && value.length <= 1 + PARAMETERS_MAX;
 
 async function answer(request) {
   const [path, search] = request.url.split('?');

@@ -57,7 +57,8 @@ const iterated = new Set<DriverStatement>();
 function* rowsOf(reader: DriverConnection): Generator<DriverRow> {
   const objects = prepare(
     reader,
-    `SELECT type, name, hex(sql) AS sql FROM sqlite_schema WHERE tbl_name NOT GLOB 'kontiki_*' ORDER BY type, name`,
+    `SELECT type, name, hex(sql) AS sql FROM sqlite_schema
+     WHERE name NOT IN ('kontiki_position', 'kontiki_records') ORDER BY type, name`,
   ).all();
   for (const { type, name = null, sql = null } of objects) {
     yield { sql };
@@ -74,7 +75,9 @@ function* rowsOf(reader: DriverConnection): Generator<DriverRow> {
 
 /** Returns a statement that reads a table in its stored order, which needs no sorting. */
 function selectAll(reader: DriverConnection, table: string): string {
-  const names = prepare(reader, 'SELECT name FROM pragma_table_info(?) ORDER BY cid').all(table);
+  const names = prepare(reader, 'SELECT name FROM pragma_table_xinfo(?) WHERE NOT hidden ORDER BY cid').all(
+    table,
+  );
   const columns = names.map(({ name }) => `own.${quoteName(name)}`);
   const hasRowid = prepare(reader, 'SELECT wr FROM pragma_table_list(?)').get(table)?.wr === 0n;
   const order = hasRowid

@@ -61,13 +61,13 @@ export class OpenState {
   get commands(): SqlRunner {
     if (!this.#isInCommand)
       throw new Error('the connection of a command was used after the command had returned');
-    this.#assertSound();
+    this.assertSound();
     return this.#commands;
   }
 
   /** Queries have a connection of their own, which cannot write and has all of SQLite's functions. */
   get queries(): SqlRunner {
-    this.#assertSound();
+    this.assertSound();
     if (this.#queries === null) {
       const reader = this.database.openReader();
       const failed = (error: unknown): void => this.onReadError(error);
@@ -124,7 +124,7 @@ export class OpenState {
 
   /** Returns the database for a snapshot or digest, which must not spread a state that is known to be unsound. */
   committed(): WalDatabase {
-    this.#assertSound();
+    this.assertSound();
     if (this.#isInTransaction) throw new Error('the SQLite database has changes that are not committed');
     return this.database;
   }
@@ -132,6 +132,11 @@ export class OpenState {
   /** A read that finds damage stops the replica at its next commit. Other errors concern only that read. */
   onReadError(error: unknown): void {
     if (classifyError(error) === 'damage') this.#fail(error);
+  }
+
+  /** Throws the fatal error, if there was one. */
+  assertSound(): void {
+    if (this.#failure !== null) throw this.#failure.error;
   }
 
   #begin(): void {
@@ -163,7 +168,7 @@ export class OpenState {
 
   /** Runs the adapter's own statements, all of whose errors are fatal. */
   #own<T>(body: () => T): T {
-    this.#assertSound();
+    this.assertSound();
     try {
       return body();
     } catch (error) {
@@ -175,9 +180,5 @@ export class OpenState {
   #fail(error: unknown): void {
     if (classifyError(error) === 'damage') this.#onDamage(error);
     this.#failure ??= { error };
-  }
-
-  #assertSound(): void {
-    if (this.#failure !== null) throw this.#failure.error;
   }
 }

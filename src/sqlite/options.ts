@@ -1,5 +1,5 @@
 import { InvalidOptions } from '../common/errors.ts';
-import type { ApplyMeta, StateMachineHooks, TimedMeta } from '../node/state-machine.ts';
+import type { ApplyMeta, QueryContext, StateMachineHooks, TimedMeta } from '../node/state-machine.ts';
 import type { Timer } from '../node/time/timed-hooks.ts';
 import { formatValue, isOptions, unknownOptions } from '../raft/option-validation.ts';
 import type { SqlConnection } from './connection.ts';
@@ -9,7 +9,7 @@ import type { Connect } from './driver.ts';
 export type SqlMigration = string | ((db: SqlConnection) => void);
 
 export interface SqliteOptions<Command, Result, Query, Answer>
-  extends Pick<StateMachineHooks, 'events' | 'timedSince'> {
+  extends Pick<StateMachineHooks, 'events' | 'timedSince' | 'querySignal'> {
   /** The directory for the database's files. Every replica needs its own, apart from that of its storage. */
   readonly directory: string;
   /**
@@ -29,8 +29,12 @@ export interface SqliteOptions<Command, Result, Query, Answer>
    * `db` does for a violated constraint, its changes are undone. Any other error stops the replica.
    */
   apply(db: SqlConnection, command: Command, meta: ApplyMeta): Result;
-  /** Answers a query on a connection that cannot write. */
-  query(db: SqlConnection, query: Query): Answer | Promise<Answer>;
+  /**
+   * Answers a query on a connection that cannot write. After an `await`, it sees later commands.
+   *
+   * @param context - Present only with the option `querySignal`.
+   */
+  query(db: SqlConnection, query: Query, context?: QueryContext): Answer | Promise<Answer>;
   /** The hook `timers`, with the connection as the first argument. `fire` must be synchronous. */
   readonly timers?: { fire(db: SqlConnection, timer: Timer, meta: TimedMeta): void };
   /** The hook `clusterChanged`, with the connection as the first argument. It must be synchronous. */
@@ -48,6 +52,7 @@ const OPTIONS = [
   'events',
   'clusterChanged',
   'timedSince',
+  'querySignal',
 ];
 
 /** @throws InvalidOptions that lists every problem. */

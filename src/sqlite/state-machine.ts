@@ -4,6 +4,7 @@ import type { StoredState } from '../node/persistence/persistence.ts';
 import {
   type ApplyMeta,
   hooks,
+  type QueryContext,
   type RestoreMeta,
   type StateMachine,
   type StateMachineHooks,
@@ -53,6 +54,8 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
   #sqliteVersion: string | null = null;
   /** Settles when the latest operation that opens, syncs or closes the database has ended. */
   #turn: Promise<unknown> = Promise.resolve();
+  /** Resolves when all digests that have begun have ended. */
+  #digests: Promise<void> = Promise.resolve();
   #isClosed = false;
 
   constructor(options: SqliteOptions<Command, Result, Query, Answer>) {
@@ -63,8 +66,13 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
     this[hooks] = {
       versions: { min: options.versionMin ?? 1, max: this.#migrations.length },
       migrate: ({ to }) => this.#migrateTo(to),
-      digest: () => this.#digest(),
+      digest: () => {
+        const digest = this.#digest();
+        this.#digests = Promise.allSettled([this.#digests, digest]).then(() => {});
+        return digest;
+      },
       digestIsConcurrent: true,
+      querySignal: options.querySignal === true,
       persistence: {
         open: () => this.#inTurn(() => this.#open()),
         commit: (commit) => this.#state.commit(commit),
@@ -91,12 +99,15 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
     return this.#change(meta, (db) => this.#options.apply(db, command, meta));
   }
 
-  query(query: Query): Answer | Promise<Answer> {
-    return this.#options.query(this.#forQueries, query);
+  query(query: Query, context?: QueryContext): Answer | Promise<Answer> {
+    return this.#options.query(this.#forQueries, query, context);
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
-    return this.#state.committed().snapshot();
+    const state = this.#state;
+    // A snapshot copies pages without parsing them. The digest that Kontiki begins with it does parse them, so
+    // waiting for the digest keeps a corrupt database from replacing the previous snapshot.
+    return state.committed().snapshot(() => this.#digests.then(() => state.assertSound()));
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {

@@ -106,8 +106,12 @@ export class WalDatabase {
     return this.#onFile('wal', (file) => file.sync());
   }
 
-  /** Returns the chunks of the committed state. Later commits do not change them. */
-  snapshot(): AsyncIterableIterator<Uint8Array> {
+  /**
+   * Returns the chunks of the committed state. Later commits do not change them.
+   *
+   * @param verify - Called after the last chunk. If it rejects, so does the iterator.
+   */
+  snapshot(verify: () => Promise<void>): AsyncIterableIterator<Uint8Array> {
     const part = (name: 'database' | 'wal', length: number): Parameters<typeof encodeSnapshot>[0] => ({
       length,
       file: { read: (offset, bytes) => this.#onFile(name, (file) => file.read(offset, bytes)) },
@@ -129,7 +133,7 @@ export class WalDatabase {
         hold.untilWalBytes = Number.POSITIVE_INFINITY;
         try {
           const step = await chunks.next();
-          return step.done === true ? release() : step;
+          return step.done === true ? await verify().then(release) : step;
         } catch (error) {
           release();
           throw error;

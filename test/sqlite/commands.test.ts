@@ -179,6 +179,7 @@ describe('determinism', () => {
       ['SELECT rootpage FROM "sqlite_master"', 'sqlite_master'],
       ['SELECT * FROM pragma_page_count', 'pragma_page_count'],
       ['SELECT * FROM dbstat', 'dbstat'],
+      ['CREATE TABLE pragma_table_xinfo (name)', 'not a function'],
       [`DELETE FROM 'KONTIKI_POSITION'`, 'kontiki_position'],
     ]);
     driven.apply('DELETE FROM t WHERE id IN (SELECT id FROM t LIMIT 1)');
@@ -206,6 +207,10 @@ describe('determinism', () => {
       const ids = driven.apply('INSERT INTO t (id) VALUES (9223370937343148032), (NULL) RETURNING id');
       expect(ids).toEqual([{ id: 9223370937343148032n }, { id: 9223370937343148033n }]);
       driven.apply('UPDATE t SET v = id');
+      driven.apply((db) =>
+        db.exec('ALTER TABLE old ADD b; ALTER TABLE old DROP b; DROP TABLE old; CREATE TABLE old (a)'),
+      );
+      expectRefusals(driven, [['INSERT INTO old (oid) VALUES (9223372036854775807)', 'a rowid above']]);
     }
   });
 

@@ -4,7 +4,7 @@ import { CommandRefused, RaftNode } from 'kontiki';
 import { type SqliteOptions, sqliteStateMachine } from 'kontiki/sqlite';
 import { fileStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
 import { scratchDirectory } from './driven-machine.ts';
 
@@ -56,29 +56,43 @@ it('a restart applies nothing again, and keeps the results of a session and the 
   expect(apply).not.toHaveBeenCalled();
 });
 
-it('corruption that a command finds stops the replica, and the next start rebuilds the database', async () => {
-  const directory = scratchDirectory();
-  const first = await open(directory);
-  await first.propose('INSERT INTO t VALUES (1)');
-  await first.snapshot();
-  await first.propose('INSERT INTO t VALUES (2)');
-  const [{ rootpage }] = (await first.read(`SELECT rootpage FROM sqlite_schema WHERE name = 't'`)) as [
-    { rootpage: number },
-  ];
-  await first.close();
-  const path = join(directory, 'sqlite', 'state.db');
-  writeFileSync(path, readFileSync(path).fill(0xff, (rootpage - 1) * 4096, rootpage * 4096));
+describe('a corrupt page', () => {
+  /** Returns a directory with a snapshot of one row, a second row in the log, and a database whose table is corrupt. */
+  async function corrupted(): Promise<string> {
+    const directory = scratchDirectory();
+    const node = await open(directory);
+    await node.propose('INSERT INTO t VALUES (1)');
+    await node.snapshot();
+    await node.propose('INSERT INTO t VALUES (2)');
+    const [{ page }] = (await node.read(`SELECT rootpage AS page FROM sqlite_schema WHERE name = 't'`)) as [
+      { page: number },
+    ];
+    await node.close();
+    const path = join(directory, 'sqlite', 'state.db');
+    writeFileSync(path, readFileSync(path).fill(0xff, (page - 1) * 4096, page * 4096));
+    return directory;
+  }
+  const valuesIn = async (directory: string): Promise<unknown> =>
+    (await open(directory)).read('SELECT v FROM t NOT INDEXED');
 
-  const second = await open(directory);
-  const stopped = new Promise((resolve) => second.once('stopped', resolve));
-  await expect(second.propose('INSERT INTO t VALUES (3)')).rejects.not.toThrow(CommandRefused);
-  expect(await stopped).toMatchObject({ error: { message: expect.stringContaining('malformed') } });
-  await second.close();
-  expect(await (await open(directory)).read('SELECT v FROM t ORDER BY v')).toEqual([
-    { v: 1 },
-    { v: 2 },
-    { v: 3 },
-  ]);
+  it('stops the replica at a command, and the next start rebuilds the database', async () => {
+    const directory = await corrupted();
+    const node = await open(directory);
+    const stopped = new Promise((resolve) => node.once('stopped', resolve));
+    await expect(node.propose('INSERT INTO t VALUES (3)')).rejects.not.toThrow(CommandRefused);
+    expect(await stopped).toMatchObject({ error: { message: expect.stringContaining('malformed') } });
+    await node.close();
+    expect(await valuesIn(directory)).toEqual([{ v: 1 }, { v: 2 }, { v: 3 }]);
+  });
+
+  it('does not get into a snapshot', async () => {
+    const directory = await corrupted();
+    const node = await open(directory);
+    for (const event of ['digest-failed', 'snapshot-failed'] as const) node.on(event, () => {});
+    await expect(node.snapshot()).rejects.toThrow('malformed');
+    await node.close();
+    expect(await valuesIn(directory)).toEqual([{ v: 1 }, { v: 2 }]);
+  });
 });
 
 it('a timer changes the database and emits an event', async () => {
@@ -98,4 +112,9 @@ it('a timer changes the database and emits an event', async () => {
   });
   await node.propose('alarm');
   expect([await sequence, await node.read('SELECT v FROM t')]).toEqual([1, [{ v: 'alarm' }]]);
+});
+
+it('a query receives its signal with the option querySignal', async () => {
+  const query: Options['query'] = (_db, _sql, context) => context?.signal.aborted;
+  expect(await (await open(scratchDirectory(), { query, querySignal: true })).read('')).toBe(false);
 });
