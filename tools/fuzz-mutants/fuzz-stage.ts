@@ -1,13 +1,12 @@
+import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { messageOf } from '../../lab/cli/environment.ts';
 import { runCampaign } from '../../lab/fuzz/campaign.ts';
 import type { CandidateOutcome, CandidateRequest } from '../../lab/fuzz/run-candidate.ts';
-import { RUN_LIMITS, watchdogChecker } from '../../lab/fuzz/worker-pool.ts';
-import { ThreadLimitExceeded, WorkerThreads } from '../../lab/worker-threads.ts';
+import { watchdogChecker } from '../../lab/fuzz/worker-pool.ts';
 import type { GeneratedMutant } from './generate.ts';
+import type { RunnerAnswer } from './runner.ts';
 import { findCulprit, inParallel, type Stage } from './search.ts';
-import type { MutatedRun, runMutated } from './worker.ts';
+import type { MutatedRun } from './worker.ts';
 
 export interface FuzzStage extends Stage {
   readonly seed: number;
@@ -22,8 +21,6 @@ interface BaselineRun extends MutatedRun {
 
 /** Each mutant is tried alone in this many of the runs that reach it, before it joins a group. */
 const SOLO_RUNS = 6;
-/** About fifty times the cost of an average run. */
-const CPU_MS_MAX = 10_000;
 
 /**
  * Gives each mutant a verdict: killed by the fuzzer, or survived. Runs are deterministic, so a mutant is tried
@@ -96,31 +93,35 @@ async function fuzzBaseline(stage: FuzzStage): Promise<BaselineRun[]> {
   return baseline;
 }
 
-/** Returns threads that run scenarios on the build in `folder`. `run` throws once the signal is aborted. */
-export function threadsIn(
-  folder: string,
-  jobs: number,
-  signal: AbortSignal,
-): Pick<FuzzStage, 'run'> & { close(): Promise<void> } {
-  const script = pathToFileURL(join(folder, 'dist/tools/fuzz-mutants/worker.js'));
-  const threads = new WorkerThreads<typeof runMutated>(script, jobs, { ...RUN_LIMITS, cpuMsMax: CPU_MS_MAX });
+/** Returns processes that run scenarios on the build in `folder`. `run` throws once the signal is aborted. */
+export function runnersIn(folder: string, signal: AbortSignal): Pick<FuzzStage, 'run'> & { close(): void } {
+  const all = new Set<ChildProcess>();
+  const idle: ChildProcess[] = [];
+  const script = join(folder, 'dist/tools/fuzz-mutants/runner.js');
   return {
     async run(request, enabled) {
       signal.throwIfAborted();
-      try {
-        return await threads.run({ request, enabled: enabled.map(({ id }) => id) });
-      } catch (error) {
-        const isLimit = error instanceof ThreadLimitExceeded;
-        if (!isLimit && enabled.length === 0) throw error;
-        // `kontiki fuzz` also fails when a run throws.
-        const violation = {
-          checker: isLimit ? watchdogChecker : 'a crash',
-          message: messageOf(error),
-          atMs: 0,
-        };
-        return { outcome: { violation, virtualMs: 0, injected: [] }, reached: [] };
-      }
+      const child = idle.pop() ?? fork(script, { serialization: 'advanced', stdio: 'ignore' });
+      all.add(child);
+      const answer = await new Promise<RunnerAnswer>((resolve, reject) => {
+        child.once('message', (message: RunnerAnswer) => {
+          child.removeAllListeners();
+          idle.push(child);
+          resolve(message);
+        });
+        child.once('exit', () => resolve({ checker: 'a crash', message: 'the process of the run ended' }));
+        child.once('error', reject);
+        child.send({ request, enabled: enabled.map(({ id }) => id) });
+      });
+      // Ctrl-C also ends the runner, which must not count as a kill.
+      signal.throwIfAborted();
+      if ('outcome' in answer) return answer;
+      if (answer.checker !== watchdogChecker && enabled.length === 0) throw new Error(answer.message);
+      // `kontiki fuzz` also fails when a run throws.
+      return { outcome: { violation: { ...answer, atMs: 0 }, virtualMs: 0, injected: [] }, reached: [] };
     },
-    close: () => threads.close(),
+    close() {
+      for (const child of all) child.kill();
+    },
   };
 }

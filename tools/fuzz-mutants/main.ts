@@ -10,7 +10,7 @@ import { formatCount, formatCounted } from '../../lab/report/quantities.ts';
 import { readBuiltFiles } from '../built-files.ts';
 import { filesUnder } from '../fuzz-coverage/line-coverage.ts';
 import { refuseInput, runTool } from '../tool.ts';
-import { killByFuzzing, threadsIn } from './fuzz-stage.ts';
+import { killByFuzzing, runnersIn } from './fuzz-stage.ts';
 import { describeMutant, type GeneratedMutant, mutantsOf, sampleOf } from './generate.ts';
 import { formatSummary, formatVerdict, Results, type Verdict } from './results.ts';
 import { killByTests, readTestFiles } from './test-stage.ts';
@@ -30,7 +30,7 @@ const definition = {
       help: 'all, related (only the test files that are closest to the mutant) or none',
       default: 'all',
     },
-    '--jobs <n>': 'number of fuzzer threads and test workers (default: one per core)',
+    '--jobs <n>': 'number of fuzzer processes and test workers (default: one per core)',
     '--results <dir>': 'directory for the verdicts (default: .kontiki/mutants/<build>-<seed>)',
     '--list': 'print the sample and the saved verdicts, and run nothing',
   },
@@ -107,12 +107,12 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
         onIgnored: (what: string) => print(`ignored, because it fails without a mutant: ${what}\n`),
       };
       const workspace = new Workspace(packageFolder, sample);
-      const threads = threadsIn(workspace.folder, jobs, signal);
+      const runners = runnersIn(workspace.folder, signal);
       try {
         progressLine.begin('starting');
         const unfuzzed = sample.filter((mutant) => !verdicts.has(mutant));
-        if (unfuzzed.length > 0) await killByFuzzing(unfuzzed, { ...stage, seed, runs, run: threads.run });
-        await threads.close();
+        if (unfuzzed.length > 0) await killByFuzzing(unfuzzed, { ...stage, seed, runs, run: runners.run });
+        runners.close();
         const survivors = sample.filter((mutant) => verdicts.get(mutant)?.killedBy === null);
         if (args.tests !== 'none') {
           const [files, runTests] = [readTestFiles(workspace.folder), vitestIn(workspace.folder, signal)];
@@ -121,7 +121,7 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
         return exitCode.ok;
       } finally {
         progressLine.clear();
-        await threads.close();
+        runners.close();
         workspace.remove();
       }
     });
