@@ -5,10 +5,10 @@ import {
   encodeClientAnswer,
 } from '../../src/common/client-protocol/client-answer.ts';
 import { decodeClientRequest, encodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
-import { msgpackCodec } from '../../src/index.ts';
+import { hooks, msgpackCodec, type TimedMeta } from '../../src/index.ts';
 import type { AcceptClient, ChannelOwner, ClientChannel, Dial } from '../../src/transport/client-channel.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
-import type { Node } from '../node/nodes.ts';
+import type { Node, Options } from '../node/nodes.ts';
 import {
   Emitter,
   type Numbered,
@@ -167,7 +167,7 @@ class ManualChannel implements ClientChannel {
 }
 
 async function withChannel(
-  stateMachine: Emitter,
+  stateMachine: Options['stateMachine'],
   script: (node: Node, channel: ManualChannel, sleep: (ms: number) => Promise<void>) => Promise<void>,
 ): Promise<void> {
   const cluster = new VirtualCluster();
@@ -232,6 +232,27 @@ it('answers that keep the channel full do not starve events', () => {
   });
 });
 
+it('an event of an entry that is still being applied carries the index of that entry', () => {
+  let emittedAt = 0;
+  const fire = ({ name }: { name: string }, meta: TimedMeta): Promise<void> | undefined => {
+    if (name === 'hangs') return new Promise(() => {});
+    emittedAt = meta.index;
+    meta.emit('numbers', 0, { keys: ['k'] });
+  };
+  const apply = (_command: number, meta: TimedMeta): number => {
+    for (const name of ['emits', 'hangs']) meta.timers.set(name, 0);
+    return 0;
+  };
+  const stateMachine = { apply, query: () => 0, [hooks]: { events: { numbers: {} }, timers: { fire } } };
+  return withChannel(stateMachine as Options['stateMachine'], async (node, channel, sleep) => {
+    channel.subscribe(1);
+    await node.propose(1);
+    await sleep(100);
+    expect(node.status().appliedIndex).toBe(emittedAt - 1);
+    expect(channel.take().at(-1)).toMatchObject({ appliedIndex: emittedAt, shipments: [{ sequence: 1 }] });
+  });
+});
+
 it('an event that exceeds the frame size fails the subscription', () =>
   withChannel(new Emitter(10, 2 * KiB), async (node, channel, sleep) => {
     channel.messageBytesMax = KiB;
@@ -266,3 +287,26 @@ it('a replica that is cut off from its leader ends its streams, and refuses new 
     expect(outcomes).toMatchObject([1, 2].map((id) => ({ id, failure: { code: 'KONTIKI_NOT_LEADER' } })));
     expect(served(follower)).toBe(0);
   }));
+
+it.each([
+  ['follow', { code: 'KONTIKI_FOREIGN_CURSOR' }],
+  ['fail', { reason: 'cluster-changed' }],
+] as const)(
+  'a subscription does not continue in a cluster that has replaced its own (%s)',
+  (whenClusterChanges, error) =>
+    withStreams(defaults, async ({ cluster, leader }) => {
+      const { client } = new VirtualClient(cluster, ids, { whenClusterChanges });
+      const reader = new Reader(client.subscribe('numbers', { after: 0 }));
+      await leader.propose(1);
+      await cluster.until(() => reader.values.length === 1);
+      await cluster.close();
+      const successor = await cluster.bootstrap(ids, () => ({
+        serveClients: true,
+        stateMachine: new Emitter(),
+      }));
+      await proposeAll(successor.leader, [7, 8]);
+      await cluster.until(() => reader.isDone || reader.values.length > 1);
+      expect(reader).toMatchObject({ values: [1], error });
+      await client.close();
+    }),
+);

@@ -137,7 +137,7 @@ export class ServedSubscriptions implements Outlet {
     if (shipments.length === 0) return;
     this.#answerBytesBefore = this.#answers.sentBytes;
     this.#channel.send(
-      encodeEventMessage({ kind: 'events', appliedIndex: this.#node.answeredIndex, shipments }),
+      encodeEventMessage({ kind: 'events', appliedIndex: this.#node.emittedIndex, shipments }),
     );
   }
 

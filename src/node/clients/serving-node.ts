@@ -50,6 +50,16 @@ export class ServingNode {
   }
 
   /**
+   * The highest log index that the event histories can reflect. They change before `appliedIndex` does, for example
+   * while a persistent state machine commits an entry or a snapshot.
+   */
+  get emittedIndex(): Index {
+    const { applier, replica } = this.#parts;
+    if (applier.isTorn) return Math.max(this.answeredIndex, replica.lastState?.commitIndex ?? 0);
+    return Math.max(this.answeredIndex, applier.appliedIndex + (applier.midCommand ? 1 : 0));
+  }
+
+  /**
    * Validates a client's encoded command, and returns the bytes to append to the log. Every replica must be
    * able to decode every log entry, so only bytes that this node's codec would produce are appended.
    *
