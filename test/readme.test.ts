@@ -14,6 +14,7 @@ it.each([
   ['docs/consistency.md', 1],
   ['docs/coordination.md', 1],
   ['docs/groups.md', 1],
+  ['docs/level.md', 1],
   ['docs/operations.md', 1],
   ['docs/metrics.md', 2],
 ])('the programs in %s run unmodified and print the output shown in their comments', async (page, count) => {

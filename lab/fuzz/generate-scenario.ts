@@ -8,6 +8,7 @@ import { withDivergence } from './generate-divergence.ts';
 import { withDrills } from './generate-drills.ts';
 import { withHosts } from './generate-hosts.ts';
 import { withSmallLimits } from './generate-limits.ts';
+import { withPersistence } from './generate-persistence.ts';
 import { generateStep, generateSteps, type StepLimits } from './generate-steps.ts';
 import { withTcp } from './generate-tcp.ts';
 import { withUpgrades } from './generate-upgrades.ts';
@@ -56,7 +57,11 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
     random,
     withCalls(random, withDamage(random, withHosts(random, document))),
   );
-  const all = withUpgrades(random, withDivergence(random, withDrills(random, withTcp(random, extended))));
+  const upgraded = withUpgrades(
+    random,
+    withDivergence(random, withDrills(random, withTcp(random, extended))),
+  );
+  const all = withPersistence(random, upgraded);
   const bounded = 'limits' in all.cluster ? { 'memory-bounded': true } : {};
   return restrictToFaultModel({ ...all, expect: { ...all.expect, ...bounded } });
 }

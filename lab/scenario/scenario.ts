@@ -63,6 +63,7 @@ export interface ClusterSpec {
   readonly sessions: SessionSpec;
   readonly limits: LimitSpec;
   readonly hooks?: HooksSpec | undefined;
+  readonly persistence?: PersistenceSpec | undefined;
   /** Further limits and timeouts, by the API that takes them and their name in that API. */
   readonly options?:
     | { readonly [Api in OptionsApi]?: Readonly<Record<string, number | undefined>> | undefined }
@@ -357,6 +358,14 @@ export type PartitionShape =
   | { readonly shape: 'bridge'; readonly on: Selector }
   /** Each replica reaches only its two neighbours in a ring. */
   | { readonly shape: 'ring'; readonly on: Selector };
+
+/** How the databases of persistent state machines behave. The chances are in thousandths. */
+export interface PersistenceSpec {
+  readonly syncLatency: DurationRange;
+  readonly lostPerMille: number;
+  readonly damagedPerMille: number;
+  readonly survivesWipePerMille: number;
+}
 
 /** The hooks of the first group's state machine, and the options that concern them. */
 export interface HooksSpec {

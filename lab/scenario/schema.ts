@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { calls } from './call-settings.ts';
 import { step } from './fault-settings.ts';
 import { options } from './option-settings.ts';
+import { persistence } from './persistence-settings.ts';
 import { duration, durationRange, flag, integer, keyword, percentage, section, size } from './settings.ts';
 import { tcp } from './tcp-settings.ts';
 import { hooks } from './upgrade-settings.ts';
@@ -135,6 +136,7 @@ export const clusterSettings = {
     .describe("The limits on a replica's memory use."),
   options,
   hooks,
+  persistence,
 };
 
 export const networkSettings = {

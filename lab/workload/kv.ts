@@ -3,7 +3,7 @@ import type { ApplyMeta, StateMachine } from '../../src/node/state-machine.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
 import { ContentDigest, digestValue, mixNumber, mixString, startDigest } from './digest.ts';
 import type { KvCall, KvResult } from './history.ts';
-import { decodeKvSnapshot, encodeKvSnapshot } from './kv-snapshot.ts';
+import { decodeKvSnapshot, encodeKvSnapshot, type KvSnapshot } from './kv-snapshot.ts';
 
 /**
  * An operation that modifies the key-value map (a write or a compare-and-set), and so is replicated through
@@ -70,6 +70,12 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
     return this.#values.size;
   }
 
+  /** The whole state except the map's contents. */
+  get header(): Omit<KvSnapshot, 'values'> {
+    const { high, low } = this.#digest;
+    return { appliedIndex: this.#appliedIndex, high, low };
+  }
+
   /**
    * Starts a command that `apply` finishes later, like a state machine that awaits in the middle of a change.
    * Until then, queries and snapshots show a value that no command wrote.
@@ -91,7 +97,7 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
     mixNumber(this.#digest, meta.index);
     mixString(this.#digest, command.key);
     if (isRefused(command)) throw new CommandRefused(`${command.key} cannot be written`, command.value);
-    if (command.kind === 'cas' && this.#get(command.key) !== command.expected) {
+    if (command.kind === 'cas' && this.valueAt(command.key) !== command.expected) {
       mixNumber(this.#digest, -1);
       return { kind: 'cas', swapped: false, index: meta.index };
     }
@@ -105,7 +111,7 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
   }
 
   query({ key, paddingBytes }: KvQuery): KvResult {
-    const value = key === this.#halfAppliedKey ? HALF_APPLIED : this.#get(key);
+    const value = key === this.#halfAppliedKey ? HALF_APPLIED : this.valueAt(key);
     const padding = paddingBytes === undefined ? null : { padding: paddingOf(paddingBytes, paddingBytes) };
     return { kind: 'read', value, ...padding };
   }
@@ -115,10 +121,9 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
    * which the keys were inserted.
    */
   snapshot(): Iterable<Uint8Array> {
-    const { high, low } = this.#digest;
     const values = new Map(this.#values);
     if (this.#halfAppliedKey !== null) values.set(this.#halfAppliedKey, HALF_APPLIED);
-    return encodeKvSnapshot({ appliedIndex: this.#appliedIndex, high, low, values: [...values] });
+    return encodeKvSnapshot({ ...this.header, values: [...values] });
   }
 
   /**
@@ -127,7 +132,10 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
    * @throws Error if the bytes are not a valid snapshot. The state is then unchanged.
    */
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const { appliedIndex, high, low, values } = await decodeKvSnapshot(chunks);
+    this.load(await decodeKvSnapshot(chunks));
+  }
+
+  load({ appliedIndex, high, low, values }: KvSnapshot): void {
     this.#appliedIndex = appliedIndex;
     this.#digest.high = high;
     this.#digest.low = low;
@@ -136,7 +144,7 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
     for (const [key, value] of this.#values) this.#content.add(key, value);
   }
 
-  #get(key: string): number | null {
+  valueAt(key: string): number | null {
     return this.#values.get(key) ?? null;
   }
 }

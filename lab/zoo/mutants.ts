@@ -8,6 +8,7 @@ import { electionMutants } from './mutants/election.ts';
 import { hostMutants } from './mutants/hosts.ts';
 import { livelockMutants } from './mutants/livelocks.ts';
 import { membershipMutants } from './mutants/membership.ts';
+import { persistenceMutants } from './mutants/persistence.ts';
 import { readMutants } from './mutants/reads.ts';
 import { recoveryMutants } from './mutants/recovery.ts';
 import { replicationMutants } from './mutants/replication.ts';
@@ -32,6 +33,7 @@ export const mutants: readonly Mutant[] = [
   ...hostMutants,
   ...livelockMutants,
   ...membershipMutants,
+  ...persistenceMutants,
   ...readMutants,
   ...recoveryMutants,
   ...replicationMutants,

@@ -72,6 +72,7 @@ export function levelStateMachine<Key, Value, Command, Result, Query, Answer>(
     [hooks]: {
       persistence: store,
       digest: () => digestOf(snapshot()),
+      digestIsConcurrent: true,
       ...(versions && { versions }),
       ...(options.migrate && { migrate: (migration) => change((db) => options.migrate?.(db, migration)) }),
       ...(timers && { timers: { fire: (timer, meta) => change((db) => timers.fire(db, timer, meta)) } }),

@@ -31,6 +31,7 @@ export function notExpressed({ cluster, expect, network, timeline, workload }: S
     'several groups per process: each process runs only the first group': (cluster.groups ?? 1) > 1,
     'the settings under `network.tcp`: real processes use TCP with its defaults': network.tcp !== undefined,
     'the calls of `workload.calls`: they are not made': workload.calls !== undefined,
+    '`cluster.persistence`: the state is in memory': cluster.persistence !== undefined,
     'recovery drills: they are skipped': faults.some(({ kind }) => kind === 'drill'),
     '`expect.telemetry`: it is not checked': expect.telemetry === true,
     'missing or unreadable files: all files of that kind are corrupted instead': faults.some(

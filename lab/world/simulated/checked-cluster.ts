@@ -25,6 +25,7 @@ import { LateContact } from './late-contact.ts';
 import { findExcessConnections } from './network/tcp/connection-bounds.ts';
 import { startStalledClients } from './network/tcp/stalled-client.ts';
 import { OtherGroup } from './other-group.ts';
+import { StateDisks } from './persistence/state-disk.ts';
 import { firstGroup } from './program.ts';
 import { whyNotAtRest } from './rest-checks.ts';
 import { Upgrades } from './upgrades/upgrades.ts';
@@ -54,6 +55,7 @@ export class CheckedCluster implements Stage {
   /** Null if each process runs a single group. */
   readonly #hosts: HostChecks | null;
   readonly #drills: Drills;
+  readonly #stateDisks: StateDisks | null;
   readonly #lateContact: LateContact;
   readonly #telemetry: Telemetry | null;
   readonly #observer: ((observation: WorldObservation) => void) | null;
@@ -72,6 +74,8 @@ export class CheckedCluster implements Stage {
     this.#eventsMax = scenario.expect.eventsAtMost ?? Number.POSITIVE_INFINITY;
     const simulation = new Simulation({ seed });
     this.simulation = simulation;
+    const { persistence } = scenario.cluster;
+    this.#stateDisks = persistence === undefined ? null : new StateDisks(simulation, persistence);
     const others = Array.from({ length: (scenario.cluster.groups ?? 1) - 1 }, (_, at) => groupName(at + 1));
     this.#telemetry =
       scenario.expect.telemetry === true
@@ -86,11 +90,11 @@ export class CheckedCluster implements Stage {
       logger: this.#telemetry?.logger,
       simulation,
       scenario,
-      stateMachine: (machine) =>
-        this.#first.newStateMachine(machine, this.#upgrades?.newStateMachine(machine)),
+      stateMachine: (machine, process) =>
+        this.#first.newStateMachine(machine, process, this.#upgrades?.newStateMachine(machine)),
       groups: others.map((name, at) => ({
         name,
-        stateMachine: (machine) => this.#otherGroup(at).current.newStateMachine(machine),
+        stateMachine: (machine, process) => this.#otherGroup(at).current.newStateMachine(machine, process),
         isRecreated: () => this.#otherGroup(at).generation > 0,
         hasCommitted: () => this.#otherGroup(at).replicas.hasCommitted,
         disrupt: (action, on) => this.#otherGroup(at).disrupt(action, on),
@@ -132,7 +136,7 @@ export class CheckedCluster implements Stage {
     });
     if (cluster.tcp !== undefined) startStalledClients(cluster.tcp, scenario, cluster.machineIds);
     const found = (violation: Violation, group: GroupId): void => this.#recordViolation(violation, group);
-    const shared = { simulation, cluster, found };
+    const shared = { simulation, cluster, found, stateDisks: this.#stateDisks };
     const hosts =
       others.length === 0
         ? null
@@ -362,6 +366,7 @@ export class CheckedCluster implements Stage {
     this.#first.trace.observe(observation);
     if (this.#violation !== null) return;
     this.#observer?.(observation);
+    if (observation.kind === 'wiped') this.#stateDisks?.onWiped(observation.replica);
     this.#lateContact.observe(observation);
     this.#upgrades?.observe(observation);
     this.#first.calls?.observe(observation);

@@ -1,7 +1,9 @@
+import type { StateMachine } from '../../../src/node/state-machine.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Checker, Violation } from '../../checkers/checker.ts';
 import { CheckerSet } from '../../checkers/checker-set.ts';
 import { conductCheckers } from '../../checkers/conduct-checkers.ts';
+import { PersistentState } from '../../checkers/durability/persistent-state.ts';
 import { FormerCluster } from '../../checkers/durability/rebuild.ts';
 import { RestartReplay } from '../../checkers/durability/restart-replay.ts';
 import { clusterCheckers, replicaCheckers } from '../../checkers/scenario-checkers.ts';
@@ -22,6 +24,7 @@ import { SimulatedProcess } from './engine/process.ts';
 import type { Simulation } from './engine/simulation.ts';
 import { simulatedDial } from './network/dial.ts';
 import { tcpAddress } from './network/tcp/tcp-network.ts';
+import type { StateDisks } from './persistence/state-disk.ts';
 import { firstGroup } from './program.ts';
 
 export type KvCluster = SimulatedCluster<KvCommand, KvResult, KvQuery, KvResult>;
@@ -34,6 +37,8 @@ export interface CheckedGroupOptions<Replicas> {
   readonly cluster: KvCluster;
   /** This group's replicas on the machines of the cluster. */
   readonly replicas: Replicas;
+  /** Null if the state machines are in memory. */
+  readonly stateDisks: StateDisks | null;
   /** Checkers to run in addition to the standard ones. */
   readonly checkers: readonly Checker[];
   readonly found: (violation: Violation, group: GroupId) => void;
@@ -64,7 +69,7 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
   readonly #stateMachines = new Map<NodeId, KvStateMachine>();
 
   constructor(options: CheckedGroupOptions<Replicas>) {
-    const { simulation, name, scenario, cluster, replicas, checkers } = options;
+    const { simulation, name, scenario, cluster, replicas, checkers, stateDisks } = options;
     this.#options = options;
     this.name = name;
     this.scenario = scenario;
@@ -99,6 +104,14 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
       });
     this.former = hasDrills(scenario) ? new FormerCluster((machine) => this.stateMachineOf(machine)) : null;
     this.scenarioCheckers = new CheckerSet([
+      ...(stateDisks === null
+        ? []
+        : [
+            new PersistentState({
+              digestOf: (machine) => this.stateMachineOf(machine),
+              storedOf: (machine) => stateDisks.of(machine, name),
+            }),
+          ]),
       ...clusterCheckers(scenario, this.clients.history, (machine) => this.stateMachineOf(machine)),
       ...replicaCheckers(scenario, {
         pendingRequests: (machine) =>
@@ -130,9 +143,13 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
   }
 
   /** Returns the state machine for a replica that is starting on this machine. */
-  newStateMachine(machine: NodeId, stateMachine = new KvStateMachine()): KvStateMachine {
-    this.#stateMachines.set(machine, stateMachine);
-    return stateMachine;
+  newStateMachine(
+    machine: NodeId,
+    process: SimulatedProcess,
+    kv = new KvStateMachine(),
+  ): StateMachine<KvCommand, KvResult, KvQuery, KvResult> {
+    this.#stateMachines.set(machine, kv);
+    return this.#options.stateDisks?.of(machine, this.name).newStateMachine(kv, process) ?? kv;
   }
 
   found(violation: Violation): void {

@@ -14,6 +14,7 @@ import type { Drill, GroupAction, RotPlaces, RotTarget, Scenario } from '../../s
 import { hasExternalClients } from '../../workload/external-clients.ts';
 import { Cluster, type Links } from '../cluster.ts';
 import type { MachineHooks, StartupFlags } from '../machine.ts';
+import type { SimulatedProcess } from './engine/process.ts';
 import type { Simulation } from './engine/simulation.ts';
 import { type DiskCopy, type GroupOnMachines, rangeUs, SimulatedMachine } from './machine.ts';
 import { type EnvelopeCodec, type LinkQuality, SimulatedNetwork, wireCodec } from './network/network.ts';
@@ -23,7 +24,10 @@ export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly simulation: Simulation;
   readonly scenario: Scenario;
   /** Creates a new state machine for each start of a process on the machine. */
-  readonly stateMachine: (machine: NodeId) => StateMachine<Command, Result, Query, Answer>;
+  readonly stateMachine: (
+    machine: NodeId,
+    process: SimulatedProcess,
+  ) => StateMachine<Command, Result, Query, Answer>;
   /** The codec that converts commands to bytes and back. Default: the default codec of `RaftNode`. */
   readonly codec?: CommandCodec<Command> | undefined;
   /** Additional Raft groups on the same machines. Default: none. */

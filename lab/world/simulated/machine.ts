@@ -55,7 +55,10 @@ export interface MachineOptions<Command, Result, Query, Answer> extends MachineH
   readonly cluster: ClusterSpec;
   readonly disk: DiskSpec;
   /** Creates a new state machine for each start of the process. */
-  readonly stateMachine: (replica: NodeId) => StateMachine<Command, Result, Query, Answer>;
+  readonly stateMachine: (
+    replica: NodeId,
+    process: SimulatedProcess,
+  ) => StateMachine<Command, Result, Query, Answer>;
   /** The codec that converts commands to bytes and back. Default: the default codec of `RaftNode`. */
   readonly codec?: CommandCodec<Command> | undefined;
   /**
@@ -74,7 +77,10 @@ export interface MachineOptions<Command, Result, Query, Answer> extends MachineH
 export interface GroupOnMachines<Command, Result, Query, Answer> {
   readonly name: GroupId;
   /** Creates a new state machine each time the group's replica on a machine is opened. */
-  readonly stateMachine: (machine: NodeId) => StateMachine<Command, Result, Query, Answer>;
+  readonly stateMachine: (
+    machine: NodeId,
+    process: SimulatedProcess,
+  ) => StateMachine<Command, Result, Query, Answer>;
   readonly observe: (machine: NodeId, observation: Observation) => void;
   /** Whether the group was created after the start of the run. All its members then bootstrap it. */
   readonly isRecreated: () => boolean;
@@ -493,7 +499,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
           group.observe(this.name, observation);
         });
         const options = (): GroupOptions<Command, Result, Query, Answer> => ({
-          stateMachine: this.stateMachineFaults.wrap(group.stateMachine(this.name), process),
+          stateMachine: this.stateMachineFaults.wrap(group.stateMachine(this.name, process), process),
           codec,
           ...startupOptions(this, (host) => this.#addressOf(host), this.#flagsOf(group), position),
           serveClients: servesClients,

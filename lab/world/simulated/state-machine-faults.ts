@@ -64,6 +64,7 @@ export class StateMachineFaults {
   ): StateMachine<Command, Result, Query, Answer> {
     return {
       apply: (command, meta) => {
+        if (canFailInside(inner) && this.#takeThrow()) inner.failNextCommand();
         const wait = this.#beforeApply(process);
         if (wait === null) return inner.apply(command, meta);
         if (inner instanceof KvStateMachine) inner.beginApply(command as KvCommand);
@@ -80,7 +81,7 @@ export class StateMachineFaults {
   #wrapHooks(inner: StateMachineHooks, process: ApplyingProcess): StateMachineHooks {
     const delayed = <T>(call: () => T | Promise<T>): T | Promise<T> =>
       this.#beforeApply(process)?.then(call) ?? call();
-    const { versions, migrate, digest, timers, events, clusterChanged, timedSince } = inner;
+    const { versions, migrate, digest, timers, events, clusterChanged, timedSince, persistence } = inner;
     return {
       ...inner,
       ...(versions && { versions }),
@@ -89,8 +90,22 @@ export class StateMachineFaults {
       ...(events && { events }),
       ...(clusterChanged && { clusterChanged: (meta) => delayed(() => clusterChanged.call(inner, meta)) }),
       ...(timedSince && { timedSince }),
+      ...(persistence && { persistence }),
       ...(digest && { digest: () => delayed(() => digest.call(inner)) }),
+      // A concurrent digest fixes its view of the state when it is called, so only its result can be delayed.
+      ...(digest &&
+        inner.digestIsConcurrent && {
+          digestIsConcurrent: true,
+          digest: async () => (await Promise.all([this.#beforeApply(process), digest.call(inner)]))[1],
+        }),
     };
+  }
+
+  #takeThrow(): boolean {
+    if (this.#pendingThrows === 0) return false;
+    this.#pendingThrows -= 1;
+    this.#thrown += 1;
+    return true;
   }
 
   /**
@@ -98,11 +113,7 @@ export class StateMachineFaults {
    * applied immediately.
    */
   #beforeApply(process: ApplyingProcess): Promise<void> | null {
-    if (this.#pendingThrows > 0) {
-      this.#pendingThrows -= 1;
-      this.#thrown += 1;
-      throw new Error('the lab makes this state machine throw');
-    }
+    if (this.#takeThrow()) throw new Error('the lab makes this state machine throw');
     const label = `${process.name} applies`;
     const latency = this.#slowdowns.at(-1)?.latency ?? this.#latency;
     if (this.#hangs.held) {
@@ -115,4 +126,9 @@ export class StateMachineFaults {
       process.schedule(this.#random.duration(latency), label, 'timer', resolve);
     });
   }
+}
+
+/** A state machine with a database fails through an I/O error of that database. */
+function canFailInside(stateMachine: object): stateMachine is { failNextCommand(): void } {
+  return 'failNextCommand' in stateMachine;
 }

@@ -9,7 +9,8 @@ import { formatValue, unknownOptions } from '../../raft/option-validation.ts';
 export interface SnapshotPolicy {
   /**
    * Called after every applied entry. Return true to take a snapshot now. If another snapshot is still being
-   * written, the new one is taken when that one has finished.
+   * written, the new one is taken when that one has finished. When a persistent state machine opens, it is also
+   * called for the entries that the state has and the latest snapshot lacks, with an `entryBytes` of 0.
    */
   due(at: SnapshotDue): boolean;
   /**

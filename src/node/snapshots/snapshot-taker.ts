@@ -122,7 +122,7 @@ export class SnapshotTaker {
   /** Called after each entry is applied and before the next one starts. */
   onApplied(entry: Entry): void {
     if (this.#snapshot === null) return;
-    if (!this.#isCounted) this.#count(entry);
+    if (!this.#isCounted) this.#count(entry.index, entryBytes(entry));
     this.#isCounted = false;
     this.#takeIfPossible();
   }
@@ -133,7 +133,7 @@ export class SnapshotTaker {
    */
   isWantedAfter(entry: Entry): boolean {
     if (this.#snapshot === null) return false;
-    this.#count(entry);
+    this.#count(entry.index, entryBytes(entry));
     this.#isCounted = true;
     return (this.#isDue || this.#waiters.length > 0) && this.#writing === null && !this.#isPaused;
   }
@@ -142,11 +142,12 @@ export class SnapshotTaker {
   onResumed(index: Index, snapshotIndex: Index): void {
     this.#sinceIndex = snapshotIndex;
     this.#hasUncountedBytes = index > snapshotIndex;
+    // A crash may have interrupted a snapshot, and the entry that made it due is not applied again.
+    if (this.#snapshot === null) return;
+    for (let at = snapshotIndex + 1; at <= index && !this.#isDue; at += 1) this.#count(at, 0);
   }
 
-  #count(entry: Entry): void {
-    const { index } = entry;
-    const bytes = entryBytes(entry);
+  #count(index: Index, bytes: number): void {
     this.#bytesSince += bytes;
     try {
       const at = {

@@ -12,6 +12,7 @@ import {
   decodeBackupPrefix,
 } from '../../../../src/storage/backup-format.ts';
 import { decodeKvSnapshot } from '../../../workload/kv-snapshot.ts';
+import { decodeLevelKvSnapshot } from '../../../workload/level-kv.ts';
 import { type Caller, type KvNode, Unreachable } from './caller.ts';
 
 /** Takes a snapshot, and checks that it is stored and covers what the replica had applied. */
@@ -84,7 +85,8 @@ async function problemInContent(caller: Caller, content: Buffer, index: Index): 
     })(),
   );
   await readSnapshotHead(reader, content.length);
-  const { values } = await decodeKvSnapshot(reader.rest());
+  const decode = caller.options.scenario.cluster.persistence ? decodeLevelKvSnapshot : decodeKvSnapshot;
+  const { values } = await decode(reader.rest());
   const expected = caller.states.contentsAt(index);
   return isDeepStrictEqual(new Map(values), expected)
     ? null

@@ -163,7 +163,7 @@ interface JournalChange {
   readonly before: Uint8Array | null;
 }
 
-function applyBatch(table: SortedTable, batch: readonly TableChange[]): void {
+export function applyBatch(table: SortedTable, batch: readonly TableChange[]): void {
   for (const { key, value } of batch) {
     if (value === null) table.delete(key);
     else table.put(key, value);

@@ -1,0 +1,236 @@
+import { CommandRefused } from '../../src/common/errors.ts';
+import {
+  type LevelDatabase,
+  type LevelReader,
+  type LevelTransaction,
+  levelStateMachine,
+} from '../../src/level/index.ts';
+import { decodeSnapshot } from '../../src/level/snapshot-format.ts';
+import type { Persistence } from '../../src/node/persistence/persistence.ts';
+import { ChunkReader } from '../../src/node/sessions/chunk-reader.ts';
+import { type ApplyMeta, hooks, type StateMachine } from '../../src/node/state-machine.ts';
+import type { Index } from '../../src/raft/log/entry.ts';
+import { ContentDigest, startDigest } from './digest.ts';
+import type { KvResult } from './history.ts';
+import { isRefused, type KvCommand, type KvQuery, type KvStateMachine } from './kv.ts';
+import type { KvSnapshot } from './kv-snapshot.ts';
+import { type Corruption, intact, VersionedKv } from './versioned-kv.ts';
+
+/** The database of one replica. Its keys and values are bytes. */
+export interface KvDatabase {
+  readonly level: LevelDatabase<Uint8Array, Uint8Array>;
+  destroy(): Promise<void>;
+  /** Called when the database has taken on the state at this index, by opening, committing or restoring. */
+  onStored(index: Index): void;
+}
+
+type Reader = LevelReader<Uint8Array, Uint8Array>;
+type Header = Omit<KvSnapshot, 'values'> & { readonly version?: number };
+type Step = (db: LevelTransaction<Uint8Array, Uint8Array>) => unknown;
+
+/** The header and the marker sort before all keys of the map, which have the prefix `=`. */
+const HEADER = Buffer.from('#');
+/**
+ * Each command deletes the marker of its predecessor, and writes one with its own index. The map has so few keys that
+ * later commands would soon overwrite a lost change, or a key that a restore should have deleted. A marker stays.
+ */
+const MARKER = '$';
+const FIRST_KEY = Buffer.from('=');
+/** A snapshot begins with the id of its corruption, and whether that accepts probes. */
+const CORRUPTION_BYTES = 2;
+/** Every command whose index is a multiple of this number compares the whole map, instead of one key. */
+const SCAN_EVERY = 4;
+
+/**
+ * The key-value map on `kontiki/level`. The checkers need the state without waiting for a disk, so a map in memory
+ * (the model) follows every command. The model is loaded from the database after each start and restore, and queries
+ * and snapshots read only the database. Each command also verifies that the database agrees with the model.
+ */
+export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvResult> {
+  readonly [hooks]: NonNullable<StateMachine<never, never, never, never>[typeof hooks]>;
+  /** If set, it is called in the next command just before a read, and may make that read fail. */
+  beforeNextRead: (() => void) | null = null;
+  readonly #model: KvStateMachine;
+  readonly #versioned: VersionedKv | null;
+  readonly #database: KvDatabase;
+  readonly #level;
+
+  constructor(model: KvStateMachine, database: KvDatabase) {
+    this.#model = model;
+    this.#versioned = model instanceof VersionedKv ? model : null;
+    this.#database = database;
+    const { versions, migrate, digest } = this.#versioned?.[hooks] ?? {};
+    this.#level = levelStateMachine({
+      database: database.level,
+      destroy: () => database.destroy(),
+      apply: (db, step: Step) => step(db),
+      query: (db, read: (db: Reader) => unknown) => read(db),
+      migrate: (db, migration) => {
+        void migrate?.(migration);
+        db.put(HEADER, encode(this.#header));
+      },
+    });
+    const level = this.#level[hooks];
+    const digestOfLevel = async (): Promise<string> => `${this.#corruption.id},${await level.digest?.()}`;
+    const { migrate: _, digest: __, ...others } = level;
+    this[hooks] = {
+      ...others,
+      persistence: this.#observed(level.persistence as Persistence),
+      ...(versions && level.migrate && { versions, migrate: level.migrate }),
+      ...(digest && { digest: digestOfLevel }),
+    };
+  }
+
+  /** The model counts refused commands too, so a refusal is recorded in a second transaction. */
+  async apply(command: KvCommand, meta: ApplyMeta): Promise<KvResult> {
+    const key = keyOf(command.key);
+    if (this.beforeNextRead !== null) await this.#level.apply((db) => this.#refuseOnError(db), meta);
+    if (isRefused(command)) {
+      const spoil: Step = (db) => {
+        db.put(key, encode(command.value));
+        throw new CommandRefused('this change must be dropped');
+      };
+      await Promise.resolve(this.#level.apply(spoil, meta)).catch(() => {});
+    }
+    const outcome = await this.#level.apply(async (db): Promise<() => KvResult> => {
+      await this.#verify(db, command.key, meta.index);
+      db.del(Buffer.from(MARKER + this.#model.appliedIndex));
+      db.put(Buffer.from(MARKER + meta.index), encode(meta.index));
+      try {
+        const result = this.#model.apply(command, meta);
+        return () => result;
+      } catch (error) {
+        return () => {
+          throw error;
+        };
+      } finally {
+        const value = this.#model.valueAt(command.key);
+        if (value !== null) db.put(key, encode(value));
+        db.put(HEADER, encode(this.#header));
+      }
+    }, meta);
+    return (outcome as () => KvResult)();
+  }
+
+  async query(query: KvQuery): Promise<KvResult> {
+    const answer = this.#model.query(query);
+    const value = await this.#level.query((db) => valueIn(db, query.key));
+    return { ...answer, value } as KvResult;
+  }
+
+  snapshot(): AsyncIterable<Uint8Array> {
+    const { id, acceptsProbes } = this.#corruption;
+    const chunks = this.#level.snapshot();
+    return (async function* () {
+      yield Buffer.of(id, Number(acceptsProbes));
+      yield* chunks;
+    })();
+  }
+
+  async restore(...[chunks, meta]: Parameters<Required<StateMachine<0, 0, 0, 0>>['restore']>): Promise<void> {
+    const reader = new ChunkReader(chunks);
+    const [id = 0, acceptsProbes] = (await reader.take(CORRUPTION_BYTES)) ?? [];
+    await this.#level.restore(reader.rest(), meta);
+    await this.#load(meta?.position?.index ?? 0);
+    if (this.#versioned !== null) this.#versioned.corruption = { id, acceptsProbes: acceptsProbes === 1 };
+  }
+
+  get #header(): Header {
+    return { ...this.#model.header, ...(this.#versioned && { version: this.#versioned.version }) };
+  }
+
+  get #corruption(): Corruption {
+    return this.#versioned?.corruption ?? intact;
+  }
+
+  #observed(inner: Persistence): Persistence {
+    return {
+      open: async () => {
+        const stored = await inner.open();
+        await this.#load(stored?.position.index ?? 0);
+        return stored;
+      },
+      commit: async (commit) => {
+        await inner.commit(commit);
+        this.#database.onStored(commit.position.index);
+      },
+      sync: () => inner.sync(),
+      discard: async () => {
+        await inner.discard();
+        await this.#load(0);
+        if (this.#versioned !== null) this.#versioned.corruption = intact;
+      },
+      close: () => inner.close(),
+    };
+  }
+
+  async #load(index: Index): Promise<void> {
+    const { version, ...state } = (await this.#level.query((db) => stateIn(db.iterator()))) as Header &
+      KvSnapshot;
+    this.#model.load(state);
+    if (this.#versioned !== null) this.#versioned.version = version ?? this.#versioned.versions.min;
+    this.#database.onStored(index);
+  }
+
+  /** Treats a failed read as a reason to refuse the command, as careless code does. The adapter must overrule it. */
+  async #refuseOnError(db: Reader): Promise<void> {
+    this.beforeNextRead?.();
+    this.beforeNextRead = null;
+    await db.get(Buffer.from('never written')).catch(() => {
+      throw new CommandRefused('the database cannot be read');
+    });
+  }
+
+  async #verify(db: Reader, key: string, index: Index): Promise<void> {
+    let isEqual: boolean;
+    if (index % SCAN_EVERY === 0) {
+      const { values } = await stateIn(db.iterator({ gte: FIRST_KEY, reverse: index % 3 === 0 }));
+      const content = new ContentDigest();
+      for (const [name, value] of values) content.add(name, value);
+      isEqual = content.value === this.#model.content;
+    } else isEqual = (await valueIn(db, key)) === this.#model.valueAt(key);
+    if (!isEqual)
+      throw new Error(`at entry ${index}, the database does not show what the earlier commands wrote`);
+  }
+}
+
+/** Decodes a snapshot of a `LevelKv`. */
+export async function decodeLevelKvSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<KvSnapshot> {
+  const reader = new ChunkReader(chunks);
+  await reader.take(CORRUPTION_BYTES);
+  return stateIn(decodeSnapshot(reader.rest()));
+}
+
+async function stateIn(rows: AsyncIterable<readonly [Uint8Array, Uint8Array]>): Promise<Header & KvSnapshot> {
+  let header: Header = { appliedIndex: 0, ...startDigest() };
+  const values: [string, number][] = [];
+  const markers: number[] = [];
+  for await (const [key, value] of rows) {
+    if (HEADER.equals(key)) header = decode(value);
+    else if (key[0] === MARKER.charCodeAt(0)) markers.push(decode(value));
+    else values.push([Buffer.from(key).toString('utf8', FIRST_KEY.length), decode(value)]);
+  }
+  const stale = markers.find((index) => index !== header.appliedIndex);
+  if (stale !== undefined)
+    throw new Error(
+      `the state after entry ${header.appliedIndex} has a key of entry ${stale}, which a command deleted`,
+    );
+  return { ...header, values };
+}
+
+async function valueIn(db: Reader, key: string): Promise<number | null> {
+  const value = await db.get(keyOf(key));
+  return value === undefined ? null : decode(value);
+}
+
+function keyOf(name: string): Buffer {
+  return Buffer.from(`${FIRST_KEY}${name}`);
+}
+
+function encode(value: Header | number): Buffer {
+  return Buffer.from(JSON.stringify(value));
+}
+
+function decode<T>(bytes: Uint8Array): T {
+  return JSON.parse(Buffer.from(bytes).toString());
+}

@@ -1,0 +1,152 @@
+import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
+import type { Index } from '../../../../src/raft/log/entry.ts';
+import type { StoredIndexes } from '../../../checkers/durability/persistent-state.ts';
+import type { PersistenceSpec } from '../../../scenario/scenario.ts';
+import type { KvStateMachine } from '../../../workload/kv.ts';
+import { LevelKv } from '../../../workload/level-kv.ts';
+import { VersionedKv } from '../../../workload/versioned-kv.ts';
+import { levelError, SimulatedDatabase } from '../database/database.ts';
+import { NAME, SimulatedDevice, SYNC } from '../disk/device.ts';
+import type { SimulatedProcess } from '../engine/process.ts';
+import type { SimulatedRandom } from '../engine/random.ts';
+import type { Simulation } from '../engine/simulation.ts';
+import { TwoLogContent } from './two-log-content.ts';
+
+const FAST = { fromUs: 5, toUs: 50 };
+const DIRECTORY = '/state';
+
+/** The disks for the persistent state machines of all groups and machines. */
+export class StateDisks {
+  readonly #simulation: Simulation;
+  readonly #spec: PersistenceSpec;
+  readonly #disks = new Map<NodeId, Map<GroupId, StateDisk>>();
+
+  constructor(simulation: Simulation, spec: PersistenceSpec) {
+    this.#simulation = simulation;
+    this.#spec = spec;
+  }
+
+  of(machine: NodeId, group: GroupId): StateDisk {
+    const disks = this.#disks.get(machine) ?? new Map<GroupId, StateDisk>();
+    const disk =
+      disks.get(group) ?? new StateDisk(this.#simulation, `state of ${group} on ${machine}`, this.#spec);
+    this.#disks.set(machine, disks.set(group, disk));
+    return disk;
+  }
+
+  onWiped(machine: NodeId): void {
+    for (const disk of this.#disks.get(machine)?.values() ?? []) disk.onWiped();
+  }
+}
+
+/**
+ * The disk that holds the state of one group's replica on one machine. It outlives the machine's processes, and is
+ * separate from the Raft directory, so it stays in place when that is removed, restored or recovered.
+ */
+export class StateDisk implements StoredIndexes {
+  readonly #spec: PersistenceSpec;
+  readonly #random: SimulatedRandom;
+  readonly #device: SimulatedDevice;
+  #content: TwoLogContent;
+  /** The model of the latest state machine. It holds a planted corruption, which lasts as long as the database. */
+  #model: KvStateMachine | null = null;
+  #isLocked = false;
+  #process: SimulatedProcess | null = null;
+  /** The index of the state after each commit, with the number of batches that were written until then. */
+  #commits: { readonly index: Index; readonly written: number }[] = [];
+
+  constructor(simulation: Simulation, name: string, spec: PersistenceSpec) {
+    const random = simulation.random.stream(name);
+    const sync = { fromUs: spec.syncLatency.fromMs * 1000, toUs: spec.syncLatency.toMs * 1000 };
+    this.#spec = spec;
+    this.#random = random.stream('faults');
+    this.#device = new SimulatedDevice({
+      simulation,
+      name,
+      random,
+      latency: { read: FAST, write: FAST, sync },
+    });
+    this.#content = new TwoLogContent(this.#random);
+  }
+
+  get index(): Index {
+    return this.#commits.at(-1)?.index ?? 0;
+  }
+
+  get durableIndex(): Index {
+    const { durable } = this.#content;
+    return this.#commits.findLast(({ written }) => written <= durable)?.index ?? 0;
+  }
+
+  /** Returns a state machine for a replica that is starting in this process. */
+  newStateMachine(model: KvStateMachine, process: SimulatedProcess): LevelKv & { failNextCommand(): void } {
+    if (this.#process !== process) process.onKill((power) => this.#onKill(process, power));
+    this.#process = process;
+    if (model instanceof VersionedKv && this.#model instanceof VersionedKv)
+      model.corruption = this.#model.corruption;
+    this.#model = model;
+    const stateMachine = new LevelKv(model, {
+      level: this.#newHandle(process),
+      destroy: () =>
+        this.#device.submit(process, {
+          kinds: NAME,
+          label: `${process.name} deletes its state`,
+          apply: () => this.#erase(),
+        }),
+      onStored: (index) => {
+        this.#commits.push({ index, written: this.#content.written });
+      },
+    });
+    const failNextCommand = (): void => {
+      stateMachine.beforeNextRead = () => this.#device.failNext('read', 1);
+    };
+    return Object.assign(stateMachine, { failNextCommand });
+  }
+
+  /** Called when the machine's Raft directory is wiped. */
+  onWiped(): void {
+    if (!this.#random.chance(this.#spec.survivesWipePerMille)) this.#lose();
+  }
+
+  #newHandle(process: SimulatedProcess): SimulatedDatabase {
+    const database = new SimulatedDatabase({
+      directory: DIRECTORY,
+      name: process.name,
+      submit: (operation) => this.#device.submit(process, operation),
+      fits: () => true,
+      recordBytes: (bytes) => this.#device.simulation.recordBytes(bytes),
+      claim: () => {
+        if (this.#isLocked)
+          throw levelError('LEVEL_LOCKED', `IO error: lock ${DIRECTORY}/LOCK: already held`);
+        if (!this.#content.opens)
+          throw levelError('LEVEL_CORRUPTION', `Corruption: ${DIRECTORY}: missing files`);
+        this.#isLocked = true;
+        this.#commits = [];
+        return this.#content;
+      },
+      release: () => {
+        this.#isLocked = false;
+      },
+    });
+    const compactRange = (): Promise<void> => database.submit('flush', SYNC, () => this.#content.flush());
+    return Object.assign(database, { compactRange });
+  }
+
+  #onKill(process: SimulatedProcess, power: boolean): void {
+    this.#device.abandon(process);
+    this.#isLocked = false;
+    if (power) this.#content.losePower(this.#random);
+    if (this.#random.chance(this.#spec.lostPerMille)) this.#lose();
+    else if (this.#random.chance(this.#spec.damagedPerMille)) this.#content.rot(this.#random);
+  }
+
+  #lose(): void {
+    this.#erase();
+    this.#model = null;
+  }
+
+  #erase(): void {
+    this.#content = new TwoLogContent(this.#random);
+    this.#commits = [];
+  }
+}
