@@ -114,10 +114,14 @@ describe('keys', () => {
     expect([-41, -40, 1].map((by) => m.keys(revision + by) !== undefined)).toEqual([false, true, false]);
   });
 
-  it('a snapshot consists of small chunks, and a truncated one leaves the state unchanged', async () => {
+  it('a snapshot has small chunks and no later writes, and a truncated one leaves the state unchanged', async () => {
     const m = new Machine();
     for (let at = 0; at < 500; at += 1) m.put(`k${at}`, 'x'.repeat(1000));
-    const chunks = [...m.machine.snapshot()];
+    const { digest } = m;
+    const unread = m.machine.snapshot();
+    m.put('k250', 'later');
+    const chunks = [...unread];
+    expect((await m.restored(chunks)).digest).toBe(digest);
     expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(70_000);
     const truncated = (async function* () {
       yield Buffer.concat(chunks).subarray(0, -1);
