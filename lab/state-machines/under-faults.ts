@@ -1,5 +1,6 @@
 import { emitWarning } from 'node:process';
 import fc from 'fast-check';
+import { takesQueryContext } from '../../src/node/requests/query-context.ts';
 import { type ClusterOutcome, runClusterTrial } from './cluster/cluster-trial.ts';
 import { RESTARTING } from './cluster/generate-faults.ts';
 import { type ClusterSearch, generateTrial, shrinkTrial } from './cluster/search-clusters.ts';
@@ -8,7 +9,6 @@ import { StateMachineAtFault } from './fault.ts';
 import { interceptTimeAndRandomness } from './instance/environment.ts';
 import { Instance } from './instance/instance.ts';
 import { QueryWaits, Subject } from './instance/subject.ts';
-import { takesQuerySignal } from './instance/untyped-machine.ts';
 import { doQueriesWaitForCommands } from './instance/waiting-queries.ts';
 import {
   type AnyStateMachine,
@@ -89,7 +89,7 @@ class Trials {
       previous.map((number) => new Instance(this.#subject, number, { code: 'previous', version: 1 }).machine),
     );
     this.#subject.compareNewInstances(one.machine, other.machine);
-    if (subject.isPersistent && takesQuerySignal(one.machine)) subject.queriesWait = true;
+    if (subject.isPersistent && takesQueryContext(one.machine)) subject.queriesWait = true;
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
     const noArguments = one.machine.query.length === 0 ? fc.constant(undefined) : null;
     this.#search = {

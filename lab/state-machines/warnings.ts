@@ -9,6 +9,8 @@ export interface Coverage {
   crashedChanges: number;
   /** The restarts in clusters after which a replica continued from its stored state. */
   resumes: number;
+  /** Whether queries waited, and no command was seen to answer one. */
+  waitsInVain: boolean;
 }
 
 /** What the options asked for. */
@@ -26,7 +28,7 @@ const COMMANDS_MIN = 30;
 /** Returns the reasons why a test that passed has shown little. */
 export function warningsOf(
   { sequences, commands, faults }: Omit<UnderFaultsReport, 'seed' | 'warnings'>,
-  { accepted, refused, crashedChanges, resumes }: Coverage,
+  { accepted, refused, crashedChanges, resumes, waitsInVain }: Coverage,
   intent: Intent,
 ): string[] {
   const reasons: readonly (readonly [boolean, string])[] = [
@@ -48,6 +50,7 @@ export function warningsOf(
       intent.isPersistent && crashedChanges === 0,
       'no command made a visible change to the stored state: pass `queries` that read it, or add a digest() hook',
     ],
+    [waitsInVain, 'queries wait, but no command answered one: make `commands` and `queries` match'],
   ];
   return reasons.filter(([holds]) => holds).map(([, warning]) => warning);
 }

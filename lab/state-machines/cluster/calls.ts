@@ -1,6 +1,16 @@
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { print, printResult } from '../instance/print.ts';
 
+/** The outcome of one command or query. */
+export interface Outcome {
+  /** `waiting`: a query has no answer until a later command. */
+  readonly kind: 'result' | 'refusal' | 'waiting';
+  /** The result as canonical text, captured when it was returned. */
+  readonly text: string;
+  /** The actual object that the caller received. */
+  readonly value: unknown;
+}
+
 /** One client call and its response. Times are simulated milliseconds. */
 export interface Call {
   readonly operation: number;

@@ -1,3 +1,4 @@
+import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
 import { hooks } from '../../../src/node/state-machine.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { fail } from '../fault.ts';
@@ -7,7 +8,7 @@ import { copyQuery, describeQuery, print } from '../instance/print.ts';
 import { isReplicaSpecific } from '../instance/reference.ts';
 import { settled } from '../instance/settle.ts';
 import type { Subject } from '../instance/subject.ts';
-import { takesQuerySignal, type UntypedStateMachine } from '../instance/untyped-machine.ts';
+import type { UntypedStateMachine } from '../instance/untyped-machine.ts';
 import { textOf } from './calls.ts';
 
 const QUERIES_MAX = 10;
@@ -47,10 +48,10 @@ async function findStoredDifference(
     return digest.equals(Buffer.from(found)) ? null : 'digest()';
   }
   const distinct = [...new Map(queries.map((query) => [print(query), query])).values()];
-  const context = takesQuerySignal(machine) ? [{ signal: new AbortController().signal }] : [];
+  const context = takesQueryContext(machine) ? [{ signal: new AbortController().signal }] : [];
   for (const query of distinct.slice(0, QUERIES_MAX)) {
     const { kind, text } = await expected.query(query);
-    if (kind !== 'result' || expected.hasNondeterministicQueries) continue;
+    if (kind !== 'result' || expected.queries.isNondeterministic) continue;
     const ask = async (): Promise<string> => textOf(await machine.query(copyQuery(query), ...context));
     const found = await settled(ask().catch(String), describeQuery(query), true);
     if (found !== text && !(await isReplicaSpecific(subject, query)))

@@ -139,7 +139,7 @@ export class LogWitness {
       const { kind, text } = await instance.query(value);
       // A query may use the clock or randomness. Its result then cannot be reproduced, so any result is
       // accepted. The same holds for a query that waits here: its answer depends on where a replica's batch ended.
-      if (text === response?.text || kind === 'waiting' || instance.hasNondeterministicQueries)
+      if (text === response?.text || kind === 'waiting' || instance.queries.isNondeterministic)
         query.position = position;
       else if (nextAtMs > (response?.atMs ?? 0)) {
         if (!(await isReplicaSpecific(this.#subject, value))) {

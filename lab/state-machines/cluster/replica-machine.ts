@@ -1,12 +1,13 @@
 import { CommandRefused } from '../../../src/common/errors.ts';
 import type { Persistence } from '../../../src/node/persistence/persistence.ts';
+import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
 import { hooks, type StateMachine, type StateMachineHooks } from '../../../src/node/state-machine.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { CreatedMachine } from '../instance/created-machine.ts';
 import { type Environment, withEnvironment } from '../instance/environment.ts';
 import { copyQuery, printBriefly } from '../instance/print.ts';
 import type { Code } from '../instance/subject.ts';
-import { takesQuerySignal, type UntypedStateMachine } from '../instance/untyped-machine.ts';
+import type { UntypedStateMachine } from '../instance/untyped-machine.ts';
 import { readAhead } from './real-calls.ts';
 import type { SentCommand } from './sent-command.ts';
 
@@ -47,6 +48,8 @@ export class ReplicaMachine {
     const { environment, deliver } = this.#around;
     const { snapshot, restore, [hooks]: given } = machine;
     const { isPersistent } = this.created;
+    // The node cannot see the parameters of the user's `query` through the wrapper.
+    const querySignal = takesQueryContext(machine);
     // A query that waits often sets a timeout, which would outlast the test.
     const forQueries: Environment = isPersistent
       ? environment
@@ -61,7 +64,7 @@ export class ReplicaMachine {
         deliver(
           () => `query(${printBriefly(query)})`,
           withEnvironment(forQueries, () => machine.query(copyQuery(query), ...context)),
-          { value: query, mayWait: takesQuerySignal(machine) },
+          { value: query, mayWait: querySignal },
         ),
       ...(snapshot && {
         snapshot: () => {
@@ -80,7 +83,9 @@ export class ReplicaMachine {
           );
         },
       }),
-      ...(given && { [hooks]: this.#wrapHooks(given) }),
+      ...((given !== undefined || querySignal) && {
+        [hooks]: { ...this.#wrapHooks(given ?? {}), querySignal },
+      }),
     };
   }
 
@@ -98,9 +103,8 @@ export class ReplicaMachine {
   #wrapHooks(given: StateMachineHooks): StateMachineHooks {
     const { versions, migrate, digest, timers, events, clusterChanged, timedSince, persistence } = given;
     const run = <T>(name: string, call: () => T): T => this.#call(() => name, call);
-    const flags = FLAGS.filter((name) => name in given).map((name) => [name, Reflect.get(given, name)]);
     return {
-      ...Object.fromEntries(flags),
+      ...(given.digestIsConcurrent === true && { digestIsConcurrent: true }),
       ...(versions && { versions }),
       ...(migrate && { migrate: (migration) => run('migrate()', () => migrate.call(given, migration)) }),
       ...(timers && {
@@ -113,7 +117,7 @@ export class ReplicaMachine {
       ...(timedSince && { timedSince }),
       ...(digest && { digest: () => run('digest()', () => digest.call(given)) }),
       ...(persistence && { persistence: this.#wrapPersistence(persistence) }),
-    } satisfies StateMachineHooks;
+    };
   }
 
   #wrapPersistence(given: Persistence): Persistence {
@@ -175,5 +179,3 @@ export class ReplicaMachine {
     }
   }
 }
-
-const FLAGS = ['querySignal', 'digestIsConcurrent'];

@@ -3,28 +3,19 @@ import { hooks, type RestoreMeta } from '../../../src/node/state-machine.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
-import { textOf } from '../cluster/calls.ts';
+import { type Outcome, textOf } from '../cluster/calls.ts';
 import { type DirectoryImage, emptyImage } from '../disk/directory-image.ts';
-import { FaultFound, fail, failWaiting } from '../fault.ts';
+import { FaultFound, fail } from '../fault.ts';
 import type { CreatedMachine } from './created-machine.ts';
 import { type CapturedTimer, type Environment, randomFraction, withEnvironment } from './environment.ts';
-import { copyQuery, describeQuery, printBriefly } from './print.ts';
-import { PENDING, QUERY_PATIENCE_MS, settled, settledWithin, settledWithoutIo } from './settle.ts';
+import { printBriefly } from './print.ts';
+import { QueryDriver } from './query-driver.ts';
+import { settled } from './settle.ts';
 import { beginSnapshot, piecesOf } from './snapshot-chunks.ts';
 import { StoreDriver, type Stored } from './store-driver.ts';
 import type { Code, Subject } from './subject.ts';
 import { type Tables, TimedDriver } from './timed-driver.ts';
-import { takesQuerySignal, type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
-
-/** The outcome of one command or query. */
-export interface Outcome {
-  /** `waiting`: a query has no answer until a later command. */
-  readonly kind: 'result' | 'refusal' | 'waiting';
-  /** The result as canonical text, captured when it was returned. */
-  readonly text: string;
-  /** The actual object that the caller received. */
-  readonly value: unknown;
-}
+import { type UntypedStateMachine, versionsOf } from './untyped-machine.ts';
 
 /** The part of a state that Kontiki would keep in its records, and load after a restart. */
 export interface Checkpoint {
@@ -48,6 +39,7 @@ export interface NondeterministicCall {
 export class Instance {
   readonly machine: UntypedStateMachine;
   readonly code: Code;
+  readonly queries: QueryDriver;
   /** Settles once the new instance is open, and has migrated to its starting version. */
   readonly ready: Promise<void>;
   /** What a persistent state machine found in its directory. */
@@ -82,8 +74,6 @@ export class Instance {
   readonly timers: CapturedTimer[] = [];
   /** True if the last `restore` had read its snapshot to the end by the time it finished. */
   hasReadAll = false;
-  /** True if `query` has used the clock or randomness, so that its results may differ between instances. */
-  hasNondeterministicQueries = false;
 
   /**
    * Creates an instance of the state machine under test (`subject`).
@@ -121,6 +111,7 @@ export class Instance {
     this.code = start.code ?? 'new';
     this.#created = subject.make(this.#environment, this.code, start.image ?? emptyImage);
     this.machine = this.#created.machine;
+    this.queries = new QueryDriver(subject, this.#created, this.#environment);
     const persistence = this.machine[hooks]?.persistence;
     this.#store = persistence === undefined ? null : new StoreDriver(persistence, this.#environment);
     this.#index = subject.startIndex;
@@ -265,6 +256,7 @@ export class Instance {
    * commands keep their original indexes.
    */
   skip(): void {
+    this.#timed.startIfUsed(this.#version);
     this.#index += 1;
   }
 
@@ -334,37 +326,9 @@ export class Instance {
     }
   }
 
-  /** @throws FaultFound, or `QueryWaits` for the first query of the test that is not answered at once. */
   async query(query: unknown): Promise<Outcome> {
     await this.ready;
-    const abort = takesQuerySignal(this.machine) ? new AbortController() : undefined;
-    const answer = this.startQuery(query, abort?.signal).catch((error: unknown): Outcome => {
-      const text = error instanceof CommandRefused ? textOf(error) : String(error);
-      return { kind: 'refusal', text, value: null };
-    });
-    if (this.#store !== null && abort === undefined) return settled(answer, describeQuery(query), true);
-    const outcome = await (this.#store === null
-      ? settledWithoutIo(answer)
-      : settledWithin(answer, QUERY_PATIENCE_MS));
-    if (outcome !== PENDING) return outcome;
-    abort?.abort();
-    if (this.#store === null && !this.#subject.acceptsWaiting(query)) failWaiting(describeQuery(query));
-    return { kind: 'waiting', text: 'no answer yet', value: null };
-  }
-
-  /** Calls `query` without a limit on how long it takes. */
-  async startQuery(query: unknown, signal?: AbortSignal): Promise<Outcome> {
-    const environment: Environment = {
-      ...this.#environment,
-      onUse: () => {
-        this.hasNondeterministicQueries = true;
-      },
-      // A query that waits often sets a timeout, which would outlast the test.
-      captureTimers: () => (this.#store === null ? () => {} : null),
-    };
-    const context = signal !== undefined && takesQuerySignal(this.machine) ? [{ signal }] : [];
-    const value = await withEnvironment(environment, () => this.machine.query(copyQuery(query), ...context));
-    return { kind: 'result', text: textOf(value), value };
+    return this.queries.ask(query);
   }
 
   /**

@@ -1,8 +1,8 @@
 import { CommandRefused } from '../../../src/common/errors.ts';
-import { textOf } from '../cluster/calls.ts';
+import { type Outcome, textOf } from '../cluster/calls.ts';
 import { fail } from '../fault.ts';
 import { firstChangedKey } from './external-state.ts';
-import { Instance, type Outcome } from './instance.ts';
+import { Instance } from './instance.ts';
 import { describeQuery, printBriefly } from './print.ts';
 import type { Subject } from './subject.ts';
 
@@ -35,7 +35,7 @@ export async function findQueryDifference(
     if (subject.isPersistent && (kind === 'waiting' || again.kind === 'waiting')) continue;
     // A query is allowed to use the clock or randomness, so different results from such a query are not a
     // bug.
-    if (text === again.text || one.hasNondeterministicQueries) continue;
+    if (text === again.text || one.queries.isNondeterministic) continue;
     if (!(await isReplicaSpecific(subject, query))) return `the result of ${describeQuery(query)}`;
   }
   if (subject.isPersistent && (await haveDifferentDigests(one, other))) return 'digest()';

@@ -33,7 +33,13 @@ export class Subject {
   readonly codec: CommandCodec<unknown>;
   readonly hasPrevious: boolean;
   readonly hasModel: boolean;
-  readonly coverage: Coverage = { accepted: 0, refused: 0, crashedChanges: 0, resumes: 0 };
+  readonly coverage: Coverage = {
+    accepted: 0,
+    refused: 0,
+    crashedChanges: 0,
+    resumes: 0,
+    waitsInVain: false,
+  };
   /** Whether the new code has the hook `persistence`. It is known once an instance has been made. */
   isPersistent = false;
   /** Whether the new code calls `replicaDirectory()`. */

@@ -1,6 +1,7 @@
 import {
   type ApplyMeta,
   hooks,
+  type QueryContext,
   type RestoreMeta,
   type StateMachineHooks,
   type VersionRange,
@@ -9,7 +10,7 @@ import {
 /** The user's state machine with its command, query and result types erased. */
 export interface UntypedStateMachine {
   apply(command: unknown, meta: ApplyMeta): unknown;
-  query(query: unknown, context?: { readonly signal: AbortSignal }): unknown;
+  query(query: unknown, context?: QueryContext): unknown;
   snapshot?(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   restore?(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): unknown;
   readonly [hooks]?: StateMachineHooks;
@@ -17,8 +18,4 @@ export interface UntypedStateMachine {
 
 export function versionsOf(machine: UntypedStateMachine): VersionRange {
   return machine[hooks]?.versions ?? { min: 1, max: 1 };
-}
-
-export function takesQuerySignal(machine: UntypedStateMachine): boolean {
-  return Reflect.get(machine[hooks] ?? {}, 'querySignal') === true;
 }

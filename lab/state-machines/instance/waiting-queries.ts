@@ -1,10 +1,10 @@
 import { nextTick } from 'node:process';
 import fc from 'fast-check';
+import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
 import { FaultFound } from '../fault.ts';
 import { Instance } from './instance.ts';
 import { PENDING, settledWithoutIo } from './settle.ts';
 import type { Subject } from './subject.ts';
-import { takesQuerySignal } from './untyped-machine.ts';
 
 const COMMANDS = 200;
 /** The seed is fixed, so that a replay comes to the same conclusion. */
@@ -13,7 +13,8 @@ const SAMPLE = { numRuns: COMMANDS, seed: 1 };
 /**
  * Finds out whether the pending queries of a state machine in memory wait for later commands, which is allowed, or
  * for I/O. They wait for commands if applying one settles a query before the event loop turns. The fields in which
- * the state machine registers such queries are excluded from later comparisons.
+ * the state machine registers such queries are excluded from later comparisons. A query that takes a signal gets
+ * the benefit of the doubt.
  *
  * @param pending - A query that was seen to wait.
  */
@@ -33,9 +34,8 @@ export async function doQueriesWaitForCommands(
     await instance.ready;
     for (const [at, command] of fc.sample(arbitraries.commands, SAMPLE).entries()) {
       const before = subject.stateOf(instance.machine);
-      const answer = instance
-        .startQuery(at % 2 === 0 ? pending : queries[at], abort.signal)
-        .then(count, count);
+      const query = at % 2 === 0 ? pending : queries[at];
+      const answer = Promise.resolve(instance.queries.start(query, abort)).then(count);
       if ((await settledWithoutIo(answer)) === PENDING) subject.ignoreChangedFields(before, instance.machine);
       const answeredBefore = answered;
       await instance.attempt(subject.codec.encode(command));
@@ -49,5 +49,6 @@ export async function doQueriesWaitForCommands(
   } finally {
     abort.abort();
   }
-  return takesQuerySignal(instance.machine);
+  subject.coverage.waitsInVain = true;
+  return takesQueryContext(instance.machine);
 }

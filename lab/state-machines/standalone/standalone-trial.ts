@@ -1,7 +1,8 @@
 import { COMMAND_BYTES_MAX } from '../../../src/node/options.ts';
+import type { Outcome } from '../cluster/calls.ts';
 import { FaultFound, fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
-import { Instance, type Outcome } from '../instance/instance.ts';
+import { Instance } from '../instance/instance.ts';
 import { printBriefly, printInOrder, printResult } from '../instance/print.ts';
 import {
   createModelCheck,

@@ -35,7 +35,7 @@ export class Views {
     const view = new Map(this.#subject.stateOf(instance.machine));
     for (const [name, query] of this.#queries) {
       const { kind, text } = await instance.query(query);
-      if (kind !== 'waiting' && !instance.hasNondeterministicQueries) view.set(name, text);
+      if (kind !== 'waiting' && !instance.queries.isNondeterministic) view.set(name, text);
     }
     const digest = await instance.digest();
     return digest === null ? view : view.set('digest()', digest.toString('hex'));

@@ -2,7 +2,14 @@ import { readFile } from 'node:fs/promises';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type AnyStateMachine, underFaults } from '../../../lab/index.ts';
-import { CommandRefused, hooks, type StateMachineHooks, type TimedMeta } from '../../../src/index.ts';
+import {
+  CommandRefused,
+  hooks,
+  type QueryContext,
+  type StateCommit,
+  type StateMachineHooks,
+  type TimedMeta,
+} from '../../../src/index.ts';
 import { FileCounters } from './file-counters.ts';
 
 // With no time, only the first test case runs, and nothing is shrunk.
@@ -48,17 +55,37 @@ describe('underFaults with queries that wait', () => {
     await expect(run(() => new ReadsFile())).rejects.toMatchObject({ kind: 'waits' });
   });
 
-  it('aborts the signal of a query that it abandons', async () => {
+  it('passes a signal that it aborts, and warns if no command answers a query', async () => {
     const signals: AbortSignal[] = [];
-    class Signalled extends Revisions {
-      readonly [hooks] = { querySignal: true };
-      override query(_: number, context?: { signal: AbortSignal }): Promise<unknown> {
-        if (context !== undefined) signals.push(context.signal);
+    const create = () => ({
+      apply: () => null,
+      query(_: number, { signal }: QueryContext): Promise<never> {
+        signals.push(signal);
         return new Promise(() => {});
+      },
+    });
+    const { warnings } = await run(create, { queries });
+    expect(warnings).toContainEqual(expect.stringMatching(/no command answered one/));
+    expect(new Set(signals.splice(0).map(({ aborted }) => aborted))).toEqual(new Set([true]));
+    await run(create, { queries, replay: 'cluster:1:200', faults: [] });
+    // The signals of the replicas are those that underFaults has not aborted itself.
+    expect(signals.some(({ reason }) => reason?.name !== 'AbortError')).toBe(true);
+  });
+
+  it('accepts a waiting query of a persistent state machine', async () => {
+    class Watched extends FileCounters {
+      readonly #waiters: (() => void)[] = [];
+      override readonly [hooks]: StateMachineHooks = { persistence: this, querySignal: true };
+      override async commit(commit: StateCommit): Promise<void> {
+        await super.commit(commit);
+        for (const wake of this.#waiters.splice(0)) wake();
+      }
+      override query(): Promise<unknown> {
+        return new Promise<void>((wake) => this.#waiters.push(wake)).then(() => super.query());
       }
     }
-    await run(() => new Signalled() as never, { queries });
-    expect(new Set(signals.map(({ aborted }) => aborted))).toEqual(new Set([true]));
+    const { commands } = await run(() => new Watched(), { replay: 'cluster:1:300', faults: [] });
+    expect(commands).toBeGreaterThan(5);
   });
 });
 
@@ -86,6 +113,17 @@ describe('underFaults compares timers and events', () => {
   ])('and reports mistake %#', async (create, kind, message) => {
     await expect(run(create)).rejects.toMatchObject({ kind, message: expect.stringMatching(message) });
   });
+});
+
+it('underFaults accepts a state machine with timers that refuses every command', async () => {
+  const create = () => ({
+    apply(): never {
+      throw new CommandRefused('no');
+    },
+    query: () => null,
+    [hooks]: { timers: { fire() {} } },
+  });
+  await expect(run(create)).resolves.toMatchObject({ sequences: 1 });
 });
 
 describe('underFaults says that it tested little', () => {

@@ -10,6 +10,7 @@ const figures = {
   refused: 9,
   crashedChanges: 1,
   resumes: 1,
+  waitsInVain: false,
 };
 const everything = { clusters: true, faults: true, resumes: true, isPersistent: true };
 

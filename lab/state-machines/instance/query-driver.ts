@@ -1,0 +1,74 @@
+import { CommandRefused } from '../../../src/common/errors.ts';
+import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
+import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import { type Outcome, textOf } from '../cluster/calls.ts';
+import { failWaiting } from '../fault.ts';
+import type { CreatedMachine } from './created-machine.ts';
+import { type Environment, withEnvironment } from './environment.ts';
+import { copyQuery, describeQuery } from './print.ts';
+import { PENDING, QUERY_PATIENCE_MS, settled, settledWithin, settledWithoutIo } from './settle.ts';
+import type { Subject } from './subject.ts';
+
+/** Makes the queries of one instance, and gives up on those that wait for a later command. */
+export class QueryDriver {
+  /** True if `query` has used the clock or randomness, so that its results may differ between instances. */
+  isNondeterministic = false;
+  readonly #subject: Subject;
+  readonly #created: CreatedMachine;
+  readonly #environment: Environment;
+  readonly #takesSignal: boolean;
+
+  constructor(subject: Subject, created: CreatedMachine, environment: Environment) {
+    this.#subject = subject;
+    this.#created = created;
+    this.#takesSignal = takesQueryContext(created.machine);
+    this.#environment = {
+      ...environment,
+      onUse: () => {
+        this.isNondeterministic = true;
+      },
+      // A query that waits often sets a timeout, which would outlast the test.
+      captureTimers: () => (created.isPersistent ? null : () => {}),
+    };
+  }
+
+  /** @throws FaultFound, or `QueryWaits` for the first query of the test that is not answered at once. */
+  async ask(query: unknown): Promise<Outcome> {
+    const { isPersistent } = this.#created;
+    const abort = new AbortController();
+    const answer = this.start(query, abort);
+    if (isPersistent && !this.#takesSignal) return settled(answer, describeQuery(query), true);
+    const outcome = await (isPersistent
+      ? settledWithin(answer, QUERY_PATIENCE_MS)
+      : settledWithoutIo(answer));
+    if (outcome !== PENDING) return outcome;
+    abort.abort();
+    if (!isPersistent && !this.#subject.acceptsWaiting(query)) failWaiting(describeQuery(query));
+    return { kind: 'waiting', text: 'no answer yet', value: null };
+  }
+
+  /** Calls `query` without a limit on how long it takes. The outcome is a promise only if the answer is. */
+  start(query: unknown, abort: AbortController): Outcome | Promise<Outcome> {
+    const context = this.#takesSignal ? [{ signal: abort.signal }] : [];
+    try {
+      const answer = withEnvironment(this.#environment, () =>
+        this.#created.machine.query(copyQuery(query), ...context),
+      );
+      return isPromiseLike(answer) ? Promise.resolve(answer).then(resultOf, refusalOf) : resultOf(answer);
+    } catch (error) {
+      return refusalOf(error);
+    }
+  }
+}
+
+function resultOf(value: unknown): Outcome {
+  return { kind: 'result', text: textOf(value), value };
+}
+
+function refusalOf(error: unknown): Outcome {
+  return {
+    kind: 'refusal',
+    text: error instanceof CommandRefused ? textOf(error) : String(error),
+    value: null,
+  };
+}
