@@ -23,3 +23,7 @@ timeline:
   - at: 1900ms
     for: 50ms
     crash: n1
+
+expect:
+  # Two snapshots may follow the restart, and each waits for two slow syncs.
+  recovery-within: 20s
