@@ -315,6 +315,8 @@ export class ShadowStates {
     switch (observation.kind) {
       case 'opened':
         this.#open(replica, observation.identity, observation.recovered);
+        // A snapshot that becomes durable just as the storage fails is not reported as stored.
+        if (observation.snapshot) this.#noteSnapshot(replica, observation.snapshot);
         break;
       case 'write':
         this.#byMachine.get(replica)?.write(observation.write);
@@ -330,13 +332,15 @@ export class ShadowStates {
       // Restoring a snapshot also proves that it is stored. This matters if the process that stored it
       // crashed before it could emit `snapshot-stored`.
       case 'restored':
-      case 'snapshot-stored': {
-        const shadow = this.#byMachine.get(replica);
-        const { index, term } = observation.meta;
-        if (shadow && index > shadow.snapshot.index) shadow.snapshot = { index, term };
+      case 'snapshot-stored':
+        this.#noteSnapshot(replica, observation.meta);
         break;
-      }
     }
+  }
+
+  #noteSnapshot(machine: NodeId, { index, term }: LogPosition): void {
+    const shadow = this.#byMachine.get(machine);
+    if (shadow && index > shadow.snapshot.index) shadow.snapshot = { index, term };
   }
 
   #open(machine: NodeId, identity: StorageIdentity, recovered: RecoveredLog): void {

@@ -27,7 +27,7 @@ export function withHosts(parent: SimulatedRandom, document: ScenarioDocument): 
   const ofGroups = Array.from({ length: pick(random, [0, 1, 2, 3, 5]) }, () =>
     generateGroupSteps(random, document, groups),
   );
-  const rot = cluster.replicas >= 3 && random.chance(250) ? generateRot(random, document) : [];
+  const rot = cluster.replicas >= 3 && random.chance(400) ? generateRot(random, document) : [];
   const changes =
     cluster.replicas >= 3 && random.chance(350) ? [generateChange(random, document, groups)] : [];
   return {
@@ -37,6 +37,10 @@ export function withHosts(parent: SimulatedRandom, document: ScenarioDocument): 
       groups,
       ...generateHostSettings(random, cluster),
       ...(rot.length > 0 ? { scrub: '1s' } : {}),
+      // A group has a floor only after its log has been compacted.
+      ...(Object(rot[0]?.fault.disk).rot === 'floor'
+        ? { snapshots: { ...Object(cluster.snapshots), entries: 3, 'keep-entries': 0 } }
+        : {}),
     },
     workload: { ...workload, 'operations-per-second': rate },
     timeline: [...rot, ...changes, ...ofGroups.flat(), ...others],
@@ -49,7 +53,7 @@ function generateHostSettings(random: SimulatedRandom, { sessions, snapshots }: 
     ...(random.chance(600) ? { snapshots: { ...Object(snapshots), entries: random.integer(3, 9) } } : {}),
     ...(random.chance(150) ? { 'deletes-logs': false } : {}),
     ...(random.chance(200) ? { shards: 2 } : {}),
-    ...(random.chance(300) ? { segment: '64KiB' } : {}),
+    ...(random.chance(300) ? { segment: pick(random.stream('segment'), ['1KiB', '1KiB', '64KiB']) } : {}),
     // With a short timeout, sessions expire while their group is quiescent.
     ...(random.chance(800) ? { sessions: { ...Object(sessions), timeout: pick(random, ['2s', '8s']) } } : {}),
   };
@@ -71,12 +75,16 @@ function generateChange(
  * and a restart reads the other files.
  */
 function generateRot(random: SimulatedRandom, { duration }: ScenarioDocument): StepDocument[] {
-  const at = random.integer(0, duration * 1_000 - 2_000);
+  const at = random.integer(1_000, duration * 1_000 - 2_000);
   const on = pick(random, ['n1', 'n2', 'n3']);
   const rot = pick(random, ['blocks', 'blocks', 'hard-state', 'floor', 'floor', 'snapshots']);
+  // A single group is quarantined only if it loses its floor and the registry does not.
+  const places = pick<unknown>(random, rot === 'floor' ? [1, 1, 1, 'all'] : [1, 3, 'all']);
+  // The next compaction would replace a damaged floor before the restart could read it.
+  const restartAt = at + random.integer(1, rot === 'floor' ? 20 : 1_500);
   return [
-    { at, fault: { disk: { on, rot, places: pick<unknown>(random, [1, 3, 'all']) } } },
-    { at: at + random.integer(1, 1_500), for: random.integer(1, 500), fault: { crash: on } },
+    { at, fault: { disk: { on, rot, places } } },
+    { at: restartAt, for: random.integer(1, 500), fault: { crash: on } },
   ];
 }
 

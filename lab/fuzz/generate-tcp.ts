@@ -4,12 +4,14 @@ import { pick } from './families.ts';
 
 /** The share of scenarios, in thousandths, that run the production TCP transport. */
 const TCP_PER_MILLE = 150;
+/** The share among scenarios with several groups, whose replicas and clients share connections. */
+const HOSTED_PER_MILLE = 300;
 
 /** Makes a share of the generated scenarios run the production TCP transport over simulated byte streams. */
 export function withTcp(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
   const random = parent.stream(`tcp of ${JSON.stringify(document)}`);
-  if (!random.chance(TCP_PER_MILLE)) return document;
+  if (!random.chance('groups' in document.cluster ? HOSTED_PER_MILLE : TCP_PER_MILLE)) return document;
   const { network, workload } = document;
   const hasStalledClient = random.chance(250);
   const tcp = {

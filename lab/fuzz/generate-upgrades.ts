@@ -1,3 +1,4 @@
+import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 import { pick } from './families.ts';
@@ -5,6 +6,8 @@ import { pick } from './families.ts';
 /** The shares of scenarios, in thousandths, with a rolling deploy and with consistency steps. */
 const ROLLOUT_PER_MILLE = 130;
 const CONSISTENCY_PER_MILLE = 130;
+/** The share of the rolling deploys in clusters of three or more that `withPacedRollout` generates. */
+const PACED_PER_MILLE = 400;
 
 /** Adds a rolling deploy, or divergence and its repair, or both, to a share of the scenarios. */
 export function withUpgrades(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
@@ -21,11 +24,56 @@ export function withUpgrades(parent: SimulatedRandom, document: ScenarioDocument
     ...(random.chance(600) ? { digest: true } : {}),
     ...(compares && random.chance(300) ? { isolate: random.chance(700) } : {}),
   };
-  const steps = [
-    ...(rolls ? spread(random, duration, rollout(random, document)) : []),
-    ...(compares ? spread(random, duration, divergence(random, document)) : []),
+  const rolling = rolls ? spread(random, duration, rollout(random, document)) : [];
+  const comparing = compares ? spread(random, duration, divergence(random, document)) : [];
+  const pacing = random.stream('paced rollout');
+  const isPaced = rolls && cluster.replicas >= 3 && pacing.chance(PACED_PER_MILLE);
+  const steps = isPaced ? withPacedRollout(pacing, document) : [...timeline, ...rolling];
+  const copying = copyCorruption(random.stream('copied corruption'), document, comparing);
+  return { ...document, cluster: { ...cluster, hooks }, timeline: [...steps, ...comparing, ...copying] };
+}
+
+/** Sometimes repairs a member from a corrupted one at once, before the replicas can find and isolate that one. */
+function copyCorruption(
+  random: SimulatedRandom,
+  { cluster, duration }: ScenarioDocument,
+  [first]: readonly StepDocument[],
+): StepDocument[] {
+  const { on: from, do: action } = Object(first?.fault.consistency);
+  const ids = idsUpTo(cluster.replicas);
+  if (first === undefined || action === 'check' || !ids.includes(from) || !random.chance(500)) return [];
+  const on = pick(
+    random,
+    ids.filter((id) => id !== from),
+  );
+  const at = Math.min(first.at + random.integer(1, 50), duration * 1_000 - 2);
+  return [{ at, fault: { consistency: { on, do: 'repair', from } } }];
+}
+
+/**
+ * Returns a timeline in which a deploy has time to finish before its activation, and one member is special: it
+ * keeps its old code and is unreachable during the activation, or it is rolled back just afterwards.
+ * Steps at random times rarely get that far.
+ */
+function withPacedRollout(random: SimulatedRandom, document: ScenarioDocument): StepDocument[] {
+  const { cluster, timeline, duration } = document;
+  const ids = idsUpTo(cluster.replicas);
+  const special = pick(random, ids);
+  const others = ids.filter((id) => id !== special);
+  const at = random.integer(2_000, duration * 1_000 - 1_500);
+  const deploy = (on: unknown, version: number): Settings => ({ upgrade: { on, do: 'deploy', version } });
+  const outage = { at: 0, for: at + 1_500, fault: { [pick(random, ['crash', 'partition'])]: special } };
+  const absent = [{ at: 0, fault: deploy(others, 2) }, outage];
+  const rolledBack = [
+    { at: 0, fault: deploy(ids, 2) },
+    { at: at + random.integer(1, 500), fault: deploy(special, 1) },
   ];
-  return { ...document, cluster: { ...cluster, hooks }, timeline: [...timeline, ...steps] };
+  return [
+    ...pick(random, [absent, rolledBack]),
+    { at, fault: { upgrade: { on: 'leader', do: 'activate', version: 2 } } },
+    // Often keep few of the other faults, because an activation needs a leader that hears from every member.
+    ...timeline.slice(0, pick(random, [0, 2, Infinity])),
+  ];
 }
 
 /** Returns steps for the faults in their order, at random times. They tend to be early, so that much follows. */

@@ -183,7 +183,8 @@ export class Replica implements ReplicaHandle {
     this.#lastState = running.state;
     const { recovered } = log;
     const { appliedIndex } = this.#parts.applier;
-    this.#settings.observer?.({ kind: 'opened', identity: instance.identity, recovered, appliedIndex });
+    const [{ identity }, { snapshot }] = [instance, running.state];
+    this.#settings.observer?.({ kind: 'opened', identity, recovered, appliedIndex, snapshot });
     this.#addresses.begin(recovered.damage?.configuration ?? null);
     running.begin();
     this.#parts.disk.notifyCore();

@@ -6,8 +6,7 @@ import { groupOfLog, logOfPath } from './log-files.ts';
 /**
  * The property of hosts whose faults have healed and whose clients have stopped.
  *
- * Does not check: the use of memory, or the log segments and the metadata that a removed group leaves until its
- * last segment is deleted.
+ * Does not check: the use of memory, or how soon the segments that hold a removed group's blocks are deleted.
  */
 export const hostsAtRest = {
   name: 'hosts-at-rest',

@@ -18,6 +18,7 @@ import { removeDelays } from './calls/prompt-service.ts';
 import { CheckedGroup, type KvCluster } from './checked-group.ts';
 import { SimulatedCluster } from './cluster.ts';
 import { Drills } from './drills/drills.ts';
+import { findUnerased } from './drills/erased.ts';
 import { findUnscrubbed } from './drills/scrubbed.ts';
 import { Simulation, SimulationFailed } from './engine/simulation.ts';
 import { HostChecks } from './host-checks.ts';
@@ -316,6 +317,8 @@ export class CheckedCluster implements Stage {
       ? null
       : await findUnscrubbed(this.#first.scenario, this.cluster, random, runUntil);
     if (message !== null && !this.#isOver) this.found({ checker: scrubRepairs, message, atMs: this.nowMs });
+    const unerased = this.#isOver ? null : await findUnerased(this.#first.scenario, this.cluster, random);
+    if (unerased !== null) this.found({ checker: hostsAtRest.name, message: unerased, atMs: this.nowMs });
     if (!this.#isOver) await this.#drills.finish();
   }
 

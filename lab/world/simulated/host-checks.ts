@@ -14,7 +14,12 @@ import { Quiescence } from '../../checkers/hosts/quiescence.ts';
 import { restWithinMs } from '../../checkers/liveness/cluster-at-rest.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
-import { isBaselineCalm, messageDelayMaxMs, undisturbedForMs } from '../../workload/group-scenario.ts';
+import {
+  groupName,
+  isBaselineCalm,
+  messageDelayMaxMs,
+  undisturbedForMs,
+} from '../../workload/group-scenario.ts';
 import type { KvCluster } from './checked-group.ts';
 import { BACKOFF_MS_MAX } from './network/stream.ts';
 
@@ -80,6 +85,26 @@ export class HostChecks {
       if (!(await this.#comesToRest(runUntil)) || !this.#mustStayQuiescent) return;
       await this.#watch(runUntil, wakes);
     } while (wakes.excused > excused);
+    if (await this.#closeQuiescentFollower(runUntil)) await this.#comesToRest(runUntil);
+  }
+
+  /**
+   * Closes a follower of the second group until its leader has woken, which `Quiescence` requires. During the
+   * timeline, a request or a fault usually wakes the leader first. Returns false if there is no such follower.
+   */
+  async #closeQuiescentFollower(runUntil: RunUntil): Promise<boolean> {
+    const { scenario, cluster } = this.#options;
+    const group = groupName(1);
+    const follower = [...cluster.machines.values()].find(
+      (machine) => machine.appliesAtFullSpeed && machine.nodeOf(group)?.status().role === 'follower',
+    );
+    if (follower === undefined || this.#awakeIn(group) !== undefined) return false;
+    const reopen = follower.groups.faultsOf(group).keepClosed();
+    const hasWoken = (id: string): boolean =>
+      id !== follower.id && this.#groups.get(group)?.isQuiescent(id) !== true;
+    await runUntil(cluster.nowMs + restWithinMs(scenario), () => cluster.machineIds.some(hasWoken));
+    reopen();
+    return true;
   }
 
   async #comesToRest(runUntil: RunUntil): Promise<boolean> {

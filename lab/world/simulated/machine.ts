@@ -346,6 +346,11 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     return { files: this.#disk.copy(), databases: this.#databases.copy() };
   }
 
+  /** Takes a copy in which the next write is torn. See `SimulatedDisk.copyTorn`. */
+  copyTornDisk(random: SimulatedRandom, onCopy: (copy: DiskCopy) => void): void {
+    this.#disk.copyTorn(random, (files) => onCopy({ files, databases: this.#databases.copy() }));
+  }
+
   /**
    * Replaces the disk's contents with the given copy.
    *

@@ -113,7 +113,7 @@ export class StateMachineFaults {
    * applied immediately.
    */
   #beforeApply(process: ApplyingProcess): Promise<void> | null {
-    if (this.#takeThrow()) throw new Error('the lab makes this state machine throw');
+    if (this.#takeThrow()) throw thrownValue(this.#random.stream(`throw ${this.#thrown}`));
     const label = `${process.name} applies`;
     const latency = this.#slowdowns.at(-1)?.latency ?? this.#latency;
     if (this.#hangs.held) {
@@ -131,4 +131,13 @@ export class StateMachineFaults {
 /** A state machine with a database fails through an I/O error of that database. */
 function canFailInside(stateMachine: object): stateMachine is { failNextCommand(): void } {
   return 'failNextCommand' in stateMachine;
+}
+
+/** Returns a value for a state machine to throw. Users' code can throw values that are unsafe to inspect. */
+function thrownValue(random: SimulatedRandom): unknown {
+  const message = 'the lab makes this state machine throw';
+  const revoked = Proxy.revocable({}, {});
+  revoked.revoke();
+  const values = [new Error(message), Symbol(message), null, Object.create(null), revoked.proxy];
+  return values[random.integer(0, values.length)];
 }

@@ -51,6 +51,19 @@ export const diagnosticMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'thrown-value-hides-the-failure',
+    description:
+      'A replica fails with a TypeError of its own if `apply` throws a value that `String` rejects.',
+    source: 'found by review of Kontiki',
+    file: 'src/node/applier.js',
+    edits: [
+      {
+        find: 'function applyFailed(entry, cause) {',
+        plant: 'function applyFailed(entry, cause) {\nconst messageOf = String;',
+      },
+    ],
+  },
+  {
     name: 'hosted-node-gets-no-transport-events',
     description: 'A host does not pass the events of its transport on to its nodes.',
     source: 'found by review of Kontiki',

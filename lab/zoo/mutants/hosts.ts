@@ -36,6 +36,21 @@ export const hostMutants: readonly Mutant[] = [
     edits: [{ find: 'await this.#removeSnapshots(group);', plant: '' }],
   },
   {
+    name: 'removed-groups-pile-up',
+    description: 'A host keeps the term, vote and compaction point of every group that it has removed.',
+    source: 'found by review of Kontiki',
+    file: 'src/storage/disk/file-storage-instance.js',
+    edits: [{ find: 'blocksGone.then(erase);', plant: '' }],
+  },
+  {
+    name: 'hosted-session-expires-early',
+    description:
+      'A hosted leader records idle time after the command that ended it, so the session expires early.',
+    source: 'found by review of Kontiki',
+    file: 'src/node/sessions/session-stamps.js',
+    edits: [{ find: '0 : this.#recordUpTo(this.#estimate());', plant: '0 : this.#estimate();' }],
+  },
+  {
     name: 'interrupted-removal-is-not-resumed',
     description: 'A host that restarts does not finish deleting the groups that it had removed.',
     source: 'docs/groups.md',

@@ -22,6 +22,8 @@ export type Observation =
       readonly identity: StorageIdentity;
       readonly recovered: RecoveredLog;
       readonly appliedIndex: Index;
+      /** The latest snapshot that the storage holds, if any. */
+      readonly snapshot?: SnapshotMeta | null;
     }
   | { readonly kind: 'write'; readonly write: WriteEffect }
   | { readonly kind: 'persisted'; readonly writeId: RequestId }

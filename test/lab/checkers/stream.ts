@@ -124,6 +124,7 @@ export class Stream {
       damage?: Omit<LogDamage, 'report'>;
       /** The holes that a snapshot covers. */
       covered?: CoveredDamage['holes'];
+      snapshot?: SnapshotMeta;
     } = {},
   ): this {
     const { as: id = machine, term = 0, vote = null, log = [], applied = 0 } = given;
@@ -156,6 +157,7 @@ export class Stream {
         ...(covered === undefined ? {} : { covered: { holes: covered, report: 'block 2' } }),
       },
       appliedIndex: applied,
+      snapshot: given.snapshot ?? null,
     });
   }
 

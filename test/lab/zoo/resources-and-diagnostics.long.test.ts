@@ -3,6 +3,7 @@ import { firstViolation } from './first-violation.ts';
 import { mutatedBuild } from './mutated-build.ts';
 
 interface Parts {
+  readonly duration?: string;
   readonly cluster?: string;
   readonly network?: string;
   readonly workload?: string;
@@ -10,8 +11,15 @@ interface Parts {
   readonly expect?: string;
 }
 
-const scenarioOf = ({ cluster = '', network = '', workload = '', step = '', expect = '' }: Parts): string => `
-duration: 3s
+const scenarioOf = ({
+  duration = '3s',
+  cluster = '',
+  network = '',
+  workload = '',
+  step = '',
+  expect = '',
+}: Parts): string => `
+duration: ${duration}
 cluster: {election-timeout: 150ms..300ms, heartbeat: 30ms, ${cluster}}
 network: {${network}}
 workload: {clients: 2, operations-per-second: 10, timeout: 300ms, ${workload}}
@@ -49,8 +57,45 @@ it.each<[mutant: string, checker: string, message: RegExp, Parts]>([
   [
     'unlisted-group-stays-quiescent',
     'quiescent-follower-wakes',
-    /lost its follower, n3/,
-    { cluster: 'groups: 2', step: '{at: 700ms, for: 2s, group: {name: g2, do: close, on: n3}}' },
+    /lost its follower/,
+    { cluster: 'groups: 2' },
+  ],
+  [
+    'connection-for-each-group',
+    'connections-bounded',
+    /can share them/,
+    { cluster: 'groups: 2', network: 'tcp: {}', workload: 'outside: all' },
+  ],
+  [
+    'removed-groups-pile-up',
+    'hosts-at-rest',
+    /keeps its metadata/,
+    {
+      cluster: 'groups: 3, segment: 1KiB, snapshots: {entries: 5, keep-entries: 0}',
+      step: '{at: 1s, for: 200ms, group: {name: g3, do: recreate}}',
+    },
+  ],
+  [
+    'hosted-session-expires-early',
+    'session-lifetime',
+    /expired session \d+ after/,
+    {
+      cluster: 'groups: 4, sessions: {timeout: 2s}',
+      workload: 'sessions: true, mix: {write: 1}',
+      duration: '12s',
+    },
+  ],
+  [
+    'verify-calls-a-torn-write-damage',
+    'recovery-drill',
+    /reports a torn write/,
+    { step: '{at: 500ms, burst: 10, drill: {on: all, do: verify}, every: 500ms, times: 4}' },
+  ],
+  [
+    'thrown-value-hides-the-failure',
+    'no-failure',
+    /stopped: Cannot/,
+    { step: '{at: 500ms, state-machine: {on: all, throw: 1}}' },
   ],
   ['bootstrap-blames-the-first-member', 'names-the-cause', /had to say/, setUp],
   ['client-waits-for-a-replaced-cluster', 'names-the-cause', /cluster is replaced got timed-out/, setUp],

@@ -12,6 +12,7 @@ export function openFile(
   process: SimulatedProcess,
   path: string,
   content: FileContent,
+  onSync: () => void,
 ): DiskFile {
   let open = true;
   const labels = {
@@ -84,6 +85,7 @@ export function openFile(
       // fdatasync covers the writes that completed before the call. Writes that complete during it may not be
       // covered.
       const upToChange = content.lastChange;
+      onSync();
       return submit({
         kinds: SYNC,
         label: labels.sync,

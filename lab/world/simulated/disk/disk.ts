@@ -18,6 +18,8 @@ export class SimulatedDisk {
   readonly #tree = new FileTree();
   readonly #locks = new Map<string, SimulatedProcess>();
   readonly #processes = new Set<SimulatedProcess>();
+  /** One callback for each of the next syncs of a file. */
+  readonly #beforeSyncs: (() => void)[] = [];
   /** Called on every rename, so that simulated databases can move with their directory. */
   onRename: (from: string, to: string) => void = () => {};
 
@@ -53,7 +55,7 @@ export class SimulatedDisk {
             if (exists && options.exclusive === true) throw deviceError('EEXIST', `open '${path}'`);
             const content = exists || options.create !== true ? tree.file(path) : tree.create(path);
             content.maybeEvict(device.random);
-            const file = openFile(device, process, path, content);
+            const file = openFile(device, process, path, content, () => this.#beforeSyncs.shift()?.());
             return options.readOnly === true ? readOnlyFile(file, path) : file;
           },
           interrupt: (_by, random) => {
@@ -141,6 +143,14 @@ export class SimulatedDisk {
   /** Returns a point-in-time copy of all files, as a program would read them. */
   copy(): TreeCopy {
     return this.#tree.copy();
+  }
+
+  /**
+   * Copies all files as a power loss could leave them just before the next sync of a file. Each call takes a
+   * later sync than the previous one. The disk is unchanged.
+   */
+  copyTorn(random: SimulatedRandom, onCopy: (copy: TreeCopy) => void): void {
+    this.#beforeSyncs.push(() => onCopy(this.#tree.copy((file) => file.readTorn(random))));
   }
 
   /**

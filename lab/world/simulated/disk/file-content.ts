@@ -105,6 +105,14 @@ export class FileContent {
     this.#cacheHasDroppedChanges = false;
   }
 
+  /** Returns the bytes that a power loss would leave if it tore every unsynced write. The file is unchanged. */
+  readTorn(random: SimulatedRandom): Uint8Array {
+    const bytes = new GrowingBytes();
+    bytes.copyFrom(this.#durable);
+    for (const { change } of this.#unsynced) tear(bytes, change, random);
+    return bytes.slice(0, bytes.length);
+  }
+
   /**
    * Flips bits of one byte, both in the cache and on the device.
    *

@@ -157,8 +157,10 @@ export class FileTree {
 
   /**
    * Returns a copy of the tree as programs see it now. Each directory is listed before its subdirectories.
+   *
+   * @param read - Returns the bytes of a file's copy.
    */
-  copy(): TreeCopy {
+  copy(read = (file: FileContent): Uint8Array => file.read(0, file.size)): TreeCopy {
     const folders: string[] = [];
     const files: [string, Uint8Array][] = [];
     const walk = (folder: Folder, path: string): void => {
@@ -167,7 +169,7 @@ export class FileTree {
         if (node instanceof Folder) {
           folders.push(`${path}/${name}`);
           walk(node, `${path}/${name}`);
-        } else if (node !== undefined) files.push([`${path}/${name}`, node.read(0, node.size)]);
+        } else if (node !== undefined) files.push([`${path}/${name}`, read(node)]);
       }
     };
     walk(this.#root, '');

@@ -22,7 +22,7 @@ import { DIRECTORY, type DiskCopy } from '../machine.ts';
 import { firstGroup } from '../program.ts';
 import { expectClusterChanged, useFormerCluster, useNewCluster } from './new-cluster-calls.ts';
 import { type NewDirectories, OfflineOperator } from './offline-operator.ts';
-import { findFalseVerdict, type Salvaged } from './verify-directory.ts';
+import { findFalseDamage, findFalseVerdict, type Salvaged } from './verify-directory.ts';
 import { folderOf, hasFiles } from './workbench.ts';
 
 type Group = CheckedGroup<ObservedReplicas & ServingCluster>;
@@ -49,6 +49,8 @@ interface Rebuild {
 /** The numbers of the drill's external clients, which are above those of any workload. */
 const OLD_CLIENT = 1_000_000;
 const NEW_CLIENT = 1_000_001;
+/** The number of writes after the start of a drill for which each directory is also copied with that write torn. */
+const TORN_COPIES = 3;
 
 /**
  * The recovery drills of a run. A drill takes its data in the middle of the run, when logs diverge and writes
@@ -58,6 +60,8 @@ export class Drills {
   readonly #options: DrillsOptions;
   readonly #copies: { readonly copy: Salvaged; readonly group: GroupId; readonly former: FormerCluster }[] =
     [];
+  /** Directories without bit rot, as a power loss in the middle of a write would leave them. */
+  readonly #torn: Pick<Salvaged, 'directory' | 'disk'>[] = [];
   #rebuild: Rebuild | null = null;
 
   constructor(options: DrillsOptions) {
@@ -73,6 +77,7 @@ export class Drills {
       this.#takeBackup(drill, former, on);
       return;
     }
+    for (const id of on) this.#takeTornCopies(id);
     const salvaged = on.map((id) => this.#salvage(id, name, former));
     for (const copy of salvaged)
       if (hasFiles(copy.disk, `${copy.directory}/identity`)) this.#copies.push({ copy, group: name, former });
@@ -98,6 +103,10 @@ export class Drills {
         );
         if (value !== null) throw new Error(value);
       }
+      for (const { directory, disk } of this.#torn) {
+        const { value } = await operator.run(disk, (platform) => findFalseDamage(platform, directory));
+        if (value !== null) throw new Error(value);
+      }
       if (rebuild !== null) await this.#replaceCluster(rebuild, operator);
     } catch (error) {
       const violation = { checker: drillChecker.name, message: messageOf(error), atMs: cluster.nowMs };
@@ -117,6 +126,20 @@ export class Drills {
     const isCertain = !hasRotted && !machine.groups.faultsOf(group).isRemovalDue;
     const disk = folderOf(machine.copyDisk(), DIRECTORY, directory);
     return { directory, disk, hasRotted, holding: isCertain ? former.holdingOf(id) : null };
+  }
+
+  /** A real power loss rarely tears a write, because few writes are in flight and most fit into one sector. */
+  #takeTornCopies(id: NodeId): void {
+    const machine = this.#options.cluster.machine(id);
+    const random = this.#options.random.stream(`torn writes of ${id}`);
+    const directory = `/${id}`;
+    for (let copies = 0; copies < TORN_COPIES; copies += 1) {
+      machine.copyTornDisk(random, (copy) => {
+        const disk = folderOf(copy, DIRECTORY, directory);
+        if (!machine.hasRotted && hasFiles(disk, `${directory}/identity`))
+          this.#torn.push({ directory, disk });
+      });
+    }
   }
 
   #takeBackup(drill: Drill, former: FormerCluster, on: readonly NodeId[]): void {

@@ -49,6 +49,15 @@ export async function findFalseVerdict(
   return findFalseEntry(platform, directory, log, former);
 }
 
+/** Describes the damage that `kontiki verify` reports in a directory that has only a torn write, or returns null. */
+export async function findFalseDamage(platform: StoragePlatform, directory: string): Promise<string | null> {
+  const { findings } = await inspectDirectory(directory, { platform, scratch, decode: false });
+  const damage = findings.find(({ kind }) => kind === 'damage');
+  return damage === undefined
+    ? null
+    : `verify reports a torn write in ${directory} as damage: ${damage.what}`;
+}
+
 /** Returns why the group's log in a directory cannot be opened and read to its end, or null if it can. */
 export async function whyUnreadable(
   platform: StoragePlatform,

@@ -38,6 +38,9 @@ describe('invariant checkers on a log that begins after a snapshot', () => {
     );
     const found = (stream: Stream): Stream => installed(stream).restored('n2', snapshotAt(9, 2));
     expect(check((stream) => found(stream).sent('n2', 'n1', accepted(2, 9)))).toBe(null);
+    const reopened = (stream: Stream): Stream =>
+      installed(stream).opened('n2', { term: 2, log: [1, 2, 2], snapshot: snapshotAt(9, 2) });
+    expect(check((stream) => reopened(stream).sent('n2', 'n1', accepted(2, 9)))).toBe(null);
     const replaced = (stream: Stream): Stream =>
       stream
         .opened('n2')

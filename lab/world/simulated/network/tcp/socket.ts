@@ -85,6 +85,11 @@ export class SimulatedSocket extends EventEmitter {
     return this.#state === 'connecting';
   }
 
+  /** Whether the process has begun to close the socket. */
+  get isEnding(): boolean {
+    return this.#ending !== 'no';
+  }
+
   get isAccepted(): boolean {
     return this.#listener !== null;
   }

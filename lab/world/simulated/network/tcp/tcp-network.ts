@@ -108,10 +108,34 @@ export class TcpNetwork {
     const resolver = this.#resolverOf(process);
     const net = this.#stacks.forProcess({ process, bufferBytes, resetsPerMille, resolver, ...options });
     const isOld = simulation.random.stream(`protocol of ${name}`).chance(oldClientsPerMille);
-    const dial = (isOld ? firstVersionDial : tcpDial)({ clock, tls: null, net, ...dialTiming });
+    const settings = { clock, tls: null, net, ...dialTiming };
+    const dial = isOld ? firstVersionDial(settings) : this.#checkSharing(net, tcpDial(settings));
     const client = { net, clock, dial, stalls };
     this.#clients.set(name, client);
     return client;
+  }
+
+  /**
+   * Checks that all clients of a process share one connection to each replica. A client that knows only the
+   * replica's address may get a second one.
+   */
+  #checkSharing(net: SimulatedNet, dial: Dial): Dial {
+    const expectedIds = new Map<string, Set<NodeId>>();
+    return (target, hello, owner) => {
+      const { id, address } = target;
+      const ids = (expectedIds.get(address) ?? new Set()).add(id);
+      expectedIds.set(address, ids);
+      const channel = dial(target, hello, owner);
+      const { length } = [...net.sockets].filter(
+        ({ remoteAddress, isEnding }) => tcpAddress(remoteAddress) === address && !isEnding,
+      );
+      if (length > ids.size)
+        this.#report(
+          connectionsBounded,
+          `${net.process.name} has ${length} connections to ${address}, although its clients can share them`,
+        );
+      return channel;
+    };
   }
 
   #resolverOf(process: SimulatedProcess): Resolver | undefined {
