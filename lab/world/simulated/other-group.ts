@@ -148,6 +148,8 @@ export class OtherGroup implements GroupUnderTest {
     cluster.machine(id).groups.remove(this.name, () => {
       // To the group's checkers, a removed replica is one whose disk was wiped.
       this.observe({ atMs: cluster.nowMs, replica: id, kind: 'wiped' });
+      // A replica that has no peers refuses to start with a state but no log, so the operator deletes both.
+      if (this.scenario.cluster.replicas === 1) this.#options.stateDisks?.of(id, this.name).delete();
       onRemoved();
     });
   }

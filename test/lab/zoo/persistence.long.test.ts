@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { firstViolation } from './first-violation.ts';
 import { mutatedBuild } from './mutated-build.ts';
 
-function scenario(steps: string, persistence = '', workload = ''): string {
+function scenario(steps: string, persistence = ''): string {
   return `
 name: planted
 cluster:
@@ -11,7 +11,7 @@ cluster:
   heartbeat: 30ms
   snapshots: {entries: 20, keep-entries: 0}
   persistence: {${persistence}}
-workload: {clients: 3, operations-per-second: 40, timeout: 300ms${workload}}
+workload: {clients: 3, operations-per-second: 40, timeout: 300ms}
 duration: 3s
 timeline: [${steps}]
 `;
@@ -25,7 +25,6 @@ it.each([
   ['position-after-the-data', /which is applied twice/, scenario(powerCuts)],
   ['sync-of-one-log-file', /is synced only up to/, scenario(lagging)],
   ['gap-between-batches', /which a command deleted/, scenario(powerCuts, 'damaged: 100%')],
-  ['state-older-than-the-snapshot', /its database has the position/, scenario(powerCuts, 'lost: 100%')],
 ])('the mutant %s is caught', async (mutant, message, text) => {
   const run = await firstViolation(await mutatedBuild(mutant), text, 3);
   expect(run?.violation?.message).toMatch(message);

@@ -105,7 +105,13 @@ export class StateDisk implements StoredIndexes {
 
   /** Called when the machine's Raft directory is wiped. */
   onWiped(): void {
-    if (!this.#random.chance(this.#spec.survivesWipePerMille)) this.#lose();
+    if (!this.#random.chance(this.#spec.survivesWipePerMille)) this.delete();
+  }
+
+  /** Deletes the closed database from outside. */
+  delete(): void {
+    this.#erase();
+    this.#model = null;
   }
 
   #newHandle(process: SimulatedProcess): SimulatedDatabase {
@@ -136,13 +142,8 @@ export class StateDisk implements StoredIndexes {
     this.#device.abandon(process);
     this.#isLocked = false;
     if (power) this.#content.losePower(this.#random);
-    if (this.#random.chance(this.#spec.lostPerMille)) this.#lose();
+    if (this.#random.chance(this.#spec.lostPerMille)) this.delete();
     else if (this.#random.chance(this.#spec.damagedPerMille)) this.#content.rot(this.#random);
-  }
-
-  #lose(): void {
-    this.#erase();
-    this.#model = null;
   }
 
   #erase(): void {
