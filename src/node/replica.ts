@@ -81,6 +81,8 @@ export class Replica implements ReplicaHandle {
   #lastState: RaftState | null = null;
   #drainScheduled = false;
   #isDraining = false;
+  /** The number of events that the state machine had emitted at the previous drain. */
+  #emitted = 0;
 
   constructor(parts: ReplicaParts) {
     const { clock, transport, ownAddress, bootstrap, join } = parts.settings;
@@ -350,6 +352,10 @@ export class Replica implements ReplicaHandle {
     const { core } = running.boot;
     if (!this.#parts.queue.isEmpty && !running.agreement.holdsProposals) this.#flushProposals(running);
     this.#parts.reads.flush();
+    // Subscribers on the followers wait for the events that the leader has just emitted.
+    const { emitted } = this.#parts.timed.counts;
+    if (emitted !== this.#emitted) core.announceCommit();
+    this.#emitted = emitted;
     const effects = core.takeEffects();
     this.#parts.instruments.observe(core.state);
     // Update the transport's peer addresses before sending messages, so that the answer to a server that just

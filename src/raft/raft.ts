@@ -41,7 +41,7 @@ import { cancelRead, requestRead } from './reads/waiting-reads.ts';
 import { receive } from './receive.ts';
 import { abandonRepair, advanceRecovery, onRepaired } from './replication/damage.ts';
 import { sendHeartbeats } from './replication/heartbeats.ts';
-import { progressOf, recordForwarded } from './replication/progress.ts';
+import { progressOf, recordAwaited } from './replication/progress.ts';
 import { advanceCommit, onLoaded, replicate } from './replication/replication.ts';
 import { sendDurableResponses } from './replication/responses.ts';
 import {
@@ -191,8 +191,14 @@ export class Raft {
     if (!this.#begin(now)) return { accepted: false, reason: 'not-leader' };
     const result = propose(this.#context, proposals);
     const progress = forwardedBy === null ? undefined : progressOf(this.state, forwardedBy);
-    if (result.accepted && progress !== undefined) recordForwarded(progress, this.state.log.lastIndex);
+    if (result.accepted && progress !== undefined) recordAwaited(progress, this.state.log.lastIndex);
     return result;
+  }
+
+  /** Makes a leader send its commit index in the next `takeEffects()` call, instead of with the next heartbeat. */
+  announceCommit(): void {
+    const { role, commitIndex, progress } = this.state;
+    if (role === 'leader') for (const peer of progress) recordAwaited(peer, commitIndex);
   }
 
   /**

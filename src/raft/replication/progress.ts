@@ -100,8 +100,8 @@ export interface Progress {
    */
   departing: Departing | null;
   /**
-   * The uncommitted entries that the peer forwarded to this leader, or null if there are none. Callers on the
-   * peer are waiting for them, so the leader reports their commitment immediately instead of in the next
+   * The entries that callers on the peer are waiting for, such as those that it forwarded to this leader, or null
+   * if there are none. To keep the wait short, the leader reports their commitment immediately instead of in the next
    * heartbeat.
    */
   awaited: { readonly from: Index; readonly to: Index } | null;
@@ -209,12 +209,10 @@ export function newProgress(member: Member, boot: number | null, nextIndex: Inde
   };
 }
 
-/**
- * Records that the peer forwarded proposals to this leader, the last of which is at index `last`, so that the
- * leader notifies the peer as soon as they are committed.
- */
-export function recordForwarded(progress: Progress, last: Index): void {
-  progress.awaited = { from: progress.awaited?.from ?? last, to: last };
+/** Records that the peer waits for the entry at `index`, so that the leader notifies it of the commit at once. */
+export function recordAwaited(progress: Progress, index: Index): void {
+  const { from = index, to = index } = progress.awaited ?? {};
+  progress.awaited = { from: Math.min(from, index), to: Math.max(to, index) };
 }
 
 /**

@@ -257,6 +257,21 @@ describe('a node that catches up from a snapshot', () => {
   );
 });
 
+it('a follower delivers an event without waiting for the next heartbeat', () =>
+  withStreams(
+    () => ({}),
+    async ({ leader, follower, sleep }) => {
+      const subscription = follower.subscribe<Numbered>('numbers');
+      await subscription.ready();
+      const reader = new Reader(subscription);
+      for (const value of numbers(1, 10)) {
+        await leader.propose(value);
+        await sleep(7);
+        expect(reader.values.at(-1)).toBe(value);
+      }
+    },
+  ));
+
 it('an event is offered only to the subscriptions whose keys match', () =>
   withStreams(
     () => ({}),
