@@ -24,11 +24,14 @@ export class Determinism {
   /** @param unchanged - Another connection, which still has the built-in date functions. */
   constructor(connection: DriverConnection, unchanged: DriverConnection) {
     this.#connection = connection;
-    // An override also applies in column defaults, triggers and views.
-    for (const name of REFUSED_FUNCTIONS)
-      defineFunction(connection, name, { deterministic: false }, () => refuse(`${name}()`));
-    for (const name of DATE_FUNCTIONS)
-      defineFunction(connection, name, { deterministic: true }, dateFunction(unchanged, name));
+    // An override also applies in column defaults, triggers and views. It must take as many arguments as the
+    // built-in function, or a command could store a schema that every other connection rejects as corrupt.
+    for (const [name, arity] of Object.entries(REFUSED_FUNCTIONS))
+      defineFunction(connection, name, { deterministic: false, arity }, () => refuse(`${name}()`));
+    for (const name of DATE_FUNCTIONS) {
+      const arity = name === 'timediff' ? 2 : null;
+      defineFunction(connection, name, { deterministic: true, arity }, dateFunction(unchanged, name));
+    }
     connection.exec('CREATE TEMP TABLE kontiki_reset (unused)');
     this.#resets = [
       prepare(connection, 'REPLACE INTO temp.kontiki_reset (rowid) VALUES (0)'),
@@ -79,14 +82,15 @@ const HIDDEN_ROWID = `
   WHERE type = 'table' AND instr(lower(sql), '_rowid_')
     AND EXISTS (SELECT 1 FROM pragma_table_xinfo(own.name) WHERE lower(name) = '_rowid_')`;
 
-const REFUSED_FUNCTIONS = [
-  'random',
-  'randomblob',
-  'current_date',
-  'current_time',
-  'current_timestamp',
-  'total_changes',
-];
+/** The number of arguments of each function that a command may not call. */
+const REFUSED_FUNCTIONS = {
+  random: 0,
+  randomblob: 1,
+  current_date: 0,
+  current_time: 0,
+  current_timestamp: 0,
+  total_changes: 0,
+};
 
 const DATE_FUNCTIONS = ['date', 'time', 'datetime', 'julianday', 'unixepoch', 'strftime', 'timediff'];
 

@@ -34,14 +34,16 @@ export function prepare(connection: DriverConnection, sql: string): DriverStatem
   return statement;
 }
 
-/** Defines or overrides an SQL function, which receives any number of arguments and integers as bigints. */
+/** Defines or overrides an SQL function, which receives integers as bigints. A null `arity` allows any number of arguments. */
 export function defineFunction(
   connection: DriverConnection,
   name: string,
-  { deterministic }: { deterministic: boolean },
+  { deterministic, arity }: { deterministic: boolean; arity: number | null },
   implementation: (...values: DriverValue[]) => DriverValue,
 ): void {
-  const options = { deterministic, varargs: true, useBigIntArguments: true, safeIntegers: true };
+  const options = { deterministic, varargs: arity === null, useBigIntArguments: true, safeIntegers: true };
+  // The drivers take the number of arguments from the function's length.
+  Object.defineProperty(implementation, 'length', { value: arity ?? 0 });
   connection.function(name, options as never, implementation as never);
 }
 

@@ -1,4 +1,6 @@
+import { StateDamaged } from '../common/errors.ts';
 import type { StateCommit, StatePosition, StoredState } from '../node/persistence/persistence.ts';
+import { crc32 } from '../platform/checksum.ts';
 import { type DriverConnection, type DriverStatement, prepare } from './driver.ts';
 import { EMPTY_BLOB } from './sql-runner.ts';
 
@@ -13,9 +15,10 @@ export class LibraryState {
     this.#connection = connection;
     connection.exec(`
       CREATE TABLE IF NOT EXISTS kontiki_position (
-        id INTEGER PRIMARY KEY, log_index INTEGER NOT NULL, term INTEGER NOT NULL, cluster TEXT NOT NULL);
+        id INTEGER PRIMARY KEY, log_index INTEGER NOT NULL, term INTEGER NOT NULL, cluster TEXT NOT NULL,
+        checksum INTEGER NOT NULL);
       CREATE TABLE IF NOT EXISTS kontiki_records (key TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID`);
-    this.#setPosition = prepare(connection, 'REPLACE INTO kontiki_position VALUES (1, ?, ?, ?)');
+    this.#setPosition = prepare(connection, 'REPLACE INTO kontiki_position VALUES (1, ?, ?, ?, ?)');
     this.#put = prepare(connection, 'REPLACE INTO kontiki_records VALUES (?, ?)');
     this.#delete = prepare(connection, 'DELETE FROM kontiki_records WHERE key = ?');
   }
@@ -29,6 +32,8 @@ export class LibraryState {
       term: Number(row.term),
       cluster: String(row.cluster),
     };
+    if (row.checksum !== checksumOf(position))
+      throw new StateDamaged('the position in the SQLite database does not match its checksum');
     const records = prepare(this.#connection, 'SELECT key, value FROM kontiki_records')
       .all()
       .map(({ key, value }) => [String(key), value as Uint8Array] as const);
@@ -37,7 +42,12 @@ export class LibraryState {
 
   /** Must be called inside a transaction. */
   write({ position, records }: StateCommit): void {
-    this.#setPosition.run(BigInt(position.index), BigInt(position.term), position.cluster);
+    this.#setPosition.run(
+      BigInt(position.index),
+      BigInt(position.term),
+      position.cluster,
+      checksumOf(position),
+    );
     for (const [key, value] of records) {
       if (value === null) this.#delete.run(key);
       else this.#put.run(key, value.length === 0 ? EMPTY_BLOB : value);
@@ -50,4 +60,9 @@ export class LibraryState {
     this.write(state);
     this.#connection.exec('COMMIT');
   }
+}
+
+/** SQLite has no checksums of its own, and a flipped bit in the index would skip or repeat commands. */
+function checksumOf({ index, term, cluster }: StatePosition): bigint {
+  return BigInt(crc32(Buffer.from(`${index} ${term} ${cluster}`)));
 }

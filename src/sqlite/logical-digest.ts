@@ -17,8 +17,8 @@ const BACKLOG_BYTES = 16 * 1024 * 1024;
 const SLICES_PER_TURN_MAX = 8;
 
 /**
- * Hashes the schema and every row with its rowid. The result does not depend on the layout of the pages, on
- * Kontiki's own table, or on the version of SQLite.
+ * Hashes the schema, every row with its rowid, and the number of entries in each index. The result does not depend on
+ * the layout of the pages, on Kontiki's own tables, or on the version of SQLite.
  */
 export async function logicalDigest(
   view: ReadView,
@@ -57,13 +57,16 @@ const iterated = new Set<DriverStatement>();
 function* rowsOf(reader: DriverConnection): Generator<DriverRow> {
   const objects = prepare(
     reader,
-    `SELECT type, name, hex(sql) AS sql FROM sqlite_schema
+    `SELECT type, name, tbl_name, hex(sql) AS sql FROM sqlite_schema
      WHERE name NOT IN ('kontiki_position', 'kontiki_records') ORDER BY type, name`,
   ).all();
-  for (const { type, name = null, sql = null } of objects) {
+  for (const { type, name, tbl_name: table, sql = null } of objects) {
     yield { sql };
-    if (type !== 'table') continue;
-    const statement = prepare(reader, selectAll(reader, String(name)));
+    let scan: string | null = null;
+    if (type === 'table') scan = selectAll(reader, String(name));
+    else if (type === 'index') scan = walkIndex(reader, String(table), String(name));
+    if (scan === null) continue;
+    const statement = prepare(reader, scan);
     iterated.add(statement);
     try {
       yield* statement.iterate();
@@ -71,6 +74,16 @@ function* rowsOf(reader: DriverConnection): Generator<DriverRow> {
       iterated.delete(statement);
     }
   }
+}
+
+/**
+ * Returns a statement that visits every entry of an index, so that a corrupt page is found before a snapshot keeps
+ * it. Returns null for a partial index, which SQLite uses only if the statement repeats its condition.
+ */
+function walkIndex(reader: DriverConnection, table: string, index: string): string | null {
+  const row = prepare(reader, 'SELECT partial FROM pragma_index_list(?) WHERE name = ?').get(table, index);
+  if (row?.partial !== 0n) return null;
+  return `SELECT NULL AS c FROM ${quoteName(table)} INDEXED BY ${quoteName(index)}`;
 }
 
 /** Returns a statement that reads a table in its stored order, which needs no sorting. */

@@ -16,7 +16,7 @@ export interface ParsedStatement {
 /** Follows SQLite's tokenizer. An unterminated quote or comment reaches to the end of the text. */
 const TOKEN = new RegExp(
   [
-    /(?<space>[ \t\n\f\r\ufeff]+|--[^\n]*|\/\*[\s\S]*?(?:\*\/|$))/,
+    /(?<space>[ \t\n\v\f\r\ufeff]+|--[^\n]*|\/\*[\s\S]*?(?:\*\/|$))/,
     /(?<string>'[^']*(?:''[^']*)*'?)/,
     /(?<quoted>"[^"]*(?:""[^"]*)*"?|`[^`]*(?:``[^`]*)*`?|\[[^\]]*\]?)/,
     /(?<parameter>\?\d*|[:@$#][\w$\u0080-\uffff]+)/,

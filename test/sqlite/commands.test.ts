@@ -76,6 +76,7 @@ describe('commands that share a transaction', () => {
       ],
       ['CREATE TABLE u (a REFERENCES t DEFERRABLE INITIALLY DEFERRED)', 'INITIALLY DEFERRED'],
       ['ALTER TABLE t ADD a REFERENCES t DEFERRABLE INITIALLY -- x\n DEFERRED', 'INITIALLY DEFERRED'],
+      ['CREATE TABLE u (a REFERENCES t DEFERRABLE INITIALLY \vDEFERRED)', 'INITIALLY DEFERRED'],
       ['PRAGMA defer_foreign_keys = ON', 'PRAGMA is not allowed'],
       ['EXPLAIN PRAGMA foreign_keys = OFF', 'EXPLAIN is not allowed'],
       ['SELECT 1; COMMIT', 'COMMIT is not allowed'],
@@ -164,6 +165,17 @@ describe('determinism', () => {
     expect(driven.rows(`SELECT id FROM t WHERE date(v) = '2024-01-01'`)).toEqual([{ id: 1 }]);
   });
 
+  it('refuses a wrong number of arguments, with which other connections could not read the schema', async () => {
+    const driven = await DrivenMachine.open();
+    const calls = ['timediff(a)', 'random(a)', 'randomblob()', 'total_changes(a)', '"current_date"(a)'];
+    expectRefusals(
+      driven,
+      calls.map((call) => [`CREATE TABLE u (a CHECK (${call}))`, 'wrong number of arguments']),
+    );
+    await driven.commit();
+    expect(driven.values()).toEqual([]);
+  });
+
   it('refuses state that is local to a replica, and the tables of Kontiki', async () => {
     const driven = await DrivenMachine.open();
     expectRefusals(driven, [
@@ -171,6 +183,7 @@ describe('determinism', () => {
       ['VACUUM', 'VACUUM'],
       ['ANALYZE', 'ANALYZE'],
       ['CREATE TEMP TABLE u (a)', 'TEMP'],
+      ['CREATE \vTEMP TABLE u (a)', 'TEMP'],
       ['CREATE TEMPORARY VIEW u AS SELECT 1', 'TEMP'],
       [`CREATE TABLE 'Temp' . u (a)`, 'TEMP'],
       ['CREATE VIRTUAL TABLE u USING fts5(a)', 'VIRTUAL'],

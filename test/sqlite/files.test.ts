@@ -66,6 +66,18 @@ describe('opening', () => {
     }
   });
 
+  it.each(['log_index = 3', 'term = 3', `cluster = 'firsu'`])(
+    'a position that has changed to %s is reported as damaged',
+    async (change) => {
+      const { directory, persistence } = await withValues(1);
+      await persistence.close();
+      const connection = connectSqlite(join(directory, 'state.db'));
+      connection.exec(`UPDATE kontiki_position SET ${change}`);
+      connection.close();
+      await expect(DrivenMachine.open({ directory })).rejects.toThrow(StateDamaged);
+    },
+  );
+
   it.each(['command', 'query', 'digest'])(
     'damage that a %s finds is fatal, and reported at the next opening',
     async (finder) => {
@@ -261,6 +273,27 @@ describe('the digest', () => {
     }
     expect(digests.size).toBe(changes.length + 1);
   });
+
+  it.each(['sqlite_autoindex_t_1', 'by_length', 'by_b'])(
+    'finds a corrupt page of the index %s, which a snapshot would copy',
+    async (name) => {
+      const driven = await withValues(1);
+      await driven.exec(`
+        CREATE INDEX by_length ON t (length(v));
+        CREATE INDEX partial ON t (v) WHERE v > 0;
+        CREATE TABLE k (a PRIMARY KEY, b) WITHOUT ROWID;
+        CREATE INDEX by_b ON k (b)`);
+      await driven.digest();
+      const page = Number(
+        driven.rows(`SELECT rootpage FROM sqlite_schema WHERE name = '${name}'`)[0]?.rootpage,
+      );
+      await driven.persistence.close();
+      const path = join(driven.directory, 'state.db');
+      writeFileSync(path, readFileSync(path).fill(0xff, (page - 1) * 4096, page * 4096));
+      const reopened = await DrivenMachine.open({ directory: driven.directory });
+      await expect(reopened.digest()).rejects.toThrow('malformed');
+    },
+  );
 
   it('yields to the event loop, and excludes the commands that are applied meanwhile', async () => {
     const driven = await DrivenMachine.open();
