@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { serialize } from 'node:v8';
-import { hooks, RaftNode, snapshotPolicy } from 'kontiki';
+import { hooks, NotLeader, ProposalDropped, RaftNode, snapshotPolicy } from 'kontiki';
 import { sqliteStateMachine } from 'kontiki/sqlite';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
@@ -62,7 +62,6 @@ const opening = RaftNode.open({
   forwardProposals: true,
   requestTimeoutMs: 120_000,
   snapshots: snapshotPolicy({ entries: snapshotEntries, keepEntries: snapshotEntries / 4 }),
-  raft: { electionTimeoutMinMs: 200, electionTimeoutMaxMs: 400, heartbeatIntervalMs: 40 },
 }).then((node) => {
   node.on('stopped', ({ error }) => {
     console.error(`${id} has stopped:`, error);
@@ -82,8 +81,16 @@ const handlers = {
   backup: (node, path) => fs.promises.writeFile(path, node.backup()),
   // Proposes in a new session, or repeats the command in the session that `resume` names.
   session: async (node, { command, resume }) => {
-    const session = await node.session(resume === undefined ? {} : { resume });
-    return { resume: session.token, command, result: await session.propose(command) };
+    for (;;) {
+      try {
+        const session = await node.session(resume === undefined ? {} : { resume });
+        resume = session.token;
+        return { resume, command, result: await session.propose(command) };
+      } catch (error) {
+        // An election can drop the entry, in which case a caller must propose it again.
+        if (!(error instanceof ProposalDropped || error instanceof NotLeader)) throw error;
+      }
+    }
   },
 };
 serveParent(async ({ kind, argument }) => {
