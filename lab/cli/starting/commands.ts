@@ -12,8 +12,13 @@ export const playground = {
 
 export const init = {
   name: 'init',
-  description: 'Create a small working project: a state machine, three servers and a fault-injection test.',
+  description: 'Create a small working project with three servers and a test.',
   parameters: {
     '[folder]': { help: 'project directory; created if it does not exist', default: '.' },
+    '--template <name>': 'counters (the default) or coordination',
   },
+  help: `
+Templates:
+  counters      a state machine of your own, with a fault-injection test
+  coordination  a job that runs on one instance at a time, and watched configuration`,
 } as const satisfies CommandDefinition;

@@ -9,12 +9,26 @@ import { type ExitCode, exitCode } from '../exit-code.ts';
 import type { init } from './commands.ts';
 import { dependencySpecifier } from './dependency-specifier.ts';
 
-const template = join(packageFolder, 'examples', 'counters');
+/** The folders of `examples` that are templates, each with a summary of its test. */
+const testsByTemplate: ReadonlyMap<string, string> = new Map([
+  ['counters', 'random commands, crashes and partitions, for four seconds'],
+  ['coordination', 'change the configuration and move the job, in one process'],
+]);
 
 /** `kontiki init`: creates a small working project in a directory. Existing files are never changed. */
-export function initCommand({ folder: directory }: ArgumentsOf<typeof init>, env: CliEnvironment): ExitCode {
+export function initCommand(
+  { folder: directory, template = 'counters' }: ArgumentsOf<typeof init>,
+  env: CliEnvironment,
+): ExitCode {
+  const testSummary = testsByTemplate.get(template);
+  if (testSummary === undefined) {
+    const names = [...testsByTemplate.keys()].join(' or ');
+    env.printError(`--template: expected ${names}, found ${JSON.stringify(template)}\n`);
+    return exitCode.badInput;
+  }
+  const source = join(packageFolder, 'examples', template);
   const folder = resolve(directory);
-  const programs = readdirSync(template).filter((file) => file.endsWith('.mjs'));
+  const programs = readdirSync(source).filter((file) => file.endsWith('.mjs'));
   const existing = programs.filter((file) => existsSync(join(folder, file)));
   if (existing.length > 0) {
     env.printError(
@@ -24,11 +38,11 @@ export function initCommand({ folder: directory }: ArgumentsOf<typeof init>, env
   }
   try {
     mkdirSync(folder, { recursive: true });
-    for (const file of programs) copyFileSync(join(template, file), join(folder, file));
-    setGroupName(folder);
+    for (const file of programs) copyFileSync(join(source, file), join(folder, file));
+    setGroupName(folder, template);
     const others = writeIfMissing(folder, '.gitignore', 'node_modules/\ndata/\n');
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder));
-    env.print(formatNextSteps([...programs, ...others], folder));
+    env.print(formatNextSteps([...programs, ...others], folder, testSummary));
   } catch (error) {
     env.printError(`cannot write to ${directory}: ${messageOf(error)}\n`);
     return exitCode.badInput;
@@ -41,13 +55,13 @@ export function initCommand({ folder: directory }: ArgumentsOf<typeof init>, env
  * use the same ports, so distinct group names keep two projects on one machine from mistaking each other's
  * servers for their own.
  */
-function setGroupName(folder: string): void {
+function setGroupName(folder: string, template: string): void {
   const server = join(folder, 'server.mjs');
   const name = basename(folder)
     .replace(/[^A-Za-z0-9._-]/g, '-')
     .slice(0, 64);
   if (name === '') return;
-  writeFileSync(server, readFileSync(server, 'utf8').replace("group: 'counters'", `group: '${name}'`));
+  writeFileSync(server, readFileSync(server, 'utf8').replace(`group: '${template}'`, `group: '${name}'`));
 }
 
 /**
@@ -89,13 +103,13 @@ function canImportKontiki(folder: string): boolean {
   }
 }
 
-function formatNextSteps(written: readonly string[], folder: string): string {
+function formatNextSteps(written: readonly string[], folder: string, testSummary: string): string {
   const here = relative('', folder);
   const isInstalled = canImportKontiki(folder);
   const steps = [
     ...(here === '' ? [] : [`cd ${quote(here.startsWith('-') ? `./${here}` : here)}`]),
     ...(isInstalled || !written.includes('package.json') ? [] : ['npm install --ignore-scripts']),
-    'node --test          # random commands, crashes and partitions, for four seconds',
+    `node --test          # ${testSummary}`,
     'node cluster.mjs     # start three servers on this machine',
   ];
   const missing =

@@ -34,6 +34,21 @@ it('init creates the directory, and writes a project with start and test scripts
   expect(readdirSync(linkedFrom(folder))).toContain('lab');
 });
 
+it('init writes the chosen template, and names its group after the directory', () => {
+  const folder = join(temporaryFolder(), 'reports');
+  expect(initCommand({ folder, template: 'coordination' }, testMachine())).toBe(0);
+  expect(readdirSync(folder)).toContain('app.test.mjs');
+  expect(readFileSync(join(folder, 'server.mjs'), 'utf8')).toContain("group: 'reports'");
+});
+
+it.each(['locks', 'sql', '..'])('init refuses the template %s, and writes nothing', (template) => {
+  const folder = temporaryFolder();
+  const machine = testMachine();
+  expect(initCommand({ folder, template }, machine)).toBe(2);
+  expect(machine.errors.join('')).toContain('--template: expected counters or coordination');
+  expect(readdirSync(folder)).toEqual([]);
+});
+
 it('init refers to this checkout correctly from a directory behind a symbolic link', () => {
   const root = temporaryFolder();
   mkdirSync(join(root, 'a', 'b', 'c'), { recursive: true });
