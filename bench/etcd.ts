@@ -9,12 +9,14 @@ import { type Contender, type Figures, parseFiguresLine } from './support/figure
 import type { LoadSettings } from './support/load.ts';
 
 const run = promisify(execFile);
-/** The number of client connections. It matches `connections` in etcd.go. */
+/** The most client connections. It matches `connectionsMax` in etcd.go. */
 const CONNECTIONS = 16;
 
 export interface Etcd extends Contender {
   /** The load generator in use: `etcd` for etcd.go, or the external `etcdload` program. */
   readonly name: 'etcd' | 'etcdload';
+  /** Runs one of the loads that etcd.go lists, over the given number of connections. */
+  run(operation: string, callers: number, seconds: number, connections: number): Promise<Figures>;
 }
 
 /**
@@ -38,13 +40,17 @@ export async function startEtcd(directory: string, etcdload?: string): Promise<E
     return value;
   };
   const leader = await nextLine();
+  const runLoad: Etcd['run'] = async (...fields) => {
+    callers.stdin.write(`${fields.join(' ')}\n`);
+    return parseFiguresLine(await nextLine());
+  };
   return {
     name: etcdload === undefined ? 'etcd' : 'etcdload',
-    async measure(load) {
-      if (etcdload !== undefined) return measureWithEtcdload(etcdload, leader, load);
-      callers.stdin.write(`${load.operation} ${load.callers} ${load.seconds}\n`);
-      return parseFiguresLine(await nextLine());
-    },
+    run: runLoad,
+    measure: (load) =>
+      etcdload === undefined
+        ? runLoad(load.operation, load.callers, load.seconds, CONNECTIONS)
+        : measureWithEtcdload(etcdload, leader, load),
     async close() {
       callers.stdin.end();
       await exited;

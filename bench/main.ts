@@ -2,7 +2,9 @@
 // and assert nothing.
 import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 import { benchClient } from './client.ts';
+import { benchCoordination, COORDINATION_PARTS } from './coordination.ts';
 import { benchCore } from './core.ts';
 import { benchDiskState } from './disk-state.ts';
 import { benchGroups } from './groups.ts';
@@ -25,6 +27,12 @@ import { benchToxiproxy } from './toxiproxy.ts';
  * The directory for benchmark data. It is inside the checkout, so the benchmarks measure the checkout's disk.
  */
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
+/** These flags shorten the `coordination` section. */
+const { values: flags, positionals } = parseArgs({
+  options: { part: { type: 'string', multiple: true }, short: { type: 'boolean' } },
+  allowPositionals: true,
+});
+const parts = flags.part ?? COORDINATION_PARTS;
 const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>> = {
   core: () => benchCore(),
   memory: () => benchMemory(),
@@ -33,6 +41,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   peers: (rounds = 3) => benchPeers(scratch, rounds),
   reads: () => benchReads(scratch),
   client: (rounds = 11) => benchClient(scratch, rounds),
+  coordination: () => benchCoordination(scratch, parts, flags.short === true),
   groups: async (count) => {
     await benchGroups(scratch, count ?? 1000);
     for (const each of count === undefined ? [1000, 10_000] : [count]) await benchManyGroups(each);
@@ -49,10 +58,13 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   simulator: () => benchSimulator(),
   toxiproxy: () => benchToxiproxy(),
 };
-const requested = new Map(process.argv.slice(2).map((argument) => parseSection(argument)));
+const requested = new Map(positionals.map((argument) => parseSection(argument)));
 const unknown = [...requested.keys()].filter((name) => !(name in sections));
 if (unknown.length > 0) {
   console.error(`unknown section ${unknown.join(', ')}; expected one of ${Object.keys(sections).join(', ')}`);
+  process.exitCode = 2;
+} else if (parts.some((part) => !COORDINATION_PARTS.includes(part))) {
+  console.error(`--part: expected one of ${COORDINATION_PARTS.join(', ')}`);
   process.exitCode = 2;
 } else {
   console.log(`Node ${process.version}, ${cpus().length} x ${cpus()[0]?.model ?? 'unknown processor'}`);

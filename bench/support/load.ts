@@ -31,23 +31,33 @@ export const WARM_SECONDS = 15;
 
 const clock = nodeClock();
 
-export async function measureLoad(
+export function measureLoad(
   target: LoadTarget,
   { operation, callers, valueBytes = 0, seconds }: LoadSettings,
 ): Promise<Measured> {
   const value = new Uint8Array(valueBytes).fill(120);
-  const runCaller = async (untilMs: number, latencies: number[]): Promise<void> => {
+  const call = (): Promise<unknown> =>
+    operation === 'propose' ? target.propose(value) : target.read(null, { consistency: operation });
+  return measureCalls(call, callers, seconds);
+}
+
+/** Runs a closed-loop load of `call`, which receives the caller's number. Counting starts after half a second. */
+export async function measureCalls(
+  call: (caller: number) => Promise<unknown>,
+  callers: number,
+  seconds: number,
+): Promise<Measured> {
+  const runCaller = async (caller: number, untilMs: number, latencies: number[]): Promise<void> => {
     while (clock.now() < untilMs) {
       const calledAt = clock.now();
-      if (operation === 'propose') await target.propose(value);
-      else await target.read(null, { consistency: operation });
+      await call(caller);
       latencies.push(clock.now() - calledAt);
     }
   };
   const runCallers = async (durationMs: number): Promise<number[]> => {
     const latencies: number[] = [];
     const untilMs = clock.now() + durationMs;
-    await Promise.all(Array.from({ length: callers }, () => runCaller(untilMs, latencies)));
+    await Promise.all(Array.from({ length: callers }, (_, at) => runCaller(at, untilMs, latencies)));
     return latencies;
   };
   await runCallers(500);
