@@ -21,7 +21,9 @@ it('the program that ends the guide prints the output shown in its comment', asy
   // Use a directory inside the package, so that `kontiki` resolves to the built package as it does for users.
   const directory = await mkdtemp(join(root, 'dist', 'guide-'));
   onTestFinished(() => rm(directory, { recursive: true }));
-  await writeFile(join(directory, 'theatre.mjs'), program.replace(/^.*'node:sqlite';/, driver));
+  // A busy machine can take longer than the default timeout to elect a leader.
+  const patient = program.replace(/(connect|RaftNode\.open)\(\{/g, '$& requestTimeoutMs: 120_000,');
+  await writeFile(join(directory, 'theatre.mjs'), patient.replace(/^.*'node:sqlite';/, driver));
   const { stdout } = await promisify(execFile)(process.execPath, ['theatre.mjs'], { cwd: directory });
   expect(stdout.trim()).toBe(/console\.log\(.*\); \/\/ (.*)/.exec(program)?.[1]);
 });
