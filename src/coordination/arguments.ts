@@ -21,10 +21,16 @@ export function invalid(problem: string): never {
   throw new InvalidOptions([problem]);
 }
 
+/** Refuses arrays, sets, promises and the like. They have no options, so as selectors they would select every key. */
+export function checkObject(value: object): void {
+  const kind = Object.prototype.toString.call(value);
+  if (kind !== '[object Object]')
+    invalid(`expected a plain object, found ${kind.slice('[object '.length, -1)}`);
+}
+
 /** Refuses unknown options, because ignoring a misspelled condition would make a write unconditional. */
 export function checkOptions(options: object, known: readonly string[]): void {
-  if (typeof options !== 'object' || options === null)
-    invalid(`expected an object, found ${String(options)}`);
+  checkObject(options);
   for (const name in options) {
     if (!known.includes(name)) invalid(`${name}: no such option; valid options are ${known.join(', ')}`);
   }

@@ -4,7 +4,9 @@ import {
   ForeignCursor,
   InvalidOptions,
   KontikiError,
+  type ProposalDropped,
   type ProposeOptions,
+  type ReadFailed,
   type ReadOptions,
   type RequestOptions,
   type SubscribeOptions,
@@ -102,17 +104,50 @@ export class Connection {
   }
 }
 
+const PERMANENT_ERRORS = [
+  Closed,
+  CoordinationRefused,
+  CommandRefused,
+  InvalidOptions,
+  ValueRefused,
+  ForeignCursor,
+];
+/** The reasons for which a read or a command keeps failing until an operator changes something. */
+const PERMANENT_REASONS: readonly unknown[] = [
+  'cluster-changed',
+  'not-trusted',
+  'not-served',
+  'other-version',
+  'other-receiver',
+  'too-large',
+  'undecodable',
+  'query-failed',
+  'isolated',
+] satisfies (ReadFailed | ProposalDropped)['reason'][];
+
 /** Returns whether repeating the call that failed with this error can succeed. */
 export function isTransient(error: unknown): boolean {
-  const permanent = [
-    Closed,
-    CoordinationRefused,
-    CommandRefused,
-    InvalidOptions,
-    ValueRefused,
-    ForeignCursor,
-  ];
-  return error instanceof KontikiError && !permanent.some((kind) => error instanceof kind);
+  if (!(error instanceof KontikiError) || PERMANENT_ERRORS.some((kind) => error instanceof kind))
+    return false;
+  return !('reason' in error && PERMANENT_REASONS.includes(error.reason));
+}
+
+/**
+ * Makes a generator's `return` and `throw` abort the controller first. They would otherwise wait behind a pending
+ * `next`, so a stream that is destroyed would keep its watcher open until the next event.
+ */
+export function abortingOnReturn<Item>(
+  controller: AbortController,
+  generator: AsyncGenerator<Item, void>,
+): AsyncGenerator<Item, void> {
+  for (const method of ['return', 'throw'] as const) {
+    const end = generator[method].bind(generator);
+    generator[method] = (argument: undefined) => {
+      controller.abort();
+      return end(argument);
+    };
+  }
+  return generator;
 }
 
 function translateRefusal(error: unknown): never {

@@ -1,7 +1,7 @@
 import type { ReadOptions, RequestOptions } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
-import { checkOptions, invalid } from './arguments.ts';
+import { checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
 import { Connection, type CoordinationCluster } from './connection.ts';
 import { Elections } from './elections.ts';
 import { KeyValueStore } from './key-value.ts';
@@ -65,12 +65,14 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
 
   /** Resolves with the current revision, the sizes that the limits apply to, and the settings. */
   async status(options: ReadOptions = {}): Promise<CoordinationStatus> {
+    checkOptions(options, READ_OPTIONS);
     this.#connection.refuseWhenClosed();
     return this.#connection.read(['status'], options);
   }
 
   /** Changes settings for the whole cluster. They pass through the log, so all replicas refuse the same commands. */
   async configure(changes: Partial<CoordinationSettings>, options: RequestOptions = {}): Promise<void> {
+    checkOptions(options, REQUEST_OPTIONS);
     this.#connection.refuseWhenClosed();
     await this.#connection.propose(['configure', changes], options);
   }
@@ -80,6 +82,7 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
    * restoring one backup a second time. Reads and watches from earlier revisions then fail with `Compacted`.
    */
   async jump(by: number, options: RequestOptions = {}): Promise<number> {
+    checkOptions(options, REQUEST_OPTIONS);
     this.#connection.refuseWhenClosed();
     return this.#connection.propose(['jump', by], options);
   }

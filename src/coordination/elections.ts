@@ -1,6 +1,6 @@
 import type { ReadOptions } from '../index.ts';
 import { checkedText, checkOptions, READ_OPTIONS } from './arguments.ts';
-import { type Connection, isTransient, onAbort } from './connection.ts';
+import { abortingOnReturn, type Connection, isTransient, onAbort } from './connection.ts';
 import { successor } from './key-order.ts';
 import type { HoldOptions, Lock, LockRunner } from './lock-runner.ts';
 import { electionTopic, type LeaderRow, LOCK_STREAM, type LockEvent } from './protocol.ts';
@@ -72,12 +72,22 @@ export class Elections {
    * Yields the current leader, and then each new one, with null while there is none. It waits through outages. An
    * observer that falls far behind skips to the current leader. Aborting `signal` throws its reason.
    */
-  async *observe<Value = unknown>(
+  observe<Value = unknown>(
     name: string,
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<Leader<Value> | null, void> {
+    const returned = new AbortController();
+    return abortingOnReturn(returned, this.#observe<Value>(name, options, returned.signal));
+  }
+
+  async *#observe<Value>(
+    name: string,
+    options: Pick<HoldOptions, 'signal'>,
+    returned: AbortSignal,
+  ): AsyncGenerator<Leader<Value> | null, void> {
     checkOptions(options, ['signal']);
     const open = this.#connection.openWatcher(options.signal);
+    onAbort(returned, () => open.abort());
     try {
       let lastToken: number | undefined;
       for await (const leader of this.#leaders(checkedText('name', name), open.signal)) {

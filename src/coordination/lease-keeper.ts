@@ -112,8 +112,9 @@ export class LeaseKeeper {
   /** Ends every lease here, and revokes those that were kept alive once their lock callbacks have returned. */
   async close(): Promise<void> {
     const keptAlive = [...this.#groups.values()].flatMap(({ leases }) => [...leases]);
-    for (const lease of [...this.#held.values()]) lease.end('closed');
-    await Promise.all(keptAlive.map((lease) => lease.whenUnused()));
+    const held = [...this.#held.values()];
+    for (const lease of held) lease.end('closed');
+    await Promise.all(held.map((lease) => lease.whenUnused()));
     await this.revokeQuietly(keptAlive.map(({ id }) => id));
   }
 
@@ -187,6 +188,10 @@ export class HeldLease implements Lease {
   async [Symbol.asyncDispose](): Promise<void> {
     this.end('revoked');
     await this.#keeper.revokeQuietly([this.id]);
+  }
+
+  isKeptBy(keeper: LeaseKeeper): boolean {
+    return keeper === this.#keeper;
   }
 
   /** Reads the clock, because after a pause other callbacks can run before the overdue timer. */

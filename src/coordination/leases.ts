@@ -1,7 +1,7 @@
 import type { ReadOptions, RequestOptions } from '../index.ts';
-import { checkOptions, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
+import { checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
 import type { Lease, LeaseKeeper } from './lease-keeper.ts';
-import { type LeaseReference, leaseIdOf } from './transactions.ts';
+import type { LeaseReference } from './transactions.ts';
 
 export interface GrantOptions extends RequestOptions {
   /** The time to live, from 100 ms to 30 days. Default: the coordinator's `ttlMs`. */
@@ -32,7 +32,7 @@ export class Leases {
   ): Promise<{ readonly ttlMs: number; readonly keys: readonly string[] } | null> {
     checkOptions(options, READ_OPTIONS);
     this.#keeper.connection.refuseWhenClosed();
-    const found = await this.#keeper.connection.read(['lease', leaseIdOf(lease)], options);
+    const found = await this.#keeper.connection.read(['lease', checkedId(lease)], options);
     return found === null ? null : { ttlMs: found[0], keys: found[1] };
   }
 
@@ -46,7 +46,12 @@ export class Leases {
   ): Promise<{ readonly revision: number; readonly revoked: boolean }> {
     checkOptions(options, REQUEST_OPTIONS);
     this.#keeper.connection.refuseWhenClosed();
-    const [revision, count] = await this.#keeper.revoke(leaseIdOf(lease), options);
+    const [revision, count] = await this.#keeper.revoke(checkedId(lease), options);
     return { revision, revoked: count > 0 };
   }
+}
+
+function checkedId(lease: LeaseReference): number {
+  const id = typeof lease === 'number' ? lease : lease?.id;
+  return Number.isInteger(id) ? id : invalid('expected a lease or its id');
 }

@@ -56,8 +56,11 @@ export class LockRunner {
     this.#keeper.connection.refuseWhenClosed();
     signal?.throwIfAborted();
     if (lease !== undefined) {
-      if (!(lease instanceof HeldLease) || ttlMs !== undefined)
-        invalid('lease: expected a lease from `leases.grant`, and not together with `ttlMs`');
+      // Request ids are unique only within one coordinator, so a shared lease would confuse two requests.
+      if (!(lease instanceof HeldLease && lease.isKeptBy(this.#keeper)) || ttlMs !== undefined)
+        invalid(
+          "lease: expected a lease from this coordinator's `leases.grant`, and not together with `ttlMs`",
+        );
       return this.#hold(lease, request, signal, callback);
     }
     const shared = this.#share(ttlMs ?? this.#ttlMs);

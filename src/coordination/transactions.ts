@@ -1,6 +1,7 @@
 import {
   boundsOf,
   checkedText,
+  checkObject,
   checkOptions,
   invalid,
   type KeySelector,
@@ -86,6 +87,7 @@ export function conditionOf<Value>(comparison: Comparison<Value>): Condition {
 const COMPARISON_FIELDS = ['key', 'operator', 'lock', ...TARGETS];
 
 export function stepOf<Value>(operation: Operation<Value>): Step {
+  checkObject(operation);
   if ('put' in operation) {
     checkOptions(operation, ['put', 'value', 'lease', 'previous']);
     const { put, value, lease, previous } = operation;

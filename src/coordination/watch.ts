@@ -1,6 +1,6 @@
 import { Compacted, type ReadOptions, type Subscription } from '../index.ts';
 import { boundsOf, checkOptions, invalid, type KeySelector, SELECTOR_OPTIONS } from './arguments.ts';
-import type { Connection } from './connection.ts';
+import { abortingOnReturn, type Connection, isTransient } from './connection.ts';
 import { contains } from './key-order.ts';
 import { type Bounds, KEY_STREAM, type KeyEvent } from './protocol.ts';
 import { type Entry, entryOf } from './values.ts';
@@ -65,8 +65,17 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     await this.#started;
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<Change<Value>, void> {
-    for await (const { changes } of this.revisions()) {
+  [Symbol.asyncIterator](): AsyncGenerator<Change<Value>, void> {
+    return abortingOnReturn(this.#open, this.#changes());
+  }
+
+  /** Iterates over whole revisions instead. With `initial`, the first item is the listing, even if it is empty. */
+  revisions(): AsyncGenerator<WatchedRevision<Value>, void> {
+    return abortingOnReturn(this.#open, this.#revisions());
+  }
+
+  async *#changes(): AsyncGenerator<Change<Value>, void> {
+    for await (const { changes } of this.#revisions()) {
       for (const change of changes) {
         if (this.#open.signal.aborted) break;
         yield change;
@@ -74,8 +83,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     }
   }
 
-  /** Iterates over whole revisions instead. With `initial`, the first item is the listing, even if it is empty. */
-  async *revisions(): AsyncGenerator<WatchedRevision<Value>, void> {
+  async *#revisions(): AsyncGenerator<WatchedRevision<Value>, void> {
     const { signal: open } = this.#open;
     try {
       const subscription = await this.#started;
@@ -106,10 +114,13 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     const { signal } = this.#open;
     const options = { signal, consistency: 'linearizable' } as const;
     if (list !== null) {
-      const { entries, revision } = await list(options);
+      const { entries, revision } = await this.#throughOutages(() => list(options));
       this.#listing = { revision, changes: entries.map((entry) => ({ type: 'put', revision, ...entry })) };
       this.#after = revision;
-    } else if (this.#after !== undefined) await this.#checkStart(this.#after, options);
+    } else if (this.#after !== undefined) {
+      const after = this.#after;
+      await this.#throughOutages(() => this.#checkStart(after, options));
+    }
     const [from, to] = this.#bounds;
     const keys = { from, to: to ?? undefined };
     const subscription = this.#connection.cluster.subscribe<KeyEvent>(KEY_STREAM, {
@@ -119,6 +130,19 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     });
     await subscription.ready();
     return subscription;
+  }
+
+  /** Repeats a step of the start until the cluster answers. An established subscription waits in the same way. */
+  async #throughOutages<Result>(step: () => Promise<Result>): Promise<Result> {
+    const { signal } = this.#open;
+    for (;;) {
+      try {
+        return await step();
+      } catch (error) {
+        if (signal.aborted || error instanceof Compacted || !isTransient(error)) throw error;
+      }
+      await this.#connection.pause(signal);
+    }
   }
 
   async #checkStart(after: number, options: ReadOptions): Promise<void> {

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { Coordinator, coordination } from '../../src/coordination/index.ts';
 import { adoptGroup } from '../../src/host/adopt-group.ts';
-import { Compacted, ForeignCursor, InvalidOptions } from '../../src/index.ts';
+import { Compacted, ForeignCursor, InvalidOptions, ReadFailed } from '../../src/index.ts';
 import { restoreBackup } from '../../src/storage/index.ts';
 import { Cluster, collect } from './cluster.ts';
 
@@ -49,18 +49,25 @@ it('mistakes that would widen or weaken a write are refused before anything is p
   const cluster = await Cluster.ready(['n1']);
   const { coordinator, proposed } = cluster.user('n1');
   const { kv } = coordinator;
+  const foreign = await cluster.settle(cluster.user('n1').coordinator.leases.grant());
   const calls = [
     kv.put('a', 1, { ifRevison: 1 } as never),
     kv.put('\ud800', 1),
     kv.delete({ prefix: undefined }),
     kv.delete({ prefx: 'a' } as never),
+    ...[[], new Set(['a']), Promise.resolve('a')].map((keys) => kv.delete(keys as never)),
+    kv.transaction({ success: ['a' as never] }),
+    coordinator.status({ consistncy: 'local' } as never),
+    coordinator.leases.revoke(undefined as never),
     kv.delete({ key: 'a', prefix: 'a' }),
     kv.delete({ prefix: 'a' }, { ifRevision: 1 }),
     kv.transaction({ if: [] } as never),
     kv.transaction({ compare: [{ key: 'a' } as never] }),
+    // Two coordinators number their requests alike, so the second would be given the first one's lock.
+    coordinator.locks.request('a', { lease: foreign }, () => {}),
     coordinator.locks.request('a', { mode: 'read' } as never, () => {}),
   ];
-  await Promise.all(calls.map((call) => expect(call).rejects.toThrow(InvalidOptions)));
+  await cluster.settle(Promise.all(calls.map((call) => expect(call).rejects.toThrow(InvalidOptions))));
   expect(proposed).toEqual([]);
   expect(() => new Coordinator(cluster.leader, { ttlMs: 10 })).toThrow(InvalidOptions);
   expect(() => coordination({ historyRevisions: 0 })).toThrow(InvalidOptions);
@@ -122,6 +129,46 @@ describe('a watch', () => {
     const values = seen.items.map((change) => change.type === 'put' && change.value);
     expect(values.length).toBeGreaterThan(1);
     expect(values).toEqual(values.map((_, at) => 41 - values.length + at));
+  });
+
+  it('that is opened during an outage starts when the outage ends', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const { kv } = cluster.user('client').coordinator;
+    await cluster.settle(kv.put('key', 1));
+    const heal = cluster.isolate('client');
+    const watches = [kv.watch({ initial: true }), kv.watch({ fromRevision: 2 })].map(collect);
+    await cluster.advance(25_000);
+    heal();
+    await cluster.settle(kv.put('key', 2, { timeoutMs: 60_000 }));
+    await cluster.advance(200);
+    expect(watches.map(({ items }) => items.at(-1)?.revision)).toEqual([3, 3]);
+  });
+
+  it('or an observer ends at once if the iterator is returned while it waits, as a destroyed stream does', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const { kv, elections } = cluster.user('n1', { watchersMax: 2 }).coordinator;
+    const observer = elections.observe('boss');
+    await cluster.settle(observer.next());
+    const iterators = [kv.watch()[Symbol.asyncIterator](), observer];
+    const waiting = iterators.map((iterator) => iterator.next());
+    await cluster.advance(100);
+    await cluster.settle(Promise.all(iterators.map((iterator) => iterator.return())));
+    expect((await Promise.all(waiting)).map(({ done }) => done)).toEqual([true, true]);
+    await kv.watch().revisions().return();
+    await expect(kv.watch().revisions().throw('destroyed')).rejects.toBe('destroyed');
+    expect(() => [kv.watch(), kv.watch()]).not.toThrow();
+  });
+
+  it('or an observer fails, instead of retrying silently, if its client cannot use the cluster', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const error = new ReadFailed('the certificate was refused', { reason: 'not-trusted' });
+    const refuse = (): Promise<never> => Promise.reject(error);
+    const { kv, elections } = new Coordinator(
+      { propose: refuse, read: refuse, subscribe: (stream) => cluster.leader.subscribe(stream) },
+      { platform: { clock: cluster.machine('n1').platform().clock } },
+    );
+    const ends = [collect(kv.watch({ initial: true })).ended, collect(elections.observe('boss')).ended];
+    expect(await cluster.settle(Promise.all(ends))).toEqual([error, error]);
   });
 
   it('counts towards watchersMax until it is closed, aborted or left, and an unread one delays nothing', async () => {

@@ -194,6 +194,18 @@ describe('a lock', () => {
       'the coordinator is closed',
     );
   });
+
+  it('delays `close` until its callback has returned, also under a lease without keepAlive', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const user = cluster.user('n1');
+    const lease = await cluster.settle(user.coordinator.leases.grant({ keepAlive: false }));
+    const holding = await cluster.hold(user, { lease });
+    const closedAt = user.coordinator.close().then(() => cluster.nowMs);
+    await cluster.advance(500);
+    const releasedAt = cluster.nowMs;
+    holding.release();
+    expect(await cluster.settle(closedAt)).toBeGreaterThanOrEqual(releasedAt);
+  });
 });
 
 describe('leases', () => {

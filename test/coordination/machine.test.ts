@@ -179,9 +179,13 @@ describe('limits', () => {
     const mebibyte = 'x'.repeat(2 ** 20);
     expect(m.refusal(() => m.run(...puts(5, 'big', mebibyte)))).toBe('transaction-too-large');
     m.run(...puts(4, 'big', mebibyte));
+    m.put('big4', mebibyte);
     expect(m.query('range', 'big', 'bih', 10, 0)[2]?.[1]).toHaveLength(3);
     const get: Step = ['get', 'big', 'bih', 10];
-    expect(m.refusal(() => m.run(get, get))).toBe('transaction-too-large');
+    expect(m.refusal(() => m.run(get))).toBe('transaction-too-large');
+    const three: Step = ['get', 'big', 'bih', 3];
+    expect(m.run(three)[2][0]?.[1]).toHaveLength(3);
+    expect(m.refusal(() => m.run(three, three))).toBe('transaction-too-large');
   });
 
   it('a malformed command is refused instead of stopping the replica', () => {

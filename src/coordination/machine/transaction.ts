@@ -35,7 +35,7 @@ export function transact(
     for (const step of succeeded ? success : failure) {
       const result = run(state, meta, step);
       for (const row of result[1]) answerBytes += sizeOfRow(row);
-      // The margin admits one full page, and one value of the maximum size with its key.
+      // The margin admits one value of the maximum size with its key.
       if (answerBytes > LIMITS.bytes + LIMITS.keyBytes) tooLarge(`returns more than ${LIMITS.bytes} bytes`);
       results.push(result);
     }
@@ -53,7 +53,8 @@ export function transact(
 }
 
 function run({ keys, leases }: State, meta: TimedMeta, step: Step): StepResult {
-  if (step[0] === 'get') return keys.range(step[1], step[2], step[3], LIMITS.bytes);
+  // A result has no next page, so the range is not cut short. `transact` refuses one that is too large.
+  if (step[0] === 'get') return keys.range(step[1], step[2], step[3], Number.POSITIVE_INFINITY);
   const room = LIMITS.keys - keys.uncommittedChanges;
   if (step[0] === 'delete') {
     const [count, rows] = keys.range(step[1], step[2], room, Number.POSITIVE_INFINITY);
