@@ -131,6 +131,10 @@ export class Applier<Command, Result> {
     return this.#isTorn;
   }
 
+  get isStopped(): boolean {
+    return this.#stopped;
+  }
+
   /** Marks the state as one that must be restored from the latest snapshot when the storage is next opened. */
   discardState(): void {
     this.#isTorn = true;

@@ -78,7 +78,9 @@ export class Checks {
    * difference is found. Equal digests then make the member a witness again, or show that the difference is gone.
    */
   confirmIfNeeded(): void {
-    const { comparison } = this.#monitor;
+    const { comparison, fingerprinter } = this.#monitor;
+    // A member that keeps restarting must not pile up concurrent digests. The end of a digest calls this again.
+    if (fingerprinter.isBusy) return;
     if (comparison.own.kind !== 'digest' || this.#channel.current?.boot.core.state.role !== 'leader') return;
     const runs = [comparison.own, ...this.#monitor.peers.map(({ view }) => view?.evidence)];
     if (runs.length === 1 || !runs.every((run) => run?.kind === 'digest')) return;

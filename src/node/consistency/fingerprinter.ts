@@ -13,7 +13,10 @@ import type { Evidence, FingerprintKind } from './evidence.ts';
 export type AnyStateMachine = StateMachine<never, unknown, never, unknown>;
 
 export interface FingerprinterParts {
-  readonly applier: Pick<Applier<unknown, unknown>, 'holdUntil' | 'unfinishedReplay'>;
+  readonly applier: Pick<
+    Applier<unknown, unknown>,
+    'holdUntil' | 'unfinishedReplay' | 'isTorn' | 'isStopped'
+  >;
   readonly taker: Pick<SnapshotTaker, 'take'>;
   readonly versions: { readonly isSupported: boolean };
   readonly emit: Emit;
@@ -39,6 +42,11 @@ export class Fingerprinter {
     this.#onAdded = onAdded;
     if (stateMachine[hooks]?.digest !== undefined) this.kind = 'digest';
     else this.kind = stateMachine.snapshot === undefined ? 'none' : 'snapshot';
+  }
+
+  /** True while any fingerprint is being made. */
+  get isBusy(): boolean {
+    return this.#pending.size > 0;
   }
 
   isPending(index: Index): boolean {
@@ -69,7 +77,7 @@ export class Fingerprinter {
   /** Called between two commands, when a snapshot of the last applied entry begins. */
   onSnapshotBegun(own: Evidence): void {
     // Concurrent digests that take longer than the interval between snapshots must not pile up.
-    if (this.kind === 'digest' && this.#pending.size === 0) this.#digest(own);
+    if (this.kind === 'digest' && !this.isBusy) this.#digest(own);
   }
 
   /** Called when the state at the snapshot's index is known to be the snapshot's. */
@@ -81,7 +89,9 @@ export class Fingerprinter {
     const index = own.to;
     if (own.fingerprints.has(index) || this.#pending.has(index)) return;
     const failed = (error: unknown): null => {
-      this.#parts.emit('digest-failed', { index, error });
+      // A concurrent digest may fail just because the state is being replaced or closed.
+      const { isTorn, isStopped } = this.#parts.applier;
+      if (!isTorn && !isStopped) this.#parts.emit('digest-failed', { index, error });
       return null;
     };
     let value: string | null;

@@ -298,11 +298,13 @@ export class SnapshotTaker {
 
   #onNotWritten(boot: SnapshotTakerBoot, writing: Writing, error: unknown): void {
     const { source, index } = writing;
-    if (source.failure !== null) {
+    // Restoring a later snapshot may close the files that this one was reading, which is no failure.
+    const isSuperseded = (boot.core.state.snapshot?.index ?? 0) > index;
+    if (source.failure !== null && !isSuperseded) {
       if (!this.#finishIfCurrent(writing)) return;
       this.#onFailed(writing, source.failure.error);
       this.#takeIfPossible();
-    } else if (!(error instanceof SnapshotMismatch)) {
+    } else if (source.failure === null && !(error instanceof SnapshotMismatch)) {
       // The storage failed. Leave `#writing` set: closing the storage calls `end`, which requeues this
       // snapshot and its waiting callers for after the reopening.
       if (this.#writing === writing) boot.storageFailed(error);

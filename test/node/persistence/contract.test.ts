@@ -1,11 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { hooks, snapshotPolicy } from '../../../src/index.ts';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
 import { HeldStorage } from '../held-storage.ts';
 import { Total } from '../nodes.ts';
 import { wrapInstance } from '../wrap-instance.ts';
 import { StoredCluster } from './stored-cluster.ts';
-import { StateDisk, type StoredTotalOptions } from './stored-total.ts';
+import { StateDisk, type StoredTotal, type StoredTotalOptions } from './stored-total.ts';
 
 const { run } = StoredCluster;
 const compacting = { snapshots: snapshotPolicy({ entries: 10, keepEntries: 0 }) };
@@ -156,6 +156,78 @@ it('a sync waits for a restore that is in progress', () =>
     await cluster.settle();
     expect([follower.machine.total, follower.machine.count('sync')]).toEqual([26, 2]);
   }));
+
+describe('a slow digest', () => {
+  /** Gives the state machine a concurrent digest, which ends when `wait` settles. */
+  function slowDown(machine: StoredTotal, wait: () => Promise<unknown>): void {
+    const digest = (): Promise<string> => {
+      const { total } = machine;
+      return wait().then(() => String(total));
+    };
+    Object.assign(machine[hooks], { digest, digestIsConcurrent: true });
+  }
+
+  it('is not started again for each restart of a member, and the last restart is still checked', () =>
+    run({}, async (cluster, leader, follower) => {
+      await cluster.add(1);
+      const running = { now: 0, most: 0 };
+      slowDown(leader.machine, async () => {
+        running.now += 1;
+        running.most = Math.max(running.most, running.now);
+        await cluster.sleep(10_000);
+        running.now -= 1;
+      });
+      for (let restarts = 0; restarts < 3; restarts += 1) {
+        if (restarts === 2) Object.assign(follower.disk.latest ?? {}, { total: 1_000 });
+        await cluster.start(follower);
+        await cluster.sleep(2_000);
+      }
+      await cluster.sleep(20_000);
+      expect([running.most, follower.node.status().consistency.isolated]).toEqual([1, true]);
+    }));
+
+  it.each(['restore', 'close'])('and its snapshot are not reported as failed if a %s ends them', (ender) =>
+    run({ node: compacting }, async (cluster, _leader, follower) => {
+      let end = (): void => {};
+      const ended = new Promise<never>((_resolve, reject) => {
+        end = () => reject(new Error('the database was closed or replaced'));
+      });
+      const before = async (call: string): Promise<void> => {
+        if (call !== ender) return;
+        end();
+        await cluster.sleep(10);
+      };
+      const node = await cluster.start(follower, { before });
+      await cluster.add(1);
+      await cluster.sleep(2_000);
+      await cluster.add(1);
+      const failures: string[] = [];
+      for (const name of ['digest-failed', 'snapshot-failed'] as const)
+        node.on(name, () => failures.push(name));
+      const { machine } = follower;
+      const { digest } = machine[hooks];
+      slowDown(machine, () => {
+        Object.assign(machine[hooks], { digest });
+        return ended;
+      });
+      vi.spyOn(machine, 'snapshot').mockReturnValueOnce({
+        [Symbol.asyncIterator]: () => ({ next: () => ended }),
+      } as never);
+      const taken = node.snapshot().then(
+        () => 'stored',
+        (error: { code: string }) => error.code,
+      );
+      const heal = cluster.partition([node]);
+      await Promise.all(Array.from({ length: 25 }, () => cluster.leader.propose(1)));
+      await cluster.sleep(100);
+      if (ender === 'close') await node.close();
+      heal();
+      expect(await taken).toBe(ender === 'close' ? 'KONTIKI_CLOSED' : 'stored');
+      await cluster.settle();
+      expect(failures).toEqual([]);
+    }),
+  );
+});
 
 it.each([0, 1])('a snapshot that the storage abandons after %i chunks is ended', (count) => {
   const storage = (): Storage => {
