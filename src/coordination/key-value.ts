@@ -137,6 +137,13 @@ export class KeyValueStore<Value> {
   ): Promise<{ readonly revision: number; readonly previous: Entry<Value> | null }> {
     checkOptions(options, PUT_OPTIONS);
     const step = stepOf({ put: key, value, lease: options.lease, previous: options.previous });
+    if (step[0] === 'put' && !step[4] && options.ifRevision === undefined && options.ifLock === undefined) {
+      this.#connection.refuseWhenClosed();
+      return {
+        revision: await this.#connection.propose(['put', key, step[2], step[3]], options),
+        previous: null,
+      };
+    }
     const [revision, [, [before]]] = await this.#write(step, key, options);
     return { revision, previous: before === undefined ? null : entryOf(before) };
   }

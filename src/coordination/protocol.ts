@@ -40,6 +40,8 @@ export interface Commands {
     success: readonly Step[],
     failure: readonly Step[],
   ): readonly [revision: number, succeeded: boolean, results: readonly StepResult[]];
+  /** The short form of a transaction with one put, which is much cheaper to encode. Returns the new revision. */
+  put(key: string, value: Stored, lease: number): number;
   /** Returns the new lease's id. */
   grant(ttlMs: number): number;
   /** Returns the leases that could not be renewed. */

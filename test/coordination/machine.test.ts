@@ -201,6 +201,7 @@ describe('limits', () => {
         [],
       ],
       ['transaction', [], [put('a', 'v', 1), ['get', 'a', 'b', 1], ['delete', 'b', null, true]], []],
+      ['put', 'a', 'v', 1],
       ['acquire', 1, 0, 1, 'l', false, false, 'v'],
       ['release', 1, 0, 1],
       ['grant', 1000],

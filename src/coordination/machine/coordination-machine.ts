@@ -82,6 +82,8 @@ export class CoordinationMachine
     check(Array.isArray(command), 'a command of a Coordinator');
     const { keys, leases, settings } = this.#state;
     switch (command[0]) {
+      case 'put':
+        return transact(this.#state, meta, [], [['put', command[1], command[2], command[3], false]], [])[0];
       case 'transaction':
         return transact(this.#state, meta, command[1], command[2], command[3]);
       case 'acquire':

@@ -30,6 +30,7 @@ const BTree = EmptyBTree.constructor as new (entries: undefined, compare: typeof
 const compareKeys = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1);
 
 interface Change {
+  readonly revision: number;
   readonly key: string;
   readonly before: Row | undefined;
   readonly after: Row | undefined;
@@ -57,10 +58,11 @@ export class KeyStore {
   readonly #limits: HistoryLimits;
   #uncommitted: Change[] = [];
   /**
-   * The changes of the latest revisions, by revision. They are not in snapshots and differ between replicas, so
-   * only queries may use them.
+   * The changes of the latest revisions, in order from `#undoStart`. They are not in snapshots and differ between
+   * replicas, so only queries may use them. One flat list leaves the garbage collector the fewest objects to move.
    */
-  readonly #undo = new Map<number, readonly Change[]>();
+  #undo: (Change | undefined)[] = [];
+  #undoStart = 0;
   #undoBytes = 0;
 
   constructor(limits: HistoryLimits) {
@@ -77,7 +79,8 @@ export class KeyStore {
 
   /** The oldest revision that `range` can read. */
   get oldestRevision(): number {
-    return this.revision - this.#undo.size;
+    const oldest = this.#undo[this.#undoStart];
+    return oldest === undefined ? this.revision : oldest.revision - 1;
   }
 
   get(key: string): Row | undefined {
@@ -115,13 +118,14 @@ export class KeyStore {
     const before = this.get(key);
     const revision = this.revision + 1;
     const after: Row = [key, value, before?.[2] ?? revision, revision, (before?.[4] ?? 0) + 1, lease];
-    this.#uncommitted.push({ key, before, after, bytes: this.#replace(key, before, after) });
+    this.#uncommitted.push({ revision, key, before, after, bytes: this.#replace(key, before, after) });
     return before;
   }
 
   delete(key: string): void {
     const before = this.get(key);
-    this.#uncommitted.push({ key, before, after: undefined, bytes: this.#replace(key, before, undefined) });
+    const bytes = this.#replace(key, before, undefined);
+    this.#uncommitted.push({ revision: this.revision + 1, key, before, after: undefined, bytes });
   }
 
   /** Makes one revision and one event of the uncommitted writes, if there are any. */
@@ -132,13 +136,13 @@ export class KeyStore {
     this.revision += 1;
     const event: KeyEvent = [this.jumpedTo, changes.map(({ key, after }) => after ?? key)];
     meta.emit(KEY_STREAM, event, { keys: changes.map(({ key }) => key), sequence: this.revision });
-    this.#undo.set(this.revision, changes);
-    this.#undoBytes += undoBytesOf(changes);
-    while (this.#undo.size > this.#limits.historyEvents || this.#undoBytes > this.#limits.historyBytes) {
-      const oldest = this.oldestRevision + 1;
-      this.#undoBytes -= undoBytesOf(this.#undo.get(oldest) ?? []);
-      this.#undo.delete(oldest);
+    for (const change of changes) {
+      this.#undo.push(change);
+      this.#undoBytes += change.bytes;
     }
+    const { historyEvents, historyBytes } = this.#limits;
+    while (this.revision - this.oldestRevision > historyEvents || this.#undoBytes > historyBytes)
+      this.#forget(this.oldestRevision + 1);
   }
 
   rollBack(): void {
@@ -149,7 +153,8 @@ export class KeyStore {
   jump(by: number): void {
     this.revision += by;
     this.jumpedTo = this.revision;
-    this.#undo.clear();
+    this.#undo = [];
+    this.#undoStart = 0;
     this.#undoBytes = 0;
   }
 
@@ -162,16 +167,27 @@ export class KeyStore {
     this.#replace(row[0], undefined, row);
   }
 
+  /** Removes the changes of the oldest revision. Their empty slots are removed in bulk. */
+  #forget(revision: number): void {
+    const undo = this.#undo;
+    for (let change = undo[this.#undoStart]; change?.revision === revision; change = undo[this.#undoStart]) {
+      this.#undoBytes -= change.bytes;
+      undo[this.#undoStart++] = undefined;
+    }
+    if (this.#undoStart * 2 <= undo.length) return;
+    this.#undo = undo.slice(this.#undoStart);
+    this.#undoStart = 0;
+  }
+
   /** Returns a tree in which the given range is as it was at revision `at`. */
   #rewound(from: string, to: string | null, at: number): Tree {
     const tree = this.#tree.clone();
-    for (let revision = this.revision; revision > at; revision -= 1) {
-      // A revision changes each key at most once, so the order within it does not matter.
-      for (const { key, before } of this.#undo.get(revision) ?? []) {
-        if (!contains([from, to], key)) continue;
-        if (before === undefined) tree.delete(sortKey(key));
-        else tree.set(sortKey(key), before);
-      }
+    for (let index = this.#undo.length - 1; index >= this.#undoStart; index -= 1) {
+      const { revision, key, before } = this.#undo[index] as Change;
+      if (revision <= at) break;
+      if (!contains([from, to], key)) continue;
+      if (before === undefined) tree.delete(sortKey(key));
+      else tree.set(sortKey(key), before);
     }
     return tree;
   }
@@ -195,6 +211,3 @@ export class KeyStore {
       this.#keysByLease.set(newLease, (this.#keysByLease.get(newLease) ?? new Set()).add(key));
   }
 }
-
-const undoBytesOf = (changes: readonly Change[]): number =>
-  changes.reduce((sum, { bytes }) => sum + bytes, 0);
