@@ -3,7 +3,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import { staysWithinDrift } from '../scenario/checks/lease-checks.ts';
 import { corruptsState } from '../scenario/fault-traits.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { hasExternalClients } from '../workload/external-clients.ts';
+import { usesClientProtocol } from '../workload/external-clients.ts';
 import type { History } from '../workload/history.ts';
 import type { KvCommand } from '../workload/kv.ts';
 import type { Checker } from './checker.ts';
@@ -30,7 +30,7 @@ export function clusterCheckers(
   digestOf: (machine: NodeId) => StateDigest | null,
 ): Checker[] {
   const { clockDriftPerMille } = cluster;
-  const hasSessions = workload.sessions || hasExternalClients(workload) || workload.calls !== undefined;
+  const hasSessions = workload.sessions || usesClientProtocol(workload) || workload.calls !== undefined;
   const isDriftWithinBound = clockDriftPerMille !== null && staysWithinDrift(timeline, clockDriftPerMille);
   // Protocol version 1001 cannot tell a replica what the client has seen, so local reads may go backwards.
   const hasOldClients = (network.tcp?.oldClientsPerMille ?? 0) > 0;

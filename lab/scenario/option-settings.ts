@@ -27,6 +27,7 @@ export const options = section({
       storageStallMs: [1, DAY_MS],
       applyStallMs: [1, DAY_MS],
       sessionWindow: [1, 65_536],
+      subscriptionsMax: [1],
       // A quarter of the shortest session timeout that a scenario can set.
       sessionTimeStepMaxMs: [1, 250],
     },

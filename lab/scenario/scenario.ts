@@ -1,4 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
+import type { CoordinationSpec } from './coordination-spec.ts';
 import type { TcpSpec } from './tcp-spec.ts';
 
 /** A validated scenario with its defaults filled in. Times are in milliseconds. */
@@ -167,6 +168,8 @@ export interface WorkloadSpec {
   readonly quiet?: QuietSpec | null;
   /** The additional calls that cover the rest of the public API. Default: none. */
   readonly calls?: CallsSpec | undefined;
+  /** The participants that use `kontiki/coordination`. Default: none. */
+  readonly coordination?: CoordinationSpec | undefined;
 }
 
 /** The kinds of call in `workload.calls`. See docs/api-calls.md. */

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { calls } from './call-settings.ts';
+import { coordination } from './coordination-settings.ts';
 import { step } from './fault-settings.ts';
 import { options } from './option-settings.ts';
 import { persistence } from './persistence-settings.ts';
@@ -311,6 +312,7 @@ export const sections = {
       ),
     overload: workloadSettings.overload,
     calls,
+    coordination,
   })
     .transform(
       ({

@@ -39,6 +39,11 @@ export function hasExternalClients({ outside = 'none' }: WorkloadSpec): boolean 
   return outside !== 'none';
 }
 
+/** Whether any client connects over the network: one of the key-value workload, or a coordination participant. */
+export function usesClientProtocol(workload: WorkloadSpec): boolean {
+  return hasExternalClients(workload) || (workload.coordination?.clients ?? 0) > 0;
+}
+
 /**
  * Returns the machine on which an external client is placed in the network. The client uses that machine's
  * links, so a partition that cuts off the machine cuts off the client too.

@@ -23,7 +23,8 @@ export function groupName(group: number): GroupId {
  * have to wake up during faults. A group that has faults of its own gets no `calls`, because their checks
  * cannot follow a group that is recreated.
  */
-export function scenarioOfGroup(given: Scenario, group: number): Scenario {
+export function scenarioOfGroup(ofFirst: Scenario, group: number): Scenario {
+  const given = { ...ofFirst, workload: { ...ofFirst.workload, coordination: undefined } };
   const isTarget = given.timeline.some(
     ({ fault }) => fault.kind === 'group' && fault.group === groupName(group),
   );

@@ -66,8 +66,8 @@ export class AvailabilityMonitor {
 
   /** Returns null if the group has a leader, and otherwise a message that says it has none. */
   whyNoLeader(): string | null {
-    const { replicas, scenario } = this.#group;
-    if (replicas.leader() !== null) return null;
+    const { replicas, scenario, participants } = this.#group;
+    if (replicas.leader() !== null) return participants?.whyNotReady ?? null;
     // An election takes four disk operations in sequence: the candidate writes and syncs its vote, then each
     // voter does.
     const votesMs = 4 * scenario.disk.latency.fromMs;
@@ -103,9 +103,9 @@ export class AvailabilityMonitor {
    * member.
    */
   whyNotConverged(): string | null {
-    const { replicas, calls } = this.#group;
+    const { replicas, calls, participants } = this.#group;
     return allAgree(replicas)
-      ? (calls?.whyNotIdle ?? null)
+      ? (calls?.whyNotIdle ?? participants?.whyNotIdle ?? null)
       : `the members did not converge: ${describeMembers(replicas)}`;
   }
 

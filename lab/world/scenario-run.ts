@@ -102,6 +102,7 @@ export class ScenarioRun<AnyStage extends Stage> {
       replicas: cluster,
       clients: stage.clients,
       calls: stage.calls,
+      participants: stage.participants,
       found: (violation) => stage.found(violation),
     };
     this.#groups = [first, ...stage.otherGroups];
@@ -150,6 +151,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     this.#loadBeganAt = base;
     for (const { clients } of this.#groups) clients.start();
     for (const { calls } of this.#groups) calls?.start();
+    this.stage.participants?.start();
     this.#timeline.start(timeline);
     const endsEarly = (): boolean => this.#options.endEarly?.aborted === true;
     await this.#runUntil(base + durationMs, endsEarly);
@@ -162,6 +164,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     if (finishUpgrades !== undefined) await finishUpgrades();
     const healedAt = finishUpgrades === undefined ? (this.#timeline.lastHealedAtMs ?? base) : this.#nowMs;
     for (const { calls } of this.#groups) calls?.onHealed();
+    this.stage.participants?.onHealed();
     this.#probeOtherGroups(within);
     if (!(await this.#waitForAllGroups((one) => one.whyNotRecovered(healedAt), within, healedAt))) return;
     // The members are first asked to serve their own callers when the load ends, possibly long after the last fault.

@@ -4,6 +4,7 @@ import type { Checker, Violation, WorldObservation } from '../checkers/checker.t
 import type { CheckerResult } from '../checkers/checker-set.ts';
 import type { Leaders } from '../checkers/liveness/leadership-bounds.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import type { Participants } from '../workload/coordination/participants.ts';
 import type { KvClients } from '../workload/kv-clients.ts';
 import type { ConvergingCluster } from './agreement.ts';
 import type { Cluster } from './cluster.ts';
@@ -30,6 +31,7 @@ export interface Stage {
   readonly cluster: Pick<Cluster<Machine>, keyof Cluster<Machine>>;
   readonly clients: KvClients;
   readonly calls?: ExtraCalls | undefined;
+  readonly participants?: Participants | undefined;
   /**
    * The additional Raft groups on the same machines. This excludes the default group, to which `cluster` and
    * `clients` belong.
@@ -84,6 +86,7 @@ export interface GroupUnderTest {
   readonly replicas: ObservedReplicas;
   readonly clients: KvClients;
   readonly calls?: ExtraCalls | undefined;
+  readonly participants?: Participants | undefined;
   found(violation: Violation): void;
 }
 

@@ -3,6 +3,7 @@ import { callMutants } from './mutants/calls.ts';
 import { clientMutants } from './mutants/clients.ts';
 import { conductMutants } from './mutants/conduct.ts';
 import { connectionMutants } from './mutants/connections.ts';
+import { coordinationMutants } from './mutants/coordination.ts';
 import { diagnosticMutants } from './mutants/diagnostics.ts';
 import { electionMutants } from './mutants/election.ts';
 import { hostMutants } from './mutants/hosts.ts';
@@ -28,6 +29,7 @@ export const mutants: readonly Mutant[] = [
   ...clientMutants,
   ...conductMutants,
   ...connectionMutants,
+  ...coordinationMutants,
   ...diagnosticMutants,
   ...electionMutants,
   ...hostMutants,

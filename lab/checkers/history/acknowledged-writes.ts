@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
+import { isCoordinationCommand } from '../../workload/coordination/coordinated-kv.ts';
 import { describeOperation } from '../../workload/describe-operation.ts';
 import type { History } from '../../workload/history.ts';
 import { isKvCommand } from '../../workload/kv.ts';
@@ -87,6 +88,7 @@ export class AcknowledgedWrites implements Checker {
     const payload = appliedCommand(observation);
     if (payload === null) return null;
     const command = this.#decode(payload);
+    if (isCoordinationCommand(command)) return null;
     if (!isKvCommand(command)) {
       return `${replica} applied entry ${entry.index}, which is not a command of the workload`;
     }

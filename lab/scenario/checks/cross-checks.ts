@@ -2,6 +2,7 @@ import { failsWrites, whyEndsByItself } from '../fault-traits.ts';
 import type { Expectations, PartitionShape, Selector, TimelineStep } from '../scenario.ts';
 import { formatDuration } from '../values/durations.ts';
 import type { Path } from '../yaml-document.ts';
+import { checkCoordination } from './coordination-checks.ts';
 import { checkGroups } from './group-checks.ts';
 import { checkLeases } from './lease-checks.ts';
 import { checkMembership, idsUpTo, rangeOf } from './membership-checks.ts';
@@ -23,6 +24,7 @@ export function crossChecks(scenario: PartialScenario): Contradiction[] {
     ...checkMembership(scenario),
     ...checkGroups(scenario),
     ...checkLeases(scenario),
+    ...checkCoordination(scenario),
     ...(scenario.expect ? checkExpectations(scenario.expect, scenario) : []),
   ];
 }

@@ -36,6 +36,9 @@ export interface PartialScenario {
   readonly clockDriftPerMille: number | null | undefined;
   readonly reads: WorkloadSpec['reads'] | null;
   readonly limits: LimitSpec | null;
+  readonly hasCoordination: boolean;
+  /** The settings under `cluster` that replace the first group's state machine. */
+  readonly stateMachineSettings: readonly string[];
   /**
    * The period of extra client load. Undefined if the scenario has none, and null if the setting is invalid.
    */
@@ -82,6 +85,8 @@ export function readPartially(value: unknown, issues: readonly FlatIssue[]): Par
     clockDriftPerMille: read(clusterSettings['clock-drift'], cluster['clock-drift']),
     reads: read(workloadSettings.reads, mapping(root.workload).reads),
     limits: read(clusterSettings.limits, cluster.limits),
+    hasCoordination: mapping(root.workload).coordination !== undefined,
+    stateMachineSettings: ['hooks', 'persistence'].filter((key) => cluster[key] !== undefined),
     overload: read(workloadSettings.overload, mapping(root.workload).overload),
     durationMs: read(sections.duration, root.duration),
     timeline,

@@ -9,7 +9,8 @@ import { tcpDial } from '../../../src/transport/tcp/dial.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import { replicaCheckers } from '../../checkers/scenario-checkers.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
-import { machineOfClient } from '../../workload/external-clients.ts';
+import { Participants } from '../../workload/coordination/participants.ts';
+import { type ExternalClient, machineOfClient } from '../../workload/external-clients.ts';
 import { KvClients } from '../../workload/kv-clients.ts';
 import { clientTarget } from '../client-target.ts';
 import { Cluster } from '../cluster.ts';
@@ -44,6 +45,7 @@ const SLICE_MS = 20;
 export class ProcessStage implements Stage {
   readonly cluster: Cluster<ProcessMachine>;
   readonly clients: KvClients;
+  readonly participants: Participants | undefined;
   readonly otherGroups = [];
   readonly timelineRandom: Random;
   readonly checker: RunChecker;
@@ -108,27 +110,44 @@ export class ProcessStage implements Stage {
       found: (violation) => this.found(violation),
       failed: (error) => sandbox.fail(error),
     });
+    const connect = (client: number): ExternalClient => {
+      const { clock } = sandbox;
+      const clientMachine = machineOfClient(client, this.cluster.machineIds);
+      const overTcp = tcpDial({ clock, tls: null, ...dialTiming });
+      // Make the client dial through the fault-injecting proxies. An address that has no proxy is
+      // unreachable.
+      const dial: Dial = ({ id, address }, ...rest) =>
+        overTcp({ id, address: sandbox.links.routesOf(clientMachine)[address] ?? 'no route' }, ...rest);
+      const clientRandom = random.stream(`client ${client}`);
+      return externalClient(scenario, (member) => sandbox.addressOf(member), {
+        clock,
+        random: clientRandom,
+        dial,
+      });
+    };
     this.clients = new KvClients({
       clock: sandbox.clock,
       random: random.stream('clients'),
       spec: scenario.workload,
       target: clientTarget(this.cluster, scenario.workload.reads),
-      connect: (client) => {
-        const { clock } = sandbox;
-        const clientMachine = machineOfClient(client, this.cluster.machineIds);
-        const overTcp = tcpDial({ clock, tls: null, ...dialTiming });
-        // Make the client dial through the fault-injecting proxies. An address that has no proxy is
-        // unreachable.
-        const dial: Dial = ({ id, address }, ...rest) =>
-          overTcp({ id, address: sandbox.links.routesOf(clientMachine)[address] ?? 'no route' }, ...rest);
-        const clientRandom = random.stream(`client ${client}`);
-        return externalClient(scenario, (member) => sandbox.addressOf(member), {
-          clock,
-          random: clientRandom,
-          dial,
-        });
-      },
+      connect,
     });
+    const spec = scenario.workload.coordination;
+    this.participants =
+      spec &&
+      new Participants({
+        spec,
+        connect,
+        cluster: this.cluster,
+        clock: sandbox.clock,
+        trueNowMs: nowMs,
+        random: (participant) => random.stream(`participant ${participant}`),
+        record: (record) => {
+          const atMs = nowMs();
+          this.#log.notify(atMs, () => this.checker.coordination.add(record, atMs));
+        },
+        takePartOn: (machine, name) => this.cluster.machine(machine).call((node) => node.takePart(name)),
+      });
     this.checker = new RunChecker({
       log: this.#log,
       scenario,

@@ -19,7 +19,7 @@ import type { FaultRequest, ReplicaMessage, ReplicaSetup, RunnerMessage } from '
 export class ReplicaPlatform {
   readonly random: SimulatedRandom;
   readonly clock: MachineClock;
-  readonly kv = new KvStateMachine();
+  readonly kv: KvStateMachine;
   readonly #id: string;
   readonly #disk: DiskFaults;
   readonly #stateMachine: StateMachineFaults;
@@ -32,7 +32,9 @@ export class ReplicaPlatform {
     { id, scenario, paths, random, routes }: ReplicaSetup,
     trueNow: () => number,
     send: (report: ReplicaMessage) => void,
+    kv = new KvStateMachine(),
   ) {
+    this.kv = kv;
     this.#id = id;
     this.random = SimulatedRandom.fromSeed(random.seed).stream(random.stream);
     this.clock = new MachineClock(paths.clock, trueNow);

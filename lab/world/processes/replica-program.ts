@@ -1,4 +1,5 @@
 import pino from 'pino';
+import type { CoordinationCluster } from '../../../src/coordination/index.ts';
 import type * as kontiki from '../../../src/index.ts';
 import type { Observation } from '../../../src/node/observing/observation.ts';
 import { nodeOpenDatabase } from '../../../src/platform/node-database.ts';
@@ -7,7 +8,10 @@ import type * as storage from '../../../src/storage/index.ts';
 import type * as transport from '../../../src/transport/index.ts';
 import { CheckerSet } from '../../checkers/checker-set.ts';
 import { replicaCheckers } from '../../checkers/scenario-checkers.ts';
-import { hasExternalClients } from '../../workload/external-clients.ts';
+import { CoordinatedKv } from '../../workload/coordination/coordinated-kv.ts';
+import type { Recorder } from '../../workload/coordination/records.ts';
+import { takePart } from '../../workload/coordination/take-part.ts';
+import { usesClientProtocol } from '../../workload/external-clients.ts';
 import type { KvResult } from '../../workload/history.ts';
 import type { KvCommand, KvQuery } from '../../workload/kv.ts';
 import { nodeSettings, storageSettings } from '../node-settings.ts';
@@ -53,7 +57,9 @@ class ReplicaProgram {
   constructor(setup: ReplicaSetup) {
     this.#setup = setup;
     const now = (): number => this.#now();
-    this.#platform = new ReplicaPlatform(setup, now, send);
+    const { coordination } = setup.scenario.workload;
+    const kv = coordination && new CoordinatedKv(coordination, this.#recordCoordination);
+    this.#platform = new ReplicaPlatform(setup, now, send, kv);
     this.#recorder = new RunRecorder(setup.paths.record, now);
     this.#checkers = new CheckerSet(
       replicaCheckers(
@@ -77,7 +83,7 @@ class ReplicaProgram {
       const violation = this.#checkers.finish(this.#now());
       if (violation !== null) this.#recorder.write({ kind: 'found', atMs: this.#now(), violation });
       send({ kind: 'final-checks-done' });
-    } else if (node !== null && message.kind === 'call') handleCall(node, message).then(send);
+    } else if (node !== null && message.kind === 'call') handleCall(this, node, message).then(send);
     else if (node !== null && message.kind === 'close') {
       // Stop listening to the parent process. After the node has closed, this process must exit by itself,
       // which shows that the node left no timers or sockets open.
@@ -96,7 +102,7 @@ class ReplicaProgram {
       ...nodeSettings(scenario.cluster),
       // Pass `serveClients` only when it is needed, because the replica may run an older version of Kontiki
       // that does not support it.
-      ...(hasExternalClients(scenario.workload) ? { serveClients: true } : {}),
+      ...(usesClientProtocol(scenario.workload) ? { serveClients: true } : {}),
       // Pass the clock and randomness as `doors`, the deprecated name of the `platform` option. The replica
       // may run an earlier release, which knows only that name and refuses unknown options.
       doors: { clock, random: random.stream('node') },
@@ -127,6 +133,24 @@ class ReplicaProgram {
     setInterval(() => send({ kind: 'status', status: node.status() }), STATUS_EVERY_MS).unref();
     setInterval(() => this.#sample(), SAMPLE_EVERY_MS).unref();
   }
+
+  async takePart(node: Node, name: string): Promise<void> {
+    const spec = this.#setup.scenario.workload.coordination;
+    if (spec === undefined) return;
+    await takePart({
+      name,
+      spec,
+      cluster: node as unknown as CoordinationCluster,
+      clock: this.#platform.clock,
+      drifts: false,
+      trueNowMs: () => this.#now(),
+      random: this.#platform.random.stream(`participant ${name}`),
+      record: this.#recordCoordination,
+    });
+  }
+
+  readonly #recordCoordination: Recorder = (record) =>
+    this.#recorder.write({ kind: 'coordination', atMs: this.#now(), record });
 
   /**
    * Returns the milliseconds since the start of the run, on the monotonic clock that all processes on the

@@ -9,6 +9,7 @@ import { Telemetry } from '../../checkers/telemetry.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import { usesHooks } from '../../scenario/fault-traits.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import type { Participants } from '../../workload/coordination/participants.ts';
 import { groupName, scenarioOfGroup } from '../../workload/group-scenario.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
 import type { ServingCluster } from '../client-target.ts';
@@ -92,7 +93,11 @@ export class CheckedCluster implements Stage {
       simulation,
       scenario,
       stateMachine: (machine, process) =>
-        this.#first.newStateMachine(machine, process, this.#upgrades?.newStateMachine(machine)),
+        this.#first.newStateMachine(
+          machine,
+          process,
+          this.#upgrades?.newStateMachine(machine) ?? this.#first.coordination?.newStateMachine(),
+        ),
       groups: others.map((name, at) => ({
         name,
         stateMachine: (machine, process) => this.#otherGroup(at).current.newStateMachine(machine, process),
@@ -177,6 +182,10 @@ export class CheckedCluster implements Stage {
 
   get calls(): ExtraCalls | undefined {
     return this.#first.calls;
+  }
+
+  get participants(): Participants | undefined {
+    return this.#first.coordination?.participants;
   }
 
   get timelineRandom(): Random {

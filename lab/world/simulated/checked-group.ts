@@ -3,6 +3,7 @@ import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Checker, Violation } from '../../checkers/checker.ts';
 import { CheckerSet } from '../../checkers/checker-set.ts';
 import { conductCheckers } from '../../checkers/conduct-checkers.ts';
+import { coordinationCheckers } from '../../checkers/coordination/coordination-checkers.ts';
 import { PersistentState } from '../../checkers/durability/persistent-state.ts';
 import { FormerCluster } from '../../checkers/durability/rebuild.ts';
 import { RestartReplay } from '../../checkers/durability/restart-replay.ts';
@@ -26,6 +27,7 @@ import { simulatedDial } from './network/dial.ts';
 import { tcpAddress } from './network/tcp/tcp-network.ts';
 import type { StateDisks } from './persistence/state-disk.ts';
 import { firstGroup } from './program.ts';
+import { SimulatedCoordination } from './simulated-coordination.ts';
 
 export type KvCluster = SimulatedCluster<KvCommand, KvResult, KvQuery, KvResult>;
 
@@ -57,6 +59,7 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
   readonly replicas: Replicas;
   readonly clients: KvClients;
   readonly calls: ApiCalls | undefined;
+  readonly coordination: SimulatedCoordination | undefined;
   /** The record that recovery drills are checked against. Null if the scenario has none. */
   readonly former: FormerCluster | null;
   /** The checkers that receive the group's events. */
@@ -102,6 +105,10 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
         connect: (client) => this.connect(client),
         found: (violation) => this.found(violation),
       });
+    const spec = scenario.workload.coordination;
+    this.coordination =
+      spec &&
+      new SimulatedCoordination({ spec, simulation, cluster, connect: (client) => this.connect(client) });
     this.former = hasDrills(scenario) ? new FormerCluster((machine) => this.stateMachineOf(machine)) : null;
     this.scenarioCheckers = new CheckerSet([
       ...(stateDisks === null
@@ -128,6 +135,7 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
         }, name),
       ),
       ...(this.former === null ? [] : [this.former]),
+      ...(this.coordination === undefined ? [] : coordinationCheckers(scenario, this.coordination.history)),
       ...checkers,
       ...conductCheckers(scenario, (machine) => cluster.machine(machine).nodeOf(name)),
     ]);

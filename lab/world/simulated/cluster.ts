@@ -11,7 +11,7 @@ import type { Targets } from '../../faults/active-fault.ts';
 import type { LinkDegradation, OperatorStep } from '../../faults/world.ts';
 import { hasDrills } from '../../scenario/fault-traits.ts';
 import type { Drill, GroupAction, RotPlaces, RotTarget, Scenario } from '../../scenario/scenario.ts';
-import { hasExternalClients } from '../../workload/external-clients.ts';
+import { usesClientProtocol } from '../../workload/external-clients.ts';
 import { Cluster, type Links } from '../cluster.ts';
 import type { MachineHooks, StartupFlags } from '../machine.ts';
 import type { SimulatedProcess } from './engine/process.ts';
@@ -99,7 +99,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
         codec,
         groups,
         logger: options.logger,
-        servesClients: tcp !== undefined || hasExternalClients(scenario.workload) || hasDrills(scenario),
+        servesClients: tcp !== undefined || usesClientProtocol(scenario.workload) || hasDrills(scenario),
         ...identity,
         ...hooks,
       });

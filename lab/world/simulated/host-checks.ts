@@ -13,7 +13,7 @@ import {
 import { Quiescence } from '../../checkers/hosts/quiescence.ts';
 import { restWithinMs } from '../../checkers/liveness/cluster-at-rest.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
-import { hasExternalClients } from '../../workload/external-clients.ts';
+import { usesClientProtocol } from '../../workload/external-clients.ts';
 import {
   groupName,
   isBaselineCalm,
@@ -76,7 +76,7 @@ export class HostChecks {
     const losesData = scenario.timeline.some(
       ({ fault }) => fault.kind === 'partition' || fault.kind === 'network',
     );
-    if (losesData && hasExternalClients(scenario.workload) && this.#mustStayQuiescent)
+    if (losesData && usesClientProtocol(scenario.workload) && this.#mustStayQuiescent)
       await runUntil(cluster.nowMs + BACKOFF_MS_MAX + messageDelayMaxMs(scenario), () => false);
     const wakes = new WakesAtRest();
     let excused: number;

@@ -8,6 +8,12 @@ import { serializeError } from './serialized-error.ts';
 
 type Node = RaftNode<KvCommand, KvResult, KvQuery, KvResult>;
 
+/** What a replica's program offers beside its node. */
+interface Program {
+  /** Runs a participant of the coordination workload. */
+  takePart(node: Node, name: string): Promise<void>;
+}
+
 /**
  * The methods that the test runner can call on a replica's process over IPC. Arguments and results are plain
  * data.
@@ -24,6 +30,9 @@ export const callHandlers = {
     node.changeMembership(...args),
   transferLeadership: (node: Node, ...args: Parameters<Node['transferLeadership']>) =>
     node.transferLeadership(...args),
+  takePart(this: Program, node: Node, name: string) {
+    return this.takePart(node, name);
+  },
 };
 
 export type CallHandlers = typeof callHandlers;
@@ -33,11 +42,12 @@ export type CallHandlers = typeof callHandlers;
  * status, so that the runner's cached status is as recent as the result.
  */
 export async function handleCall(
+  program: Program,
   node: Node,
   { id, method, args }: Extract<RunnerMessage, { kind: 'call' }>,
 ): Promise<ReplicaMessage> {
   const handler = callHandlers[method] as (node: Node, ...args: readonly unknown[]) => Promise<unknown>;
-  const outcome = await handler(node, ...args).then(
+  const outcome = await handler.call(program, node, ...args).then(
     (result) => ({ result }),
     (error: unknown) => ({ error: serializeError(error) }),
   );

@@ -55,7 +55,8 @@ export type CalledMethod =
   | 'proposeInSession'
   | 'retryInSession'
   | 'changeMembership'
-  | 'transferLeadership';
+  | 'transferLeadership'
+  | 'takePart';
 
 export interface FaultRequest {
   readonly id: number;

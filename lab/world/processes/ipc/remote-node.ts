@@ -5,7 +5,8 @@ import type { CallHandlers } from './call-handlers.ts';
 import type { CalledMethod } from './messages.ts';
 
 /** The `RaftNode` methods that the test runner calls over IPC on a replica in another process. */
-export type RemoteNode = ServingNode & Pick<OperatedNode, 'changeMembership' | 'transferLeadership'>;
+export type RemoteNode = ServingNode &
+  Pick<OperatedNode, 'changeMembership' | 'transferLeadership'> & { takePart(name: string): Promise<void> };
 
 /** Returns an IPC stub for the node in another process. */
 export function remoteNode(process: ReplicaProcess): RemoteNode {
@@ -23,6 +24,7 @@ export function remoteNode(process: ReplicaProcess): RemoteNode {
       };
     },
     changeMembership: (...args) => call('changeMembership', args),
+    takePart: (name) => call('takePart', [name]),
     transferLeadership: (...args) => call('transferLeadership', args),
   };
 }

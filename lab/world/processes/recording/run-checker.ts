@@ -1,6 +1,8 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { Checker, Violation, WorldObservation } from '../../../checkers/checker.ts';
 import { CheckerSet } from '../../../checkers/checker-set.ts';
+import { coordinationCheckers } from '../../../checkers/coordination/coordination-checkers.ts';
+import { CoordinationHistory } from '../../../checkers/coordination/coordination-history.ts';
 import type { StateDigest } from '../../../checkers/raft/replica-equality.ts';
 import { clusterCheckers } from '../../../checkers/scenario-checkers.ts';
 import type { Scenario } from '../../../scenario/scenario.ts';
@@ -40,6 +42,7 @@ export interface RunCheckerOptions {
 export class RunChecker {
   /** Periodic samples of each process's resource use. */
   readonly resources: ResourceSample[] = [];
+  readonly coordination = new CoordinationHistory();
   readonly #log: RunLog;
   readonly #wasPaused: RunCheckerOptions['wasPaused'];
   readonly #trace = new StepTrace(TRACE_LINES);
@@ -57,7 +60,11 @@ export class RunChecker {
     this.#perReplica = perReplica;
     this.#wasPaused = wasPaused;
     const digestOf = (machine: NodeId): StateDigest | null => this.#digests.get(machine) ?? null;
-    this.#checkers = new CheckerSet([...clusterCheckers(scenario, history, digestOf), ...checkers]);
+    this.#checkers = new CheckerSet([
+      ...clusterCheckers(scenario, history, digestOf),
+      ...coordinationCheckers(scenario, this.coordination),
+      ...checkers,
+    ]);
   }
 
   get results(): ReturnType<CheckerSet['results']> {
@@ -136,6 +143,9 @@ export class RunChecker {
       case 'found':
         this.#foundByReplica ??= record.violation;
         return record.violation;
+      case 'coordination':
+        this.coordination.add(record.record, atMs);
+        return null;
       case 'resources': {
         const { kind: _, ...sample } = record;
         this.resources.push({ replica: machine, ...sample });

@@ -172,6 +172,7 @@ export class Drills {
     const group = this.#options.group(drill.group ?? firstGroup);
     const members = this.#members;
     group.replaceCheckers([]);
+    const checkCoordination = group.coordination?.beforeRebuild(created.last.index);
     // A client of protocol version 1001 cannot always detect a new cluster (docs/clients.md).
     const mode = (scenario.network.tcp?.oldClientsPerMille ?? 0) > 0 ? null : drill.client;
     const client = mode && group.connect(OLD_CLIENT, { members, whenClusterChanges: mode });
@@ -196,6 +197,7 @@ export class Drills {
     if (client !== null && mode === 'fail') await this.#await(expectClusterChanged(client, timeoutMs));
     const user = client !== null && mode === 'follow' ? client : group.connect(NEW_CLIENT, { members });
     await this.#await(useNewCluster(user, timeoutMs));
+    if (checkCoordination !== undefined) await this.#await(checkCoordination(user, timeoutMs));
     await this.#awaitAgreement(group);
   }
 

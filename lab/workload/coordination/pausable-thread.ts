@@ -1,0 +1,103 @@
+import type { Subscription } from '../../../src/common/subscriptions/subscription.ts';
+import type { CoordinationCluster } from '../../../src/coordination/index.ts';
+import type { Clock, TimerHandle } from '../../../src/platform/clock.ts';
+import type { SentCommand } from './coordinated-kv.ts';
+
+interface Held {
+  readonly isTimer: boolean;
+  readonly callback: () => void;
+}
+
+/**
+ * The thread in which a participant runs. While it is paused, its timers and the results of its calls are held back,
+ * as if its event loop were blocked. It works in both worlds, and its clock can run at a wrong rate.
+ */
+export class PausableThread {
+  readonly clock: Clock;
+  readonly #base: Clock;
+  readonly #timers = new Set<TimerHandle>();
+  readonly #subscriptions: Subscription<unknown>[] = [];
+  /** The callbacks that wait for the end of a pause, or null while the thread runs. */
+  #held: Held[] | null = null;
+
+  constructor(base: Clock, rate: number) {
+    this.#base = base;
+    this.clock = {
+      now: () => base.now() * rate,
+      wall: () => base.wall(),
+      endOfTurn: (callback) => base.endOfTurn(() => this.#run(false, callback)),
+      setTimer: (delayMs, callback) => {
+        const timer: TimerHandle = base.setTimer(delayMs / rate, () =>
+          this.#run(true, () => this.#timers.delete(timer) && callback()),
+        );
+        this.#timers.add(timer);
+        return timer;
+      },
+      clearTimer: (timer) => {
+        if (this.#timers.delete(timer)) base.clearTimer(timer);
+      },
+    };
+  }
+
+  sleep(delayMs: number): Promise<void> {
+    return new Promise((resolve) => this.clock.setTimer(delayMs, resolve));
+  }
+
+  /**
+   * Pauses the thread, and resolves when it resumes.
+   *
+   * @param timersFirst - Whether the overdue timers or the results run first. An event loop can resume in either phase.
+   */
+  async pause(forMs: number, timersFirst: boolean): Promise<void> {
+    if (this.#held !== null) return;
+    const held: Held[] = [];
+    this.#held = held;
+    await new Promise<void>((resolve) => this.#base.setTimer(forMs, resolve));
+    held.sort((a, b) => Number(b.isTimer === timersFirst) - Number(a.isTimer === timersFirst));
+    // Callbacks that arrive meanwhile join the end of the queue. Each runs in a turn of its own.
+    for (const { callback } of held) {
+      await new Promise<void>((resolve) => this.#base.endOfTurn(resolve));
+      if (this.#held !== held) return;
+      callback();
+    }
+    if (this.#held === held) this.#held = null;
+  }
+
+  /** Stops the thread for good, as a crash does. */
+  kill(): void {
+    this.#held = [];
+    for (const timer of this.#timers) this.clock.clearTimer(timer);
+    for (const subscription of this.#subscriptions) subscription.close();
+  }
+
+  /** Returns this thread's view of a node or client. It marks each command with the true time. */
+  connect(cluster: CoordinationCluster, trueNowMs: () => number): CoordinationCluster {
+    return {
+      propose: (coordination, options) => {
+        const command: SentCommand = { coordination, sentAtMs: trueNowMs() };
+        return this.#deliver(cluster.propose(command as never, options));
+      },
+      read: (query, options) => this.#deliver(cluster.read(query, options)),
+      subscribe: <Event>(...given: Parameters<CoordinationCluster['subscribe']>) => {
+        const inner = cluster.subscribe<Event>(...given);
+        this.#subscriptions.push(inner);
+        const subscription = {
+          ready: () => this.#deliver(inner.ready()),
+          next: () => this.#deliver(inner.next()),
+          return: () => inner.return?.(),
+          [Symbol.asyncIterator]: () => subscription,
+        };
+        return subscription as unknown as Subscription<Event>;
+      },
+    };
+  }
+
+  #deliver<Value>(promise: Promise<Value>): Promise<Value> {
+    return promise.finally(() => new Promise<void>((resolve) => this.#run(false, resolve)));
+  }
+
+  #run(isTimer: boolean, callback: () => void): void {
+    if (this.#held === null) callback();
+    else this.#held.push({ isTimer, callback });
+  }
+}

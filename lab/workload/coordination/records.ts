@@ -1,0 +1,69 @@
+import type { CoordinationCommand, Queries } from '../../../src/coordination/protocol.ts';
+import type { Index, Term } from '../../../src/raft/log/entry.ts';
+
+/** The names of the workload's locks. Participants also campaign for the last one. */
+export const LOCKS = ['job', 'leader'] as const;
+export const ELECTION = LOCKS[1];
+
+/** What the checkers of the coordination workload read. It is plain data, so that it can be stored in a file. */
+export type CoordinationRecord = Transition | LockUse | WatchRecord | Misbehavior;
+
+/** A record with the true time at which it was made. */
+export type Timed<Record = CoordinationRecord> = Record & { readonly atMs: number };
+
+export type Recorder = (record: CoordinationRecord) => void;
+
+/** One call of the state machine on one replica, and the state after it. */
+export interface Transition {
+  readonly kind: 'transition';
+  readonly index: Index;
+  readonly term: Term;
+  readonly cause:
+    | { readonly command: CoordinationCommand; readonly sentAtMs: number; readonly result: unknown }
+    | { readonly expired: number };
+  readonly revision: number;
+  /** Each key, with the text that `describeEntry` returns for it. */
+  readonly entries: Readonly<Record<string, string>>;
+  readonly queues: Readonly<Record<string, ReturnType<Queries['lock']>>>;
+}
+
+/** A holder found its signal not aborted, and sent its token to the fenced resource. */
+export interface LockUse {
+  readonly kind: 'lock-used';
+  readonly by: string;
+  readonly name: string;
+  readonly token: number;
+  readonly isShared: boolean;
+  /** Counts the uses of one grant. Use 0 is the start of the callback, and each later one follows a timer. */
+  readonly use: number;
+}
+
+export type WatchRecord = { readonly by: string } & (
+  | {
+      readonly kind: 'watch-opened';
+      readonly prefix: string;
+      /** The first revision to deliver, if the participant chose one. */
+      readonly fromRevision: number | null;
+      readonly initial: boolean;
+    }
+  | { readonly kind: 'watch-ready' | 'watch-compacted' }
+  | {
+      readonly kind: 'watch-delivered';
+      readonly revision: number;
+      /** Each changed key, with the text that `describeEntry` returns for it, or null if it was deleted. */
+      readonly changes: readonly (readonly [key: string, entry: string | null])[];
+    }
+  | { readonly kind: 'leader-observed'; readonly token: number }
+);
+
+/** A call ended in a way that its documentation does not allow. */
+export interface Misbehavior {
+  readonly kind: 'misbehaved';
+  readonly by: string;
+  readonly message: string;
+}
+
+/** Describes a version of a key, without the padding of its value. */
+export function describeEntry(value: unknown, modRevision: number, lease: number | null): string {
+  return `${String(value).split(' ', 1)[0]}@${modRevision}${lease ? ` on lease ${lease}` : ''}`;
+}

@@ -1,0 +1,197 @@
+import type { Mutant } from '../mutant.ts';
+
+/** Bugs in timers, subscriptions and `kontiki/coordination`. Only `workload.coordination` reaches them. */
+export const coordinationMutants: readonly Mutant[] = [
+  {
+    name: 'election-renews-leases',
+    description: 'Each new leader extends every lease by a second.',
+    source: 'etcd #9888',
+    file: 'src/node/time/timed-state.js',
+    edits: [
+      {
+        find: 'const before = this.timers.cluster;',
+        plant:
+          "const before = this.timers.cluster; if (settings !== null) for (const [key, row] of [...this.timers.freeze()]) if (key !== 'clock') { const bytes = Buffer.from(row); this.timers.set(bytes.toString('utf8', 8), bytes.readDoubleLE(0) - this.timers.timeMs + 1000); }",
+      },
+    ],
+  },
+  {
+    name: 'election-loses-lease-time',
+    description: 'A new leader does not count the time since the last time record.',
+    source: 'etcd #17132',
+    file: 'src/node/time/time-keeper.js',
+    edits: [
+      {
+        find: 'const elapsedMs = Math.floor(',
+        plant: 'if (isFirst) this.#countsFrom = now; const elapsedMs = Math.floor(',
+      },
+    ],
+  },
+  {
+    name: 'former-leader-expires-leases',
+    description:
+      'A former leader that is elected again counts the time that other leaders have recorded since.',
+    source: 'etcd #15247',
+    file: 'src/node/time/time-keeper.js',
+    edits: [{ find: 'if (!isUnaffected)', plant: 'if (!isUnaffected && this.#recordTerm === 0)' }],
+  },
+  {
+    name: 'lease-starts-at-an-old-time',
+    description: 'A command gets no time record, so its lease starts at the time of an earlier one.',
+    source: 'a common mistake',
+    file: 'src/node/time/time-keeper.js',
+    edits: [{ find: 'elapsedMs >= TIME_STEP_MS || ', plant: '' }],
+  },
+  {
+    name: 'renewal-needs-no-quorum',
+    description: 'A holder trusts a renewal that a stalled leader has not committed.',
+    source: 'etcd #15247',
+    file: 'src/coordination/lease-keeper.js',
+    edits: [
+      {
+        find: 'const sentAt = this.connection.clock.now();',
+        plant:
+          'const sentAt = this.connection.clock.now(); for (const lease of leases) lease.onRenewed(sentAt);',
+      },
+    ],
+  },
+  {
+    name: 'lease-loss-reported-late',
+    description: 'A disconnected holder gives up its lease only after twice its time to live.',
+    source: 'microsoft/etcd3',
+    file: 'src/coordination/lease-keeper.js',
+    edits: [{ find: '(1 - clockDriftMaxRatio) / (1 + clockDriftMaxRatio)', plant: '2' }],
+  },
+  {
+    name: 'lease-without-drift-margin',
+    description: 'A holder trusts its lease for the whole time to live, although its clock may be slow.',
+    source: 'a common mistake',
+    file: 'src/coordination/lease-keeper.js',
+    edits: [{ find: '(1 - clockDriftMaxRatio) / (1 + clockDriftMaxRatio)', plant: '1' }],
+  },
+  {
+    name: 'lock-on-an-expired-lease',
+    description: 'A lock is granted to a request whose lease has expired.',
+    source: 'etcd #9921',
+    file: 'src/coordination/machine/coordination-machine.js',
+    edits: [{ find: 'leases.require(leaseId, meta)', plant: 'leases.get(leaseId) ?? { epoch: 0 }' }],
+  },
+  {
+    name: 'late-grant-starts-the-callback',
+    description: 'A callback starts on a grant that arrived after the deadline of its lease.',
+    source: 'etcd #9921',
+    file: 'src/coordination/lock-runner.js',
+    edits: [{ find: 'lease.throwIfLost();\n            held.signal.throwIfAborted();', plant: '' }],
+  },
+  {
+    name: 'expired-waiter-keeps-waiting',
+    description: 'A request keeps waiting for its lock after its lease has ended.',
+    source: 'etcd #19597',
+    file: 'src/coordination/lock-runner.js',
+    edits: [
+      { find: 'unlessAborted(ticket.granted, held.signal)', plant: 'unlessAborted(ticket.granted, signal)' },
+    ],
+  },
+  {
+    name: 'holder-is-not-told',
+    description: "A holder's signal does not abort when its lease is lost.",
+    source: 'etcd #6127',
+    file: 'src/coordination/lock-runner.js',
+    edits: [{ find: 'signal: held.signal,', plant: 'signal: signal ?? new AbortController().signal,' }],
+  },
+  {
+    name: 'withdrawn-request-keeps-its-lock',
+    description:
+      'A request that is aborted before its answer arrives does not release a grant that raced it.',
+    source: 'a common mistake',
+    file: 'src/coordination/lock-session.js',
+    edits: [{ find: 'if (mayExist)', plant: 'if (mayExist && isAnswered)' }],
+  },
+  {
+    name: 'lost-event-blocks-a-waiter',
+    description: 'A waiter misses a grant that preceded its subscription, and waits for ever.',
+    source: 'Copycat #255',
+    file: 'src/coordination/lock-session.js',
+    edits: [{ find: 'this.#deliver(grants);', plant: '' }],
+  },
+  {
+    name: 'token-is-reused',
+    description: "A waiter is granted its lock with the previous holder's token.",
+    source: 'a common mistake',
+    file: 'src/coordination/machine/lock-table.js',
+    edits: [{ find: 'request.token = ++this.lastToken;', plant: 'request.token = this.lastToken;' }],
+  },
+  {
+    name: 'fence-accepts-an-old-token',
+    description: 'A transaction accepts any token while the lock has a holder.',
+    source: 'Jepsen on etcd 3.4.3',
+    file: 'src/coordination/machine/lock-table.js',
+    edits: [{ find: 'this.#byToken.get(token)?.lock.name === name', plant: 'this.#locks.has(name)' }],
+  },
+  {
+    name: 'progress-overtakes-events',
+    description:
+      'A watch that starts in the past is told of progress before it has received the earlier events.',
+    source: 'etcd #15220',
+    file: 'src/node/subscriptions/subscriber.js',
+    edits: [
+      {
+        find: 'this.#reported = this.#start;',
+        plant: 'this.#reported = Math.max(this.#start, this.history.lastSequence);',
+      },
+    ],
+  },
+  {
+    name: 'future-watch-gets-old-events',
+    description: 'A watch from a future revision receives the revisions before it.',
+    source: 'etcd #20221',
+    file: 'src/coordination/watch.js',
+    edits: [
+      {
+        find: 'after: this.#after,',
+        plant:
+          "after: this.#after === undefined ? undefined : Math.min(this.#after, (await this.#connection.read(['revision'], options))[0]),",
+      },
+    ],
+  },
+  {
+    name: 'starved-watch-loses-an-event',
+    description: 'A watch that has run out of credit loses the first event that it cannot receive.',
+    source: 'etcd #17529',
+    file: 'src/node/subscriptions/subscriber.js',
+    edits: [{ find: 'this.fallBehind(previous);', plant: 'this.fallBehind(event.sequence);' }],
+  },
+  {
+    name: 'compaction-loses-an-event',
+    description: 'A watch that needs the last discarded event continues without it.',
+    source: 'etcd #18089',
+    file: 'src/node/events/event-history.js',
+    edits: [
+      {
+        find: 'this.#compactedSequence = oldest.sequence;',
+        plant: 'this.#compactedSequence = oldest.sequence - 1;',
+      },
+    ],
+  },
+  {
+    name: 'watch-loses-deletions',
+    description: 'A watch of a range receives no revision that only deletes keys.',
+    source: 'etcd #19179',
+    file: 'src/coordination/machine/key-store.js',
+    edits: [{ find: 'keys: changes.map(', plant: 'keys: changes.filter(({ after }) => after).map(' }],
+  },
+  {
+    name: 'snapshot-skips-events',
+    description: 'A watch continues after the events that its replica received in a snapshot.',
+    source: 'a common mistake',
+    file: 'src/node/subscriptions/stream-feed.js',
+    edits: [{ find: 'subscriber.fallBehind(this.#offered);', plant: ';' }],
+  },
+  {
+    name: 'restore-rewinds-revisions',
+    description: 'A restored cluster issues revisions and tokens that the former one had issued.',
+    source: 'etcd #16028',
+    file: 'src/coordination/machine/coordination-machine.js',
+    edits: [{ find: 'this.#jump(settings.restoreJump);', plant: '' }],
+  },
+];

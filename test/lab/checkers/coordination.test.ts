@@ -1,0 +1,109 @@
+import { describe, expect, it } from 'vitest';
+import { CheckerSet } from '../../../lab/checkers/checker-set.ts';
+import { coordinationCheckers } from '../../../lab/checkers/coordination/coordination-checkers.ts';
+import { CoordinationHistory } from '../../../lab/checkers/coordination/coordination-history.ts';
+import { parseScenario } from '../../../lab/scenario/parse.ts';
+import type { CoordinationRecord, Transition } from '../../../lab/workload/coordination/records.ts';
+
+type Step = readonly [atMs: number, record: CoordinationRecord | Partial<Transition>];
+
+function parse(rest: string) {
+  const text = `name: test\nworkload: {coordination: {history-revisions: 2}}\nduration: 5s\n${rest}`;
+  return parseScenario({ text, file: 'test.yaml' });
+}
+
+/** Returns the checkers that reject the history. A transition keeps the state that it does not mention. */
+function rejecting(steps: readonly Step[], timeline = ''): string[] {
+  const history = new CoordinationHistory();
+  let state = { kind: 'transition', index: 0, term: 1, revision: 1, entries: {}, queues: {} } as Transition;
+  for (const [atMs, record] of steps) {
+    if (record.kind === undefined) state = { ...state, index: state.index + 1, ...record } as Transition;
+    history.add(record.kind === undefined ? state : (record as CoordinationRecord), atMs);
+  }
+  const checkers = new CheckerSet(coordinationCheckers(parse(`timeline: [${timeline}]`), history));
+  checkers.finish(0);
+  return checkers.violations.map(({ checker }) => checker);
+}
+
+const grant = (atMs: number, lease: number, ttlMs = 1000): Step => [
+  atMs,
+  { cause: { command: ['grant', ttlMs], sentAtMs: atMs, result: lease } },
+];
+const command = (atMs: number, state: Partial<Transition> = {}): Step => [
+  atMs,
+  { cause: { command: ['transaction', [], [], []], sentAtMs: atMs, result: [1, true, []] }, ...state },
+];
+const expiry = (atMs: number, state: Partial<Transition> = {}): Step => [
+  atMs,
+  { cause: { expired: 1 }, ...state },
+];
+const heldBy = (lease: number, token: number): Partial<Transition> => ({
+  queues: { job: [[lease, false, token]] },
+});
+const use = (atMs: number, by: string, token: number, count: number): Step => [
+  atMs,
+  { kind: 'lock-used', by, name: 'job', token, isShared: false, use: count },
+];
+
+describe('leases', () => {
+  it('may expire at their time to live, and earlier only by as much as a clock is fast', () => {
+    const fast = '{at: 0s, for: 1s, clock: {on: all, rate: 1.1}}';
+    expect(rejecting([grant(0, 1), expiry(1000)])).toEqual([]);
+    expect(rejecting([grant(0, 1), expiry(999)])).toEqual(['lease-expiry']);
+    expect(rejecting([grant(0, 1), expiry(910)], fast)).toEqual([]);
+    expect(rejecting([grant(0, 1), expiry(909)], fast)).toEqual(['lease-expiry']);
+  });
+
+  it('must be gone before a command that is proposed well after their time to live', () => {
+    expect(rejecting([grant(0, 1), command(1025)])).toEqual([]);
+    expect(rejecting([grant(0, 1), command(1026, { term: 2 })])).toEqual(['lease-expiry']);
+  });
+});
+
+describe('locks', () => {
+  const first = [grant(0, 1), grant(0, 2, 9000), command(1, heldBy(1, 1)), use(2, 'a', 1, 0)];
+  const second = [...first, expiry(1000, heldBy(2, 2)), use(1001, 'b', 2, 0)];
+
+  it('may be used once by a paused holder after the next grant, but not twice', () => {
+    expect(rejecting([...second, use(1500, 'a', 1, 1)])).toEqual([]);
+    expect(rejecting([...second, use(1500, 'a', 1, 1), use(1520, 'a', 1, 2)])).toEqual(['holders-stop']);
+  });
+
+  it('must not give two holders the same token', () => {
+    expect(rejecting([...first, use(3, 'b', 1, 0)])).toEqual(['fenced-locks']);
+    expect(rejecting([...first, expiry(1000, heldBy(2, 1))])).toEqual(['fenced-locks']);
+  });
+
+  it('must not outlive their lease', () => {
+    expect(rejecting([...first, expiry(1000)])).toEqual(['fenced-locks']);
+  });
+});
+
+describe('a watch', () => {
+  const opened: Step[] = [
+    command(0, { revision: 2, entries: { 'a/1': 'x' } }),
+    command(0, { revision: 3, entries: { 'a/1': 'x', 'b/1': 'y' } }),
+    [1, { kind: 'watch-opened', by: 'w', prefix: 'a/', fromRevision: 2, initial: false }],
+  ];
+  const deleted = command(2, { revision: 4, entries: { 'b/1': 'y' } });
+  const delivery = (revision: number, entry: string | null): Step => [
+    3,
+    { kind: 'watch-delivered', by: 'w', revision, changes: [['a/1', entry]] },
+  ];
+
+  it('must deliver each change of its keys once, unaltered and in order', () => {
+    expect(rejecting([...opened, deleted, delivery(2, 'x'), delivery(4, null)])).toEqual([]);
+    for (const wrong of [[delivery(4, null)], [delivery(2, 'y')], [delivery(2, 'x'), delivery(2, 'x')]])
+      expect(rejecting([...opened, deleted, ...wrong])).toEqual(['watches-equal-log']);
+  });
+
+  it('may fail with Compacted only if it is behind the history', () => {
+    const compacted: Step = [3, { kind: 'watch-compacted', by: 'w' }];
+    expect(rejecting([...opened, deleted, compacted])).toEqual([]);
+    expect(rejecting([...opened, compacted])).toEqual(['watches-equal-log']);
+  });
+});
+
+it('a scenario cannot combine the workload with another state machine', () => {
+  expect(() => parse('cluster: {hooks: {digest: true}}\ntimeline: []')).toThrow(/workload\.coordination/);
+});

@@ -1,0 +1,50 @@
+function scenario(coordination: string, steps: string, cluster = '', workload = ''): string {
+  return `
+name: planted
+cluster: {replicas: 3, election-timeout: 300ms..400ms, heartbeat: 100ms${cluster}}
+network: {latency: 2ms..10ms}
+workload: {clients: 1, operations-per-second: 3, coordination: {${coordination}}${workload}}
+duration: 6s
+timeline: [${steps}]
+`;
+}
+
+const partitions = scenario(
+  'clients: 3, members: 0, ttl: 600ms, drift: 25%',
+  '{at: 1s, for: 1200ms, every: 1600ms, times: 3, partition: leader}',
+);
+const elections = scenario('ttl: 1s', '{at: 1s, for: 700ms, every: 800ms, times: 6, pause: leader}');
+const shortHistory = scenario(
+  'clients: 1, members: 2, history-revisions: 3',
+  '{at: 500ms, for: 1200ms, every: 1800ms, times: 3, partition: one follower}',
+  ', snapshots: {entries: 20, keep-entries: 0}',
+);
+const brokenConnections = scenario('clients: 3, members: 0', '', '', ', lost-answers: 10%');
+const largeValues = scenario('clients: 4, members: 0, value-size: 256KiB', '');
+const restore = scenario('clients: 1, members: 0', '{at: 3s, drill: {on: leader, do: restore}}');
+
+/** Each mutant of the coordination workload, with a scenario that exposes it and the checker that reports it. */
+export const coordinationCases: readonly (readonly [mutant: string, checker: string, scenario: string])[] = [
+  ['election-renews-leases', 'lease-expiry', elections],
+  ['election-loses-lease-time', 'lease-expiry', elections],
+  ['former-leader-expires-leases', 'lease-expiry', elections],
+  ['lease-starts-at-an-old-time', 'lease-expiry', elections],
+  ['renewal-needs-no-quorum', 'holders-stop', partitions],
+  ['lease-loss-reported-late', 'holders-stop', partitions],
+  ['lease-without-drift-margin', 'holders-stop', partitions],
+  ['lock-on-an-expired-lease', 'fenced-locks', partitions],
+  ['late-grant-starts-the-callback', 'holders-stop', partitions],
+  ['expired-waiter-keeps-waiting', 'recovery-within', partitions],
+  ['holder-is-not-told', 'holders-stop', partitions],
+  ['withdrawn-request-keeps-its-lock', 'recovery-within', brokenConnections],
+  ['lost-event-blocks-a-waiter', 'recovery-within', brokenConnections],
+  ['token-is-reused', 'fenced-locks', partitions],
+  ['fence-accepts-an-old-token', 'fenced-locks', partitions],
+  ['progress-overtakes-events', 'watches-equal-log', brokenConnections],
+  ['future-watch-gets-old-events', 'watches-equal-log', shortHistory],
+  ['starved-watch-loses-an-event', 'watches-equal-log', largeValues],
+  ['compaction-loses-an-event', 'watches-equal-log', shortHistory],
+  ['watch-loses-deletions', 'watches-equal-log', shortHistory],
+  ['snapshot-skips-events', 'watches-equal-log', shortHistory],
+  ['restore-rewinds-revisions', 'recovery-drill', restore],
+];
