@@ -9,7 +9,7 @@
 // The server runs any SQL that it receives, and a statement cannot be interrupted. Serve only trusted clients.
 import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
-import { CommandRefused, InvalidOptions, KontikiError, RaftNode } from 'kontiki';
+import { CommandRefused, InvalidOptions, KontikiError, RaftNode, ValueRefused } from 'kontiki';
 import { sqliteStateMachine } from 'kontiki/sqlite';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
@@ -103,7 +103,7 @@ async function readJson(request) {
 
 function statusOf(error) {
   if (error instanceof BadRequest) return error.status;
-  if (error instanceof CommandRefused || error instanceof InvalidOptions) return 400;
+  if ([CommandRefused, InvalidOptions, ValueRefused].some((type) => error instanceof type)) return 400;
   // After a 503 the batch can be sent again. After a 504 it may have been applied.
   if (error instanceof KontikiError) return error.outcomeKnown ? 503 : 504;
   return 500;

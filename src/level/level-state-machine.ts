@@ -99,16 +99,30 @@ function destroyerOf(database: object): (() => Promise<void>) | null {
   return () => destroy.call(database.constructor, location);
 }
 
-function validate(options: {
-  readonly database: unknown;
-  readonly apply: unknown;
-  readonly query: unknown;
-}): void {
-  const { database, apply, query } = Object(options) as typeof options;
-  const { supports } = Object(database) as Partial<LevelDatabase<unknown, unknown>>;
-  const problems = Object.entries({ apply, query })
-    .filter(([, value]) => typeof value !== 'function')
-    .map(([name]) => `${name} must be a function`);
+const OPTIONAL_FUNCTIONS = ['migrate', 'clusterChanged', 'destroy'];
+const OPTIONS = [
+  'database',
+  'apply',
+  'query',
+  'versions',
+  'timers',
+  'events',
+  'timedSince',
+  ...OPTIONAL_FUNCTIONS,
+];
+
+/** The node cannot check the hooks, because it sees only their wrappers. An invalid one would stop every replica. */
+function validate(options: unknown): void {
+  const given: Record<string, unknown> = Object(options);
+  const { supports } = Object(given.database) as Partial<LevelDatabase<unknown, unknown>>;
+  const problems = ['apply', 'query', ...OPTIONAL_FUNCTIONS.filter((name) => given[name] !== undefined)]
+    .filter((name) => typeof given[name] !== 'function')
+    .map((name) => `${name} must be a function`);
+  if (given.timers !== undefined && typeof Object(given.timers).fire !== 'function')
+    problems.push('timers must be an object with fire()');
+  for (const name of Object.keys(given))
+    if (!OPTIONS.includes(name))
+      problems.push(`${name}: no such option; valid options are ${OPTIONS.join(', ')}`);
   if (supports?.implicitSnapshots !== true)
     problems.push(
       'database must be an abstract-level database, version 3 or later, with `supports.implicitSnapshots`',

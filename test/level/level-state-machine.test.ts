@@ -205,6 +205,10 @@ describe('commands', () => {
   test('invalid options are all reported', () => {
     expect(() => levelStateMachine({ database: {} } as never)).toThrow(InvalidOptions);
     expect(() => levelStateMachine({ database: {} } as never)).toThrow(/apply.*\n.*query.*\n.*database/);
+    const hooksOfTheWrongForm = { migrate: 'v2', timers: () => {}, migrations: [] };
+    expect(() => levelStateMachine(hooksOfTheWrongForm as never)).toThrow(
+      /migrate must be a function\n.*timers must be.*\n.*migrations: no such option/,
+    );
   });
 });
 

@@ -69,6 +69,7 @@ it('examples/sql runs atomic batches and queries, refuses bad requests, and keep
     ['/execute', [['SELECT random()']], 'random()'],
     ['/execute', [['SELECT ?', [1]]], 'parameter 1'],
     ['/execute', [['SELECT 1', ...Array(300_000).fill(1)]], 'expected a list'],
+    ['/execute', '[["SELECT :a", {"__proto__": 1}]]', '__proto__'],
     ['/execute', [null], 'expected a list'],
     ['/execute', '[', 'JSON'],
     ['/query', ['DELETE FROM notes'], 'a query can run only'],
