@@ -3,6 +3,13 @@
  * logs and snapshots, so their meaning must never change. They are tuples, which encode faster than objects.
  */
 
+/**
+ * The version of the commands, which is the state machine's version. Commands do not carry it, because the log
+ * records its activation, and a replica that lacks it stops there. A command that gains an argument needs a new name
+ * as well as a new version: an older cluster refuses an unknown name, but would ignore the argument.
+ */
+export const VERSION = 1;
+
 /** A string or a finite number as it is, or any other value encoded with the default codec. */
 export type Stored = string | number | Uint8Array;
 

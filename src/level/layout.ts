@@ -9,6 +9,9 @@
  * | h      | batch number      | The head: the position and the live generation.  |
  *
  * Every value starts with a checksum, because LevelDB does not verify its own when it reads a table.
+ *
+ * The anchor's first byte is `FORMAT`. A later format must keep the anchor's key and checksum, or this code would
+ * take the database for a damaged one and discard it.
  */
 import type { StatePosition } from '../node/persistence/persistence.ts';
 import { bufferOf } from '../platform/buffer-of.ts';

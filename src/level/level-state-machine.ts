@@ -16,8 +16,9 @@ import { type LevelReader, type LevelTransaction, Transaction } from './transact
 
 export interface LevelStateMachineOptions<Key, Value, Command, Result, Query, Answer>
   extends Pick<StateMachineHooks, 'versions' | 'events' | 'timedSince'> {
+  // With the whole type, TypeScript would infer from `get` that an inline `new Level(path)` has undefined values.
   /** A database or sublevel that nothing else uses. The state machine opens and closes it. */
-  readonly database: LevelDatabase<Key, Value>;
+  readonly database: Pick<LevelDatabase<Key, Value>, 'keyEncoding' | 'valueEncoding' | 'supports' | 'put'>;
   /** Applies one command. If it throws, for example `CommandRefused`, none of its changes are kept. */
   apply(db: LevelTransaction<Key, Value>, command: Command, meta: ApplyMeta): Result | Promise<Result>;
   /** Answers a query. Commands that are applied meanwhile are not visible to it. */

@@ -1,6 +1,7 @@
 import type { AbstractSnapshot } from 'abstract-level';
 import { StateDamaged } from '../common/errors.ts';
 import type { Persistence, StateCommit, StoredState } from '../node/persistence/persistence.ts';
+import { unsupportedFormat } from '../node/persistence/unsupported-format.ts';
 import type { Change, CheckedDatabase, Row } from './checked-database.ts';
 import {
   anchorKey,
@@ -189,9 +190,7 @@ export class LevelStore implements Persistence {
       return emptyHead;
     }
     if (anchor[0] !== FORMAT)
-      throw new Error(
-        `the Level database has format ${anchor[0]}, but this version of Kontiki reads only ${FORMAT}`,
-      );
+      throw unsupportedFormat('the Level database', { found: anchor[0], supported: FORMAT });
     const [head, ...others] = await this.#readAll(heads);
     if (head === undefined || others.length > 0)
       throw new StateDamaged('the Level database has lost a batch from the middle of its history');

@@ -2,10 +2,12 @@
  * A snapshot is `MAGIC`, then the user's rows in key order, then a row header of `END`. A row is the lengths of its
  * key and value as 32-bit big-endian integers, followed by both. Equal states therefore give equal bytes.
  */
+import { unsupportedFormat } from '../node/persistence/unsupported-format.ts';
 import { ChunkReader } from '../node/sessions/chunk-reader.ts';
 import type { Row, Scan } from './checked-database.ts';
 
-const MAGIC = Buffer.from('kontiki-level-1\n');
+const FORMAT = 1;
+const MAGIC = Buffer.from(`kontiki-level-${FORMAT}\n`);
 const ROW_HEADER_BYTES = 8;
 const END = Buffer.alloc(ROW_HEADER_BYTES, 0xff);
 const ROWS_PER_CHUNK = 1000;
@@ -40,8 +42,9 @@ export function encodeSnapshot(scan: Scan, prefixBytes: number): AsyncIterableIt
 /** Yields the rows of a snapshot, and ends only after `chunks` has ended without an error. */
 export async function* decodeSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Row> {
   const reader = new ChunkReader(chunks);
-  if ((await reader.take(MAGIC.length))?.equals(MAGIC) !== true)
-    throw invalid('kontiki/level did not write it');
+  const found = /^kontiki-level-(\d+)/.exec((await reader.take(MAGIC.length))?.toString('latin1') ?? '')?.[1];
+  if (found === undefined) throw invalid('kontiki/level did not write it');
+  if (Number(found) !== FORMAT) throw unsupportedFormat('the Level snapshot', { found, supported: FORMAT });
   for (;;) {
     const header = await reader.take(ROW_HEADER_BYTES);
     if (header?.equals(END) === true) break;

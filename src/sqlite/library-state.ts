@@ -1,8 +1,12 @@
 import { StateDamaged } from '../common/errors.ts';
 import type { StateCommit, StatePosition, StoredState } from '../node/persistence/persistence.ts';
+import { unsupportedFormat } from '../node/persistence/unsupported-format.ts';
 import { crc32 } from '../platform/checksum.ts';
 import { type DriverConnection, type DriverStatement, prepare } from './driver.ts';
 import { EMPTY_BLOB } from './sql-runner.ts';
+
+/** The version of the layout of these tables. `PRAGMA user_version` is taken: it counts the user's migrations. */
+const FORMAT = 1;
 
 /** The tables that hold Kontiki's position and records beside the user's data. */
 export class LibraryState {
@@ -13,6 +17,7 @@ export class LibraryState {
 
   constructor(connection: DriverConnection) {
     this.#connection = connection;
+    checkFormat(connection);
     connection.exec(`
       CREATE TABLE IF NOT EXISTS kontiki_position (
         id INTEGER PRIMARY KEY, log_index INTEGER NOT NULL, term INTEGER NOT NULL, cluster TEXT NOT NULL,
@@ -60,6 +65,15 @@ export class LibraryState {
     this.write(state);
     this.#connection.exec('COMMIT');
   }
+}
+
+/** Marks a new database with `FORMAT`, and refuses another format before any of its other tables is touched. */
+function checkFormat(connection: DriverConnection): void {
+  connection.exec(`CREATE TABLE IF NOT EXISTS kontiki_format AS SELECT ${FORMAT} AS version`);
+  const found = prepare(connection, 'SELECT version FROM kontiki_format').get()?.version;
+  if (typeof found !== 'bigint' || found < 1n)
+    throw new StateDamaged('the SQLite database has lost the version of its format');
+  if (found > FORMAT) throw unsupportedFormat('the SQLite database', { found, supported: FORMAT });
 }
 
 /** SQLite has no checksums of its own, and a flipped bit in the index would skip or repeat commands. */

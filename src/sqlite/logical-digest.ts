@@ -58,7 +58,7 @@ function* rowsOf(reader: DriverConnection): Generator<DriverRow> {
   const objects = prepare(
     reader,
     `SELECT type, name, tbl_name, hex(sql) AS sql FROM sqlite_schema
-     WHERE name NOT IN ('kontiki_position', 'kontiki_records') ORDER BY type, name`,
+     WHERE name NOT IN ('kontiki_format', 'kontiki_position', 'kontiki_records') ORDER BY type, name`,
   ).all();
   for (const { type, name, tbl_name: table, sql = null } of objects) {
     yield { sql };

@@ -1,5 +1,6 @@
 // A snapshot is a header, the database file, and the committed part of the write-ahead log (WAL). SQLite recovers
 // these two files as it does after a crash. The header has a tag of 8 bytes and the two lengths, 8 bytes each.
+import { unsupportedFormat } from '../node/persistence/unsupported-format.ts';
 import type { DiskFile } from '../platform/disk.ts';
 
 /** A file that is part of a snapshot, up to `length`. */
@@ -8,7 +9,8 @@ export interface SnapshotPart {
   readonly length: number;
 }
 
-const TAG = 'ksqlite1';
+const FORMAT = 1;
+const TAG = `ksqlite${FORMAT}`;
 const HEADER_BYTES = 24;
 const CHUNK_BYTES = 256 * 1024;
 
@@ -47,12 +49,18 @@ export async function decodeSnapshot(
       chunk.subarray(Math.max(0, from - start), Math.max(0, to - start));
     if (start < HEADER_BYTES) header.set(between(0, HEADER_BYTES), start);
     if (offset < HEADER_BYTES) continue;
-    if (header.toString('latin1', 0, TAG.length) !== TAG)
-      throw new Error('the snapshot was not written by this format of kontiki/sqlite');
+    checkTag(header.toString('latin1', 0, TAG.length));
     await files.database.append(between(HEADER_BYTES, HEADER_BYTES + lengthAt(8)));
     await files.wal.append(between(HEADER_BYTES + lengthAt(8), offset));
   }
   const expected = HEADER_BYTES + lengthAt(8) + lengthAt(16);
   if (offset !== expected) throw new Error(`the snapshot has ${offset} bytes, but ${expected} were expected`);
   return lengthAt(16);
+}
+
+function checkTag(tag: string): void {
+  if (tag === TAG) return;
+  const found = /^ksqlite(\d)$/.exec(tag)?.[1];
+  if (found === undefined) throw new Error('the snapshot was not written by kontiki/sqlite');
+  throw unsupportedFormat('the SQLite snapshot', { found, supported: FORMAT });
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { Level } from 'level';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import { CommandRefused, hooks, InvalidOptions, type Persistence, StateDamaged } from '../../src/index.ts';
 import {
   type LevelDatabase,
@@ -11,7 +11,8 @@ import {
   type LevelTransaction,
   levelStateMachine,
 } from '../../src/level/index.ts';
-import { ownKeys } from '../../src/level/layout.ts';
+import { anchorKey, ownKeys, seal } from '../../src/level/layout.ts';
+import { goldenFile } from '../golden-file.ts';
 
 type Db = LevelTransaction<string, string>;
 const binary = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
@@ -202,6 +203,17 @@ describe('commands', () => {
     },
   );
 
+  test('the types of keys and values are inferred from a database that is created inline', () => {
+    const create = (path: string) =>
+      [
+        levelStateMachine({ database: new Level(path), apply: (db) => db, query() {} }),
+        levelStateMachine({ database: new Level<Buffer, number>(path), apply: (db) => db, query() {} }),
+      ] as const;
+    type Given<At extends 0 | 1> = Awaited<ReturnType<ReturnType<typeof create>[At]['apply']>>;
+    expectTypeOf<Given<0>>().toEqualTypeOf<Db>();
+    expectTypeOf<Given<1>>().toEqualTypeOf<LevelTransaction<Buffer, number>>();
+  });
+
   test('invalid options are all reported', () => {
     expect(() => levelStateMachine({ database: {} } as never)).toThrow(InvalidOptions);
     expect(() => levelStateMachine({ database: {} } as never)).toThrow(/apply.*\n.*query.*\n.*database/);
@@ -363,5 +375,54 @@ describe('snapshots', () => {
     await expect(restore(interrupted())).rejects.toThrow('not open');
     expect(await (await reopen(level)).content()).toEqual({ old: '0' });
     expect(await level.keys(binary).all()).toHaveLength(3);
+  });
+});
+
+describe('format 1', () => {
+  const content = { a: '1', é: '' };
+  const unsupported = { reason: 'unsupported-version', message: expect.stringContaining('has format 2') };
+  const hex = { keyEncoding: 'hex', valueEncoding: 'hex' } as const;
+
+  test('a database is written and read as in the golden file', async () => {
+    const source = newLevel();
+    const { put, commit } = await opened(source);
+    await put(content);
+    await commit(new Map([['record', Buffer.of(7)]]));
+    const written = await source.iterator(hex).all();
+    const file = await goldenFile('level/database-1.csv', () => written.join('\n'));
+    const golden = file
+      .toString()
+      .split('\n')
+      .map((line) => line.split(',') as [string, string]);
+    expect(written).toEqual(golden);
+
+    const level = newLevel();
+    for (const [key, value] of golden) await level.put(key, value, hex);
+    const reopened = await reopen(level);
+    expect(reopened.stored).toEqual({ position: positionAt(1), records: [['record', Buffer.of(7)]] });
+    expect(await reopened.content()).toEqual(content);
+  });
+
+  test('a snapshot is written and read as in the golden file', async () => {
+    const golden = await goldenFile('level/snapshot-1', () => snapshotOf(content));
+    expect(await snapshotOf(content)).toEqual(golden);
+    const target = await opened();
+    await target.restore(inPieces(golden, 5));
+    expect(await target.content()).toEqual(content);
+  });
+
+  test('a database of a later format is refused, and left unchanged', async () => {
+    const level = newLevel();
+    await (await opened(level)).put(content);
+    await level.put(anchorKey, seal(anchorKey, Buffer.of(2)), binary);
+    const before = await level.iterator(hex).all();
+    await expect(reopen(level)).rejects.toMatchObject(unsupported);
+    expect(await level.iterator(hex).all()).toEqual(before);
+  });
+
+  test('a snapshot of a later format is refused', async () => {
+    const bytes = await snapshotOf(content);
+    bytes.write('kontiki-level-2');
+    await expect((await opened()).restore(inPieces(bytes, 5))).rejects.toMatchObject(unsupported);
   });
 });

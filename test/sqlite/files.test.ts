@@ -1,8 +1,10 @@
 import { copyFileSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { StateDamaged } from 'kontiki';
 import { describe, expect, it } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
+import { goldenFile } from '../golden-file.ts';
 import { DrivenMachine, recordsOf, scratchDirectory } from './driven-machine.ts';
 
 const MIB = 1024 * 1024;
@@ -311,5 +313,76 @@ describe('the digest', () => {
     }
     expect(digest).toBe(expected);
     expect(turns).toBeGreaterThanOrEqual(3);
+  });
+});
+
+describe('format 1', () => {
+  const unsupported = { reason: 'unsupported-version', message: expect.stringContaining('has format 2') };
+
+  async function example(): Promise<DrivenMachine> {
+    const driven = await withValues(1, 2);
+    await driven.commit({ record: Uint8Array.of(7) });
+    return driven;
+  }
+
+  /** Closes the state machine, and changes its database with another connection. */
+  async function edited({ directory, persistence }: DrivenMachine, sql: string): Promise<string> {
+    await persistence.close();
+    const connection = connectSqlite(join(directory, 'state.db'));
+    connection.exec(`${sql}; PRAGMA wal_checkpoint(TRUNCATE)`);
+    connection.close();
+    return directory;
+  }
+
+  // The bytes that SQLite writes depend on its version, so the golden files are only read.
+  it('the golden database opens, and has the schema and the digest of a new one', async () => {
+    const golden = await goldenFile('sqlite/state-1.db.gz', async () => {
+      const { directory, persistence } = await example();
+      await persistence.close();
+      return gzipSync(readFileSync(join(directory, 'state.db')));
+    });
+    const directory = scratchDirectory();
+    writeFileSync(join(directory, 'state.db'), gunzipSync(golden));
+    const [opened, current] = [await DrivenMachine.open({ directory }), await example()];
+    expect(opened.stored?.position).toEqual({ index: 1, term: 1, cluster: 'first' });
+    expect([opened.values(), recordsOf(opened.stored)]).toEqual([[1, 2], { record: [7] }]);
+    const schema = 'SELECT sql FROM sqlite_schema ORDER BY name';
+    expect(current.rows(schema)).toEqual(opened.rows(schema));
+    const digest = await goldenFile('sqlite/digest-1.txt', async () => String(await current.digest()));
+    expect([await opened.digest(), await current.digest()]).toEqual([`${digest}`, `${digest}`]);
+  });
+
+  it('the golden snapshot is restored', async () => {
+    const golden = await goldenFile('sqlite/snapshot-1.gz', async () =>
+      gzipSync(await bytesOf((await example()).machine.snapshot())),
+    );
+    const target = await withValues(9);
+    await target.restore(chunksOf(gunzipSync(golden)));
+    expect(target.values()).toEqual([1, 2]);
+  });
+
+  it('a database of a later format is refused before its other tables are used', async () => {
+    const later = 'UPDATE kontiki_format SET version = 2; ALTER TABLE kontiki_position ADD later';
+    const directory = await edited(await example(), later);
+    await expect(DrivenMachine.open({ directory })).rejects.toMatchObject(unsupported);
+  });
+
+  it('a database that has lost the version of its format is reported as damaged', async () => {
+    const directory = await edited(await example(), 'DELETE FROM kontiki_format');
+    await expect(DrivenMachine.open({ directory })).rejects.toThrow(StateDamaged);
+  });
+
+  it('a snapshot of a later format, or of a database of one, is refused and leaves the old state', async () => {
+    const source = await example();
+    const laterSnapshot = await bytesOf(source.machine.snapshot());
+    laterSnapshot.write('ksqlite2');
+    const connection = connectSqlite(join(source.directory, 'state.db'));
+    connection.exec('UPDATE kontiki_format SET version = 2');
+    connection.close();
+    const target = await withValues(9);
+    for (const bytes of [laterSnapshot, await bytesOf(source.machine.snapshot())]) {
+      await expect(target.restore(chunksOf(bytes))).rejects.toMatchObject(unsupported);
+      expect(target.values()).toEqual([9]);
+    }
   });
 });

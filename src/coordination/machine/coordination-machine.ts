@@ -17,6 +17,7 @@ import {
   KEY_STREAM,
   LIMITS,
   LOCK_STREAM,
+  VERSION,
 } from '../protocol.ts';
 import { check, checkInteger, checkKey, checkList, checkValue, refuse } from './checks.ts';
 import type { HistoryLimits } from './key-store.ts';
@@ -66,6 +67,7 @@ export class CoordinationMachine
     this.#history = { historyEvents: historyRevisions, historyBytes };
     this.#state = new State(this.#history);
     this[hooks] = {
+      versions: { min: 1, max: VERSION },
       digest: () => this.#state.digest(),
       events: { [KEY_STREAM]: this.#history, [LOCK_STREAM]: { historyEvents: 1000 } },
       timers: { fire: ({ name }, meta) => void this.#endLease(Number(name), meta) },
@@ -109,7 +111,10 @@ export class CoordinationMachine
         checkInteger('jump', command[1], 1, Math.min(LIMITS.jump, 2 ** 52 - keys.revision));
         return this.#jump(command[1]);
       default:
-        return refuse('invalid', 'expected a command of a Coordinator');
+        return refuse(
+          'invalid',
+          `version ${VERSION} of kontiki/coordination has no such command: upgrade the replicas before their clients`,
+        );
     }
   }
 

@@ -52,7 +52,9 @@ export class State {
       held = Buffer.concat([held, chunk]);
       while (held.length >= 4 && held.length >= 4 + held.readUInt32BE()) {
         const end = 4 + held.readUInt32BE();
-        this.#loadFrame(codec.decode(held.subarray(4, end)));
+        const frame = codec.decode(held.subarray(4, end));
+        if (frames === 0) this.#loadHead(frame);
+        else this.#loadRows(frame);
         held = held.subarray(end);
         frames += 1;
       }
@@ -80,15 +82,23 @@ export class State {
     return [keys.revision, keys.jumpedTo, leases.lastId, locks.lastToken, locks.sequence];
   }
 
-  #loadFrame(frame: Frame): void {
+  #loadHead(frame: Frame): void {
+    const { keys, leases, locks } = this;
+    if (frame?.[0] !== 'head') throw new Error('the snapshot was not written by kontiki/coordination');
+    if (frame[1] !== FORMAT)
+      throw new Error(
+        `the coordination snapshot has format ${frame[1]}, but this release of Kontiki reads only format ${FORMAT}: upgrade this replica`,
+      );
+    this.settings = frame[2];
+    [keys.revision, keys.jumpedTo, leases.lastId, locks.lastToken, locks.sequence] = frame[3];
+  }
+
+  #loadRows(frame: Frame): void {
     const { keys, leases, locks } = this;
     if (frame[0] === 'keys') for (const row of frame[1]) keys.load(row);
     else if (frame[0] === 'leases') for (const row of frame[1]) leases.load(row);
     else if (frame[0] === 'requests') for (const row of frame[1]) locks.load(row);
-    else if (frame[0] === 'head' && frame[1] === FORMAT) {
-      this.settings = frame[2];
-      [keys.revision, keys.jumpedTo, leases.lastId, locks.lastToken, locks.sequence] = frame[3];
-    } else throw new Error(`the snapshot is not a coordination snapshot of format ${FORMAT}`);
+    else throw new Error(`the coordination snapshot has an unexpected frame '${frame[0]}'`);
   }
 }
 

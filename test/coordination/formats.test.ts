@@ -1,0 +1,106 @@
+import { describe, expect, it } from 'vitest';
+import { coordination } from '../../src/coordination/index.ts';
+import { type CoordinationCommand, KEY_STREAM, LOCK_STREAM } from '../../src/coordination/protocol.ts';
+import { hooks, msgpackCodec } from '../../src/index.ts';
+import { goldenFile } from '../golden-file.ts';
+import { HostWorld } from '../host/world.ts';
+import { Machine, put } from './machine.ts';
+
+const codec = msgpackCodec<unknown>();
+const hexOf = (value: unknown): string => Buffer.from(codec.encode(value)).toString('hex');
+const decoded = (hex: string): unknown => codec.decode(Buffer.from(hex, 'hex'));
+
+/** Has every kind of command, step and value. */
+const commands: readonly CoordinationCommand[] = [
+  ['configure', { keysMax: 1000 }],
+  ['grant', 1000],
+  ['grant', 2000],
+  ['grant', 3000],
+  ['transaction', [], [put('a', 'text', 1), put('b', 1.5), put('c', Buffer.of(0xc3), 3), put('d')], []],
+  ['acquire', 1, 0, 1, 'lock', true, false, null],
+  ['acquire', 2, 0, 1, 'lock', false, false, null],
+  ['acquire', 3, 0, 1, 'election', false, false, 'first'],
+  ['acquire', 1, 0, 2, 'election', false, false, 'second'],
+  ['transaction', [['lock', 'lock', 1]], [['delete', 'd', null, true]], []],
+  ['transaction', [['version', 'a', '>', 1]], [], [['get', 'a', 'c', 10]]],
+  ['release', 3, 1, 1],
+  ['renew', [1, 9]],
+  ['revoke', [3]],
+  ['jump', 100],
+  ['transaction', [], [put('e', Buffer.of(0xc2))], []],
+];
+
+/** Applies the commands, and returns each with its result and its events. */
+function run(m: Machine, given: readonly CoordinationCommand[]): unknown[] {
+  return given.map((command) => [
+    command,
+    m.machine.apply(command, m.meta),
+    m.events[KEY_STREAM].splice(0),
+    m.events[LOCK_STREAM].splice(0),
+  ]);
+}
+
+function example(): Machine {
+  const m = new Machine();
+  run(m, commands);
+  return m;
+}
+
+const bytesOf = (m: Machine): Buffer => Buffer.concat([...m.machine.snapshot()]);
+
+describe('version 1 of the commands', () => {
+  it('gives the results and events of the golden file', async () => {
+    const file = await goldenFile('coordination/commands-1.hex', () =>
+      run(new Machine(), commands).map(hexOf).join('\n'),
+    );
+    const golden = file.toString().split('\n');
+    const stored = golden.map((line) => (decoded(line) as [CoordinationCommand])[0]);
+    expect(run(new Machine(), stored).map(hexOf)).toEqual(golden);
+  });
+
+  it('refuses a command of a later Coordinator', () => {
+    const m = new Machine();
+    expect(() => m.machine.apply(['later'] as never, m.meta)).toThrow(/version 1 .* upgrade the replicas/);
+  });
+
+  it('stops at a log in which a later version was activated', async () => {
+    const world = new HostWorld();
+    const bootstrap = { members: [{ id: 'a', address: 'a' }] };
+    const later = coordination();
+    Object.assign(later.stateMachine[hooks], { versions: { min: 1, max: 2 } });
+    const host = await world.host('a');
+    const first = await world.settle(host.open('group', { ...later, bootstrap }));
+    await world.settle(first.ready());
+    await world.settle(first.activateVersion(2));
+    await world.settle(host.close());
+
+    const restarted = await world.host('a');
+    const reading = restarted.open('group', { ...coordination(), bootstrap }).then(
+      (node) => new Promise((resolve) => node.once('stopped', ({ error }) => resolve(error))),
+      (error) => error,
+    );
+    expect(await world.settle(reading)).toMatchObject({ reason: 'unsupported-version' });
+  });
+});
+
+describe('format 1 of snapshots', () => {
+  it('is written and read as in the golden file', async () => {
+    const m = example();
+    const golden = await goldenFile('coordination/snapshot-1', () => bytesOf(m));
+    expect(bytesOf(m)).toEqual(golden);
+    const restored = await m.restored([golden]);
+    expect([restored.keys(), bytesOf(restored)]).toEqual([['a', 'b', 'e'], golden]);
+    const digest = await goldenFile('coordination/digest-1.txt', () => String(m.digest));
+    expect([m.digest, restored.digest]).toEqual([`${digest}`, `${digest}`]);
+  });
+
+  it('refuses a later format, and rows that no format precedes', async () => {
+    const m = example();
+    const [, ...rows] = m.machine.snapshot();
+    const head = codec.encode(['head', 2]);
+    await expect(m.restored([Buffer.of(0, 0, 0, head.length), head, ...rows])).rejects.toThrow(
+      'has format 2',
+    );
+    await expect(m.restored(rows)).rejects.toThrow('not written by kontiki/coordination');
+  });
+});
