@@ -45,7 +45,7 @@ export async function benchBesideEtcd(
 ): Promise<void> {
   const rounds = isShort ? 1 : 5;
   console.log(
-    `\nCoordination from a client process, 10,000 keys of 256 bytes, medians of ${rounds} round(s)`,
+    `\nCoordination from a client process, 10,000 keys of 256 bytes, ${isShort ? 'one round' : `medians of ${rounds} rounds`}`,
   );
   const etcd = await startEtcd(join(directory, 'etcd'));
   try {
@@ -74,7 +74,8 @@ async function compare(
   count: number,
 ): Promise<void> {
   const { label, operation, inEtcd, callers } = comparison;
-  await measure(user, { operation, callers, seconds: Math.min(count, 4) });
+  // The puts come first, and warm up the code that all parts share.
+  await measure(user, { operation, callers, seconds: operation === 'put' ? 2 * count : Math.min(count, 2) });
   const connections = etcd === null ? 0 : await bestConnections(etcd, comparison, Math.min(count / 2, 1));
   const rounds: [Figures, ...Figures[]][] = [];
   while (rounds.length < count) {

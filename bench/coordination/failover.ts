@@ -16,10 +16,8 @@ const CASES: Record<string, (cluster: CoordinationProcesses) => Promise<[ChildPr
   };
 
 export async function benchFailover(directory: string, isShort: boolean): Promise<void> {
-  const kills = isShort ? 1 : 3;
-  console.log(
-    `\nFrom SIGKILL until the next waiter has the lock, with a time to live of ${TTL_MS} ms, ${kills} kill(s) each`,
-  );
+  const kills = isShort ? 1 : 2;
+  console.log(`\nFrom SIGKILL until the next waiter has the lock, with a time to live of ${TTL_MS} ms`);
   row('killed', 'shortest', 'longest', 'beyond TTL');
   await CoordinationProcesses.run(join(directory, 'failover'), async (cluster) => {
     const waiter = await cluster.startUser();

@@ -35,10 +35,13 @@ export async function startKontiki(random: SimulatedRandom): Promise<Store> {
         storage: memoryStorage(),
         transport: tcpTransport({ listen: address }),
         serveClients: true,
+        // A pause of this process must not cause an election, which could drop the write of a member.
+        raft: { electionTimeoutMinMs: 5000, electionTimeoutMaxMs: 7000 },
         ...coordination({ historyRevisions: HISTORY_REVISIONS }),
       }),
     ),
   );
+  await Promise.all(nodes.map((node) => node.waitForLeader({ timeoutMs: 60_000 })));
   const client = connect<CoordinationCommand>({ members });
   const coordinators = [client, ...nodes].map((target) => new Coordinator<string>(target));
   const calls = callsOf(
