@@ -22,9 +22,11 @@ export function withPersistence(parent: SimulatedRandom, document: ScenarioDocum
   });
   // Only a session shows whether Kontiki's records are stored with the data.
   const sessions = random.chance(400) ? { sessions: true, 'lost-answers': '10%' } : {};
+  // The default policy of persistent state machines. The smallest interval doubles even for the lab's small states.
+  const scaling = random.chance(400) ? { 'snapshot-interval': pick(random, ['64B', '512B', '2KiB']) } : {};
   return {
     ...document,
-    cluster: { ...cluster, persistence },
+    cluster: { ...cluster, persistence: { ...persistence, ...scaling } },
     workload: { ...sessions, ...workload },
     timeline: [...timeline, ...restarts],
   };

@@ -1,5 +1,5 @@
 import type { PersistenceSpec } from './scenario.ts';
-import { durationRange, percentage, section } from './settings.ts';
+import { durationRange, percentage, section, size } from './settings.ts';
 
 /** The schema of `cluster.persistence`. */
 export const persistence = section({
@@ -17,6 +17,11 @@ export const persistence = section({
   'survives-wipe': percentage()
     .prefault('50%')
     .describe('The chance that a `wipe` erases only the Raft directory, and leaves the database.'),
+  'snapshot-interval': size('1B')
+    .optional()
+    .describe(
+      'Takes snapshots with `scalingSnapshotPolicy`, and is its option `bytes`. `snapshots.entries` then has no effect.',
+    ),
 })
   .transform(
     (given): PersistenceSpec => ({
@@ -24,6 +29,7 @@ export const persistence = section({
       lostPerMille: given.lost,
       damagedPerMille: given.damaged,
       survivesWipePerMille: given['survives-wipe'],
+      snapshotIntervalBytes: given['snapshot-interval'],
     }),
   )
   .optional()

@@ -368,6 +368,8 @@ export interface PersistenceSpec {
   readonly lostPerMille: number;
   readonly damagedPerMille: number;
   readonly survivesWipePerMille: number;
+  /** The option `bytes` of `scalingSnapshotPolicy`, if that policy is used. */
+  readonly snapshotIntervalBytes?: number | undefined;
 }
 
 /** The hooks of the first group's state machine, and the options that concern them. */

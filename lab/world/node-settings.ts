@@ -1,4 +1,5 @@
 import type { RaftNodeOptions } from '../../src/node/options.ts';
+import { scalingSnapshotPolicy } from '../../src/node/snapshots/scaling-policy.ts';
 import { type SnapshotPolicyOptions, snapshotPolicy } from '../../src/node/snapshots/snapshot-policy.ts';
 import type { FileStorageOptions } from '../../src/storage/index.ts';
 import type { ClusterSpec } from '../scenario/scenario.ts';
@@ -22,11 +23,15 @@ export function nodeSettings({
   | 'versionActivation'
   | 'isolateDiverged'
 > {
+  const bytes = cluster.persistence?.snapshotIntervalBytes;
   return {
     ...options?.node,
     ...(hooks && { versionActivation: hooks.activation, isolateDiverged: hooks.isolate }),
     pendingRequestsMax: limits.pendingRequests,
-    snapshots: snapshotPolicy(snapshotSettings({ snapshots, options })),
+    snapshots:
+      bytes !== undefined
+        ? scalingSnapshotPolicy({ bytes, keepEntries: snapshots.keepEntries })
+        : snapshotPolicy(snapshotSettings({ snapshots, options })),
     sessionsMax: sessions.max,
     sessionTimeoutMs: sessions.timeoutMs,
     sessionResultBytesMax: sessions.resultBytesMax,

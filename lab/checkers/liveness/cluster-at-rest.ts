@@ -5,7 +5,8 @@ import type { ClusterSpec, Scenario } from '../../scenario/scenario.ts';
 /**
  * The property of every group whose faults have healed and whose clients have stopped.
  *
- * Does not check: the heap, the size of the log's segments, or sessions with a long timeout.
+ * Does not check: the heap, the size of the log's segments, sessions with a long timeout, or the age of a snapshot
+ * under `scalingSnapshotPolicy`, which depends on the sizes of entries and may skip an index.
  */
 export const clusterAtRest = {
   name: 'cluster-at-rest',
@@ -48,7 +49,7 @@ export function restWithinMs({ cluster, disk, expect }: Scenario): number {
 
 /** Describes what a replica at rest has too much of, or returns null if it is within its bounds. */
 export function findUnfinishedWork(
-  { snapshots, sessions }: ClusterSpec,
+  { snapshots, sessions, persistence }: ClusterSpec,
   status: NodeStatus,
   metrics: Metrics,
 ): string | null {
@@ -60,7 +61,7 @@ export function findUnfinishedWork(
   }
   const snapshotIndex = status.snapshot?.index ?? 0;
   const dueIndex = appliedIndex - (appliedIndex % snapshots.entries);
-  if (snapshotIndex < dueIndex)
+  if (persistence?.snapshotIntervalBytes === undefined && snapshotIndex < dueIndex)
     return `a snapshot of ${id} was due at entry ${dueIndex}, but its latest is at ${snapshotIndex}`;
   const kept = snapshotIndex - floorIndex;
   if (kept > snapshots.keepEntries)
