@@ -142,13 +142,16 @@ export class ReadQueue<Query, Answer> {
     return channels.read.tracePromise(() => this.#read(query, consistency, options), message);
   }
 
-  /** Makes a linearizable read without calling `query`. It has no timeout, so the caller must abort it in the end. */
-  barrier(signal: AbortSignal): Promise<unknown> {
-    const read = this.#read(NO_QUERY as Query, 'linearizable', { signal });
+  /**
+   * Makes a linearizable read without calling `query`. It is repeated until it succeeds, so the caller must abort it
+   * in the end. The repetitions have growing timeouts, because the default may be shorter than any read.
+   */
+  barrier(signal: AbortSignal, timeoutMs?: number): Promise<unknown> {
+    const read = this.#read(NO_QUERY as Query, 'linearizable', { signal, timeoutMs });
     this.#replica.wake();
     return read.catch((error: unknown) =>
       error instanceof ReadFailed && error.reason === 'timed-out'
-        ? this.barrier(signal)
+        ? this.barrier(signal, Math.min(2 * (timeoutMs ?? 500), BARRIER_TIMEOUT_MAX_MS))
         : Promise.reject(error),
     );
   }
@@ -448,6 +451,7 @@ export class ReadQueue<Query, Answer> {
 }
 
 const NO_QUERY: unknown = Symbol('barrier');
+const BARRIER_TIMEOUT_MAX_MS = 60_000;
 
 /** How long reads are answered before yielding to the event loop. */
 const ANSWER_SLICE_MS = 10;
