@@ -3,6 +3,7 @@ import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 import { type Family, families, pick, themes, timingFaults } from './families.ts';
 import { driftPercent, restrictToFaultModel } from './fault-model.ts';
 import { withCalls } from './generate-calls.ts';
+import { withCoordination } from './generate-coordination.ts';
 import { withDamage } from './generate-damage.ts';
 import { withDivergence } from './generate-divergence.ts';
 import { withDrills } from './generate-drills.ts';
@@ -63,7 +64,7 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
   );
   const all = withPersistence(random, upgraded);
   const bounded = 'limits' in all.cluster ? { 'memory-bounded': true } : {};
-  return restrictToFaultModel({ ...all, expect: { ...all.expect, ...bounded } });
+  return restrictToFaultModel(withCoordination(random, { ...all, expect: { ...all.expect, ...bounded } }));
 }
 
 /**

@@ -104,8 +104,11 @@ export class AvailabilityMonitor {
    */
   whyNotConverged(): string | null {
     const { replicas, calls, participants } = this.#group;
+    // A participant that is stuck keeps renewing its leases, so the members would not converge either.
+    const whyBusy = participants?.whyNotIdle ?? null;
+    if (whyBusy !== null) return whyBusy;
     return allAgree(replicas)
-      ? (calls?.whyNotIdle ?? participants?.whyNotIdle ?? null)
+      ? (calls?.whyNotIdle ?? null)
       : `the members did not converge: ${describeMembers(replicas)}`;
   }
 

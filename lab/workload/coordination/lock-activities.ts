@@ -35,6 +35,7 @@ async function holdOnce(participant: Participant, lease: Lease | undefined): Pro
   const options: HoldOptions = { lease, signal: withdrawal.signal };
   if (participant.chance(300))
     thread.clock.setTimer(participant.pick([0, 2, 10, 50, 300]), () => withdrawal.abort(WITHDRAWN));
+  participant.maybePause(60, participant.pick([0, 50]));
   const name = participant.pick(LOCKS);
   if (name === ELECTION && participant.chance(700)) {
     const leadership = await coordinator.elections.campaign(name, participant.name, options);
@@ -57,6 +58,7 @@ async function work(
 ): Promise<void> {
   const { coordinator, thread, spec } = participant;
   const by = participant.newId();
+  participant.maybePause(60, 0);
   // Some holders stay until a fault takes their lease, or until they are paused past it.
   const uses = participant.chance(200) ? (2 * spec.ttlMs) / USE_INTERVAL_MS : participant.integer(1, 5);
   for (let use = 0; use < uses && !signal.aborted && (use === 0 || !participant.isLeaving); use += 1) {

@@ -71,6 +71,14 @@ export class Participant {
     return items[this.integer(0, items.length)] as Item;
   }
 
+  /** With the given chance, pauses the participant after `delayMs`, usually for longer than its leases last. */
+  maybePause(perMille: number, delayMs: number): void {
+    const { thread, spec } = this;
+    if (!this.chance(perMille) || this.isLeaving) return;
+    const forMs = this.integer(spec.ttlMs / 2, 2 * spec.ttlMs);
+    thread.clock.setTimer(delayMs, () => void thread.pause(forMs, this.chance(500)));
+  }
+
   /** Runs calls that faults can make fail. Returns undefined if they did, and records an undocumented error. */
   async attempt<Result>(calls: () => Promise<Result>): Promise<Result | undefined> {
     try {

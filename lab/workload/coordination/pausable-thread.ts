@@ -1,7 +1,12 @@
+import type { RequestOptions } from '../../../src/common/requests/request.ts';
 import type { Subscription } from '../../../src/common/subscriptions/subscription.ts';
 import type { CoordinationCluster } from '../../../src/coordination/index.ts';
 import type { Clock, TimerHandle } from '../../../src/platform/clock.ts';
 import type { SentCommand } from './coordinated-kv.ts';
+
+/** Replaces the default timeout of the node or client, which a scenario can make too short for any call. */
+const withTimeout = <Options extends RequestOptions>(options: Options | undefined): Options =>
+  ({ ...options, timeoutMs: options?.timeoutMs ?? 3000 }) as Options;
 
 interface Held {
   readonly isTimer: boolean;
@@ -75,9 +80,9 @@ export class PausableThread {
     return {
       propose: (coordination, options) => {
         const command: SentCommand = { coordination, sentAtMs: trueNowMs() };
-        return this.#deliver(cluster.propose(command as never, options));
+        return this.#deliver(cluster.propose(command as never, withTimeout(options)));
       },
-      read: (query, options) => this.#deliver(cluster.read(query, options)),
+      read: (query, options) => this.#deliver(cluster.read(query, withTimeout(options))),
       subscribe: <Event>(...given: Parameters<CoordinationCluster['subscribe']>) => {
         const inner = cluster.subscribe<Event>(...given);
         this.#subscriptions.push(inner);

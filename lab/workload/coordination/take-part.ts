@@ -8,12 +8,11 @@ import { useStore } from './store-activities.ts';
  */
 export async function takePart(options: ParticipantOptions): Promise<void> {
   const participant = new Participant(options);
-  const { thread, spec, coordinator } = participant;
+  const { thread, coordinator } = participant;
   const activities = Promise.all([useLocks(participant), useStore(participant)]);
-  await thread.sleep(participant.integer(300, 2000));
-  if (participant.chance(400))
-    await thread.pause(participant.integer(spec.ttlMs / 2, 2 * spec.ttlMs), participant.chance(500));
-  await thread.sleep(participant.integer(0, 1000));
+  const lifeMs = participant.integer(500, 3000);
+  participant.maybePause(200, participant.integer(0, lifeMs));
+  await thread.sleep(lifeMs);
   if (participant.chance(700)) {
     participant.isLeaving = true;
     await activities;

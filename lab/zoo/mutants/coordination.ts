@@ -131,13 +131,13 @@ export const coordinationMutants: readonly Mutant[] = [
   {
     name: 'progress-overtakes-events',
     description:
-      'A watch that starts in the past is told of progress before it has received the earlier events.',
+      'A watch that is behind is told of progress first, and loses the earlier events if it reconnects.',
     source: 'etcd #15220',
     file: 'src/node/subscriptions/subscriber.js',
     edits: [
       {
-        find: 'this.#reported = this.#start;',
-        plant: 'this.#reported = Math.max(this.#start, this.history.lastSequence);',
+        find: 'this.#isBehind ? this.#cursor : ',
+        plant: '',
       },
     ],
   },

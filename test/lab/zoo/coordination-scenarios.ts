@@ -20,7 +20,7 @@ const shortHistory = scenario(
   ', snapshots: {entries: 20, keep-entries: 0}',
 );
 const brokenConnections = scenario('clients: 3, members: 0', '', '', ', lost-answers: 10%');
-const largeValues = scenario('clients: 4, members: 0, value-size: 256KiB', '');
+const largeValues = scenario('clients: 4, members: 0, value-size: 256KiB', '', '', ', lost-answers: 5%');
 const restore = scenario('clients: 1, members: 0', '{at: 3s, drill: {on: leader, do: restore}}');
 
 /** Each mutant of the coordination workload, with a scenario that exposes it and the checker that reports it. */
@@ -40,7 +40,7 @@ export const coordinationCases: readonly (readonly [mutant: string, checker: str
   ['lost-event-blocks-a-waiter', 'recovery-within', brokenConnections],
   ['token-is-reused', 'fenced-locks', partitions],
   ['fence-accepts-an-old-token', 'fenced-locks', partitions],
-  ['progress-overtakes-events', 'watches-equal-log', brokenConnections],
+  ['progress-overtakes-events', 'watches-equal-log', largeValues],
   ['future-watch-gets-old-events', 'watches-equal-log', shortHistory],
   ['starved-watch-loses-an-event', 'watches-equal-log', largeValues],
   ['compaction-loses-an-event', 'watches-equal-log', shortHistory],
