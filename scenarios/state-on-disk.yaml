@@ -38,3 +38,4 @@ timeline:
 
 expect:
   recovery-within: 10s
+  unavailable-at-most: 3s

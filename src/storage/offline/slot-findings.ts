@@ -9,7 +9,7 @@ import type { StoppedDirectory } from './stopped-directory.ts';
 /**
  * Reports missing or damaged copies of the hard states and durability watermarks (each group's highest
  * durable block). Each has two slots on disk, so losing one copy loses no hard state, and at most a
- * watermark's latest update. A record fits in one sector, so a crash almost never tears one.
+ * watermark's latest update. A record fits in one sector, so a crash does not tear an update.
  */
 export async function findingsInSlots(stopped: StoppedDirectory): Promise<Finding[]> {
   const names = (await namesIn(stopped.disk, stopped.directory)) ?? [];
@@ -67,8 +67,9 @@ function lostCopy(file: string, what: string, other: DecodedRecord | undefined):
 
 async function slotsOf(stopped: StoppedDirectory, name: string): Promise<readonly DecodedRecord[]> {
   const { file, records } = await SlotFile.open(stopped.disk, `${stopped.directory}/${name}`, stopped.seed);
-  await file.close();
-  return records;
+  const isCutShort = await file.endsInsideSlot().finally(() => file.close());
+  // The first write to a slot extends the file, so a power loss can stop it at any byte.
+  return isCutShort && records.at(-1)?.kind === 'invalid' ? records.with(-1, { kind: 'blank' }) : records;
 }
 
 function isHardStateFile(name: string): boolean {

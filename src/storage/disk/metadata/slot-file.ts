@@ -47,6 +47,10 @@ export class SlotFile {
     return slots;
   }
 
+  async endsInsideSlot(): Promise<boolean> {
+    return (await this.#file.size()) % SLOT_BYTES !== 0;
+  }
+
   /**
    * Writes a value to a slot. It is not durable until `sync`.
    *

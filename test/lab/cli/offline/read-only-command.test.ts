@@ -400,6 +400,13 @@ describe('files left behind by a crash', () => {
     expect(out).toContain('snapshot.1.new is left over from an unfinished snapshot');
   });
 
+  it('a watermark whose first write stopped halfway is not damage', async () => {
+    const directory = replica('files');
+    const bytes = readFileSync(join(directory, 'mark'));
+    writeFileSync(join(directory, 'mark'), Buffer.concat([bytes, bytes.subarray(0, 20)]));
+    expect((await runReadOnly(directory, 'verify', directory)).code).toBe(0);
+  });
+
   it('a data directory whose erasure was interrupted is reported with a note, not as damaged', async () => {
     const directory = replica('files');
     const found = await readIdentity(nodeDisk(), directory);
