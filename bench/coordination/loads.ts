@@ -4,7 +4,7 @@ import type { Figures } from '../support/figures.ts';
 import { measureCalls } from '../support/load.ts';
 import { percentile } from '../support/percentile.ts';
 
-/** What the store holds while it is measured. Each lease renews itself, and has a key attached. */
+/** The content of the store while it is measured. Each lease renews itself, and has a key attached. */
 export interface Population {
   readonly keys: number;
   readonly valueBytes: number;

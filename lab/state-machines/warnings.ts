@@ -1,6 +1,6 @@
 import type { UnderFaultsReport } from './options.ts';
 
-/** What a test that passed has exercised, beyond the figures of its report. */
+/** The work that a passing test has done, beyond the figures of its report. */
 export interface Coverage {
   /** The commands that the state machine accepted and refused, with and without a cluster. */
   accepted: number;
@@ -13,7 +13,7 @@ export interface Coverage {
   waitsInVain: boolean;
 }
 
-/** What the options asked for. */
+/** The work that the options asked for. */
 export interface Intent {
   readonly clusters: boolean;
   readonly faults: boolean;

@@ -5,7 +5,7 @@ import type { ReadView } from './wal-database.ts';
 
 /** The amount of text that is hashed before the digest yields to the event loop. It takes about 2 ms. */
 const SLICE_LENGTH = 256 * 1024;
-/** What a value adds to a slice besides its text, so that slices of small values take no longer than others. */
+/** The cost that a value adds to a slice besides its text, so that slices of small values take no longer than others. */
 const VALUE_COST = 32;
 /**
  * While commands are applied, the digest pauses between slices, because a command needs several turns of the event

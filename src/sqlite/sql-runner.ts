@@ -14,7 +14,7 @@ import {
 import { type ParsedStatement, parseSql, type Token } from './sql-text.ts';
 import { kindOf, outerWordsOf, type StatementKind } from './statement-rules.ts';
 
-/** What differs between the runner of commands and the runner of queries. */
+/** The differences between the runner of commands and the runner of queries. */
 export interface RunnerRole {
   /** Returns the reason why a statement is refused, or null. */
   whyNot(tokens: readonly Token[]): string | null;

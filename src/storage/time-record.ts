@@ -15,7 +15,7 @@ export interface TimeRecord {
   readonly settings: LeaderSettings | null;
 }
 
-/** What the replicas must know alike, but cannot take from their own storage or code. */
+/** The settings that all replicas must share, but cannot take from their own storage or code. */
 export interface LeaderSettings {
   readonly cluster: ClusterId;
   readonly streams: readonly StreamSettings[];

@@ -4,7 +4,7 @@ import type { Index } from '../../../src/raft/log/entry.ts';
 import { type Checker, endsProcess, type WorldObservation } from '../checker.ts';
 import type { StateDigest } from '../raft/replica-equality.ts';
 
-/** What the lab knows about the database of a replica. */
+/** The lab's record of the database of a replica. */
 export interface StoredIndexes {
   /** The index of the state that the database holds. */
   readonly index: Index;

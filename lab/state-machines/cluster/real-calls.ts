@@ -14,7 +14,7 @@ const LATENCY = { fromUs: 50, toUs: 2_000 };
 const PAUSE_POLL_US = 10_000;
 
 /**
- * Lets real I/O run inside a simulation without making it depend on real time. The simulation stands still from the
+ * Lets real I/O run inside a simulation without making it depend on real time. The simulation is paused from the
  * end of the event that starts a call until the call has settled. The outcome is then delivered by an event, whose
  * time was drawn when the call started.
  *

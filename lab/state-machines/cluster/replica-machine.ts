@@ -11,7 +11,7 @@ import type { UntypedStateMachine } from '../instance/untyped-machine.ts';
 import { readAhead } from './real-calls.ts';
 import type { SentCommand } from './sent-command.ts';
 
-/** What a replica's state machine needs from the cluster run. */
+/** The parts of the cluster run that a replica's state machine needs. */
 export interface Surroundings {
   readonly environment: Environment;
   /** Returns the outcome of a call as the replica receives it. `query` is set if the call is a query. */

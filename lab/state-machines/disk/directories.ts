@@ -43,7 +43,7 @@ export class Directories {
     }
   }
 
-  /** It also runs when the process exits, because a test runner abandons a test that has timed out. */
+  /** The clean-up also runs when the process exits, because a test runner abandons a test that has timed out. */
   readonly removeAll = (): void => {
     if (this.#root === null) return;
     process.off('exit', this.removeAll);

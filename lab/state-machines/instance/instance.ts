@@ -42,7 +42,7 @@ export class Instance {
   readonly queries: QueryDriver;
   /** Settles once the new instance is open, and has migrated to its starting version. */
   readonly ready: Promise<void>;
-  /** What a persistent state machine found in its directory. */
+  /** The state that a persistent state machine found in its directory. */
   stored: Stored = { kind: 'empty' };
   /** While false, a persistent state machine commits after every command. */
   defersCommits = false;

@@ -6,7 +6,7 @@ import { FaultFound, fail } from '../fault.ts';
 import { type Environment, withEnvironment } from './environment.ts';
 import { settled } from './settle.ts';
 
-/** What `open` found. */
+/** The result of `open`. */
 export type Stored =
   | { readonly kind: 'empty' }
   | { readonly kind: 'damaged' | 'failed'; readonly error: string }

@@ -5,7 +5,7 @@ import type { Index, Term } from '../../../src/raft/log/entry.ts';
 export const LOCKS = ['job', 'leader'] as const;
 export const ELECTION = LOCKS[1];
 
-/** What the checkers of the coordination workload read. It is plain data, so that it can be stored in a file. */
+/** The input of the checkers of the coordination workload. It is plain data, so that it can be stored in a file. */
 export type CoordinationRecord = Transition | LockUse | WatchRecord | Misbehavior;
 
 /** A record with the true time at which it was made. */

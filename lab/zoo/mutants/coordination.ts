@@ -131,7 +131,7 @@ export const coordinationMutants: readonly Mutant[] = [
   {
     name: 'progress-overtakes-events',
     description:
-      'A watch that is behind is told of progress first, and loses the earlier events if it reconnects.',
+      'A watch that is behind receives a progress notice first, and loses the earlier events if it reconnects.',
     source: 'etcd #15220',
     file: 'src/node/subscriptions/subscriber.js',
     edits: [

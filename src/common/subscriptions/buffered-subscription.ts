@@ -19,7 +19,7 @@ export interface EventSource {
   whyUnserved(): string;
 }
 
-/** What a replica needs to know to serve a subscription. */
+/** The parameters that a replica needs to serve a subscription. */
 export interface SubscriptionRequest {
   readonly stream: string;
   /** Null to start at the last sequence, after a linearizable read. */

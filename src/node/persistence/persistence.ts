@@ -9,7 +9,7 @@ export interface StatePosition {
   readonly cluster: ClusterId;
 }
 
-/** What a persistent state machine stores in the same transaction as its own changes. */
+/** The data that a persistent state machine stores in the same transaction as its own changes. */
 export interface StateCommit {
   readonly position: StatePosition;
   /**

@@ -28,7 +28,7 @@ export class RecordChanges implements SessionChanges {
   /** The changed results by the index that executed them. */
   readonly #results = new Map<Index, (KeptResult & { readonly session: Index }) | null>();
   readonly #rows = new Map<string, Uint8Array | null>();
-  /** What the stored records hold. The versions and the clock are null until there are records. */
+  /** The content of the stored records. The versions and the clock are null until there are records. */
   #storedIndex: Index = 0;
   #versions: ActiveVersions | null = null;
   #clock: SessionClock | null = null;

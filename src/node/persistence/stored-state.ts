@@ -9,7 +9,7 @@ import type { SnapshotHead } from '../sessions/snapshot-head.ts';
 import type { Persistence, StatePosition } from './persistence.ts';
 import { headOf } from './records.ts';
 
-/** What a persistent state machine held when it was opened. */
+/** The state that a persistent state machine held when it was opened. */
 export type FoundState =
   | { readonly kind: 'empty' }
   | { readonly kind: 'damaged'; readonly why: string }

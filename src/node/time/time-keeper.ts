@@ -132,8 +132,7 @@ export class TimeKeeper {
     const earliest = isPaused ? this.#refusedAt + RETRY_MS : now;
     const isFirst = this.#recordTerm !== hardState.term;
     const remainingMs = this.#timed.timers.untilNextMs;
-    if (isFirst && (remainingMs !== null || !this.#timed.hasOwnSettings(clusterId)))
-      return earliest;
+    if (isFirst && (remainingMs !== null || !this.#timed.hasOwnSettings(clusterId))) return earliest;
     if (remainingMs === null) return null;
     // If the clock has jumped back, a record restarts the count.
     if (now < this.#countsFrom) return earliest;

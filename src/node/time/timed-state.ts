@@ -16,7 +16,7 @@ import { TimerTable } from './timer-table.ts';
 
 /** The time and the timers of a replica at its applied index, as `status()` reports them. */
 export interface TimerStatus {
-  /** The log's time in milliseconds. It stands still while there are no commands and no pending timers. */
+  /** The log's time in milliseconds. It does not advance while there are no commands and no pending timers. */
   readonly time: number;
   readonly pending: number;
   /** The `dueAt` of the next timer, or null if none is pending. */

@@ -262,7 +262,7 @@ it('a client has at most 8192 requests in flight, and may send more once they ar
   expect(kindsOf(await readAll(client))).toEqual(['answered']);
 });
 
-it('a client is told that its query threw', async () => {
+it('a client gets an error if its query throws', async () => {
   const { connect, readAll } = await openNode(() => {
     throw new Error('no such key');
   });

@@ -8,7 +8,7 @@ import { serializeError } from './serialized-error.ts';
 
 type Node = RaftNode<KvCommand, KvResult, KvQuery, KvResult>;
 
-/** What a replica's program offers beside its node. */
+/** The services that a replica's program offers beside its node. */
 interface Program {
   /** Runs a participant of the coordination workload. */
   takePart(node: Node, name: string): Promise<void>;
