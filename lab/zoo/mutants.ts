@@ -17,6 +17,7 @@ import { resourceMutants } from './mutants/resources.ts';
 import { restartMutants } from './mutants/restart.ts';
 import { sessionMutants } from './mutants/sessions.ts';
 import { snapshotMutants } from './mutants/snapshots.ts';
+import { sqliteMutants } from './mutants/sqlite.ts';
 import { storageMutants } from './mutants/storage.ts';
 import { transportMutants } from './mutants/transport.ts';
 import { upgradeMutants } from './mutants/upgrades.ts';
@@ -43,6 +44,7 @@ export const mutants: readonly Mutant[] = [
   ...restartMutants,
   ...sessionMutants,
   ...snapshotMutants,
+  ...sqliteMutants,
   ...storageMutants,
   ...transportMutants,
   ...upgradeMutants,

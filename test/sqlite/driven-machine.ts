@@ -31,9 +31,9 @@ export class DrivenMachine {
   stored: StoredState | null = null;
   index = 0;
 
-  constructor(options: Options = {}) {
+  constructor(options: Options = {}, create = sqliteStateMachine) {
     this.directory = options.directory ?? scratchDirectory();
-    this.machine = sqliteStateMachine<Call, unknown, Call, unknown>({
+    this.machine = create<Call, unknown, Call, unknown>({
       connect: connectSqlite,
       migrations: ['CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE)'],
       apply: (db, command) => command(db),
@@ -45,8 +45,8 @@ export class DrivenMachine {
     onTestFinished(async () => this.persistence.close());
   }
 
-  static async open(options: Options = {}): Promise<DrivenMachine> {
-    const driven = new DrivenMachine(options);
+  static async open(options: Options = {}, create = sqliteStateMachine): Promise<DrivenMachine> {
+    const driven = new DrivenMachine(options, create);
     driven.stored = await driven.persistence.open();
     driven.index = driven.stored?.position.index ?? 0;
     return driven;

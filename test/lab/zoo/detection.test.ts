@@ -6,12 +6,14 @@ import type { CertifyOptions } from '../../../lab/index.ts';
 import { formatPage } from '../../../lab/report/page/page.ts';
 import { RunRecording } from '../../../lab/report/page/run-recording.ts';
 import { mutants } from '../../../lab/zoo/mutants.ts';
+import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
 import type { FileStorageOptions } from '../../../src/storage/index.ts';
 import { itInBrowser } from '../../browser/browser.ts';
 import { oldFilesWorkload } from '../certification/old-files.ts';
 import { firstViolation } from './first-violation.ts';
-import { mutatedBuild } from './mutated-build.ts';
+import { mutatedBuild, mutatedSqlite } from './mutated-build.ts';
 import * as scenarios from './scenarios.ts';
+import { sqliteCases } from './sqlite-cases.ts';
 
 interface ScenarioCase {
   readonly mutant: string;
@@ -255,8 +257,17 @@ it.each(certificationCases)(
   },
 );
 
+it.each(sqliteCases)(
+  'a check of the SQLite adapter passes, but fails with the mutant $mutant',
+  async (row) => {
+    await row.check(sqliteStateMachine);
+    const mutated = await mutatedSqlite(row.mutant);
+    await expect(row.check(mutated.sqliteStateMachine)).rejects.toThrow(row.message);
+  },
+);
+
 it('every deliberate bug (mutant) that `kontiki zoo` skips by default has a test in this file', () => {
-  const tested = [...scenarioCases, ...certificationCases].map(({ mutant }) => mutant);
+  const tested = [...scenarioCases, ...certificationCases, ...sqliteCases].map(({ mutant }) => mutant);
   const skipped = mutants.filter(({ testOnly }) => testOnly).map(({ name }) => name);
   expect(skipped).not.toEqual([]);
   expect([...tested, reportMutant]).toEqual(expect.arrayContaining(skipped));

@@ -14,16 +14,26 @@ export type MutatedBuild = typeof import('../../../lab/index.ts') &
 
 /** Plants the named mutant in a copy of the build and imports that copy. It is deleted after the test. */
 export async function mutatedBuild(name: string): Promise<MutatedBuild> {
+  const load = plantedCopy(name);
+  return {
+    ...(await load('lab/index.js')),
+    ...(await load('lab/certification/certify.js')),
+    ...(await load('src/storage/index.js')),
+  };
+}
+
+/** Like `mutatedBuild`, but imports only `kontiki/sqlite`. */
+export function mutatedSqlite(name: string): Promise<typeof import('../../../src/sqlite/index.ts')> {
+  return plantedCopy(name)('src/sqlite/index.js');
+}
+
+/** Returns a function that imports a file of the mutated copy. */
+function plantedCopy(name: string) {
   const mutant = mutants.find((one) => one.name === name);
   if (mutant === undefined) throw new Error(`there is no mutant named ${name}`);
   // The copy must be inside the package, so that it resolves the same dependencies.
   const copy = scratchFolder(join(packageFolder, '.kontiki'), 'mutant-', 'a mutated copy of the build');
   onTestFinished(() => rmSync(copy, { recursive: true, force: true }));
   plant(mutant, join(packageFolder, 'dist'), copy);
-  const load = (file: string) => import(pathToFileURL(join(copy, file)).href);
-  return {
-    ...(await load('lab/index.js')),
-    ...(await load('lab/certification/certify.js')),
-    ...(await load('src/storage/index.js')),
-  };
+  return (file: string) => import(pathToFileURL(join(copy, file)).href);
 }
