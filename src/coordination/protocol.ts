@@ -35,8 +35,8 @@ export type Bounds = readonly [from: string, to: string | null];
 
 export type Step =
   | readonly [kind: 'put', key: string, value: Stored, lease: number, returnsPrevious: boolean]
-  | readonly [kind: 'delete', ...Bounds, returnsPrevious: boolean]
-  | readonly [kind: 'get', ...Bounds, limit: number];
+  | readonly [kind: 'delete', ...bounds: Bounds, returnsPrevious: boolean]
+  | readonly [kind: 'get', ...bounds: Bounds, limit: number];
 
 export type StepResult = readonly [count: number, rows: readonly Row[]];
 

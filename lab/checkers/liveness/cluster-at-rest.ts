@@ -63,7 +63,8 @@ export function findUnfinishedWork(
   const dueIndex = appliedIndex - (appliedIndex % snapshots.entries);
   if (persistence?.snapshotIntervalBytes === undefined && snapshotIndex < dueIndex)
     return `a snapshot of ${id} was due at entry ${dueIndex}, but its latest is at ${snapshotIndex}`;
-  const kept = snapshotIndex - floorIndex;
+  // A snapshot from the leader that arrives after the entries it covers does not compact the log.
+  const kept = Math.min(snapshotIndex, dueIndex) - floorIndex;
   if (kept > snapshots.keepEntries)
     return `${id} keeps ${kept} entries that its snapshot covers; at most ${snapshots.keepEntries} were allowed`;
   if (sessions.timeoutMs <= SESSION_TIMEOUT_MS_MAX && status.sessions > 0)

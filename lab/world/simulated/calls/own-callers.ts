@@ -12,6 +12,7 @@ import { request } from './request-calls.ts';
  */
 const ATTEMPTS_MAX = 12;
 const SAMPLE_INTERVAL_MS = 50;
+const RETRY_PAUSE_MS = 7;
 
 /**
  * Checks that each healthy replica serves the reads and forwarded proposals that are made on it. The regular
@@ -69,7 +70,9 @@ export class OwnCallers {
     const probe = async (replica: NodeId): Promise<void> => {
       for (const kind of ['read', 'write'] as const) {
         this.#owed.set(replica, kind);
-        while (replicas.members.includes(replica) && !(await this.#attempt(replica, kind)));
+        // Without the pause, every attempt could coincide with a client's periodic write that fills a small limit.
+        while (replicas.members.includes(replica) && !(await this.#attempt(replica, kind)))
+          await this.#caller.sleep(RETRY_PAUSE_MS);
       }
       this.#owed.delete(replica);
     };
