@@ -264,9 +264,10 @@ export class ScenarioRun<AnyStage extends Stage> {
 
   /** Returns the times at which a fault started or ended. */
   #faultChangeTimes(): number[] {
-    return this.#timeline.injections.flatMap(({ atMs, healedAtMs }) =>
+    const injected = this.#timeline.injections.flatMap(({ atMs, healedAtMs }) =>
       healedAtMs === null ? [atMs] : [atMs, healedAtMs],
     );
+    return [...injected, ...(this.stage.repairedAtMs ?? [])];
   }
 
   async #runUntil(atMs: number, when: () => boolean): Promise<void> {

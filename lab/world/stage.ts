@@ -28,6 +28,8 @@ export interface StageHooks {
  * clients, and checkers that verify every step. It injects no faults itself; its caller does.
  */
 export interface Stage {
+  /** When a replica discarded its state for a repair. That can be long after the step that began the repair. */
+  readonly repairedAtMs?: readonly number[];
   readonly cluster: Pick<Cluster<Machine>, keyof Cluster<Machine>>;
   readonly clients: KvClients;
   readonly calls?: ExtraCalls | undefined;

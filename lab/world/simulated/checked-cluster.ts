@@ -48,6 +48,7 @@ const SLICE_US = 50_000;
 
 /** A simulated cluster with its clients and checkers, running in virtual time. */
 export class CheckedCluster implements Stage {
+  readonly repairedAtMs: number[] = [];
   readonly simulation: Simulation;
   readonly cluster: KvCluster;
   readonly otherGroups: readonly OtherGroup[];
@@ -379,6 +380,8 @@ export class CheckedCluster implements Stage {
     if (this.#violation !== null) return;
     this.#observer?.(observation);
     if (observation.kind === 'wiped') this.#stateDisks?.onWiped(observation.replica);
+    if (observation.kind === 'replica' && observation.observation.kind === 'state-discarded')
+      this.repairedAtMs.push(observation.atMs);
     this.#lateContact.observe(observation);
     this.#upgrades?.observe(observation);
     this.#first.calls?.observe(observation);

@@ -2,6 +2,7 @@ import type { GroupOptions, RaftHostOptions } from '../../../src/host/host-optio
 import { RaftHost } from '../../../src/host/raft-host.ts';
 import type { Observer } from '../../../src/node/observing/observation.ts';
 import { RaftNode } from '../../../src/node/raft-node.ts';
+import type { TimerHandle } from '../../../src/platform/clock.ts';
 import type { GroupId } from '../../../src/raft/identity.ts';
 import type { GroupFaults } from './group-faults.ts';
 
@@ -43,6 +44,7 @@ export class Program<Command, Result, Query, Answer> {
   /** The groups that this program has closed or removed, and has not finished opening again. */
   readonly #closed = new Set<GroupId>();
   #host: RaftHost | null = null;
+  readonly #timers = new Set<TimerHandle>();
   #isClosing = false;
 
   constructor(options: ProgramOptions<Command, Result, Query, Answer>) {
@@ -79,6 +81,7 @@ export class Program<Command, Result, Query, Answer> {
 
   async close(): Promise<void> {
     this.#isClosing = true;
+    for (const timer of this.#timers) this.#options.shared.platform?.clock.clearTimer(timer);
     await (this.#host ?? this.#nodes.get(firstGroup))?.close();
   }
 
@@ -138,6 +141,12 @@ export class Program<Command, Result, Query, Answer> {
   }
 
   #after(delayMs: number, callback: () => void): void {
-    this.#options.shared.platform?.clock.setTimer(delayMs, callback);
+    const clock = this.#options.shared.platform?.clock;
+    if (clock === undefined || this.#isClosing) return;
+    const timer = clock.setTimer(delayMs, () => {
+      this.#timers.delete(timer);
+      callback();
+    });
+    this.#timers.add(timer);
   }
 }

@@ -47,7 +47,12 @@ export class LeaderTime {
     const passedMs = now - this.#sampledAt;
     this.#sampledAt = now;
     if (passedMs > 0) this.#elapsedMs += Math.min(passedMs, table.timeStepMaxMs);
-    if (this.#baseMs === null && termApplied) this.#baseMs = table.timeMs;
+    if (this.#baseMs === null && termApplied) {
+      this.#baseMs = table.timeMs;
+      // Commands until now carry the old time, so a long wait must not count against their sessions. Half a step
+      // is the usual lag of the log's time.
+      this.#elapsedMs = Math.min(this.#elapsedMs, table.timeStepMaxMs / 2);
+    }
     return this.#baseMs === null ? table.timeMs : Math.floor(this.#baseMs + this.#elapsedMs);
   }
 

@@ -8,10 +8,16 @@ describe("the leader's estimate of the session clock kept in the log", () => {
   it("is that clock's value at the start of the leader's term plus the time since its election", () => {
     const time = new LeaderTime();
     expect(time.estimate(5_000, leads(1, false), table(700))).toBe(700);
-    expect(time.estimate(5_060, leads(1, false), table(700))).toBe(700);
+    expect(time.estimate(5_020, leads(1, false), table(700))).toBe(700);
     // The leader's own term is now applied, and the time spent waiting for that counts too.
-    expect(time.estimate(5_080, leads(1), table(720))).toBe(800);
-    expect(time.estimate(5_090, leads(1), table(800))).toBe(810);
+    expect(time.estimate(5_040, leads(1), table(720))).toBe(760);
+    expect(time.estimate(5_050, leads(1), table(760))).toBe(770);
+  });
+
+  it('does not count a long wait for the first entry of the term, because commands carried the old time meanwhile', () => {
+    const time = new LeaderTime();
+    for (let now = 0; now <= 2_000; now += 50) time.estimate(now, leads(1, false), table(700));
+    expect(time.estimate(2_050, leads(1), table(700))).toBe(750);
   });
 
   it('does not count time in which another replica, or none, is the leader', () => {
