@@ -5,6 +5,7 @@ import type { Command } from 'commander';
  * that `kontiki --help` does not load the scenario parser or the simulator.
  */
 export interface CommandDefinition {
+  /** For a nested command, the words that the user types, such as `member add`. See `addParentCommand`. */
   readonly name: string;
   readonly description: string;
   readonly usage?: string;
@@ -71,9 +72,33 @@ export function addCommand<Definition extends CommandDefinition>(
   definition: Definition,
   action: (args: ArgumentsOf<Definition>) => Promise<void>,
 ): void {
+  const command = defineCommand(program, definition);
+  command.action(() => {
+    const positionals = command.registeredArguments.map((one, at) => [one.name(), command.processedArgs[at]]);
+    return action({ ...command.opts(), ...Object.fromEntries(positionals) });
+  });
+}
+
+/** Adds a command that only has subcommands, such as `member`. Add it before them. */
+export function addParentCommand(program: Command, definition: CommandDefinition): void {
+  defineCommand(program, definition).helpCommand(false);
+}
+
+/** Returns the command that the given words name, such as `['member', 'add']`. */
+export function findCommand(program: Command, words: readonly string[]): Command | undefined {
+  return words.reduce<Command | undefined>(
+    (parent, word) => parent?.commands.find((command) => command.name() === word),
+    program,
+  );
+}
+
+function defineCommand(program: Command, definition: CommandDefinition): Command {
   const { name, description, usage, parameters = {}, allowsUnknownOptions = false, help } = definition;
-  const command = program
-    .command(name)
+  const words = name.split(' ');
+  const parent = findCommand(program, words.slice(0, -1));
+  if (parent === undefined) throw new Error(`the command "${name}" was added before its parent`);
+  const command = parent
+    .command(words.at(-1) ?? name)
     .description(description)
     .allowUnknownOption(allowsUnknownOptions)
     .showHelpAfterError(`See \`kontiki ${name} --help\` for usage.`);
@@ -82,10 +107,7 @@ export function addCommand<Definition extends CommandDefinition>(
   for (const [syntax, parameter] of Object.entries(parameters)) {
     addParameter(command, syntax, typeof parameter === 'string' ? { help: parameter } : parameter);
   }
-  command.action(() => {
-    const positionals = command.registeredArguments.map((one, at) => [one.name(), command.processedArgs[at]]);
-    return action({ ...command.opts(), ...Object.fromEntries(positionals) });
-  });
+  return command;
 }
 
 function addParameter(command: Command, syntax: string, parameter: Parameter): void {

@@ -1,3 +1,4 @@
+import type { ClientOptions } from '../../src/client/index.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 
 /**
@@ -20,6 +21,10 @@ export interface CliEnvironment {
   readonly colour: boolean;
   /** The number of CPU cores available. */
   readonly cores: number;
+  /** The environment variables. */
+  readonly variables: Readonly<Record<string, string | undefined>>;
+  /** Replaces the clock and the network of the commands for a running cluster. Default: the real ones. */
+  readonly clientPlatform?: ClientOptions<unknown, unknown, unknown, unknown>['platform'];
   /** Wall time in milliseconds. The results of a run never depend on it. */
   now(): number;
   /**
@@ -28,7 +33,7 @@ export interface CliEnvironment {
    * @param format - The format that error messages ask for. Default: a scenario in YAML.
    * @throws FileRefused if the file cannot be read.
    */
-  readText(path: string, format?: 'yaml' | 'json'): string;
+  readText(path: string, format?: 'yaml' | 'json' | 'text'): string;
   /**
    * Checks that a file can be written, so that a command can fail early, before the work that produces the
    * file's contents. An existing file is unchanged until `commit` is called on the returned object.

@@ -9,6 +9,10 @@ export const exitCode = {
   violation: 1,
   /** `kontiki verify` found corrupt or missing data in a data directory. */
   damaged: 1,
+  /** A running cluster refused the operation, or the operation failed. */
+  refused: 1,
+  /** `kontiki status` or `kontiki check` found a problem in a cluster that still serves requests. */
+  degraded: 1,
   /** The options or input files are invalid. Nothing was done. */
   badInput: 2,
   /**
@@ -20,6 +24,10 @@ export const exitCode = {
    * A command that works on data directories hit a system error, such as a disk failure. Nothing was created.
    */
   machineFailed: 3,
+  /** The cluster could not be reached, or has no leader. */
+  unavailable: 3,
+  /** An operation on a running cluster may or may not have taken effect. */
+  outcomeUnknown: 4,
   /**
    * `kontiki recover` printed which data may be lost, but changed nothing because `--confirm` was missing or
    * wrong.

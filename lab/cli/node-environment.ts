@@ -29,6 +29,7 @@ export function nodeEnvironment(): CliEnvironment {
     terminalColumns: stderr.isTTY && env.TERM !== 'dumb' ? stderr.columns || 80 : null,
     colour: supportsColour(stdout.isTTY === true, env),
     cores: availableParallelism(),
+    variables: env,
     now: () => performance.now(),
     readText,
     prepareFile,
@@ -60,7 +61,9 @@ export function supportsColour(
   return isTerminal && env.TERM !== 'dumb';
 }
 
-function readText(path: string, format: 'yaml' | 'json' = 'yaml'): string {
+const FORMAT_NAMES = { yaml: 'a scenario in YAML', json: 'JSON', text: 'a text file' } as const;
+
+function readText(path: string, format: keyof typeof FORMAT_NAMES = 'yaml'): string {
   let bytes: Uint8Array;
   try {
     bytes = readFileSync(path);
@@ -73,12 +76,9 @@ function readText(path: string, format: 'yaml' | 'json' = 'yaml'): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (error) {
-    throw new FileRefused(
-      `${path}: found invalid ${encoding}, expected ${format === 'yaml' ? 'a scenario in YAML' : 'JSON'}`,
-      {
-        cause: error,
-      },
-    );
+    throw new FileRefused(`${path}: found invalid ${encoding}, expected ${FORMAT_NAMES[format]}`, {
+      cause: error,
+    });
   }
 }
 

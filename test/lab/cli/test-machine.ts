@@ -17,7 +17,9 @@ export interface TestEnvironment extends CliEnvironment {
   listening(): boolean;
 }
 
-export function testMachine(options: { liveColumns?: number } = {}): TestEnvironment {
+export function testMachine(
+  options: { liveColumns?: number } & Partial<Pick<CliEnvironment, 'variables' | 'clientPlatform'>> = {},
+): TestEnvironment {
   const { readText, prepareFile } = nodeEnvironment();
   const listeners: (() => void)[] = [];
   return {
@@ -34,6 +36,8 @@ export function testMachine(options: { liveColumns?: number } = {}): TestEnviron
     terminalColumns: options.liveColumns ?? null,
     colour: false,
     cores: 1,
+    variables: options.variables ?? {},
+    clientPlatform: options.clientPlatform,
     now() {
       return this.nowMs;
     },

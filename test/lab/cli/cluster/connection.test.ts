@@ -1,0 +1,65 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { type ConnectionArguments, resolveConnection } from '../../../../lab/cli/cluster/connection.ts';
+import { temporaryFolder, testMachine } from '../test-machine.ts';
+
+async function resolve(args: ConnectionArguments, variables: Record<string, string> = {}) {
+  const problems: string[] = [];
+  return { ...(await resolveConnection(args, testMachine({ variables }), problems)), problems };
+}
+
+/** Writes a config file next to three files whose contents are their names, and returns its path. */
+function configFile(content: string | Buffer): string {
+  const folder = temporaryFolder();
+  for (const name of ['ca', 'cert', 'key']) writeFileSync(join(folder, `${name}.pem`), name);
+  writeFileSync(join(folder, 'kontiki.yaml'), content);
+  return join(folder, 'kontiki.yaml');
+}
+
+describe('the connection settings', () => {
+  it('come from a flag, else from a variable, else from the config file', async () => {
+    const config = configFile(
+      'endpoints: [a=file:1, b=file:2]\ngroup: 007\nca: ca.pem\ncert: cert.pem\nkey: key.pem',
+    );
+    expect(await resolve({ config })).toMatchObject({
+      members: ['a=file:1', 'b=file:2'],
+      group: '007',
+      tls: { ca: 'ca', cert: 'cert', key: 'key' },
+      problems: [],
+    });
+    const variables = { KONTIKI_CONFIG: config, KONTIKI_ENDPOINTS: 'a=env:1, b=env:2', KONTIKI_GROUP: '' };
+    expect(await resolve({}, variables)).toMatchObject({ members: ['a=env:1', 'b=env:2'], group: '007' });
+    expect(await resolve({ endpoints: 'a=flag:1', timeout: '2m' }, variables)).toMatchObject({
+      members: ['a=flag:1'],
+      requestTimeoutMs: 120_000,
+    });
+  });
+
+  it('can be JSON in UTF-16', async () => {
+    const config = configFile(Buffer.from('\ufeff{"endpoints": "a=file:1"}\r\n', 'utf16le'));
+    expect(await resolve({ config })).toMatchObject({ members: ['a=file:1'], tls: undefined, problems: [] });
+  });
+
+  it.each([
+    [{}, 'found no endpoints'],
+    [{ endpoints: ',' }, 'found no endpoints'],
+    [{ endpoints: 'a=b:1', timeout: '5' }, '--timeout: found "5", expected a duration'],
+    [{ endpoints: 'a=b:1', timeout: '0s' }, '--timeout: expected a duration greater than 0'],
+    [{ endpoints: 'a=b:1', ca: 'missing.pem' }, 'found no --cert and no --key'],
+    [{ config: 'missing.yaml' }, '--config: missing.yaml: no such file'],
+  ])('%j are refused', async (args, message) => {
+    expect((await resolve(args)).problems[0]).toContain(message);
+  });
+
+  it.each([
+    ['endpoint: a=b:1', 'endpoint: unknown key'],
+    ['endpoints: [{ id: a }]', 'expected a list of ID=HOST:PORT'],
+    ['', 'expected a mapping'],
+    ['a: [secret', 'kontiki.yaml: '],
+  ])('refuse the config file %j', async (content, message) => {
+    const { problems } = await resolve({ config: configFile(content) });
+    expect(problems).toEqual([expect.stringContaining(message)]);
+    expect(problems[0]).not.toContain('secret');
+  });
+});
