@@ -44,7 +44,7 @@ describe('the connection settings', () => {
   it.each([
     [{}, 'found no endpoints'],
     [{ endpoints: ',' }, 'found no endpoints'],
-    [{ endpoints: 'a=b:1', timeout: '5' }, '--timeout: found "5", expected a duration'],
+    [{ endpoints: 'a=b:1', timeout: '5' }, '--timeout: found "5", expected a unit'],
     [{ endpoints: 'a=b:1', timeout: '0s' }, '--timeout: expected a duration greater than 0'],
     [{ endpoints: 'a=b:1', ca: 'missing.pem' }, 'found no --cert and no --key'],
     [{ config: 'missing.yaml' }, '--config: missing.yaml: no such file'],
