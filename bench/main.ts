@@ -3,6 +3,7 @@
 import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { benchBuilds } from './builds.ts';
 import { benchClient } from './client.ts';
 import { benchCoordination, COORDINATION_PARTS } from './coordination.ts';
 import { benchCore } from './core.ts';
@@ -27,9 +28,13 @@ import { benchToxiproxy } from './toxiproxy.ts';
  * The directory for benchmark data. It is inside the checkout, so the benchmarks measure the checkout's disk.
  */
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
-/** These flags shorten the `coordination` section. */
+/** `--part` and `--short` shorten the `coordination` section. `--other` is for `builds`. */
 const { values: flags, positionals } = parseArgs({
-  options: { part: { type: 'string', multiple: true }, short: { type: 'boolean' } },
+  options: {
+    part: { type: 'string', multiple: true },
+    short: { type: 'boolean' },
+    other: { type: 'string' },
+  },
   allowPositionals: true,
 });
 const parts = flags.part ?? COORDINATION_PARTS;
@@ -55,6 +60,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
       await benchDiskState(scratch, each);
   },
   sustained: (gigabytes = 10) => benchSustained(scratch, gigabytes),
+  builds: (rounds = 7) => benchBuilds(scratch, flags.other, rounds),
   simulator: () => benchSimulator(),
   toxiproxy: () => benchToxiproxy(),
 };
