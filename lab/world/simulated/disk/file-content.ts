@@ -96,9 +96,10 @@ export class FileContent {
   /** Simulates a power loss: each unsynced change is kept, lost or torn, and the page cache is discarded. */
   losePower(random: SimulatedRandom): void {
     const fates = sampleFates(this.#unsynced.length, random);
+    const last = fates.findLastIndex((fate) => fate !== 'lost');
     this.#unsynced.forEach(({ change }, i) => {
       if (fates[i] === 'kept') applyChange(this.#durable, change);
-      else if (fates[i] === 'torn') tear(this.#durable, change, random);
+      else if (fates[i] === 'torn') tear(this.#durable, change, random, i === last);
     });
     this.#unsynced = [];
     this.#cached.copyFrom(this.#durable);
@@ -109,7 +110,7 @@ export class FileContent {
   readTorn(random: SimulatedRandom): Uint8Array {
     const bytes = new GrowingBytes();
     bytes.copyFrom(this.#durable);
-    for (const { change } of this.#unsynced) tear(bytes, change, random);
+    for (const one of this.#unsynced) tear(bytes, one.change, random, one === this.#unsynced.at(-1));
     return bytes.slice(0, bytes.length);
   }
 
@@ -207,13 +208,17 @@ function applyChange(bytes: GrowingBytes, change: Change): void {
 /**
  * Applies part of a write: a prefix, a random subset of its sectors, or only the new file size. A truncation
  * is a single metadata update and cannot be torn.
+ *
+ * @param isLast - Whether no later change reaches the disk. Only then can the write stop inside a sector,
+ *   because the end of the file is what cuts that sector short.
  */
-function tear(bytes: GrowingBytes, change: Change, random: SimulatedRandom): void {
+function tear(bytes: GrowingBytes, change: Change, random: SimulatedRandom, isLast: boolean): void {
   if (change.kind === 'resize') return;
   const { offset, data } = change;
   const variant = random.integer(0, 3);
   if (variant === 0) {
-    const length = roundDownToSector({ offset, length: random.integer(0, data.length + 1) }, bytes.length);
+    const fileBytes = isLast ? bytes.length : Number.POSITIVE_INFINITY;
+    const length = roundDownToSector({ offset, length: random.integer(0, data.length + 1) }, fileBytes);
     bytes.write(offset, data.subarray(0, length));
   } else if (variant === 1) {
     for (let from = 0; from < data.length; ) {

@@ -124,6 +124,16 @@ describe('a simulated file after a crash', () => {
     }
   });
 
+  it('cuts a sector short only at the end of the file', async () => {
+    for (let seed = 0; seed < 200; seed++) {
+      const append = { kind: 'append', data: new Uint8Array(1024).fill(7) } as const;
+      const machine = await built(seed, [append, append]);
+      machine.crash({ power: true });
+      const left = machine.files.inspect('/f');
+      expect([...left.keys()].filter((i) => i % 512 !== 0 && left[i] !== left[i - 1])).toEqual([]);
+    }
+  });
+
   it('may lose one unsynced write and keep a later one', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 200; seed++) {
