@@ -5,6 +5,7 @@ import { recoveryAfter, unansweredSince } from '../checkers/liveness/recovery.ts
 import {
   findUnserved,
   findUnstableLeadership,
+  isQuorumEnough,
   isServiceExpected,
   ServiceObligations,
 } from '../checkers/liveness/service-obligations.ts';
@@ -59,7 +60,7 @@ export class AvailabilityMonitor {
    */
   sampleQuorum(nowMs: number): void {
     const { replicas, scenario } = this.#group;
-    if (!this.#owesService) return;
+    if (!this.#owesService || !isQuorumEnough(scenario, this.#operations)) return;
     const clientMachines = machinesOfClients(scenario.workload, replicas.machineIds);
     this.#obligations.recordQuorum(nowMs, findHealthyQuorum(replicas, clientMachines));
   }

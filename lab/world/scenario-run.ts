@@ -167,13 +167,13 @@ export class ScenarioRun<AnyStage extends Stage> {
     this.stage.participants?.onHealed();
     this.#probeOtherGroups(within);
     if (!(await this.#waitForAllGroups((one) => one.whyNotRecovered(healedAt), within, healedAt))) return;
-    // The members are first asked to serve their own callers when the load ends, possibly long after the last fault.
-    if (!(await this.#waitForAllGroups((one) => one.whyNotServed(), within, this.#loadEndedAt))) return;
     let drained = false;
     void Promise.all(this.#groups.map(({ clients }) => clients.stop())).then(() => {
       drained = true;
     });
     await this.#runUntil(this.#nowMs + workload.timeoutMs + DRAIN_GRACE_MS, () => drained);
+    // A leader that the clients keep overloaded may refuse every forwarded proposal, so this wait comes after them.
+    if (!(await this.#waitForAllGroups((one) => one.whyNotServed(), within, this.#nowMs))) return;
     if (await this.#waitForAllGroups((one) => one.whyNotConverged(), within, this.#nowMs))
       await this.#runFinalChecks();
   }

@@ -133,9 +133,9 @@ interface SnapshotEffects {
    */
   readonly fillHole: boolean;
   /**
-   * The floor with which an earlier open skipped such entries. The log's next write stores that floor.
-   * Until then, the log begins at its recorded compaction point again if further damage takes the snapshot's
-   * last entry.
+   * The floor with which an earlier open skipped such entries. Only the next compaction stores a floor.
+   * Until then, the log begins at its recorded compaction point again if the entries become readable, or if
+   * further damage takes the snapshot's last entry.
    */
   readonly skippedTo: number | undefined;
 }
@@ -202,7 +202,8 @@ function checkLog(
     const logs = asRecovered(expected, recovered.floor, snapshots);
     // If the latest snapshot is lost, the log may begin earlier than expected: power loss may have undone the
     // removal of an older snapshot, and the entries after that one may still be on disk.
-    if (snapshots.mayBeLost) logs.push(withLowerFloor(expected, recovered.floor));
+    if (snapshots.mayBeLost || expected.floorIndex === snapshots.skippedTo)
+      logs.push(withLowerFloor(expected, recovered.floor));
     if (logs.some((log) => sameLog(log, found))) return null;
     if (reportsMissing && sameLog(persisted, found)) return null;
   }

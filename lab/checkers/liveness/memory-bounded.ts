@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { backlogBytes } from '../../../src/raft/log/backlog.ts';
+import type { Index } from '../../../src/raft/log/entry.ts';
 import { entryMemoryBytes, MEMORY_OVERHEAD_BYTES } from '../../../src/raft/log/entry-size.ts';
 import { cacheBytes } from '../../../src/raft/log/log.ts';
 import { uncommittedBytes } from '../../../src/raft/log/proposals.ts';
@@ -68,10 +69,14 @@ function queueUsage(state: RaftState, entryBytesMax: number): QueueUsage[] {
   const slack = Math.max(options.messageBytesMax, entryBytesMax);
   // One batch is always accepted. Its size does not count the headers and the memory overhead of its entries.
   const payloadMax = Math.max(options.messageBytesMax, entryBytesMax - MEMORY_OVERHEAD_BYTES);
-  const batchMax =
-    2 * payloadMax + Math.max(0, state.log.lastIndex - state.commitIndex) * MEMORY_OVERHEAD_BYTES;
-  const uncommittedMax = Math.max(options.uncommittedBytesMax + slack, batchMax);
-  const backlogMax = options.diskBacklogBytesMax + slack;
+  const batchMaxAfter = (index: Index): number =>
+    2 * payloadMax + Math.max(0, state.log.lastIndex - index) * MEMORY_OVERHEAD_BYTES;
+  const uncommittedMax = Math.max(options.uncommittedBytesMax + slack, batchMaxAfter(state.commitIndex));
+  const isOneWrite = state.writes.length + (state.unissued === null ? 0 : 1) === 1;
+  const backlogMax = Math.max(
+    options.diskBacklogBytesMax + slack,
+    isOneWrite ? batchMaxAfter(state.durable.index) : 0,
+  );
   // The entry cache may exceed its configured size: it may hold all entries that cannot be evicted yet
   // (uncommitted, unwritten or being applied), plus one third more, because eviction is deferred.
   const applyMax = options.applyBytesMax + options.applyEntriesMax * MEMORY_OVERHEAD_BYTES;

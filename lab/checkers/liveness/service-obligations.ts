@@ -52,6 +52,17 @@ export function isServiceExpected({ cluster, disk, workload }: Scenario): boolea
 }
 
 /**
+ * Returns whether a quorum is enough to serve clients. A new cluster whose state machine starts above version 1
+ * needs all of its members, until it has activated that version and accepted a command (docs/versions.md).
+ */
+export function isQuorumEnough({ cluster }: Scenario, operations: readonly Operation[]): boolean {
+  return (
+    (cluster.hooks?.firstVersion ?? 1) === 1 ||
+    operations.some(({ call, outcome }) => call.kind !== 'read' && outcome?.kind === 'ok')
+  );
+}
+
+/**
  * Tracks the periods in which a cluster is required to serve clients: whenever a quorum is healthy and
  * connected, even during faults (paper 5.6). After each change in the active faults, the cluster gets a grace
  * period. This class does not measure the quality of service, and ignores periods in which a quorum is slow.

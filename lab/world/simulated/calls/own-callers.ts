@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { members } from '../../../../src/raft/membership/configuration.ts';
-import { isServiceExpected } from '../../../checkers/liveness/service-obligations.ts';
+import { isQuorumEnough, isServiceExpected } from '../../../checkers/liveness/service-obligations.ts';
 import type { Scenario } from '../../../scenario/scenario.ts';
 import { findHealthyQuorum } from '../../healthy-quorum.ts';
 import type { Caller } from './caller.ts';
@@ -98,7 +98,8 @@ export class OwnCallers {
    * need not serve.
    */
   #dutyOf(replica: NodeId): string | null {
-    const { replicas } = this.#caller.options;
+    const { replicas, scenario, clients } = this.#caller.options;
+    if (!isQuorumEnough(scenario, clients.history.operations)) return null;
     const { configuration, leaderships } = replicas;
     const leader = replicas.leader();
     if (leader === null || configuration === null) return null;
