@@ -1,6 +1,7 @@
 import { Command, CommanderError } from 'commander';
 import { packageVersion } from '../package.ts';
 import { SandboxUnavailable } from '../world/processes/sandbox-unavailable.ts';
+import { certs } from './certificates/commands.ts';
 import { type ArgumentsOf, addCommand, type CommandDefinition } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
@@ -50,6 +51,7 @@ export async function runProgram(
   add(demo, async () => (await import('./starting/demo.ts')).demoCommand);
   add(playground, async () => (await import('./starting/playground.ts')).playgroundCommand);
   add(init, async () => (await import('./starting/init.ts')).initCommand);
+  add(certs, async () => (await import('./certificates/certs.ts')).certsCommand);
   program.commandsGroup('Fault injection:');
   add(run, async () => (await import('./scenarios/run.ts')).runCommand);
   add(list, async () => (await import('./scenarios/list.ts')).listCommand);

@@ -1,0 +1,197 @@
+import { spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { runProgram } from '../../../../lab/cli/program.ts';
+import { ServedCluster } from '../../../client/served-cluster.ts';
+import { type TestEnvironment, temporaryFolder, testMachine } from '../test-machine.ts';
+
+const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
+
+async function certs(
+  args: readonly string[],
+  machine: TestEnvironment = testMachine(),
+): Promise<{ code: number; out: string; err: string }> {
+  const code = await runProgram(['certs', ...args], machine, () => Promise.reject(new Error('no runner')));
+  expect(machine.listening()).toBe(false);
+  return { code, out: machine.printed.join(''), err: machine.errors.join('') };
+}
+
+function filesIn(directory: string): Record<string, string> {
+  return Object.fromEntries(
+    readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')]),
+  );
+}
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.useRealTimers();
+});
+
+describe('kontiki certs, before it signs anything', () => {
+  it.each([
+    ['../n1', 'found "../n1", expected an id'],
+    ['n1/OU=kontiki-admin', 'expected an id'],
+    ['n1\nbasicConstraints=CA:TRUE', 'expected an id'],
+    ['..', 'expected an id'],
+    ['n1,', 'found "", expected an id'],
+    ['n1,N1', 'N1 is listed twice'],
+    ['CA', 'ca.pem and ca.key have another purpose'],
+    ['admin', 'admin.pem and admin.key have another purpose'],
+  ])('refuses the members %j', async (members, message) => {
+    const folder = temporaryFolder();
+    const result = await certs([join(folder, 'certs'), '--members', members]);
+    expect(result).toEqual({ code: 2, out: '', err: expect.stringContaining(message) });
+    expect(readdirSync(folder)).toEqual([]);
+  });
+
+  it('explains that openssl is missing, and leaves nothing behind', async () => {
+    const folder = temporaryFolder();
+    vi.stubEnv('PATH', folder);
+    const result = await certs([join(folder, 'certs'), '--members', 'n1']);
+    expect(result).toEqual({ code: 3, out: '', err: expect.stringMatching(/openssl .* not found.*Install/) });
+    expect(readdirSync(folder)).toEqual([]);
+  });
+});
+
+describe.runIf(hasOpenssl)('kontiki certs', () => {
+  /** An id that looks like an option, and is not a valid host name. */
+  const ID = '-Node_1.';
+  const members = `--members=${ID}`;
+  let template: Record<string, string> = {};
+  const modes: Record<string, number> = {};
+
+  /** Returns a directory with the files of one earlier run. */
+  async function existing(): Promise<string> {
+    const directory = join(temporaryFolder(), 'my $certs; (1)');
+    if (Object.keys(template).length === 0) {
+      expect(await certs([directory, members, '--days', '30'])).toMatchObject({ code: 0, err: '' });
+      template = filesIn(directory);
+      for (const name of Object.keys(template)) modes[name] = statSync(join(directory, name)).mode & 0o777;
+    } else {
+      mkdirSync(directory);
+      for (const [name, text] of Object.entries(template)) writeFileSync(join(directory, name), text);
+    }
+    return directory;
+  }
+
+  it('writes a certificate and a private key for the authority, each member, a client and an admin', async () => {
+    await existing();
+    const names = [ID, 'admin', 'ca', 'client'];
+    expect(Object.keys(template).sort()).toEqual(names.flatMap((name) => [`${name}.key`, `${name}.pem`]));
+    if (process.platform !== 'win32') {
+      expect(names.map((name) => modes[`${name}.key`])).toEqual(names.map(() => 0o600));
+    }
+    const { subject, validFrom, validTo } = new X509Certificate(template['admin.pem'] ?? '');
+    expect(subject).toBe('OU=kontiki-admin\nCN=admin');
+    expect(Math.round((Date.parse(validTo) - Date.parse(validFrom)) / 86_400_000)).toBe(30);
+  });
+
+  it('issues certificates with which a member serves a client and an admin over TLS', async () => {
+    await existing();
+    const tlsOf = (name: string) => ({
+      ca: template['ca.pem'] ?? '',
+      cert: template[`${name}.pem`] ?? '',
+      key: template[`${name}.key`] ?? '',
+    });
+    const cluster = new ServedCluster();
+    onTestFinished(() => cluster.close());
+    const { node } = await cluster.openAlone(ID, { tls: tlsOf(ID) });
+    await node.waitForLeader();
+    for (const [position, name] of ['client', 'admin'].entries()) {
+      const client = cluster.connect({ tls: tlsOf(name), requestTimeoutMs: 120_000 });
+      expect(await client.propose(1)).toBe(position + 1);
+    }
+    // The extended key usages are serverAuth and clientAuth, because a member also dials other members.
+    expect(new X509Certificate(tlsOf(ID).cert).keyUsage).toEqual(['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2']);
+  });
+
+  it('adds a member and renews a deleted certificate, without changing any existing file', async () => {
+    const directory = await existing();
+    rmSync(join(directory, 'client.pem'));
+    rmSync(join(directory, 'admin.key'));
+    const before = filesIn(directory);
+    const { code, out } = await certs([directory, members, '--members', 'n2', '--json']);
+    expect(code).toBe(0);
+    expect(JSON.parse(out).certificates).toMatchObject([
+      { name: 'ca', action: 'kept' },
+      { name: ID, action: 'kept' },
+      { name: 'n2', action: 'created' },
+      { name: 'client', action: 'renewed' },
+      { name: 'admin', action: 'kept', key: null },
+    ]);
+    const after = filesIn(directory);
+    const added = expect.any(String);
+    expect(after).toEqual({ ...before, 'n2.pem': added, 'n2.key': added, 'client.pem': added });
+    const certificate = (text = ''): X509Certificate => new X509Certificate(text);
+    expect(certificate(after['n2.pem']).verify(certificate(after['ca.pem']).publicKey)).toBe(true);
+    const [renewed, old] = [certificate(after['client.pem']), certificate(template['client.pem'])];
+    expect(renewed.publicKey.equals(old.publicKey)).toBe(true);
+  });
+
+  it('points out an existing certificate that has expired', async () => {
+    const directory = await existing();
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 31 * 86_400_000 });
+    expect((await certs([directory, members])).out).toMatch(/kept .*admin\.pem +admin +EXPIRED on/);
+  });
+
+  type Change = (at: (name: string) => string) => void;
+  const foreignAuthority: Change = (at) => {
+    for (const name of ['ca.pem', 'ca.key']) rmSync(at(name));
+    copyFileSync(new URL('../../../fixtures/tls/ca.pem', import.meta.url), at('ca.pem'));
+  };
+  it.each<[string, Change]>([
+    ['ca.key is missing', (at) => rmSync(at('ca.key'))],
+    ['ca.pem is missing', (at) => rmSync(at('ca.pem'))],
+    ['ca.key is not the key of', (at) => copyFileSync(at('client.key'), at('ca.key'))],
+    ['ca.key: expected a private key', (at) => writeFileSync(at('ca.key'), 'no key')],
+    ['client.pem is not signed by', foreignAuthority],
+    ['n2.pem is not a certificate for member n2', (at) => copyFileSync(at(`${ID}.pem`), at('n2.pem'))],
+    [
+      'client.pem is not a certificate for the client',
+      (at) => copyFileSync(at('admin.pem'), at('client.pem')),
+    ],
+    ['ca.pem has expired', () => vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 3651 * 86_400_000 })],
+  ])('changes nothing and reports that %s', async (message, change) => {
+    const directory = await existing();
+    change((name) => join(directory, name));
+    const before = filesIn(directory);
+    const result = await certs([directory, '--members', 'n2']);
+    expect(result).toEqual({ code: 2, out: '', err: expect.stringContaining(message) });
+    expect(filesIn(directory)).toEqual(before);
+  });
+
+  /** Returns an environment that calls back when the command reads the clock for its progress line. */
+  const whileSigning = (callback: (machine: TestEnvironment) => void): TestEnvironment => {
+    const machine = testMachine();
+    machine.now = () => {
+      callback(machine);
+      return 0;
+    };
+    return machine;
+  };
+
+  it('keeps a file that appears while it signs, and removes its own files', async () => {
+    const directory = await existing();
+    const machine = whileSigning(() => writeFileSync(join(directory, 'n2.pem'), 'precious'));
+    expect((await certs([directory, '--members', 'n2'], machine)).code).toBe(3);
+    expect(filesIn(directory)).toEqual({ ...template, 'n2.pem': 'precious' });
+  });
+
+  it('leaves nothing behind after Ctrl-C', async () => {
+    const directory = join(temporaryFolder(), 'certs');
+    const machine = whileSigning(({ interrupt }) => interrupt());
+    expect((await certs([directory, members], machine)).code).toBe(130);
+    expect(existsSync(directory)).toBe(false);
+  });
+});
