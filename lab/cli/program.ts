@@ -7,7 +7,7 @@ import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { explore } from './exploring/commands.ts';
 import { fuzz, merge, soak, zoo } from './fuzzing/commands.ts';
-import { adopt, inspect, recover, restore, verify } from './offline/commands.ts';
+import { adopt, checkReport, inspect, recover, restore, verify } from './offline/commands.ts';
 import { list, parity, replay, run, schema } from './scenarios/commands.ts';
 import type { Runner } from './scenarios/world.ts';
 import { demo, init, playground } from './starting/commands.ts';
@@ -73,6 +73,7 @@ export async function runProgram(
   program.commandsGroup('Tools for stopped replicas:');
   add(inspect, async () => (await import('./offline/inspect.ts')).inspectCommand);
   add(verify, async () => (await import('./offline/verify.ts')).verifyCommand);
+  add(checkReport, async () => (await import('./offline/check-report.ts')).checkReportCommand);
   add(restore, async () => (await import('./offline/restore.ts')).restoreCommand);
   add(recover, async () => (await import('./offline/recover.ts')).recoverCommand);
   add(adopt, async () => (await import('./offline/adopt.ts')).adoptCommand);

@@ -15,10 +15,10 @@ const newCluster = {
 
 export const inspect = {
   name: 'inspect',
-  description: 'Show the contents of the data directories of stopped replicas.',
-  usage: '<dir...> [--group <name>] [--entries <from..to>]',
+  description: 'Show the contents of backups and of the data directories of stopped replicas.',
+  usage: '<dir-or-backup...> [--group <name>] [--entries <from..to>]',
   parameters: {
-    '<directories...>': 'data directories of stopped replicas; never modified',
+    '<directories...>': 'data directories of stopped replicas, or backup files; never modified',
     '--entries <from..to>': 'print these log entries instead of the summary (both ends inclusive)',
     '--group <name>': 'show only this group; required with --entries if there are several groups',
   },
@@ -27,12 +27,14 @@ For each directory, prints the replica's identity. For each group, prints the
 term and vote, the range of the log, and its blocks and snapshots. Then lists
 any damage (corrupt or missing data) by shard, block and entries. For the
 directory of a RaftHost, also lists quarantined logs and the leftovers of
-removed groups.
+removed groups. For a backup file, prints its cluster, group, position and
+members, and whether it is intact.
 
 --entries prints the entries themselves. A command is decoded with the default
 codec, or else shown as JSON or hex. Long commands are truncated.
 
   kontiki inspect data/n1 data/n2
+  kontiki inspect monday.backup
   kontiki inspect data/n1 --entries 100..120 --group orders
 
 The replicas must be stopped. A LevelDB (backend level) is read from a copy in
@@ -40,18 +42,19 @@ the temporary directory; set TMPDIR (TEMP on Windows) to choose another one.
 
 Exit codes:
   0    inspected, whether damaged or not (\`kontiki verify\` exits 1 on damage)
-  2    a directory cannot be inspected
+  2    a directory or file cannot be inspected
   3    disk error
   130  interrupted`,
 } as const satisfies CommandDefinition;
 
 export const verify = {
   name: 'verify',
-  description: 'Check every byte in the data directories of stopped replicas.',
-  usage: '<dir...> [--json]',
+  description: 'Check every byte in backups and in the data directories of stopped replicas.',
+  usage: '<dir-or-backup...> [--json] [--sign <key>]',
   parameters: {
-    '<directories...>': 'data directories of stopped replicas; never modified',
+    '<directories...>': 'data directories of stopped replicas, or backup files; never modified',
     '--json': 'print the findings as JSON',
+    '--sign <key>': 'print an audit report, signed with the Ed25519 private key in this file; implies --json',
   },
   help: `
 Checks every block, both copies of the term and vote, the other metadata files,
@@ -60,8 +63,14 @@ it, and also reports lost entries that a snapshot covers. Leftovers of a crash,
 such as a torn write, do not count as damage. To repair a damaged replica, keep
 a copy of its directory and start it: the other replicas repair it.
 
+For a backup file, checks its length and all of its checksums.
+
+An audit report adds the time, the version of Kontiki and the SHA-256 digest of
+every file to the findings. \`kontiki check-report\` checks its signature.
+
   kontiki verify data/n1 data/n2
   kontiki verify backup/* --json > verified.json
+  kontiki verify monday.backup --json --sign audit.key > report.json
 
 The replicas must be stopped. A LevelDB (backend level) is read from a copy in
 the temporary directory; set TMPDIR (TEMP on Windows) to choose another one.
@@ -69,9 +78,30 @@ the temporary directory; set TMPDIR (TEMP on Windows) to choose another one.
 Exit codes:
   0    clean
   1    damage found
-  2    a directory cannot be checked, whatever was found in the others
+  2    a directory or file cannot be checked, whatever was found in the others
   3    disk error
   130  interrupted`,
+} as const satisfies CommandDefinition;
+
+export const checkReport = {
+  name: 'check-report',
+  description: 'Check the signature of an audit report that `kontiki verify --sign` wrote.',
+  usage: '<report> --public-key <file> [--json]',
+  parameters: {
+    '<report>': 'the audit report',
+    '--public-key <file>': { help: "the signer's Ed25519 public key, in PEM format", required: true },
+    '--json': 'print the result as JSON',
+  },
+  help: `
+Needs neither the network nor the verified data. Obtain the public key from the
+signer separately: a key that comes with a report proves nothing.
+
+  kontiki check-report report.json --public-key audit.pub
+
+Exit codes:
+  0    the signature is valid, whether or not the report lists damage
+  1    the signature is missing or invalid
+  2    the report or the key cannot be read`,
 } as const satisfies CommandDefinition;
 
 export const restore = {

@@ -1,7 +1,7 @@
 import { InspectionRefused } from '../../../src/storage/errors.ts';
 import { type EntryRange, entriesIn } from '../../../src/storage/offline/found-entries.ts';
 import { liveGroups, recordsIn } from '../../../src/storage/offline/hosted-groups.ts';
-import { type Inspection, inspectDirectory } from '../../../src/storage/offline/inspection.ts';
+import type { Inspection } from '../../../src/storage/offline/inspection.ts';
 import {
   type StoppedDirectory,
   type UnidentifiedDirectory,
@@ -12,12 +12,13 @@ import { type CliEnvironment, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import type { inspect } from './commands.ts';
 import { formatFoundEntry } from './entry-line.ts';
-import { formatInspection } from './inspection-report.ts';
+import { inspectPath, isFile } from './inspect-path.ts';
+import { formatBackup, formatInspection } from './inspection-report.ts';
 import { readOnlyCommand } from './read-only-command.ts';
 
 /**
- * `kontiki inspect`: prints a summary of the data directories of stopped replicas, or entries from their
- * logs.
+ * `kontiki inspect`: prints a summary of backup files and of the data directories of stopped replicas, or
+ * entries from the replicas' logs.
  */
 export async function inspectCommand(
   args: ArgumentsOf<typeof inspect>,
@@ -27,11 +28,19 @@ export async function inspectCommand(
   if (entries === undefined) {
     return readOnlyCommand(directories, env, {
       read: async (directory, options) => {
-        const inspection = await inspectDirectory(directory, { ...options, decode: false });
-        return group === undefined ? inspection : filterByGroup(group, inspection);
+        const inspection = await inspectPath(directory, { ...options, decode: false });
+        if (group === undefined) return inspection;
+        if (!('file' in inspection)) return filterByGroup(group, inspection);
+        const found = inspection.header?.group ?? group;
+        if (found === group) return inspection;
+        throw new InspectionRefused(
+          'not-a-storage',
+          `${directory} is a backup of group ${found}, not ${group}`,
+        );
       },
       onResult: (read) => {
-        if (read.refused === null) env.print(formatInspection(read.value));
+        if (read.refused !== null) return;
+        env.print('file' in read.value ? formatBackup(read.value) : formatInspection(read.value));
       },
       onFinished: () => exitCode.ok,
     });
@@ -39,8 +48,13 @@ export async function inspectCommand(
   const range = parseRange(entries);
   if (typeof range === 'string') return refuse(env, 'inspect', [range], 'read');
   return readOnlyCommand(directories, env, {
-    read: (directory, options) =>
-      withStoppedDirectory(directory, options, (found) => printEntries(found, { range, group, env })),
+    read: async (directory, options) => {
+      if (isFile(directory)) {
+        const why = '--entries needs a data directory: a backup holds a snapshot, and no log entries';
+        throw new InspectionRefused('not-a-storage', `${directory} is a file. ${why}.`);
+      }
+      await withStoppedDirectory(directory, options, (found) => printEntries(found, { range, group, env }));
+    },
     onFinished: () => exitCode.ok,
   });
 }

@@ -1,10 +1,14 @@
 import type { HardState } from '../../../src/raft/effect.ts';
+import { members } from '../../../src/raft/membership/configuration.ts';
+import type { BackupHeader } from '../../../src/storage/backup-format.ts';
 import { REGISTRY } from '../../../src/storage/log-records.ts';
+import type { BackupInspection } from '../../../src/storage/offline/backup-inspection.ts';
 import type { BlockSummary } from '../../../src/storage/offline/block-summary.ts';
 import type { Finding } from '../../../src/storage/offline/finding.ts';
 import type { GroupInspection, Inspection } from '../../../src/storage/offline/inspection.ts';
 import type { SnapshotSummary } from '../../../src/storage/offline/snapshot-summary.ts';
 import { formatCount, formatCounted } from '../../report/quantities.ts';
+import { printable } from '../cluster/output.ts';
 
 /**
  * The number of most recent terms that `kontiki inspect` lists for a log. For earlier terms it prints only
@@ -21,12 +25,51 @@ export function formatInspection(inspection: Inspection): string {
     ...groups.flatMap(formatLogOf),
     ...findings.map(formatFinding),
   ];
-  return `${directory}\n${lines.map((line) => `  ${line}\n`).join('')}`;
+  return formatSection(directory, lines);
+}
+
+/** Formats the contents of a backup file and any damage in it, for `kontiki inspect`. */
+export function formatBackup({ file, bytes, sha256, header, versions, findings }: BackupInspection): string {
+  const damage = findings[0]?.what ?? null;
+  const contents =
+    header === null
+      ? []
+      : [
+          formatSnapshot({ ...header, file, damage, ...(versions && { versions }) }),
+          ...members(header.configuration).map(({ id, address }) => `member ${id} at ${address}`),
+        ];
+  return formatSection(file, [
+    formatOrigin(header),
+    ...contents,
+    `${formatCounted(bytes, 'byte')}, SHA-256 ${sha256}`,
+    ...findings.map(formatFinding),
+  ]);
+}
+
+/** Formats the result of a full check of a backup file, for `kontiki verify`. */
+export function formatBackupVerification({ file, bytes, header, findings }: BackupInspection): string {
+  const at = header === null ? '' : `, up to entry ${header.index}`;
+  const checked = `${formatOrigin(header)}${at}, ${formatCounted(bytes, 'byte')}`;
+  return formatSection(`${file}: ${formatVerdict(findings)} (${checked})`, findings.map(formatFinding));
+}
+
+function formatOrigin(header: BackupHeader | null): string {
+  if (header === null) return 'backup of an unknown cluster';
+  return `backup of group ${header.group} of cluster ${header.clusterId}`;
+}
+
+/** The lines are escaped, because they quote stored text such as addresses and file names. */
+function formatSection(heading: string, lines: readonly string[]): string {
+  return `${printable(heading)}\n${lines.map((line) => `  ${printable(line)}\n`).join('')}`;
+}
+
+function formatVerdict(findings: readonly Finding[]): string {
+  const damage = findings.filter(({ kind }) => kind === 'damage').length;
+  return damage === 0 ? 'clean' : `DAMAGED, ${formatCounted(damage, 'finding')}`;
 }
 
 /** Formats the result of a full check of a data directory, for `kontiki verify`. */
 export function formatVerification({ directory, groups, findings }: Inspection): string {
-  const damage = findings.filter(({ kind }) => kind === 'damage').length;
   const blocks = groups.reduce((total, group) => total + group.blocks.count, 0);
   const snapshots = groups.flatMap((group) => group.snapshots).filter((one) => one.damage === null);
   const checked = [
@@ -34,8 +77,7 @@ export function formatVerification({ directory, groups, findings }: Inspection):
     formatCounted(blocks, 'intact block'),
     formatCounted(snapshots.length, 'intact snapshot'),
   ].join(', ');
-  const verdict = damage === 0 ? 'clean' : `DAMAGED, ${formatCounted(damage, 'finding')}`;
-  return `${directory}: ${verdict} (${checked})\n${findings.map((finding) => `  ${formatFinding(finding)}\n`).join('')}`;
+  return formatSection(`${directory}: ${formatVerdict(findings)} (${checked})`, findings.map(formatFinding));
 }
 
 function formatIdentity({ identity, groups }: Inspection): string {

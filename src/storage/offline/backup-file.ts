@@ -13,6 +13,7 @@ import {
 import { RecoveryRefused } from '../errors.ts';
 
 const READ_BYTES = 1024 * 1024;
+export const CHECKSUM_MISMATCH = 'its checksum does not match';
 
 /** A backup file whose checksums have all been verified. */
 export interface VerifiedBackup {
@@ -34,7 +35,9 @@ export async function withBackup<T>(
 ): Promise<T> {
   const file = await openBackup(disk, path);
   try {
-    const { header, contentAt } = await readHead(file, path);
+    const head = await readHead(file, path);
+    if (head.header === null) throw damaged(path, head.damage);
+    const { header, contentAt } = head;
     const end = contentAt + header.size;
     await verify(file, path, end, signal);
     return await use({ header, content: () => bytesOf(file, { from: contentAt, to: end, signal }) });
@@ -43,7 +46,8 @@ export async function withBackup<T>(
   }
 }
 
-async function openBackup(disk: Disk, path: string): Promise<DiskFile> {
+/** @throws RecoveryRefused: `unreadable`. */
+export async function openBackup(disk: Disk, path: string): Promise<DiskFile> {
   try {
     return await disk.open(path, { readOnly: true });
   } catch (cause) {
@@ -52,10 +56,14 @@ async function openBackup(disk: Disk, path: string): Promise<DiskFile> {
   }
 }
 
-async function readHead(
+/** @throws RecoveryRefused: `unreadable`, `not-a-backup` or `other-version`. */
+export async function readHead(
   file: DiskFile,
   path: string,
-): Promise<{ readonly header: BackupHeader; readonly contentAt: number }> {
+): Promise<
+  | { readonly header: BackupHeader; readonly contentAt: number }
+  | { readonly header: null; readonly damage: string }
+> {
   const prefix = await readBuffer(file, path, 0, BACKUP_PREFIX_BYTES);
   const found = decodeBackupPrefix(prefix);
   if (found.kind === 'not-a-backup') {
@@ -72,25 +80,28 @@ async function readHead(
       `${path} has backup format ${head.version}, which this version cannot read. Use the version that created it.`,
     );
   }
-  if (head.kind === 'damaged') throw damaged(path, head.why);
+  if (head.kind === 'damaged') return { header: null, damage: head.why };
   return { header: head.header, contentAt: BACKUP_PREFIX_BYTES + text.length };
 }
 
 async function verify(file: DiskFile, path: string, end: number, signal?: AbortSignal): Promise<void> {
-  const size = await file.size();
-  if (size < end + BACKUP_TRAILER_BYTES) {
-    throw damaged(path, `it is truncated, with ${size} of ${end + BACKUP_TRAILER_BYTES} bytes`);
-  }
-  if (size > end + BACKUP_TRAILER_BYTES) {
-    throw damaged(path, `it has extra data after its end at byte ${end + BACKUP_TRAILER_BYTES}`);
-  }
+  const wrongLength = lengthProblem(await file.size(), end);
+  if (wrongLength !== null) throw damaged(path, wrongLength);
   const digest = sha256();
   for await (const bytes of bytesOf(file, { from: 0, to: end, signal })) digest.update(bytes);
   const trailer = await readBuffer(file, path, end, BACKUP_TRAILER_BYTES);
-  if (!encodeBackupTrailer(digest).equals(trailer)) throw damaged(path, 'its checksum does not match');
+  if (!encodeBackupTrailer(digest).equals(trailer)) throw damaged(path, CHECKSUM_MISMATCH);
 }
 
-async function* bytesOf(
+/** Returns why a backup whose content ends at the offset `end` cannot have this size, or null if it can. */
+export function lengthProblem(size: number, end: number): string | null {
+  const expected = end + BACKUP_TRAILER_BYTES;
+  if (size < expected) return `it is truncated, with ${size} of ${expected} bytes`;
+  return size > expected ? `it has extra data after its end at byte ${expected}` : null;
+}
+
+/** Streams a range of a file, from `from` (inclusive) to `to` (exclusive). */
+export async function* bytesOf(
   file: DiskFile,
   range: { readonly from: number; readonly to: number; readonly signal: AbortSignal | undefined },
 ): AsyncGenerator<Uint8Array> {

@@ -56,7 +56,8 @@ interface Tree {
   readonly files: string[];
 }
 
-async function treeOf(disk: Disk, folder: string, exclude?: RegExp): Promise<Tree> {
+/** Lists a folder recursively. `exclude` matches the top-level names to skip. */
+export async function treeOf(disk: Disk, folder: string, exclude?: RegExp): Promise<Tree> {
   const tree: Tree = { folders: [], files: [] };
   for (const name of await disk.list(folder)) {
     if (exclude?.test(name) === true) continue;

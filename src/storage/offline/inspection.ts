@@ -9,6 +9,7 @@ import { describeLostSnapshot, describeVerdict } from '../disk/recovery/describe
 import type { Verdict } from '../disk/recovery/recover.ts';
 import type { LogRecord } from '../log-records.ts';
 import { type BlockSummary, brokenBlocks, summarizeBlocks, undecodableBlocks } from './block-summary.ts';
+import { digestFiles, type FileDigest } from './file-digests.ts';
 import type { Finding } from './finding.ts';
 import { recordsIn } from './hosted-groups.ts';
 import { findingsInSlots } from './slot-findings.ts';
@@ -17,6 +18,7 @@ import {
   type ClassifiedGroup,
   type ReadingOptions,
   type StoppedDirectory,
+  type UnidentifiedDirectory,
   withStoppedDirectory,
 } from './stopped-directory.ts';
 
@@ -30,6 +32,15 @@ export interface Inspection {
   readonly identity: IdentityRecord | null;
   readonly groups: readonly GroupInspection[];
   readonly findings: readonly Finding[];
+  /** Present only with the option `digests`. */
+  readonly files?: readonly FileDigest[];
+}
+
+export interface InspectionOptions extends ReadingOptions {
+  /** Whether to decode the entries of every block. */
+  readonly decode: boolean;
+  /** Whether to compute the digest of every file, under the same lock as the inspection. */
+  readonly digests?: boolean;
 }
 
 export interface GroupInspection {
@@ -57,52 +68,57 @@ export interface GroupInspection {
 }
 
 /**
- * Inspects a stopped replica's directory. With `decode`, it also decodes the entries of every block.
+ * Inspects a stopped replica's directory.
  *
  * @throws InspectionRefused, the signal's abort reason, or a disk error.
  */
 export function inspectDirectory(
   directory: string,
-  { decode, ...options }: ReadingOptions & { readonly decode: boolean },
+  { decode, digests = false, ...options }: InspectionOptions,
 ): Promise<Inspection> {
   return withStoppedDirectory(directory, options, async (found) => {
-    if (found.identity === null) {
-      const findings = [{ kind: 'damage', file: 'identity', what: found.damage } as const];
-      return { directory, identity: null, groups: [], findings };
-    }
-    if (found.identity.boot === 0) {
-      const { putAside } = found.identity;
-      const what =
-        putAside?.isMoved === false
-          ? `the old data is being quarantined in ${putAside.folder}; opening the storage will finish that`
-          : 'the storage is being wiped and its content is obsolete; opening it will finish the wipe';
-      return { directory, identity: found.identity, groups: [], findings: [{ kind: 'note', what }] };
-    }
-    const findings = [...(await findingsInSlots(found)), ...findingsInShards(found)];
-    const groups: GroupInspection[] = [];
-    const records = await recordsIn(found);
-    for (const group of found.groups) {
-      const record = records.of(group);
-      const classified = await found.classify(group);
-      const { snapshots, latest, findings: inSnapshots } = await summarizeSnapshots(found, group);
-      const opening = await classifyLog({
-        ...classified,
-        liveOf: (numbers) => classified.shard.found.liveOf(group, numbers),
-        snapshot: latest,
-        latest: async () => latest,
-        damagedAhead: () => damagedAhead(snapshots, latest),
-      });
-      groups.push({ ...inspectGroup(classified, opening, snapshots), record });
-      const inGroup = [
-        ...findingsInOpening(classified, opening),
-        ...brokenBlocks(classified),
-        ...inSnapshots,
-      ];
-      if (decode) inGroup.push(...(await undecodableBlocks(found, classified)));
-      findings.push(...(record === null || record.use === 'live' ? inGroup : inGroup.map(asNote)));
-    }
-    return { directory, identity: found.identity, groups, findings };
+    const inspection = await inspectLocked(found, decode);
+    return digests ? { ...inspection, files: await digestFiles(directory, options) } : inspection;
   });
+}
+
+async function inspectLocked(
+  found: StoppedDirectory | UnidentifiedDirectory,
+  decode: boolean,
+): Promise<Inspection> {
+  const { directory } = found;
+  if (found.identity === null) {
+    const findings = [{ kind: 'damage', file: 'identity', what: found.damage } as const];
+    return { directory, identity: null, groups: [], findings };
+  }
+  if (found.identity.boot === 0) {
+    const { putAside } = found.identity;
+    const what =
+      putAside?.isMoved === false
+        ? `the old data is being quarantined in ${putAside.folder}; opening the storage will finish that`
+        : 'the storage is being wiped and its content is obsolete; opening it will finish the wipe';
+    return { directory, identity: found.identity, groups: [], findings: [{ kind: 'note', what }] };
+  }
+  const findings = [...(await findingsInSlots(found)), ...findingsInShards(found)];
+  const groups: GroupInspection[] = [];
+  const records = await recordsIn(found);
+  for (const group of found.groups) {
+    const record = records.of(group);
+    const classified = await found.classify(group);
+    const { snapshots, latest, findings: inSnapshots } = await summarizeSnapshots(found, group);
+    const opening = await classifyLog({
+      ...classified,
+      liveOf: (numbers) => classified.shard.found.liveOf(group, numbers),
+      snapshot: latest,
+      latest: async () => latest,
+      damagedAhead: () => damagedAhead(snapshots, latest),
+    });
+    groups.push({ ...inspectGroup(classified, opening, snapshots), record });
+    const inGroup = [...findingsInOpening(classified, opening), ...brokenBlocks(classified), ...inSnapshots];
+    if (decode) inGroup.push(...(await undecodableBlocks(found, classified)));
+    findings.push(...(record === null || record.use === 'live' ? inGroup : inGroup.map(asNote)));
+  }
+  return { directory, identity: found.identity, groups, findings };
 }
 
 /**
