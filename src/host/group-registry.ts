@@ -125,6 +125,18 @@ export class GroupRegistry {
     return this.#records.quarantinedOf(group);
   }
 
+  /** The names of the groups that have a live log, or may have one that a standalone node left. */
+  get groups(): GroupId[] {
+    const live = this.#records.all.filter(({ use }) => use === 'live').map(({ group }) => group);
+    const unregistered = [...(this.#unregistered ?? [])].filter((name) => !this.isTaken(name));
+    return [...live, ...unregistered.filter((name) => name !== REGISTRY)];
+  }
+
+  /** Whether the log that is named after the group has been taken out of use. Its record is kept for ever. */
+  wasRetired(group: GroupId): boolean {
+    return (this.#records.of(group)?.use ?? 'live') !== 'live';
+  }
+
   /** Whether any log of this storage has ever been taken out of use. */
   get hasRetired(): boolean {
     return this.#records.hasRetired;

@@ -1,9 +1,12 @@
 import type { Logger } from 'pino';
 import { InvalidOptions } from '../common/errors.ts';
+import { isId, validateMembers } from '../common/option-checks.ts';
 import { type RaftNodeOptions, validateServerOptions } from '../node/options.ts';
+import type { RaftNode } from '../node/raft-node.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
+import type { BootstrapMember } from '../raft/message.ts';
 import { formatValue, isOptions, unknownOptions } from '../raft/option-validation.ts';
 import type { Storage } from '../storage/contract.ts';
 import { REGISTRY } from '../storage/log-records.ts';
@@ -15,6 +18,26 @@ export interface RaftHostOptions {
   readonly id: NodeId;
   readonly storage: Storage;
   readonly transport: Transport;
+  /**
+   * Returns the options for a group, with a fresh state machine, or null if this host does not run that group.
+   * With this factory, the host reopens its stored groups when it starts, and opens the groups that an operator
+   * places on it. The host supplies `bootstrap` and `join` itself, and ignores those that the factory returns.
+   */
+  readonly groups?: ((name: GroupId) => AnyGroupOptions | null | Promise<AnyGroupOptions | null>) | undefined;
+  /**
+   * The groups to create, each with its bootstrap list. Needs `groups`. Pass the same value to every host and at
+   * every start: a host skips the groups that do not list it, and those that it has removed.
+   */
+  readonly initialGroups?:
+    | readonly { readonly name: GroupId; readonly members: readonly BootstrapMember[] }[]
+    | undefined;
+  /** Called with each node that the host opens with `groups`. If it throws, the node is closed again. */
+  readonly onGroupOpened?: ((node: RaftNode<Any, Any, Any, Any>) => void) | undefined;
+  /**
+   * Called after a group's data has been deleted from this host, so that the program can delete the files of a
+   * persistent state machine. The group cannot be opened again until the returned promise has settled.
+   */
+  readonly onGroupRemoved?: ((name: GroupId) => unknown) | undefined;
   /** A pino logger. Each group gets a child logger. By default nothing is logged. */
   readonly logger?: Logger | undefined;
   /** The platform's clock and source of randomness. The default is the real machine's. */
@@ -29,6 +52,12 @@ export type GroupOptions<Command, Result, Query, Answer> = Omit<
   keyof RaftHostOptions | 'group'
 >;
 
+/** The options of a group, whatever its command and query types. */
+export type AnyGroupOptions = GroupOptions<Any, Any, Any, Any>;
+
+// biome-ignore lint/suspicious/noExplicitAny: each group has its own types, which are both consumed and produced.
+type Any = any;
+
 /**
  * The names of all host options, used to detect unknown ones. The `Record` type makes it a compile error to
  * leave an option out.
@@ -37,6 +66,10 @@ const KNOWN: Readonly<Record<keyof RaftHostOptions, true>> = {
   id: true,
   storage: true,
   transport: true,
+  groups: true,
+  initialGroups: true,
+  onGroupOpened: true,
+  onGroupRemoved: true,
   logger: true,
   platform: true,
   doors: true,
@@ -53,8 +86,32 @@ export function assertValidHostOptions(options: RaftHostOptions): void {
     throw new InvalidOptions([`expected an object of options, found ${formatValue(options)}`]);
   }
   const problems = unknownOptions(options, Object.keys(KNOWN));
-  problems.push(...validateServerOptions(options));
+  problems.push(...validateServerOptions(options), ...validateInitialGroups(options));
+  for (const name of ['groups', 'onGroupOpened', 'onGroupRemoved'] as const) {
+    if (options[name] !== undefined && typeof options[name] !== 'function')
+      problems.push(`${name}: expected a function, found ${formatValue(options[name])}`);
+  }
   if (problems.length > 0) throw new InvalidOptions(problems);
+}
+
+function validateInitialGroups({ initialGroups, groups }: RaftHostOptions): string[] {
+  if (initialGroups === undefined) return [];
+  if (groups === undefined) return ['initialGroups: needs the `groups` option, which supplies their options'];
+  if (!Array.isArray(initialGroups))
+    return [`initialGroups: expected a list of { name, members }, found ${formatValue(initialGroups)}`];
+  const names = new Set<unknown>();
+  return initialGroups.flatMap((group: unknown, position) => {
+    const at = `initialGroups[${position}]`;
+    if (!isOptions(group) || !Array.isArray(group.members) || group.members.length === 0)
+      return [`${at}: expected { name, members } with at least one member, found ${formatValue(group)}`];
+    const { name, members } = group;
+    const { problems } = validateMembers(`${at}.members`, members);
+    if (!isId(name) || name === REGISTRY)
+      problems.push(`${at}.name: ${formatValue(name)} is not a valid name`);
+    else if (names.has(name)) problems.push(`${at}.name: ${formatValue(name)} is listed twice`);
+    names.add(name);
+    return problems;
+  });
 }
 
 /**

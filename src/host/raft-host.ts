@@ -9,6 +9,7 @@ import { RaftNode } from '../node/raft-node.ts';
 import { unsettledAfter } from '../node/unsettled.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { nodeRandom } from '../platform/node-random.ts';
+import { asError } from '../platform/thrown-value.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import { platformKey } from '../raft/option-validation.ts';
 import type { TransportEvent } from '../transport/contract.ts';
@@ -19,6 +20,7 @@ import {
   type GroupOptions,
   type RaftHostOptions,
 } from './host-options.ts';
+import { PlacedGroups } from './placed-groups.ts';
 import { SharedEndpoint } from './shared-endpoint.ts';
 import { SharedStorage } from './shared-storage.ts';
 import { sharedTurns } from './shared-turns.ts';
@@ -57,6 +59,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   readonly #reporter: EventReporter;
   readonly #endpoint: SharedEndpoint;
   readonly #storage: SharedStorage;
+  readonly #placed: PlacedGroups;
   /** The nodes that have not finished shutting down. */
   readonly #nodes = new Map<GroupId, HostedNode>();
   /** The nodes that have not begun to shut down. */
@@ -69,9 +72,10 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   #closing: Promise<void> | null = null;
 
   /**
-   * Opens the storage and starts listening. No group is open yet.
+   * Opens the storage and starts listening. With the `groups` option, it also opens the groups that are placed
+   * on this host, without waiting for their leaders.
    *
-   * @throws InvalidOptions listing every problem in the options.
+   * @throws InvalidOptions listing every problem in the options, or in those that `groups` returns.
    * @throws StorageRefused if the storage cannot be opened in its current state.
    * @throws TransportFailed if the transport cannot listen.
    */
@@ -83,6 +87,12 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       await host.#endpoint.open(identity, (event) => host.#reporter.report('transport', event));
     } catch (error) {
       await host.#storage.close().catch(() => {});
+      throw error;
+    }
+    try {
+      await host.#placed.openAll();
+    } catch (error) {
+      await host.close();
       throw error;
     }
     return host;
@@ -106,6 +116,21 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     this.#storage = new SharedStorage(options.storage, options.id, clock, (identity) =>
       this.#endpoint.setIdentity(identity),
     );
+    this.#placed = new PlacedGroups(options, {
+      nodes: this.#running,
+      storage: () => this.#storage.open(),
+      open: (group, optionsOf) =>
+        this.#exclusively(this.#opening, group, async () => {
+          // The factory may open files that the group's previous state machine still holds.
+          await this.#waitUntilClosed(group);
+          const groupOptions = await optionsOf();
+          if (groupOptions === null) return null;
+          assertValidGroup(group, groupOptions);
+          return (await this.#openUnlessClosing(group, groupOptions)) as unknown as HostedNode;
+        }),
+      remove: (group) => this.remove(group),
+      reportFailure: (group, error) => this.#reportFailure(group, error),
+    });
   }
 
   /**
@@ -132,15 +157,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   ): Promise<RaftNode<Command, Result, Query, Answer>> {
     assertValidGroup(group, options);
     return this.#exclusively(this.#opening, group, async () => {
-      if (this.#running.has(group)) {
-        throw new InvalidOptions([`group: ${group} is already open; close its node first`]);
-      }
-      // The node that served this group before may still be closing, so wait for it to finish.
-      await this.#nodes.get(group)?.close();
-      const node = await this.#openNode(group, options);
-      if (this.#closing === null) return node;
-      await node.close();
-      throw new Closed();
+      await this.#waitUntilClosed(group);
+      return this.#openUnlessClosing(group, options);
     });
   }
 
@@ -155,7 +173,9 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     assertValidGroup(group);
     await this.#exclusively(this.#removing, group, async () => {
       await this.#nodes.get(group)?.close();
+      if (this.#placed.isInitial(group)) await this.#storage.rememberRemoval(group);
       await this.#storage.remove(group);
+      await this.#options.onGroupRemoved?.(group);
     });
   }
 
@@ -171,6 +191,33 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** Waits for the node that served this group before, which may still be closing. */
+  #waitUntilClosed(group: GroupId): Promise<void> | undefined {
+    if (this.#running.has(group))
+      throw new InvalidOptions([`group: ${group} is already open; close its node first`]);
+    return this.#nodes.get(group)?.close();
+  }
+
+  async #openUnlessClosing<Command, Result, Query, Answer>(
+    group: GroupId,
+    options: GroupOptions<Command, Result, Query, Answer>,
+  ): Promise<RaftNode<Command, Result, Query, Answer>> {
+    const node = await this.#openNode(group, options);
+    if (this.#closing === null) return node;
+    await node.close();
+    throw new Closed();
+  }
+
+  /** Reports a group that could not be opened like a replica that has stopped, since no caller gets the error. */
+  #reportFailure(group: GroupId, error: unknown): void {
+    new EventReporter(new EventEmitter(), {
+      subject: `replica ${this.id} of group ${group}`,
+      logger: this.#options.logger?.child({ replica: this.id, group }) as Logger | undefined,
+      hasCustomPlatform: this.#hasCustomPlatform,
+      sharesTransport: true,
+    }).report('stopped', { error: asError(error), leftBehind: [] });
   }
 
   async #openNode<Command, Result, Query, Answer>(

@@ -1,3 +1,4 @@
+import type { CopyStatus } from '../common/placement.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { StorageIdentity, StorageInstance } from '../storage/contract.ts';
 import type { StorageFailed } from '../storage/errors.ts';
@@ -53,6 +54,20 @@ export class SharedInstance {
     const record = this.registry.find(DEFAULT_GROUP);
     if (record === null || record.clusterId === null || record.incarnation !== null) return;
     if (this.storage.identity.clusterId === null) await this.storage.adoptCluster(record.clusterId);
+  }
+
+  /** Returns the identity of every group's stored replica. */
+  copies(): Omit<CopyStatus, 'replica'>[] {
+    return this.registry.groups.flatMap((group) => this.copyOf(group) ?? []);
+  }
+
+  copyOf(group: GroupId): Omit<CopyStatus, 'replica'> | null {
+    const { incarnation, clusterId } = this.storage.identity;
+    const record = this.registry.find(group);
+    if (record !== null)
+      return { group, incarnation: record.incarnation ?? incarnation, clusterId: record.clusterId };
+    const isStandaloneLog = clusterId !== null && this.registry.mayBeUnregistered(group);
+    return isStandaloneLog ? { group, incarnation, clusterId } : null;
   }
 
   fail(failure: StorageFailed): void {

@@ -91,6 +91,17 @@ export class SharedStorage {
     );
   }
 
+  /**
+   * Makes `registry.wasRetired(group)` true before the group is removed. That is needed only if its log has a
+   * generated name, because the record of such a log is dropped.
+   */
+  async rememberRemoval(group: GroupId): Promise<void> {
+    const instance = await this.open();
+    const { registry } = instance;
+    if (registry.find(group) === null || registry.isTaken(group)) return;
+    await instance.retire([{ group, log: group, use: 'cleared', incarnation: null, clusterId: null }]);
+  }
+
   /** Deletes the log that was created for a group whose node then failed to open, unless it is in use. */
   async discard(group: GroupId): Promise<void> {
     const instance = await this.open();

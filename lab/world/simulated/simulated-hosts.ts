@@ -1,0 +1,156 @@
+import { RaftHost, type RaftHostOptions } from '../../../src/index.ts';
+import { fileStorage, type StoragePlatform } from '../../../src/storage/index.ts';
+import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
+import { SimulatedDatabases } from './database/databases.ts';
+import { SimulatedDevice } from './disk/device.ts';
+import { SimulatedDisk } from './disk/disk.ts';
+import { SimulatedClock } from './engine/clock.ts';
+import { SimulatedProcess } from './engine/process.ts';
+import { Simulation } from './engine/simulation.ts';
+import { simulatedWork } from './engine/work.ts';
+import { rangeUs } from './machine.ts';
+import { SimulatedNetwork } from './network/network.ts';
+import { simulatedTransport } from './network/transport.ts';
+
+/** One minute of simulated time. */
+const TIMEOUT_US = 60_000_000;
+
+/** Runs hosts in virtual time, one per simulated machine, with the production storage on simulated disks. */
+export class SimulatedHosts {
+  readonly simulation: Simulation;
+  readonly network: SimulatedNetwork;
+  readonly #machines = new Map<string, Machine>();
+
+  constructor(seed = 1) {
+    this.simulation = new Simulation({ seed });
+    this.network = new SimulatedNetwork({
+      simulation: this.simulation,
+      random: this.simulation.random.stream('network'),
+      codec: { encode: encodeEnvelope, decode: decodeEnvelope },
+      quality: { latency: { fromUs: 200, toUs: 600 }, lossPerMille: 0, duplicatePerMille: 0 },
+    });
+  }
+
+  get nowMs(): number {
+    return this.simulation.nowUs / 1000;
+  }
+
+  machine(id: string): Machine {
+    const machine = this.#machines.get(id) ?? new Machine(this, id);
+    this.#machines.set(id, machine);
+    return machine;
+  }
+
+  /** Opens a host in a new process on a machine. */
+  host(id: string, options: Partial<RaftHostOptions> = {}): Promise<RaftHost> {
+    return this.settle(this.machine(id).open(options));
+  }
+
+  /** Runs the simulation until the promise has settled. */
+  async settle<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false;
+    const onSettled = (): void => {
+      isSettled = true;
+    };
+    promise.then(onSettled, onSettled);
+    const atUs = this.simulation.nowUs + TIMEOUT_US;
+    if ((await this.simulation.run({ atUs, when: () => isSettled })) !== 'condition')
+      throw new Error('the promise did not settle within a minute of simulated time');
+    return promise;
+  }
+
+  /**
+   * Runs the simulation until the condition holds. It polls only every 10 ms, because querying a node is
+   * itself an event.
+   *
+   * @throws Error if the condition does not hold in time.
+   */
+  async until(isTrue: () => boolean): Promise<void> {
+    const untilUs = this.simulation.nowUs + TIMEOUT_US;
+    while (!isTrue()) {
+      if (this.simulation.nowUs >= untilUs)
+        throw new Error('the condition did not hold within a minute of simulated time');
+      await this.advance(10);
+    }
+  }
+
+  async advance(ms: number): Promise<void> {
+    await this.simulation.run({ atUs: this.simulation.nowUs + ms * 1000 });
+  }
+}
+
+class Machine {
+  readonly #world: SimulatedHosts;
+  readonly #id: string;
+  readonly clock: SimulatedClock;
+  readonly device: SimulatedDevice;
+  readonly disk: SimulatedDisk;
+  readonly #databases: SimulatedDatabases;
+  /** The scrub interval that the storage gets from the next start on. */
+  scrubIntervalMs = 3_600_000;
+  #process: SimulatedProcess | null = null;
+  #starts = 0;
+
+  constructor(world: SimulatedHosts, id: string) {
+    const { simulation } = world;
+    this.#world = world;
+    this.#id = id;
+    this.clock = new SimulatedClock({ simulation, name: id });
+    const latency = rangeUs({ fromMs: 0.1, toMs: 0.3 });
+    this.device = new SimulatedDevice({
+      simulation,
+      name: id,
+      random: simulation.random.stream(`disk of ${id}`),
+      latency: { read: latency, write: latency, sync: latency },
+    });
+    this.disk = new SimulatedDisk(this.device);
+    this.#databases = new SimulatedDatabases(this.device, this.disk);
+  }
+
+  /** @param Host - The class to open, which may come from a build with a planted bug. */
+  open(options: Partial<RaftHostOptions>, Host: typeof RaftHost = RaftHost): Promise<RaftHost> {
+    const process = this.#start();
+    const platform = this.#platformOf(process);
+    const { clock } = platform;
+    return Host.open({
+      id: this.#id,
+      platform: { clock, random: this.#world.simulation.random.stream(process.name) },
+      storage: fileStorage({ directory: '/data', scrubIntervalMs: this.scrubIntervalMs, platform }),
+      transport: simulatedTransport(this.#world.network, process, this.#id),
+      ...options,
+    });
+  }
+
+  /** Returns the platform interfaces for an operator's tool, which runs as a separate process. */
+  platform(): StoragePlatform {
+    return this.#platformOf(this.#start());
+  }
+
+  #start(): SimulatedProcess {
+    this.#starts += 1;
+    this.#process = new SimulatedProcess(this.#world.simulation, `${this.#id}#${this.#starts}`);
+    return this.#process;
+  }
+
+  #platformOf(process: SimulatedProcess): StoragePlatform {
+    const random = this.#world.simulation.random.stream(process.name);
+    return {
+      clock: this.clock.forProcess(process),
+      random: random.stream('storage'),
+      disk: this.disk.forProcess(process),
+      work: simulatedWork(process, random.stream('work')),
+      openDatabase: this.#databases.forProcess(process),
+    };
+  }
+
+  /** Kills the process like SIGKILL, or simulates a power loss if `power` is set. */
+  kill({ power = false } = {}): void {
+    this.#process?.kill();
+    this.disk.crash({ power });
+    this.#databases.crash({ power });
+  }
+
+  pause(): () => void {
+    return this.#process?.holdPaused() ?? (() => {});
+  }
+}

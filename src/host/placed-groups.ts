@@ -1,0 +1,177 @@
+import { InvalidOptions } from '../common/errors.ts';
+import { type CopyDeletion, type CopyStatus, indexOfConfiguration } from '../common/placement.ts';
+import type { RaftNode } from '../node/raft-node.ts';
+import type { GroupId, NodeId } from '../raft/identity.ts';
+import { type Member, membersWithId } from '../raft/membership/configuration.ts';
+import type { BootstrapMember } from '../raft/message.ts';
+import type { AnyGroupOptions, RaftHostOptions } from './host-options.ts';
+import type { SharedInstance } from './shared-instance.ts';
+
+type Node = RaftNode<never, unknown, never, unknown>;
+type Startup = Pick<AnyGroupOptions, 'bootstrap' | 'join'>;
+
+/** The parts of a `RaftHost` that `PlacedGroups` uses. */
+export interface PlacementHost {
+  readonly nodes: ReadonlyMap<GroupId, Node>;
+  storage(): Promise<SharedInstance>;
+  /** Opens a group while no other call can open or remove it. Resolves with null if `options` does. */
+  open(group: GroupId, options: () => Promise<AnyGroupOptions | null>): Promise<Node | null>;
+  remove(group: GroupId): Promise<void>;
+  /** Reports a group that could not be opened at the start. */
+  reportFailure(group: GroupId, error: unknown): void;
+}
+
+/** Opens and deletes the groups that are placed on a host, with the options from the host's `groups` factory. */
+export class PlacedGroups {
+  readonly #options: RaftHostOptions;
+  readonly #host: PlacementHost;
+  readonly #initial: ReadonlyMap<GroupId, readonly BootstrapMember[]>;
+  /** The details that the factory gave each replica, for its entry in the configuration. */
+  readonly #details = new WeakMap<Node, Pick<AnyGroupOptions, 'address' | 'metadata'>>();
+
+  constructor(options: RaftHostOptions, host: PlacementHost) {
+    this.#options = options;
+    this.#host = host;
+    const own = (options.initialGroups ?? []).filter(({ members }) =>
+      members.some(({ id }) => id === options.id),
+    );
+    this.#initial = new Map(own.map(({ name, members }) => [name, members]));
+  }
+
+  /** Whether this host is one of the group's initial members. */
+  isInitial(group: GroupId): boolean {
+    return this.#initial.has(group);
+  }
+
+  /**
+   * Opens the stored groups, and the initial groups that this host has never removed. Only the latter get a
+   * bootstrap list. Otherwise a group that has moved away from all of its initial members would be created again
+   * when they restart. A stored copy without a cluster id stays closed, because a bootstrap could count it as an
+   * empty member.
+   *
+   * @throws InvalidOptions if the factory returns invalid options. Other failures affect only their group.
+   */
+  async openAll(): Promise<void> {
+    if (this.#options.groups === undefined) return;
+    const instance = await this.#host.storage();
+    const startups = new Map<GroupId, Startup>();
+    for (const { group, clusterId } of instance.copies()) if (clusterId !== null) startups.set(group, {});
+    for (const [group, members] of this.#initial)
+      if (!instance.registry.wasRetired(group)) startups.set(group, { bootstrap: { members } });
+    const opening = [...startups].map(([group, startup]) =>
+      this.#open(group, startup).catch((error: unknown) => {
+        if (error instanceof InvalidOptions)
+          throw new InvalidOptions(error.problems.map((problem) => `group ${group}: ${problem}`));
+        this.#host.reportFailure(group, error);
+      }),
+    );
+    for (const result of await Promise.allSettled(opening))
+      if (result.status === 'rejected') throw result.reason;
+  }
+
+  /** Lists the open and the stored copies. Quiescent groups are not woken. */
+  async list(): Promise<CopyStatus[]> {
+    const copies = new Map<GroupId, CopyStatus>();
+    for (const copy of (await this.#host.storage()).copies())
+      copies.set(copy.group, { ...copy, replica: null });
+    for (const [group, node] of this.#host.nodes) copies.set(group, statusOfCopy(node));
+    return [...copies.values()];
+  }
+
+  /**
+   * Opens a group as a joiner, which never bootstraps a cluster, unless it is open already.
+   *
+   * @param address - The address to advertise if neither the factory nor the transport knows one.
+   * @returns The replica's entry for a configuration, or null if the factory declines the group.
+   */
+  async place(group: GroupId, seeds: readonly BootstrapMember[], address: string): Promise<Member | null> {
+    const { id, transport } = this.#options;
+    const own = { id, address: transport.listensEverywhere === true ? address : transport.address };
+    const join = { seeds: [...seeds.filter((seed) => seed.id !== id), own] };
+    const node = this.#host.nodes.get(group) ?? (await this.#open(group, { join }));
+    if (node === null) return null;
+    const details = this.#details.get(node);
+    const { incarnation } = node.status();
+    return { id, incarnation, address: details?.address ?? own.address, metadata: details?.metadata ?? {} };
+  }
+
+  /**
+   * Deletes this host's copy of a group, if the request proves that it is no longer needed.
+   *
+   * The proof is a committed configuration P that does not list this host. P may be outdated, because the request
+   * can be delayed and another operator may have moved the group back here. The copy itself rules that out:
+   *
+   * 1. A move adds the host as a learner, in an entry L that comes after P. It promotes the learner in a second
+   *    change, which waits until the copy has acknowledged L (raft/membership/catch-up.ts).
+   * 2. So if the copy's own latest configuration is not after P, it has not been a voter at any time since P.
+   * 3. The replica is closed in the same turn as that check, so it never acknowledges L. If the group is placed
+   *    here again, it gets a new incarnation, which an old request does not name.
+   *
+   * At worst, the copy has just been added as a learner and does not know it yet. It then counts in no quorum, and
+   * the other operator repeats its move. The argument needs no clock, lock or leader, so a proof from a deposed or
+   * quiescent leader is as good as any other.
+   *
+   * @returns Why the copy was kept, or null if it no longer exists.
+   */
+  async delete(deletion: CopyDeletion): Promise<string | null> {
+    const { group } = deletion;
+    const stored = (await this.#host.storage()).copyOf(group);
+    let node = this.#host.nodes.get(group) ?? null;
+    // Only an open replica knows its latest configuration. A copy without a cluster id has none.
+    if (node === null && stored !== null && stored.clusterId !== null) {
+      node = await this.#open(group, {});
+      if (node === null) return "it is closed, and the host's `groups` factory has no options for it";
+    }
+    const copy = node === null ? stored && { ...stored, replica: null } : statusOfCopy(node);
+    const obstacle = copy && obstacleToDeletion(this.#options.id, copy, deletion);
+    if (obstacle === null) await this.#host.remove(group);
+    return obstacle;
+  }
+
+  async #open(group: GroupId, startup: Startup): Promise<Node | null> {
+    const { groups, onGroupOpened } = this.#options;
+    let details = {};
+    const node = await this.#host.open(group, async () => {
+      const options = (await groups?.(group)) ?? null;
+      if (options === null) return null;
+      details = { address: options.address, metadata: options.metadata };
+      return { ...options, bootstrap: undefined, join: undefined, ...startup };
+    });
+    if (node === null) return null;
+    this.#details.set(node, details);
+    try {
+      onGroupOpened?.(node);
+    } catch (error) {
+      await node.close();
+      throw error;
+    }
+    return node;
+  }
+}
+
+function statusOfCopy(node: Node): CopyStatus {
+  const { incarnation, clusterId, term, role, configuration, commitIndex, change } = node.status();
+  const isCommitted = indexOfConfiguration(configuration) <= commitIndex;
+  const replica = {
+    term,
+    isLeader: role === 'leader',
+    configuration,
+    isCommitted,
+    isChanging: change !== null,
+  };
+  return { group: node.group, incarnation, clusterId, replica };
+}
+
+function obstacleToDeletion(id: NodeId, copy: CopyStatus, deletion: CopyDeletion): string | null {
+  const { committed, clusterId } = deletion;
+  if (copy.incarnation !== deletion.incarnation) return 'the group has been placed on the host again';
+  if (copy.clusterId !== null && copy.clusterId !== clusterId)
+    return `it belongs to cluster ${copy.clusterId}, not to ${clusterId}`;
+  if (membersWithId(committed, id).length > 0) return `configuration ${committed.id} lists the host`;
+  if (copy.replica === null) return null;
+  const { configuration, isLeader } = copy.replica;
+  if (indexOfConfiguration(configuration) > indexOfConfiguration(committed))
+    return `it has configuration ${configuration.id}, which is later than ${committed.id}`;
+  // A leader does not stop in the turn in which it is closed, because it first transfers its leadership.
+  return isLeader ? 'it has not stepped down as the leader yet' : null;
+}
