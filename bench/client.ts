@@ -1,16 +1,13 @@
 // Measures a client process that calls three replica processes over TCP, with their logs on disk. Kontiki
 // over plain TCP, Kontiki over TLS and etcd are measured alternately, one second each, because the speed of a
 // shared machine can drift by a third within a minute.
-import { fork } from 'node:child_process';
-import { access, constants, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { startEtcd } from './etcd.ts';
-import type { ClientRequest } from './processes/client-process.ts';
 import type { Certificate } from './processes/replica-process.ts';
+import { startClient } from './support/external-client.ts';
 import { type Contender, type Figures, formatFigures, medianOf } from './support/figures.ts';
-import { callChild } from './support/ipc.ts';
-import { type LoadSettings, type Measured, WARM_SECONDS } from './support/load.ts';
+import { type LoadSettings, WARM_SECONDS } from './support/load.ts';
 import { median } from './support/percentile.ts';
 import { ReplicaProcesses } from './support/replica-processes.ts';
 import { inScratchDirectory } from './support/scratch-directory.ts';
@@ -34,7 +31,6 @@ export async function benchClient(scratch: string, rounds: number): Promise<void
   console.log(
     "  Kontiki's state machine only counts commands and reads return the count; etcd stores and returns values.",
   );
-  const etcdload = await findEtcdload();
   await inScratchDirectory(
     { scratch, name: 'client', bytesFree: (4 + rounds) * ROUND_BYTES },
     async (directory) => {
@@ -43,7 +39,7 @@ export async function benchClient(scratch: string, rounds: number): Promise<void
       try {
         contenders.push(await startKontiki(join(directory, 'plain'), {}));
         contenders.push(await startKontiki(join(directory, 'encrypted'), certificates));
-        const etcd = await startEtcd(join(directory, 'etcd'), etcdload);
+        const etcd = await startEtcd(join(directory, 'etcd'));
         if (etcd !== null) contenders.push(etcd);
         row(
           '',
@@ -52,7 +48,7 @@ export async function benchClient(scratch: string, rounds: number): Promise<void
           'encrypted',
           'p99',
           'ratio',
-          ...(etcd === null ? [] : [etcd.name, 'p99', 'ratio']),
+          ...(etcd === null ? [] : ['etcd', 'p99', 'ratio']),
         );
         for (const operation of OPERATIONS) {
           const load = { operation, valueBytes: VALUE_BYTES };
@@ -66,22 +62,6 @@ export async function benchClient(scratch: string, rounds: number): Promise<void
       }
     },
   );
-}
-
-/** Returns the path of the optional `etcdload` load generator, if it has been built under `$PEERS_BUILT`. */
-async function findEtcdload(): Promise<string | undefined> {
-  const { PEERS_BUILT: built } = process.env;
-  if (!built) return undefined;
-  const program = join(built, 'etcdload', 'etcdload');
-  try {
-    await access(program, constants.X_OK);
-    return program;
-  } catch {
-    console.log(
-      `  PEERS_BUILT is set, but there is no executable ${program}; using etcd.go to load etcd instead.`,
-    );
-    return undefined;
-  }
 }
 
 /** Runs `count` rounds of one load and prints a row. Each ratio is the median of the per-round ratios. */
@@ -130,20 +110,14 @@ async function startKontiki(
   certificates: Readonly<Record<string, Certificate>>,
 ): Promise<Contender> {
   const processes = await ReplicaProcesses.open('files', directory, certificates);
-  const client = fork(fileURLToPath(new URL('./processes/client-process.js', import.meta.url)));
-  await callChild<ClientRequest, object>(client, {
-    kind: 'connect',
-    members: processes.members,
-    tls: certificates.client,
-  });
+  const client = await startClient(processes.members, certificates.client);
   return {
-    measure: (load) => callChild<ClientRequest, Measured>(client, { kind: 'measure', ...load }),
+    measure: client.measure,
     async close() {
       try {
-        await callChild<ClientRequest, object>(client, { kind: 'close' });
+        await client.close();
         await processes.close();
       } finally {
-        client.kill('SIGKILL');
         processes.kill();
       }
     },

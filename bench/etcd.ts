@@ -1,89 +1,100 @@
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+// Runs etcd for the benchmarks that compare Kontiki with it.
+import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { type Contender, type Figures, parseFiguresLine } from './support/figures.ts';
-import type { LoadSettings } from './support/load.ts';
+import { Guardian } from '../lab/world/processes/guardian.ts';
+import type { Contender, Figures } from './support/figures.ts';
+import { killChild } from './support/ipc.ts';
+import { buildGo, requestOf, run, startLoadProgram, tryToBuild } from './support/load-program.ts';
 
-const run = promisify(execFile);
 /** The most client connections. It matches `connectionsMax` in etcd.go. */
 const CONNECTIONS = 16;
 
 export interface Etcd extends Contender {
-  /** The load generator in use: `etcd` for etcd.go, or the external `etcdload` program. */
-  readonly name: 'etcd' | 'etcdload';
   /** Runs one of the loads that etcd.go lists, over the given number of connections. */
   run(operation: string, callers: number, seconds: number, connections: number): Promise<Figures>;
+}
+
+/** The three members of an etcd cluster with default settings, on loopback. */
+export interface EtcdMembers {
+  /** The client URL of each member. */
+  readonly urls: readonly string[];
+  /** Starts or restarts the member at a position from 0 to 2. */
+  start(position: number): ChildProcess;
+  close(): Promise<void>;
 }
 
 /**
  * Starts three etcd processes and their load generator (etcd.go). If etcd or Go is unavailable, prints the
  * reason and returns null.
- *
- * @param etcdload - The path of a load generator to use instead of etcd.go. See `measureWithEtcdload`.
  */
-export async function startEtcd(directory: string, etcdload?: string): Promise<Etcd | null> {
-  const program = join(directory, 'etcd');
-  if (!(await build(program))) return null;
-  const ports = (await freePorts(6)).map(String);
-  const callers = spawn(program, [directory, ...ports], { stdio: ['pipe', 'pipe', 'inherit'] });
-  const exited = once(callers, 'exit');
-  const lines = createInterface(callers.stdout)[Symbol.asyncIterator]();
-  // Ignore write errors. If the load generator has exited, `nextLine` reports it.
-  callers.stdin.on('error', () => {});
-  const nextLine = async (): Promise<string> => {
-    const { done, value } = await lines.next();
-    if (done) throw new Error('the etcd load generator has exited');
-    return value;
-  };
-  const leader = await nextLine();
-  const runLoad: Etcd['run'] = async (...fields) => {
-    callers.stdin.write(`${fields.join(' ')}\n`);
-    return parseFiguresLine(await nextLine());
-  };
+export async function startEtcd(directory: string): Promise<Etcd | null> {
+  const program = join(directory, 'etcd-load');
+  const isBuilt = await tryToBuild('etcd', 'etcd-server golang-go golang-etcd-server-dev', async () => {
+    await run('etcd', ['--version']);
+    await buildGo('etcd.go', program);
+  });
+  if (!isBuilt) return null;
+  const members = await etcdMembers(directory);
+  try {
+    for (const position of members.urls.keys()) members.start(position);
+    const generator = await startLoadProgram(program, members.urls);
+    return {
+      run: generator.request,
+      measure: (load) => generator.request(...requestOf(load), CONNECTIONS),
+      close: () => generator.close().finally(members.close),
+    };
+  } catch (error) {
+    await members.close();
+    throw error;
+  }
+}
+
+/** Chooses the addresses of a new cluster, without starting its members. */
+export async function etcdMembers(directory: string): Promise<EtcdMembers> {
+  const all = (await freePorts(6)).map((port) => `http://127.0.0.1:${port}`);
+  const [urls, peerUrls] = [all.slice(0, 3), all.slice(3)];
+  const children: ChildProcess[] = [];
+  // Unlike the other child processes, etcd does not notice when this process dies.
+  const guardian = new Guardian(directory);
   return {
-    name: etcdload === undefined ? 'etcd' : 'etcdload',
-    run: runLoad,
-    measure: (load) =>
-      etcdload === undefined
-        ? runLoad(load.operation, load.callers, load.seconds, CONNECTIONS)
-        : measureWithEtcdload(etcdload, leader, load),
+    urls,
+    start(position) {
+      const flags = {
+        name: `n${position}`,
+        'data-dir': join(directory, `n${position}`),
+        'listen-client-urls': urls[position],
+        'advertise-client-urls': urls[position],
+        'listen-peer-urls': peerUrls[position],
+        'initial-advertise-peer-urls': peerUrls[position],
+        'initial-cluster': peerUrls.map((url, at) => `n${at}=${url}`).join(','),
+        logger: 'zap',
+        'log-level': 'error',
+      };
+      const parameters = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
+      const child = spawn('etcd', parameters, { stdio: 'ignore' });
+      if (child.pid !== undefined) guardian.watch(child.pid);
+      children.push(child);
+      return child;
+    },
     async close() {
-      callers.stdin.end();
-      await exited;
+      await Promise.all(children.map(killChild));
+      guardian.dismiss();
     },
   };
 }
 
-/**
- * Measures one load with the `etcdload` program. Its arguments are `ENDPOINT put|get SECONDS CONNECTIONS
- * CALLERS`. It opens new connections on each run and starts counting after half a second.
- */
-async function measureWithEtcdload(etcdload: string, leader: string, load: LoadSettings): Promise<Figures> {
-  const { operation, seconds, callers } = load;
-  const sizes = [seconds, Math.min(callers, CONNECTIONS), callers].map(String);
-  const { stdout } = await run(etcdload, [leader, operation === 'propose' ? 'put' : 'get', ...sizes]);
-  const match = /ops\/s=(\S+) p50=(\S+)ms p99=(\S+)ms errs=0$/m.exec(stdout);
-  if (match === null) throw new Error(`${etcdload} did not report an error-free run: ${stdout.trim()}`);
-  return parseFiguresLine(match.slice(1).join(' '));
-}
-
-async function build(program: string): Promise<boolean> {
-  const source = fileURLToPath(new URL('../../bench/etcd.go', import.meta.url));
-  // Debian installs Go libraries as GOPATH sources, not as modules.
-  const env = { ...process.env, GO111MODULE: 'off', GOPATH: '/usr/share/gocode' };
-  try {
-    await run('etcd', ['--version']);
-    await run('go', ['build', '-o', program, source], { env });
-    return true;
-  } catch (error) {
-    console.log(`  etcd cannot be measured here: ${error instanceof Error ? error.message.trim() : error}`);
-    console.log(
-      '  On Debian, install the prerequisites: apt-get install etcd-server golang-go golang-etcd-server-dev',
-    );
-    return false;
+/** Returns the number of connections with which etcd is fastest or, for watchers, has the lowest p99. */
+export async function bestConnections(
+  etcd: Etcd,
+  { operation, callers, seconds }: { operation: string; callers: number; seconds: number },
+  candidates: readonly number[],
+): Promise<number> {
+  let best = { connections: 1, score: Number.NEGATIVE_INFINITY };
+  for (const connections of candidates) {
+    const { perSecond, p99Ms } = await etcd.run(operation, callers, seconds, connections);
+    const score = operation === 'watch' ? -p99Ms : perSecond;
+    if (score > best.score) best = { connections, score };
   }
+  return best.connections;
 }

@@ -28,12 +28,14 @@ import { benchToxiproxy } from './toxiproxy.ts';
  * The directory for benchmark data. It is inside the checkout, so the benchmarks measure the checkout's disk.
  */
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
-/** `--part` and `--short` shorten the `coordination` section. `--other` is for `builds`. */
+/** README.md describes these flags with their sections: `coordination`, `builds` and `peers`. */
 const { values: flags, positionals } = parseArgs({
   options: {
     part: { type: 'string', multiple: true },
     short: { type: 'boolean' },
     other: { type: 'string' },
+    publish: { type: 'boolean' },
+    from: { type: 'string' },
   },
   allowPositionals: true,
 });
@@ -43,7 +45,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   memory: () => benchMemory(),
   storage: () => benchStorage(scratch),
   replication: () => benchReplication(scratch),
-  peers: (rounds = 3) => benchPeers(scratch, rounds),
+  peers: (rounds) => benchPeers(scratch, rounds, flags),
   reads: () => benchReads(scratch),
   client: (rounds = 11) => benchClient(scratch, rounds),
   coordination: () => benchCoordination(scratch, parts, flags.short === true),
@@ -71,6 +73,12 @@ if (unknown.length > 0) {
   process.exitCode = 2;
 } else if (parts.some((part) => !COORDINATION_PARTS.includes(part))) {
   console.error(`--part: expected one of ${COORDINATION_PARTS.join(', ')}`);
+  process.exitCode = 2;
+} else if (flags.publish && flags.short) {
+  console.error('--publish: the figures of a --short run are too rough to publish; leave out --short');
+  process.exitCode = 2;
+} else if ((flags.publish || flags.from !== undefined) && !requested.has('peers')) {
+  console.error('--publish and --from apply to one section; run `npm run bench -- peers` with them');
   process.exitCode = 2;
 } else {
   console.log(`Node ${process.version}, ${cpus().length} x ${cpus()[0]?.model ?? 'unknown processor'}`);

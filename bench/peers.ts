@@ -1,96 +1,164 @@
-// Compares durable proposals in Kontiki and C raft. The two are measured alternately, so that their ratio
-// stays valid when the machine's speed drifts.
-import { execFile } from 'node:child_process';
-import { mkdir } from 'node:fs/promises';
+// Compares Kontiki with other systems. The systems take turns at each load, so that their ratios stay valid when
+// the machine's speed drifts.
+import { readFile, writeFile } from 'node:fs/promises';
+import { availableParallelism, cpus, type } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { type Figures, formatFigures, medianOf, parseFigures, ratio } from './support/figures.ts';
-import { WARM_SECONDS } from './support/load.ts';
-import { ReplicaProcesses } from './support/replica-processes.ts';
+import { etcdCluster, kontikiCluster, measureOutages } from './peers/outages.ts';
+import { publish } from './peers/publish.ts';
+import {
+  CALLERS,
+  formatCallers,
+  type Medians,
+  type Outages,
+  type Plan,
+  RATES,
+  type Results,
+  type Spread,
+  type SystemId,
+  type SystemResults,
+} from './peers/results.ts';
+import { type System, VALUE_BYTES, withSystems } from './peers/systems.ts';
+import { formatTables } from './peers/tables.ts';
+import type { Figures } from './support/figures.ts';
+import { type Load, WARM_SECONDS } from './support/load.ts';
+import { run } from './support/load-program.ts';
+import { median } from './support/percentile.ts';
 import { inScratchDirectory } from './support/scratch-directory.ts';
-import { row } from './support/table.ts';
+import { watchStealTime } from './support/steal-time.ts';
 
-const CALLERS = [1, 16, 64, 256];
-const SECONDS = 3;
+export interface PeersFlags {
+  /** Runs each measurement once and briefly, to check that it works. */
+  readonly short?: boolean | undefined;
+  /** Rewrites the tables and the chart in the documentation. */
+  readonly publish?: boolean | undefined;
+  /** A file of saved results to use instead of measuring. */
+  readonly from?: string | undefined;
+}
+
+const FULL: Plan = { rounds: 3, warmSeconds: WARM_SECONDS, closedSeconds: 1, openSeconds: 1.25, kills: 3 };
+const SHORT: Plan = { rounds: 1, warmSeconds: 0, closedSeconds: 0.2, openSeconds: 0.2, kills: 2 };
 /**
- * The free disk space needed for the logs of both implementations, including the space that C raft
- * preallocates.
+ * A system is offered at most this share of its highest throughput. Near that throughput its queue grows without
+ * limit, and the latency would only reflect the length of the run.
  */
-const BYTES_FREE = 2e9;
-const run = promisify(execFile);
+const OFFERED_SHARE_MAX = 0.8;
+const root = fileURLToPath(new URL('../..', import.meta.url));
 
-type Peer = (directory: string) => Promise<Figures[]>;
-
-/** Runs the `peers` benchmark and prints the medians over `rounds` rounds. */
-export async function benchPeers(scratch: string, rounds: number): Promise<void> {
-  console.log(`\nDurable proposals of 256 bytes, three processes each, medians of ${rounds} rounds`);
-  await inScratchDirectory({ scratch, name: 'peers', bytesFree: BYTES_FREE }, async (directory) => {
-    const program = join(directory, 'c-raft');
-    try {
-      await build(program);
-    } catch (error) {
-      console.log(`  C raft cannot be built here: ${error instanceof Error ? error.message.trim() : error}`);
-      console.log(
-        '  On Debian, install the prerequisites: apt-get install gcc pkg-config libraft-dev libuv1-dev',
-      );
-      return;
-    }
-    const [ours, theirs]: [Figures[][], Figures[][]] = [[], []];
-    for (let round = 1; round <= rounds; round += 1) {
-      ours.push(await measureKontiki(join(directory, `kontiki-${round}`)));
-      theirs.push(await measureCRaft(program)(join(directory, `c-raft-${round}`)));
-    }
-    row('', 'Kontiki', 'p99', 'C raft', 'p99', 'ratio');
-    for (const [position, callers] of CALLERS.entries())
-      print(callers, medianOf(ours, position), medianOf(theirs, position));
-  });
-}
-
-async function build(program: string): Promise<void> {
-  const { stdout } = await run('pkg-config', ['--cflags', '--libs', 'raft', 'libuv']);
-  const source = fileURLToPath(new URL('../../bench/c-raft.c', import.meta.url));
-  await run('cc', ['-O2', source, '-o', program, ...stdout.trim().split(/\s+/)]);
-}
-
-const measureKontiki: Peer = async (directory) => {
-  const processes = await ReplicaProcesses.open('files', directory);
-  const measure = (callers: number, seconds: number): Promise<Figures> =>
-    processes.measure(processes.leader, { operation: 'propose', callers, valueBytes: 256, seconds });
-  try {
-    // Warm up with one caller as well, so that V8 also optimizes the code paths that only that load takes.
-    for (const callers of [64, 1]) await measure(callers, WARM_SECONDS);
-    const figures: Figures[] = [];
-    for (const callers of CALLERS) figures.push(await measure(callers, SECONDS));
-    await processes.close();
-    return figures;
-  } finally {
-    processes.kill();
+/** Runs the `peers` benchmark, prints its tables and saves its results in `scratch`. */
+export async function benchPeers(
+  scratch: string,
+  rounds: number | undefined,
+  flags: PeersFlags,
+): Promise<void> {
+  let results: Results;
+  if (flags.from === undefined) {
+    const plan = flags.short ? SHORT : FULL;
+    results = await measure(scratch, { ...plan, rounds: rounds ?? plan.rounds });
+    const file = join(scratch, 'peers.json');
+    await writeFile(file, `${JSON.stringify(results, null, 2)}\n`);
+    console.log(`  Saved the results in ${file}`);
+  } else {
+    results = JSON.parse(await readFile(flags.from, 'utf8'));
   }
-};
+  console.log(`\n${formatTables(results)}\n`);
+  if (flags.publish) console.log(`  Updated ${(await publish(results, root)).join(', ')}`);
+}
 
-const measureCRaft =
-  (program: string): Peer =>
-  async (directory) => {
-    const figures: Figures[] = [];
-    for (const callers of CALLERS) {
-      const folder = join(directory, String(callers));
-      await mkdir(folder, { recursive: true });
-      const ports = (await freePorts(3)).map(String);
-      const { stdout } = await run(program, [folder, String(SECONDS), String(callers), ...ports], {
-        timeout: 30_000,
-      });
-      figures.push(...parseFigures(stdout));
-    }
-    return figures;
+async function measure(scratch: string, plan: Plan): Promise<Results> {
+  console.log(`\nKontiki beside other systems: durable writes of ${VALUE_BYTES} bytes, three processes each`);
+  const stealPercent = watchStealTime();
+  const commit = await run('git', ['rev-parse', '--short=8', 'HEAD'], { cwd: root }).catch(() => null);
+  const bytesFree = (2 + plan.rounds) * 1e9;
+  const systems = await inScratchDirectory({ scratch, name: 'peers', bytesFree }, async (directory) => {
+    progress('Building, starting and warming up');
+    const loaded = await withSystems(directory, plan, (started) => measureLoads(started, plan));
+    const outages = await measureAllOutages(directory, loaded, plan);
+    return loaded.map((system) => ({ ...system, outages: outages.get(system.id) }));
+  });
+  progress('Done');
+  return {
+    date: new Date().toISOString().slice(0, 10),
+    commit: commit?.stdout.trim() ?? 'unknown',
+    machine: `${availableParallelism()} cores (${cpus()[0]?.model.trim() ?? 'unknown processor'}), ${type()}, Node ${process.versions.node}`,
+    stealPercent: stealPercent(),
+    plan,
+    systems,
   };
+}
 
-function print(callers: number, ours: Figures, theirs: Figures): void {
-  row(
-    `${callers} caller${callers === 1 ? '' : 's'}`,
-    ...formatFigures(ours),
-    ...formatFigures(theirs),
-    ratio(ours, theirs),
-  );
+async function measureLoads(systems: readonly System[], plan: Plan): Promise<SystemResults[]> {
+  const all = systems.map((system) => ({
+    system,
+    closed: {} as Record<number, Medians>,
+    open: {} as Record<number, Medians>,
+  }));
+  const inTurn = async (entrants: typeof all, load: Load): Promise<[(typeof all)[number], Medians][]> => {
+    const measured = entrants.map((entrant) => ({ entrant, rounds: [] as Figures[] }));
+    for (let round = 0; round < plan.rounds; round += 1) {
+      for (const { entrant, rounds } of measured) rounds.push(await entrant.system.measure(load));
+    }
+    return measured.map(({ entrant, rounds }) => [entrant, mediansOf(rounds)]);
+  };
+  for (const callers of CALLERS) {
+    progress(`Closed loop with ${formatCallers(callers)}`);
+    const load = {
+      operation: 'propose',
+      callers,
+      valueBytes: VALUE_BYTES,
+      seconds: plan.closedSeconds,
+    } as const;
+    for (const [{ closed }, medians] of await inTurn(all, load)) closed[callers] = medians;
+  }
+  for (const perSecond of RATES) {
+    progress(`Open loop at ${perSecond} writes/s`);
+    const load = {
+      operation: 'offer',
+      perSecond,
+      valueBytes: VALUE_BYTES,
+      seconds: plan.openSeconds,
+    } as const;
+    const able = all.filter(({ closed }) =>
+      Object.values(closed).some((medians) => perSecond <= OFFERED_SHARE_MAX * medians.perSecond),
+    );
+    for (const [{ open }, medians] of await inTurn(able, load)) open[perSecond] = medians;
+  }
+  return all.map(({ system: { id, name }, closed, open }) => ({ id, name, closed, open }));
+}
+
+/** Measures the outages of the systems that have a client. No other cluster runs meanwhile. */
+async function measureAllOutages(
+  directory: string,
+  systems: readonly SystemResults[],
+  plan: Plan,
+): Promise<Map<SystemId, Outages>> {
+  const outages = new Map<SystemId, Outages>();
+  for (const { id, name } of systems) {
+    const create = id === 'kontiki-client' ? kontikiCluster : id === 'etcd' ? etcdCluster : null;
+    if (create === null) continue;
+    progress(`New clusters and failover: ${name}`);
+    const rounds = [];
+    for (let round = 0; round < plan.rounds; round += 1)
+      rounds.push(await measureOutages(await create(join(directory, `${id}-${round}`)), plan.kills));
+    outages.set(id, {
+      failoverMs: spreadOf(rounds.flatMap(({ failoversMs }) => failoversMs)),
+      firstWriteMs: spreadOf(rounds.map(({ firstWriteMs }) => firstWriteMs)),
+    });
+  }
+  return outages;
+}
+
+function mediansOf(rounds: readonly Figures[]): Medians {
+  const of = (figure: keyof Figures): Spread => spreadOf(rounds.map((round) => round[figure]));
+  const { median: perSecond, min: perSecondMin, max: perSecondMax } = of('perSecond');
+  return { perSecond, perSecondMin, perSecondMax, p50Ms: of('p50Ms').median, p99Ms: of('p99Ms').median };
+}
+
+function spreadOf(values: readonly number[]): Spread {
+  const rounded = values.map((value) => Number(value.toPrecision(4)));
+  return { median: median(rounded), min: Math.min(...rounded), max: Math.max(...rounded) };
+}
+
+function progress(step: string): void {
+  console.log(`  ${process.uptime().toFixed(0).padStart(3)} s  ${step}`);
 }

@@ -13,7 +13,7 @@ export async function benchReads(scratch: string): Promise<void> {
   await mkdir(scratch, { recursive: true });
   const directory = await mkdtemp(join(scratch, 'reads-'));
   console.log('\nReads, three replica processes over TCP, no concurrent writes');
-  const processes = await ReplicaProcesses.open('files', directory);
+  const processes = await ReplicaProcesses.open('files', directory, {}, true);
   try {
     for (const where of ['leader', 'follower'] as const) {
       for (const operation of ['linearizable', 'lease', 'local'] as const) {

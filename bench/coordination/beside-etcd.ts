@@ -1,7 +1,7 @@
 // Measures Kontiki and etcd alternately, because the speed of a shared machine can drift by a third within a minute.
 import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
-import { type Etcd, startEtcd } from '../etcd.ts';
+import { bestConnections, type Etcd, startEtcd } from '../etcd.ts';
 import { type Figures, formatFigures, medianOf } from '../support/figures.ts';
 import { median } from '../support/percentile.ts';
 import { row } from '../support/table.ts';
@@ -76,7 +76,8 @@ async function compare(
   const { label, operation, inEtcd, callers } = comparison;
   // The puts come first, and warm up the code that all parts share.
   await measure(user, { operation, callers, seconds: operation === 'put' ? 2 * count : Math.min(count, 2) });
-  const connections = etcd === null ? 0 : await bestConnections(etcd, comparison, Math.min(count / 2, 1));
+  const trial = { operation: inEtcd, callers, seconds: Math.min(count / 2, 1) };
+  const connections = etcd === null ? 0 : await bestConnections(etcd, trial, comparison.connections);
   const rounds: [Figures, ...Figures[]][] = [];
   while (rounds.length < count) {
     const ours = await measure(user, { operation, callers, seconds: 1 });
@@ -91,15 +92,4 @@ async function compare(
     ratio('p99Ms'),
   ];
   row(label, ...formatFigures(medianOf(rounds, 0)), ...(etcd === null ? [] : ofEtcd));
-}
-
-/** Returns the number of connections with which etcd is fastest or, for watchers, has the lowest p99. */
-async function bestConnections(etcd: Etcd, comparison: Comparison, seconds: number): Promise<number> {
-  let best = { connections: 1, score: Number.NEGATIVE_INFINITY };
-  for (const connections of comparison.connections) {
-    const { perSecond, p99Ms } = await etcd.run(comparison.inEtcd, comparison.callers, seconds, connections);
-    const score = comparison.operation === 'watch' ? -p99Ms : perSecond;
-    if (score > best.score) best = { connections, score };
-  }
-  return best.connections;
 }

@@ -1,7 +1,7 @@
 // A child process that runs a client, which is not a cluster member. The parent controls it over IPC.
 import { type Client, connect } from 'kontiki/client';
 import { serveParent } from '../support/ipc.ts';
-import { type LoadSettings, type Measured, measureLoad } from '../support/load.ts';
+import { type Load, type Measured, measureLoad } from '../support/load.ts';
 import type { Certificate } from './replica-process.ts';
 
 export type ClientRequest =
@@ -10,7 +10,7 @@ export type ClientRequest =
       readonly members: readonly { readonly id: string; readonly address: string }[];
       readonly tls?: Certificate | undefined;
     }
-  | ({ readonly kind: 'measure' } & LoadSettings)
+  | ({ readonly kind: 'measure' } & Load)
   | { readonly kind: 'close' };
 
 let client: Client<Uint8Array, number, null, number> | null = null;

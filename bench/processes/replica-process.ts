@@ -4,7 +4,7 @@ import { RaftNode } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 import { serveParent } from '../support/ipc.ts';
-import { type LoadSettings, type Measured, measureLoad } from '../support/load.ts';
+import { type Load, type Measured, measureLoad } from '../support/load.ts';
 import type { OpenRequest } from './open-request.ts';
 
 /** TLS credentials as PEM strings, so that they can be sent to another process. */
@@ -20,8 +20,10 @@ export type ParentRequest =
       readonly backend: 'files' | 'level';
       /** The replica's TLS credentials. Without them it uses plain TCP. */
       readonly tls?: Certificate | undefined;
+      /** Whether to enable lease reads, which are off by default. */
+      readonly hasLeases?: boolean;
     })
-  | ({ readonly kind: 'measure' } & LoadSettings)
+  | ({ readonly kind: 'measure' } & Load)
   | { readonly kind: 'close' };
 
 /** A reply to the parent process. */
@@ -54,7 +56,7 @@ async function handleRequest(request: ParentRequest): Promise<Reply> {
         query: () => applied,
       },
       bootstrap: { members: request.members },
-      raft: { clockDriftMaxRatio: 0.1 },
+      raft: request.hasLeases ? { clockDriftMaxRatio: 0.1 } : {},
     });
     const leader = await node.waitForLeader({ timeoutMs: 30_000 });
     return { kind: 'role', isLeader: leader.id === request.id };

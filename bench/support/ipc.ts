@@ -45,3 +45,8 @@ export function serveParent<ParentRequest extends { readonly kind: string }>(
     );
   });
 }
+
+/** Kills a child process with SIGKILL, and resolves once it has exited. */
+export async function killChild(child: ChildProcess): Promise<void> {
+  if (child.kill('SIGKILL')) await once(child, 'exit');
+}

@@ -1,3 +1,4 @@
+import type { Clock } from '../../src/platform/clock.ts';
 import { nodeClock } from '../../src/platform/node-clock.ts';
 import { percentile } from './percentile.ts';
 
@@ -9,6 +10,16 @@ export interface LoadSettings {
   readonly valueBytes?: number;
   readonly seconds: number;
 }
+
+/** An open-loop load: proposals start at a fixed rate, whether or not the earlier ones have finished. */
+export interface OfferedLoad {
+  readonly operation: 'offer';
+  readonly perSecond: number;
+  readonly valueBytes: number;
+  readonly seconds: number;
+}
+
+export type Load = LoadSettings | OfferedLoad;
 
 export interface Measured {
   readonly kind: 'measured';
@@ -29,16 +40,51 @@ export interface LoadTarget {
  */
 export const WARM_SECONDS = 15;
 
+/** An open loop counts only the calls that are due after this long. The programs in `programs/` do the same. */
+const OFFER_WARM_MS = 250;
+
 const clock = nodeClock();
 
-export function measureLoad(
-  target: LoadTarget,
-  { operation, callers, valueBytes = 0, seconds }: LoadSettings,
-): Promise<Measured> {
-  const value = new Uint8Array(valueBytes).fill(120);
+export function measureLoad(target: LoadTarget, load: Load): Promise<Measured> {
+  const value = new Uint8Array(load.valueBytes ?? 0).fill(120);
+  if (load.operation === 'offer') return offerCalls(() => target.propose(value), load);
+  const { operation, callers, seconds } = load;
   const call = (): Promise<unknown> =>
     operation === 'propose' ? target.propose(value) : target.read(null, { consistency: operation });
   return measureCalls(call, callers, seconds);
+}
+
+/**
+ * Runs an open-loop load of `call`. A latency counts from the time at which the call was due, not from the time
+ * at which it started. A stall of this thread therefore shows in every call that it delayed, which avoids
+ * coordinated omission.
+ */
+export async function offerCalls(
+  call: () => Promise<unknown>,
+  { perSecond, seconds }: Pick<OfferedLoad, 'perSecond' | 'seconds'>,
+  time: Clock = clock,
+): Promise<Measured> {
+  const startedAt = time.now();
+  const countsFrom = startedAt + OFFER_WARM_MS;
+  const total = Math.ceil((OFFER_WARM_MS / 1000 + seconds) * perSecond);
+  const dueAt = (turn: number): number => startedAt + (turn * 1000) / perSecond;
+  const latencies: number[] = [];
+  await new Promise<void>((resolve, reject) => {
+    let [started, finished] = [0, 0];
+    const startDueCalls = (): void => {
+      for (const now = time.now(); started < total && dueAt(started) <= now; started += 1) {
+        const due = dueAt(started);
+        call().then(() => {
+          if (due >= countsFrom) latencies.push(time.now() - due);
+          finished += 1;
+          if (finished === total) resolve();
+        }, reject);
+      }
+      if (started < total) time.setTimer(1, startDueCalls);
+    };
+    startDueCalls();
+  });
+  return summarize(latencies, time.now() - countsFrom);
 }
 
 /** Runs a closed-loop load of `call`, which receives the caller's number. Counting starts after half a second. */
@@ -62,11 +108,14 @@ export async function measureCalls(
   };
   await runCallers(500);
   const startedAt = clock.now();
-  const latencies = Float64Array.from(await runCallers(seconds * 1000));
-  const perSecond = (latencies.length / (clock.now() - startedAt)) * 1000;
+  return summarize(await runCallers(seconds * 1000), clock.now() - startedAt);
+}
+
+function summarize(latenciesMs: readonly number[], elapsedMs: number): Measured {
+  const latencies = Float64Array.from(latenciesMs);
   return {
     kind: 'measured',
-    perSecond,
+    perSecond: (latencies.length / elapsedMs) * 1000,
     p50Ms: percentile(latencies, 0.5),
     p99Ms: percentile(latencies, 0.99),
   };

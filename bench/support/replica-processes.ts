@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import type { Certificate, ParentRequest, Reply } from '../processes/replica-process.ts';
 import { callChild } from './ipc.ts';
-import type { LoadSettings, Measured } from './load.ts';
+import type { Load, Measured } from './load.ts';
 
 /** A cluster of three replica processes over TCP, with an elected leader. */
 export class ReplicaProcesses {
@@ -30,11 +30,13 @@ export class ReplicaProcesses {
    * Starts the processes and waits until they have a leader.
    *
    * @param certificates - The certificates by replica id. Without them, connections use plain TCP.
+   * @param hasLeases - Whether to enable lease reads. Otherwise the Raft options are the defaults.
    */
   static async open(
     backend: 'files' | 'level',
     directory: string,
     certificates: Readonly<Record<string, Certificate>> = {},
+    hasLeases = false,
   ): Promise<ReplicaProcesses> {
     const ports = await freePorts(3);
     const members = ports.map((port, i) => ({ id: `n${i + 1}`, address: `127.0.0.1:${port}` }));
@@ -48,6 +50,7 @@ export class ReplicaProcesses {
           members,
           directory: join(directory, `n${i + 1}`),
           backend,
+          hasLeases,
           tls: certificates[`n${i + 1}`],
         }),
       ),
@@ -62,7 +65,7 @@ export class ReplicaProcesses {
     return new ReplicaProcesses(members, children, leader, follower);
   }
 
-  async measure(child: ChildProcess, load: LoadSettings): Promise<Measured> {
+  async measure(child: ChildProcess, load: Load): Promise<Measured> {
     const reply = await callChild<ParentRequest, Reply>(child, { kind: 'measure', ...load });
     if (reply.kind !== 'measured') throw new Error(`expected a measurement, got ${reply.kind}`);
     return reply;

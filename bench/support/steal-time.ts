@@ -6,12 +6,21 @@ import { readFileSync } from 'node:fs';
  * ratios. Only Linux reports it.
  */
 export async function reportingStealTime(section: () => void | Promise<void>): Promise<void> {
-  const before = readTicks();
+  const stealPercent = watchStealTime();
   await section();
-  const after = readTicks();
-  if (before === null || after === null || after.steal === before.steal) return;
-  const percent = (100 * (after.steal - before.steal)) / (after.all - before.all);
+  const percent = stealPercent();
+  if (percent === null || percent === 0) return;
   console.log(`  CPU steal time: the hypervisor withheld ${percent.toFixed(1)}% of this machine's CPU time.`);
+}
+
+/** Returns a function that gives the steal time since this call, in percent, or null if it is unknown. */
+export function watchStealTime(): () => number | null {
+  const before = readTicks();
+  return () => {
+    const after = readTicks();
+    if (before === null || after === null || after.all === before.all) return null;
+    return (100 * (after.steal - before.steal)) / (after.all - before.all);
+  };
 }
 
 function readTicks(): { readonly all: number; readonly steal: number } | null {

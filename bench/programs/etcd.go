@@ -1,12 +1,12 @@
-// The etcd side of the `client` and `coordination` benchmarks. It starts three etcd processes over loopback, with their logs
-// on disk. The callers run in this process, and use etcd's own Go client.
+// The load generator for etcd. Its callers use etcd's own Go client. Build it together with load.go.
 //
-// usage: etcd DIRECTORY PORT PORT PORT PORT PORT PORT
+// usage: etcd-load ENDPOINT ENDPOINT ENDPOINT
 //
-// The program first prints the leader's endpoint. It then reads lines of the form "OPERATION CALLERS SECONDS CONNECTIONS"
-// and prints, for each line, the calls per second and the p50 and p99 latency in milliseconds. The operations are:
+// The program speaks the protocol that support/load-program.ts describes. A request has a fourth field, the number of
+// connections to use. The operations are:
 //
 //	propose       Each caller writes 256 bytes under one of many keys, one call at a time.
+//	offer         The same writes start at a fixed rate.
 //	linearizable  Each caller reads one of those keys.
 //	lock          Each caller has a lease of its own, and takes and releases the same lock.
 //	watch         The callers watch the same key. The latencies are from the start of a write to each delivery.
@@ -17,13 +17,8 @@ import (
 	"fmt"
 	"math/rand"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"runtime"
-	"sort"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
@@ -31,76 +26,40 @@ import (
 )
 
 const (
-	members        = 3
 	connectionsMax = 16
 	keys           = 10000
-	valueBytes     = 256
-	warmFor        = 500 * time.Millisecond
 	readyWithin    = 30 * time.Second
-	endWithParent  = 1 // PR_SET_PDEATHSIG
 )
 
-// A workload runs for a duration and returns the latencies that it measured.
-type workload func(duration time.Duration) []time.Duration
-
 func main() {
-	// The parent-death signal is tied to an OS thread, so that thread must live as long as this process.
-	runtime.LockOSThread()
-	syscall.RawSyscall(syscall.SYS_PRCTL, endWithParent, uintptr(syscall.SIGKILL), 0)
-	directory, ports := os.Args[1], os.Args[2:]
-	servers := start(directory, ports)
 	value := strings.Repeat("x", valueBytes)
-	clients := connectToLeader(ports[:members], value)
+	clients := connectToLeader(os.Args[1:], value)
 	fill(clients[0], value)
-	fmt.Println(clients[0].Endpoints()[0])
+	fmt.Println("ready")
 	for {
 		var operation string
-		var callers, connections int
+		var size, connections int
 		var seconds float64
-		if _, err := fmt.Scan(&operation, &callers, &seconds, &connections); err != nil {
-			break
+		if _, err := fmt.Scan(&operation, &size, &seconds, &connections); err != nil {
+			return
+		}
+		if operation == "offer" {
+			offer(size, seconds, func(turn int) error {
+				_, err := clients[turn%connections].Put(context.Background(), keyAt(rand.Intn(keys)), value)
+				return err
+			})
+			continue
 		}
 		ctx, cancel := context.WithCancel(context.Background())
-		run := prepare(ctx, operation, clients[:connections], callers, value)
-		run(warmFor)
-		// Calls still in flight at the deadline are counted, so the elapsed time includes them too, as it does for Kontiki.
-		beganAt := time.Now()
-		took := run(time.Duration(seconds * float64(time.Second)))
-		elapsed := time.Since(beganAt)
+		measure(prepare(ctx, operation, clients[:connections], size, value), seconds)
 		cancel()
-		report(took, elapsed)
 	}
-	for _, server := range servers {
-		check(server.Process.Kill())
-		server.Wait()
-	}
-}
-
-func start(directory string, ports []string) []*exec.Cmd {
-	address := func(port string) string { return "http://127.0.0.1:" + port }
-	var cluster []string
-	for i := 0; i < members; i++ {
-		cluster = append(cluster, fmt.Sprintf("n%d=%s", i, address(ports[members+i])))
-	}
-	var servers []*exec.Cmd
-	for i := 0; i < members; i++ {
-		client, peer := address(ports[i]), address(ports[members+i])
-		server := exec.Command("etcd", "--name", fmt.Sprintf("n%d", i), "--log-level", "error", "--logger", "zap",
-			"--data-dir", filepath.Join(directory, fmt.Sprintf("n%d", i)),
-			"--listen-client-urls", client, "--advertise-client-urls", client,
-			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-			"--initial-cluster", strings.Join(cluster, ","), "--initial-cluster-state", "new")
-		server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-		check(server.Start())
-		servers = append(servers, server)
-	}
-	return servers
 }
 
 // connectToLeader connects directly to the leader, as a Kontiki client does. A follower would forward every call.
-func connectToLeader(ports []string, value string) []*clientv3.Client {
+func connectToLeader(endpoints []string, value string) []*clientv3.Client {
 	for turn := 0; ; turn++ {
-		clients := connect(ports[turn%len(ports)])
+		clients := connect(endpoints[turn%len(endpoints)])
 		awaitReady(clients[0], value)
 		status, err := clients[0].Status(context.Background(), clients[0].Endpoints()[0])
 		check(err)
@@ -113,10 +72,10 @@ func connectToLeader(ports []string, value string) []*clientv3.Client {
 	}
 }
 
-func connect(port string) []*clientv3.Client {
+func connect(endpoint string) []*clientv3.Client {
 	var clients []*clientv3.Client
 	for i := 0; i < connectionsMax; i++ {
-		client, err := clientv3.New(clientv3.Config{Endpoints: []string{"127.0.0.1:" + port}, DialTimeout: readyWithin})
+		client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: readyWithin})
 		check(err)
 		clients = append(clients, client)
 	}
@@ -183,30 +142,7 @@ func prepare(ctx context.Context, operation string, clients []*clientv3.Client, 
 			check(fmt.Errorf("unknown operation %s", operation))
 		}
 	}
-	return func(duration time.Duration) []time.Duration { return load(calls, duration) }
-}
-
-// load repeats each call in a goroutine of its own, and returns the latencies.
-func load(calls []func() error, duration time.Duration) []time.Duration {
-	var all sync.WaitGroup
-	took := make([][]time.Duration, len(calls))
-	until := time.Now().Add(duration)
-	for caller := range calls {
-		all.Add(1)
-		go func(caller int) {
-			defer all.Done()
-			for calledAt := time.Now(); calledAt.Before(until); calledAt = time.Now() {
-				check(calls[caller]())
-				took[caller] = append(took[caller], time.Since(calledAt))
-			}
-		}(caller)
-	}
-	all.Wait()
-	var together []time.Duration
-	for _, one := range took {
-		together = append(together, one...)
-	}
-	return together
+	return closedLoop(calls)
 }
 
 // watch starts each write once every watcher has received the previous one, so that no backlog can build up.
@@ -237,20 +173,5 @@ func watch(ctx context.Context, clients []*clientv3.Client, watchers int, value 
 			}
 		}
 		return took
-	}
-}
-
-func report(took []time.Duration, duration time.Duration) {
-	sort.Slice(took, func(a, b int) bool { return took[a] < took[b] })
-	at := func(share float64) float64 {
-		return took[int(share*float64(len(took)-1))].Seconds() * 1000
-	}
-	fmt.Printf("%.1f %.3f %.3f\n", float64(len(took))/duration.Seconds(), at(0.5), at(0.99))
-}
-
-func check(err error) {
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
 	}
 }
