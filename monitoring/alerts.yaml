@@ -1,0 +1,95 @@
+# Prometheus alerting rules for Kontiki. docs/monitoring.md explains how to load them.
+#
+# Storage and transport metrics describe a whole process, and are repeated for each of its groups. The rules
+# drop the `group` label from those, so that one full disk raises one alert.
+groups:
+  - name: kontiki
+    rules:
+      - alert: KontikiNoLeader
+        expr: raft_leader_known == 0 and raft_running == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: Replica {{ $labels.replica }} of group {{ $labels.group }} knows no leader.
+          description: >-
+            There is no quorum, or this replica is cut off from it, or it still waits to be added to the cluster.
+            Run `kontiki status`, and start or reconnect the missing members.
+
+      - alert: KontikiReplicaStopped
+        expr: raft_running == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Replica {{ $labels.replica }} of group {{ $labels.group }} is not running.
+          description: The replica has stopped, or cannot open its storage. Its log gives the reason.
+
+      - alert: KontikiMemberUnreachable
+        # A member that has never answered this leader has no contact age.
+        expr: raft_peer_contact_age_seconds > 30 or (raft_peer_match_lag unless raft_peer_contact_age_seconds)
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Member {{ $labels.peer }} of group {{ $labels.group }} does not answer the leader.
+          description: The group tolerates fewer failures. Restart or reconnect the member, or replace it.
+
+      - alert: KontikiFrequentElections
+        # OpenMetrics adds `_total` to the name of this counter. A regular expression for both names would make
+        # `increase` fail whenever its range includes a change of the format.
+        expr: increase(raft_leader_changes[15m]) > 5 or increase(raft_leader_changes_total[15m]) > 5
+        labels:
+          severity: warning
+        annotations:
+          summary: Replica {{ $labels.replica }} of group {{ $labels.group }} saw many leader changes.
+          description: Look for a stalled event loop, a slow disk or packet loss, or raise the election timeout.
+
+      - alert: KontikiLogIncomplete
+        expr: raft_log_incomplete == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Replica {{ $labels.replica }} of group {{ $labels.group }} has lost log entries.
+          description: >-
+            The disk lost data, and the other members have not repaired the log. Make sure that they are running,
+            and see docs/damage.md.
+
+      - alert: KontikiDiskNearlyFull
+        expr: max without (group) (storage_nearly_full) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of replica {{ $labels.replica }} is nearly full.
+          description: The replica accepts no entries. Free some space, and see docs/disk-space.md.
+
+      - alert: KontikiReplicasDiverged
+        expr: raft_consistency_verdict{verdict="diverged"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: Replica {{ $labels.replica }} found that the states of group {{ $labels.group }} differ.
+          description: Run `kontiki check` to find the member that differs, and see docs/consistency.md.
+
+      - alert: KontikiConsistencyUnknown
+        # The verdict of a cluster with one member is always unknown.
+        expr: >-
+          raft_consistency_verdict{verdict="unknown"} == 1
+          and ignoring (verdict) (raft_membership_voters + raft_membership_learners > 1)
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: Replica {{ $labels.replica }} cannot compare the states of group {{ $labels.group }}.
+          description: >-
+            A member is down, behind or of an earlier release, or only the bytes of snapshots differ. See
+            docs/consistency.md.
+
+      - alert: KontikiCertificateExpiring
+        expr: min without (group) (transport_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: The {{ $labels.role }} certificate of replica {{ $labels.replica }} expires soon or has expired.
+          description: No connection can be made with an expired certificate. Renew it, as in docs/encryption.md.
