@@ -53,6 +53,8 @@ export {
   metricCatalogue,
 } from './metrics/catalogue.ts';
 export type { HistogramValue } from './metrics/histogram.ts';
+export type { AdminCallEvent, AdminCaller, AdminRefusedEvent } from './node/admin/admin-events.ts';
+export type { ServeAdmin } from './node/admin/admin-option.ts';
 export type { BootstrapWaiting, DifferingList } from './node/cluster/bootstrap-coordinator.ts';
 export type { KnownBy } from './node/cluster/existing-cluster-detector.ts';
 export type { Obstacle, ObstacleReason } from './node/cluster/peer-reports.ts';

@@ -38,6 +38,7 @@ it('an option set to undefined is treated as omitted', async () => {
     codec: undefined,
     resultCodec: undefined,
     serveClients: undefined,
+    serveAdmin: undefined,
     queryCodec: undefined,
     answerCodec: undefined,
     group: undefined,

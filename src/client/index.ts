@@ -4,20 +4,27 @@
  * @module kontiki/client
  */
 
+export { AdminFailed, type AdminRefusal, AdminRefused } from '../common/admin/errors.ts';
 export type { CommandCodec } from '../common/codec/command-codec.ts';
 export { msgpackCodec } from '../common/codec/command-codec.ts';
 export {
+  ActivationRefused,
+  BackupFailed,
   Closed,
   CommandRefused,
   InvalidOptions,
   KontikiError,
+  MembershipAborted,
+  MembershipRefused,
   OutcomeUnknown,
   Overloaded,
   ProposalDropped,
   ReadFailed,
+  RepairFailed,
   SessionExpired,
   SessionRefused,
   TooStale,
+  TransferFailed,
   ValueRefused,
 } from '../common/errors.ts';
 export type { ReadConsistency, ReadOptions } from '../common/requests/read-options.ts';
@@ -32,5 +39,15 @@ export type {
 } from '../common/subscriptions/subscription.ts';
 export type { ClientChannel, ClientWelcome, Dial, DialOwner } from '../transport/client-channel.ts';
 export type { TlsOptions } from '../transport/tcp/tls-options.ts';
+export {
+  type Admin,
+  type AdminBackupOptions,
+  type AdminMemberOptions,
+  type AdminMembershipOptions,
+  type AdminOptions,
+  type AdminRepairOptions,
+  connectAdmin,
+} from './admin/admin.ts';
+export type { ClusterStatus, MemberStatus } from './admin/cluster-status.ts';
 export { type Client, connect } from './client.ts';
 export type { ClientOptions, ConnectOptions } from './options.ts';

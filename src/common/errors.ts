@@ -267,6 +267,7 @@ export class BackupFailed extends ErrorWithReason<
   | 'snapshot-failed'
   | 'unreadable'
   | 'isolated'
+  | 'interrupted'
 > {
   readonly code = 'KONTIKI_BACKUP_FAILED';
   readonly outcomeKnown = true;
@@ -319,7 +320,7 @@ export class MembershipRefused extends KontikiError {
    * its join request while the membership call was waiting for one. `unsupported-version` means that it
    * lacks the cluster's active version, or did not report its versions.
    */
-  readonly reason: MembershipRefusal | 'newcomer-not-heard' | 'unsupported-version';
+  readonly reason: MembershipRefusal | 'newcomer-not-heard' | 'unsupported-version' | 'would-lose-quorum';
   /**
    * The leader to retry on, if this replica is not the leader. Null if no leader is known, or if the refusal
    * does not name one.

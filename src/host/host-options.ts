@@ -1,6 +1,8 @@
 import type { Logger } from 'pino';
+import { ADMIN_CHANNEL } from '../common/admin/protocol.ts';
 import { InvalidOptions } from '../common/errors.ts';
 import { isId, validateMembers } from '../common/option-checks.ts';
+import type { ServeAdmin } from '../node/admin/admin-option.ts';
 import { type RaftNodeOptions, validateServerOptions } from '../node/options.ts';
 import type { RaftNode } from '../node/raft-node.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -40,6 +42,8 @@ export interface RaftHostOptions {
   readonly onGroupRemoved?: ((name: GroupId) => unknown) | undefined;
   /** A pino logger. Each group gets a child logger. By default nothing is logged. */
   readonly logger?: Logger | undefined;
+  /** Serves the admin API for all groups, like the node option of the same name. Default: false. */
+  readonly serveAdmin?: ServeAdmin | undefined;
   /** The platform's clock and source of randomness. The default is the real machine's. */
   readonly platform?: { readonly clock: Clock; readonly random: Random } | undefined;
   /** @deprecated Use `platform`, which takes precedence. */
@@ -71,6 +75,7 @@ const KNOWN: Readonly<Record<keyof RaftHostOptions, true>> = {
   onGroupOpened: true,
   onGroupRemoved: true,
   logger: true,
+  serveAdmin: true,
   platform: true,
   doors: true,
 };
@@ -127,5 +132,6 @@ export function assertValidGroup(group: GroupId, options: object = {}): void {
   // The node would take a missing name for `default`.
   if (group === undefined) problems.push('group: expected the name of a group, found undefined');
   if (group === REGISTRY) problems.push(`group: ${REGISTRY} is reserved for the host's registry of groups`);
+  if (group === ADMIN_CHANNEL) problems.push(`group: ${ADMIN_CHANNEL} is reserved for the admin API`);
   if (problems.length > 0) throw new InvalidOptions(problems);
 }

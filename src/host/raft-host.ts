@@ -2,6 +2,8 @@ import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
 import { Closed, InvalidOptions } from '../common/errors.ts';
 import type { Anything } from '../common/requests/read-options.ts';
+import type { AdminCallEvent, AdminRefusedEvent } from '../node/admin/admin-events.ts';
+import { AdminService } from '../node/admin/admin-service.ts';
 import { HOSTING, type Hosting } from '../node/hosting.ts';
 import { EventReporter } from '../node/observing/event-reporter.ts';
 import type { RaftNodeOptions } from '../node/options.ts';
@@ -33,6 +35,10 @@ import { StableIterationMap } from './stable-iteration-map.ts';
 export interface RaftHostEvents {
   /** An event from the transport that all groups share. The nodes that it concerns emit it too. */
   transport: [event: TransportEvent];
+  /** An admin call that changes a group or this host, or reveals data, has started or ended. */
+  'admin-call': [event: AdminCallEvent];
+  /** A caller without the admin right made an admin call. */
+  'admin-refused': [event: AdminRefusedEvent];
 }
 
 /** A `RaftNode` that runs on a `RaftHost`, whatever its command and query types. */
@@ -60,6 +66,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   readonly #endpoint: SharedEndpoint;
   readonly #storage: SharedStorage;
   readonly #placed: PlacedGroups;
+  readonly #admin: AdminService | null;
   /** The nodes that have not finished shutting down. */
   readonly #nodes = new Map<GroupId, HostedNode>();
   /** The nodes that have not begun to shut down. */
@@ -113,6 +120,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     });
     this.#platform = { clock: sharedTurns(clock), random };
     this.#endpoint = new SharedEndpoint(options.transport, clock);
+    this.#admin = AdminService.serve(options, clock, (name, event) => this.#reporter.report(name, event));
     this.#storage = new SharedStorage(options.storage, options.id, clock, (identity) =>
       this.#endpoint.setIdentity(identity),
     );
@@ -235,6 +243,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     const transport = this.#endpoint.forGroup(group, onClosing);
     const hosting: Hosting = {
       hasCustomPlatform: this.#hasCustomPlatform,
+      admin: this.#admin,
       onClosing,
       onStopped: ({ leftBehind }) => {
         phase = 'stopped';

@@ -448,6 +448,16 @@ export const metricCatalogue = {
     unit: 'count',
     help: 'Connections from client processes, which the transport option clientConnectionsMax limits.',
   },
+  transport_admin_calls_total: {
+    kind: 'counter',
+    unit: 'count',
+    help: 'Admin calls from callers with the admin right.',
+  },
+  transport_admin_refused_total: {
+    kind: 'counter',
+    unit: 'count',
+    help: 'Admin calls that were refused because the caller lacked the admin right.',
+  },
   transport_queued_bytes: {
     kind: 'gauge',
     unit: 'bytes',

@@ -1,3 +1,4 @@
+import type { AdminService } from './admin/admin-service.ts';
 import type { RaftNodeEvents } from './observing/events.ts';
 
 /** The key of the internal node option that a `RaftHost` passes to its nodes. */
@@ -10,6 +11,8 @@ export interface Hosting {
    * the host always supplies a platform.
    */
   readonly hasCustomPlatform: boolean;
+  /** The host's admin API, or null if it serves none. */
+  readonly admin: AdminService | null;
   /** Called each time the program closes the node. A leader then still has to transfer its leadership. */
   onClosing(): void;
   /** Called when the node has stopped, before the program's listeners. */

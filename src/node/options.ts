@@ -18,6 +18,7 @@ import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/opt
 import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../raft/options.ts';
 import type { Storage } from '../storage/contract.ts';
 import type { Transport } from '../transport/contract.ts';
+import { type ServeAdmin, validateServeAdmin } from './admin/admin-option.ts';
 import type { Observer } from './observing/observation.ts';
 import { type SessionSettings, validateSessionSettings } from './sessions/session-limits.ts';
 import type { SnapshotPolicy } from './snapshots/snapshot-policy.ts';
@@ -86,6 +87,11 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
    * Default: false.
    */
   readonly serveClients?: boolean | undefined;
+  /**
+   * Serves the admin API on this replica's transport (see docs/admin.md). A caller needs a TLS certificate with the
+   * admin right or, with `{ insecure: true }`, a connection without TLS. Default: false.
+   */
+  readonly serveAdmin?: ServeAdmin | undefined;
   /**
    * Decodes the queries of `kontiki/client` clients, which must use the same codec. Default: `msgpackCodec`.
    */
@@ -197,6 +203,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof AnyOptions, true>> = {
   isolateDiverged: true,
   resultCodec: true,
   serveClients: true,
+  serveAdmin: true,
   queryCodec: true,
   answerCodec: true,
   sessionTimeoutMs: true,
@@ -273,13 +280,14 @@ export function resolveRaftOptions(options: AnyOptions): RaftOptions {
 
 /** Validates the options that a `RaftHost` supplies to all of its groups. */
 export function validateServerOptions(
-  options: Pick<AnyOptions, 'id' | 'storage' | 'transport' | 'logger' | 'platform' | 'doors'>,
+  options: Pick<AnyOptions, 'id' | 'storage' | 'transport' | 'logger' | 'serveAdmin' | 'platform' | 'doors'>,
 ): string[] {
   const transportMethods = ['open', 'send', 'setPeers', 'setIdentity', 'stats', 'close'];
   return [
     ...validateId('id', options.id),
     ...validateMethods('storage', options.storage, ['open']),
     ...validateMethods('transport', options.transport, transportMethods),
+    ...validateServeAdmin(options),
     ...(options.logger === undefined ? [] : validateMethods('logger', options.logger, ['child'])),
     ...validatePlatform(platformKey(options), options[platformKey(options)]),
   ];

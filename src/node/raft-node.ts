@@ -10,6 +10,7 @@ import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
 import { formatValue, isOptions, platformKey } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
+import { AdminService } from './admin/admin-service.ts';
 import { NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
 import { ClientService } from './clients/client-service.ts';
 import { ServingNode } from './clients/serving-node.ts';
@@ -64,6 +65,7 @@ export class RaftNode<Command, Result, Query, Answer>
   readonly #leaderWait: LeaderWait;
   /** Serves `kontiki/client` connections. Null unless the `serveClients` option is set. */
   readonly #clients: ClientService | null;
+  readonly #admin: AdminService | null;
 
   /**
    * Opens the storage, starts listening on the transport, and starts the replica. Resolves without waiting
@@ -80,6 +82,7 @@ export class RaftNode<Command, Result, Query, Answer>
     const node = new RaftNode(options, raft);
     await node.#parts.lifecycle.open();
     node.#clients?.updateTopology(node.#parts.replica.running?.state ?? null);
+    node.#admin?.attach(node.group, { node, parts: node.#parts });
     return node;
   }
 
@@ -102,6 +105,7 @@ export class RaftNode<Command, Result, Query, Answer>
       options.serveClients === true ? new ClientService(new ServingNode(this, this.#parts, options)) : null;
     this.#clients = clients;
     if (clients !== null) options.transport.serveClients?.(this.group, (channel) => clients.accept(channel));
+    this.#admin = hosting?.admin ?? AdminService.serve(options, this.#parts.clock, this.#parts.emit);
   }
 
   /**
@@ -383,7 +387,7 @@ export class RaftNode<Command, Result, Query, Answer>
    * meanings.
    */
   metrics(): Metrics {
-    return metricsOf(this.#parts, this.#counters);
+    return metricsOf(this.#parts, this.#counters, this.#admin?.counts);
   }
 
   /**
@@ -416,6 +420,7 @@ export class RaftNode<Command, Result, Query, Answer>
     this.#parts.leaderTasks.update();
     this.#parts.subscriptions.update();
     if (name === 'consistency-changed') this.#clients?.refuseAll(this.#parts.consistency.isolation);
+    if (name === 'stopped') this.#admin?.detach(this.group);
     countEvent(this.#counters, name, event);
     if (channels.event.hasSubscribers) {
       channels.event.publish({ ...this.#parts.instruments.node, name, event });

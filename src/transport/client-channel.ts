@@ -57,9 +57,27 @@ export interface ClientWelcome {
 
 /**
  * Called with the channel of a client that the transport has accepted. Returns the callbacks for that
- * channel. If it closes the channel before it returns, `closed` is called right afterwards.
+ * channel. If it closes the channel before it returns, `closed` is called right afterwards. A transport
+ * that omits `identify` counts as one without TLS.
  */
-export type AcceptClient = (channel: ClientChannel) => ChannelOwner;
+export type AcceptClient = (channel: ClientChannel, identify?: IdentifyClient) => ChannelOwner;
+
+/**
+ * Returns who the client is, and its rights at this moment. Returns null after closing the channel, if the client
+ * must authenticate again.
+ */
+export type IdentifyClient = () => ClientIdentity | null;
+
+export interface ClientIdentity {
+  /** The remote address of the client's connection. */
+  readonly address: string;
+  /** The client's verified certificate, or null if the connection has no TLS. */
+  readonly certificate: {
+    readonly subject: string;
+    /** Why the certificate lacks the admin right, or null if it has it. */
+    readonly adminProblem: string | null;
+  } | null;
+}
 
 /** The replica that a client connects to. */
 export interface DialledReplica {

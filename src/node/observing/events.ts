@@ -7,6 +7,7 @@ import type { JoinOutcome } from '../../raft/message.ts';
 import type { CoveredDamage, LogDamage, Quarantine, StorageSpace } from '../../storage/contract.ts';
 import type { ActiveVersions } from '../../storage/library-format.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
+import type { AdminCallEvent, AdminRefusedEvent } from '../admin/admin-events.ts';
 import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
 import type { ConsistencyStatus, StateRepaired } from '../consistency/verdict.ts';
 import type { StateRebuilt } from '../persistence/stored-state.ts';
@@ -139,6 +140,10 @@ export interface RaftNodeEvents {
   'digest-failed': [{ readonly index: Index; readonly error: unknown }];
   /** `repairState` has replaced this replica's state. */
   'state-repaired': [StateRepaired];
+  /** An admin call that changes the cluster or reveals its data has started or ended. On a host, the host emits it. */
+  'admin-call': [AdminCallEvent];
+  /** A caller without the admin right made an admin call. At most ten are reported per second. */
+  'admin-refused': [AdminRefusedEvent];
   transport: [TransportEvent];
   /**
    * The node was closed (`error` is null) or stopped by itself. This is the last event. `leftBehind` lists

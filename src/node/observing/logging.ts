@@ -6,6 +6,7 @@ import { describeImpairment } from '../../raft/election/stall.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
+import { describeAdminCall, describeCaller } from '../admin/admin-events.ts';
 import { describeWaiting, needsAttention } from '../cluster/describe-waiting.ts';
 import type { RaftNodeEvents } from './events.ts';
 
@@ -160,6 +161,10 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
   );
   node.on('digest-failed', ({ error, index }) =>
     logError(logger, 'error', { err: error, index }, 'digest() failed, so the state cannot be compared'),
+  );
+  node.on('admin-call', (event) => logger.info(event, describeAdminCall(event)));
+  node.on('admin-refused', ({ message, ...event }) =>
+    logger.warn(event, `refused an admin call from ${describeCaller(event.caller)}: ${message}`),
   );
   node.on('state-repaired', (event) =>
     logger.warn(event, `the state was replaced by that of ${event.from} at entry ${event.index}`),

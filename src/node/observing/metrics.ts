@@ -51,7 +51,11 @@ export function countEvent(counters: EventCounters, name: EventName, event: obje
  * Computes the current value of every metric that Kontiki declares. The `Metrics` type makes a missing or
  * undeclared metric a compile error.
  */
-export function metricsOf(parts: AnyNodeParts, counters: EventCounters): Metrics {
+export function metricsOf(
+  parts: AnyNodeParts,
+  counters: EventCounters,
+  admin = { calls: 0, refused: 0 },
+): Metrics {
   const { replica, instruments } = parts;
   const state = replica.lastState;
   if (state === null) throw new Error('metrics are not available before the node is open');
@@ -180,6 +184,8 @@ export function metricsOf(parts: AnyNodeParts, counters: EventCounters): Metrics
     transport_refusals_total: byReason(Object.entries(transport.refusals ?? {})),
     transport_clients: transport.clients ?? 0,
     transport_client_connections: transport.clientConnections ?? 0,
+    transport_admin_calls_total: admin.calls,
+    transport_admin_refused_total: admin.refused,
     transport_queued_bytes: transport.queuedBytes,
     transport_certificate_expiry_timestamp_seconds: earliestExpiries(transport.certificates ?? []),
 

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { TimerHandle } from '../../platform/clock.ts';
 import type { ClusterId, GroupId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import { formatAddress } from '../address.ts';
-import type { AcceptClient } from '../client-channel.ts';
+import type { AcceptClient, IdentifyClient } from '../client-channel.ts';
 import {
   clientProtocolVersion,
   decodeClientHello,
@@ -22,6 +22,7 @@ import {
 } from '../handshake.ts';
 import type { Lane } from '../lane.ts';
 import { decodeEnvelope } from '../wire.ts';
+import { clientIdentifier } from './client-identity.ts';
 import { keepAliveFrame, type TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
 import { Receipts } from './keep-alive.ts';
@@ -71,6 +72,7 @@ export class TcpInbound {
   readonly #receipts: Receipts;
   #timer: TimerHandle | null;
   #refused = false;
+  #identifier: IdentifyClient | null = null;
 
   constructor(context: TcpContext, socket: Socket, owner: InboundOwner) {
     this.#context = context;
@@ -189,13 +191,20 @@ export class TcpInbound {
 
   #acceptorOf(group: GroupId): AcceptClient | Refusal {
     const { identity, servedGroups } = this.#context;
-    return (
-      servedGroups.get(group) ?? {
-        reason: 'not-served',
-        isTemporary: this.#context.mayServeLater(group),
-        message: `${identity.id} does not accept clients for group ${group}: open its node with \`serveClients: true\``,
-      }
+    const accept = servedGroups.get(group);
+    if (accept !== undefined) return (channel) => accept(channel, () => this.#identifyClient());
+    return {
+      reason: 'not-served',
+      isTemporary: this.#context.mayServeLater(group),
+      message: `${identity.id} does not accept clients for group ${group}: open its node with \`serveClients: true\``,
+    };
+  }
+
+  #identifyClient(): ReturnType<IdentifyClient> {
+    this.#identifier ??= clientIdentifier(this.#connection, this.#address, this.#context.settings, (reason) =>
+      this.client?.close(reason),
     );
+    return this.#identifier();
   }
 
   /**

@@ -29,6 +29,11 @@ export interface TlsOptions
    */
   readonly isClient?: ((certificate: PeerCertificate) => boolean) | undefined;
   /**
+   * Returns whether a client's certificate also has the admin right (see docs/admin.md). It is called for every admin
+   * call. By default, a certificate has that right if its subject includes `OU=kontiki-admin`.
+   */
+  readonly isAdmin?: ((certificate: PeerCertificate) => boolean) | undefined;
+  /**
    * Migrates a running cluster from plaintext to TLS. First set `dialled` on each member in turn (it accepts
    * both kinds of connection and dials plaintext). Then set `accepted` on each (it accepts both and dials
    * TLS). Finally remove the option. Default: `refused`, which allows only TLS.
@@ -84,14 +89,14 @@ export class Certificates {
       const problems = validateTlsOptions(given);
       if (problems.length > 0) return problems.map((problem) => `tls${problem}`).join('; ');
       // The options are copied, because a program may renew its certificates by changing them in place.
-      const { isOf, isClient, plain } = given;
+      const { isOf, isClient, isAdmin, plain } = given;
       const material = materialOf(given);
       if (this.#parsed === null || !isDeepStrictEqual(material, this.#parsed.material))
         this.#parsed = { material, outcome: parse(material) };
       const { outcome } = this.#parsed;
       return typeof outcome === 'string'
         ? outcome
-        : { policy: { isOf, isClient, plain }, credentials: outcome };
+        : { policy: { isOf, isClient, isAdmin, plain }, credentials: outcome };
     } catch (error) {
       return `tls: ${messageOf(error)}`;
     }
@@ -99,7 +104,7 @@ export class Certificates {
 }
 
 /** The options that decide which connections are allowed, apart from the certificates. */
-export type TlsPolicy = Pick<TlsOptions, 'isOf' | 'isClient' | 'plain'>;
+export type TlsPolicy = Pick<TlsOptions, 'isOf' | 'isClient' | 'isAdmin' | 'plain'>;
 
 /** One valid value of the `tls` option. It does not change when the program changes the option. */
 export interface LoadedTls {
@@ -156,6 +161,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof TlsOptions, true>> = {
   ca: true,
   isOf: true,
   isClient: true,
+  isAdmin: true,
   plain: true,
 };
 
@@ -181,7 +187,7 @@ function validateTlsOptions(options: TlsOptions): string[] {
         `.${name}: expected the text of a PEM file, found nothing: both sides must present a certificate`,
       );
   }
-  for (const name of ['isOf', 'isClient'] as const) {
+  for (const name of ['isOf', 'isClient', 'isAdmin'] as const) {
     const callback: unknown = options[name];
     if (callback !== undefined && typeof callback !== 'function')
       problems.push(`.${name}: expected a function, found ${formatValue(callback)}`);

@@ -99,10 +99,31 @@ export function clientProblem(
 }
 
 /**
- * Runs the user's `isOf` or `isClient` callback and returns its result as a boolean. If the callback throws,
+ * Returns a refusal message unless a trusted certificate has the admin right, which only a client's can have.
+ *
+ * @param nowMs - The wall-clock time. The certificate may have expired since the handshake.
+ */
+export function adminProblem(policy: TlsPolicy, certificate: PeerCertificate, nowMs: number): string | null {
+  const { isAdmin = hasAdminUnit } = policy;
+  const answer =
+    clientProblem(policy, certificate) ?? runCertificateCallback('isAdmin', () => isAdmin(certificate));
+  if (answer === true)
+    return nowMs < Date.parse(certificate.valid_to) ? null : 'the presented certificate has expired';
+  const why = policy.isAdmin === undefined ? `its subject lacks OU=${ADMIN_UNIT}` : 'tls.isAdmin rejects it';
+  return `the presented certificate does not have the admin right: ${answer || why}`;
+}
+
+const ADMIN_UNIT = 'kontiki-admin';
+const hasAdminUnit = ({ subject }: PeerCertificate): boolean => [subject?.OU].flat().includes(ADMIN_UNIT);
+
+/**
+ * Runs the user's `isOf`, `isClient` or `isAdmin` callback and returns its result as a boolean. If the callback throws,
  * or returns an Error or a promise, returns a message instead, and the certificate must be refused.
  */
-function runCertificateCallback(name: 'isOf' | 'isClient', callback: () => unknown): boolean | string {
+function runCertificateCallback(
+  name: 'isOf' | 'isClient' | 'isAdmin',
+  callback: () => unknown,
+): boolean | string {
   try {
     const answer = callback();
     // Node's `checkServerIdentity` takes the same arguments and returns an Error to reject, so an Error must

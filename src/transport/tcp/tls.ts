@@ -38,6 +38,7 @@ export class TlsLinks {
   #server: { readonly credentials: Credentials; readonly server: Server } | null = null;
   /** The accepted connections that are in the TLS handshake, by `connectionKey`. */
   readonly #securing = new Map<string, Acceptor>();
+  readonly #verifiedWith = new WeakMap<Socket, Credentials>();
 
   /**
    * @param certificates - Reloaded for each connection, so that certificates can be rotated without a restart.
@@ -121,6 +122,11 @@ export class TlsLinks {
     return clientProblem(this.certificates.policy, socket.getPeerCertificate());
   }
 
+  /** Returns the credentials with which an accepted connection was verified. */
+  credentialsOf(socket: Socket): Credentials | undefined {
+    return this.#verifiedWith.get(socket);
+  }
+
   #secure(socket: Socket, key: string, acceptor: Acceptor): void {
     this.#securing.set(key, acceptor);
     socket.once('close', () => {
@@ -143,6 +149,7 @@ export class TlsLinks {
           return;
         }
         const problem = trustProblem(secured, credentials.authorities, 'clientAuth', this.#clock.wall());
+        this.#verifiedWith.set(secured, credentials);
         if (problem === null) acceptor.onReady(secured);
         else refuse(secured, problem, acceptor);
       })

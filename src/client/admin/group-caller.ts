@@ -1,0 +1,287 @@
+import { AdminFailed, AdminRefused } from '../../common/admin/errors.ts';
+import {
+  Closed,
+  InvalidOptions,
+  KontikiError,
+  NotLeader,
+  OutcomeUnknown,
+  Overloaded,
+  ProposalDropped,
+} from '../../common/errors.ts';
+import { type RequestOptions, refusalOf } from '../../common/requests/request.ts';
+import type { ClusterId, GroupId, NodeId } from '../../raft/identity.ts';
+import { members } from '../../raft/membership/configuration.ts';
+import { backoffMs } from '../../transport/backoff.ts';
+import type { DialledReplica } from '../../transport/client-channel.ts';
+import type { Exchange } from './admin-link.ts';
+import { type AdminServers, isUnreachable } from './admin-servers.ts';
+import { CallScope } from './call-scope.ts';
+import type { NodeStatus } from './node-types.ts';
+import { type Answered, Survey } from './survey.ts';
+
+/** How to make one admin call, over all its attempts. */
+export interface CallPlan {
+  readonly operation: string;
+  /**
+   * Where the call runs: on the leader (the default), on a member with this id, or on the server at this address,
+   * which need not have the group.
+   */
+  readonly on?: NodeId | DialledReplica | undefined;
+  /** Whether the call changes the cluster, so that a lost answer leaves its outcome unknown. */
+  readonly changes: boolean;
+  /**
+   * Returns the arguments of an attempt. The operation must be safe to repeat.
+   *
+   * @param before - Null unless an earlier attempt may have taken effect, and then its replica's status before it.
+   */
+  arguments?(before: NodeStatus | null): object;
+  /** Returns the call's result if the leader's status shows that an earlier attempt has succeeded. */
+  recover?(before: NodeStatus, leader: NodeStatus): unknown;
+}
+
+/**
+ * Makes the admin calls for one group. Before each attempt it asks the members for their status, to find the leader
+ * and to learn of changed members. Admin calls are rare, so that is simpler than following the cluster all the time.
+ */
+export class GroupCaller {
+  readonly servers: AdminServers;
+  readonly group: GroupId;
+  readonly #scopes = new Set<CallScope>();
+  /** The members of the latest configuration seen. */
+  #members: readonly DialledReplica[] = [];
+  /** The cluster on which the first call ran. Later calls run on no other. */
+  #clusterId: ClusterId | null = null;
+  readonly #parent: GroupCaller | null;
+  #isClosed = false;
+
+  constructor(servers: AdminServers, group: GroupId, parent: GroupCaller | null) {
+    this.servers = servers;
+    this.group = group;
+    this.#parent = parent;
+  }
+
+  /** Starts the scope of a call. The caller must end it. */
+  open(options: RequestOptions, defaultTimeoutMs = this.servers.settings.requestTimeoutMs): CallScope {
+    const lineage = this.#lineage;
+    if (lineage.some((caller) => caller.#isClosed)) throw new Closed(null, 'client');
+    const refused = refusalOf(
+      options,
+      (_, why, reason) => new AdminFailed(`the call was not started: ${why}`, reason),
+    );
+    if (refused !== null) throw refused;
+    const { timeoutMs = defaultTimeoutMs, signal } = options;
+    const scope = new CallScope(this.servers.settings.clock, { timeoutMs, signal });
+    for (const caller of lineage) {
+      caller.#scopes.add(scope);
+      scope.onEnd(() => caller.#scopes.delete(scope));
+    }
+    return scope;
+  }
+
+  /** Asks the members for their status. Without `isEnough`, it waits for all of them. */
+  async survey(scope: CallScope, isEnough?: (survey: Survey) => boolean): Promise<Survey> {
+    const survey = new Survey(this.servers, this.group);
+    const seeds = [...this.servers.settings.members, ...this.#members];
+    await survey.run(seeds, scope, () => isEnough?.(survey) ?? false, isEnough ? PATIENCE_MS : null);
+    const [latest] = survey.answersOf(this.#clusterId ?? survey.clusterId);
+    if (latest !== undefined) this.#members = members(latest.status.configuration);
+    return survey;
+  }
+
+  /**
+   * Runs a call until it has a final outcome. Yields its data, and returns its result. A `null` from the server means
+   * that open-ended work has begun, and lifts the timeout. After the first bytes, a failed attempt is not repeated.
+   */
+  async *call(
+    plan: CallPlan,
+    options: RequestOptions,
+    defaultTimeoutMs?: number,
+  ): AsyncGenerator<unknown, unknown> {
+    const scope = this.open(options, defaultTimeoutMs);
+    const { settings } = this.servers;
+    let before: NodeStatus | null = null;
+    let isUncertain = false;
+    let why = '';
+    try {
+      for (let failures = 0; scope.failure === null; failures += 1) {
+        if (failures > 0)
+          await scope.sleep(
+            backoffMs(
+              { ...settings, reconnectToMs: Math.min(settings.reconnectToMs, PAUSE_MS_MAX) },
+              failures - 1,
+            ),
+          );
+        const route =
+          typeof plan.on === 'object' ? { ...plan.on, status: null } : await this.#route(plan.on, scope);
+        if (typeof route === 'string') {
+          if (scope.failure === null || why === '') why = route;
+          continue;
+        }
+        const recovered = before && route.status ? plan.recover?.(before, route.status) : undefined;
+        if (recovered !== undefined) return recovered;
+        const { id, address, status } = route;
+        const request = { operation: plan.operation, group: this.group, arguments: plan.arguments?.(before) };
+        const exchange = this.servers.start(
+          { id, address },
+          { ...request, clusterId: status?.clusterId },
+          scope,
+        );
+        const attempt = { hasBytes: false };
+        try {
+          return yield* relay(exchange, scope, attempt);
+        } catch (error) {
+          if (!(error instanceof KontikiError) || attempt.hasBytes) throw error;
+          const isRetried = isTransient(error) || (isUncertain && reasonOf(error) === 'transfer-in-progress');
+          if (!isRetried && error !== scope.failure) throw error;
+          if (plan.changes && mayHaveRun(exchange, error)) {
+            isUncertain = true;
+            before ??= status;
+          }
+          why = `${id || address}: ${error === scope.failure ? 'no answer yet' : error.message}`;
+        }
+      }
+      throw interruption(plan.operation, scope.failure, why);
+    } catch (error) {
+      throw isUncertain ? afterUncertainAttempt(plan.operation, error) : error;
+    } finally {
+      scope.end();
+    }
+  }
+
+  /** Ends the pending calls of this caller, and of those that were derived from it. */
+  close(): void {
+    this.#isClosed = true;
+    for (const scope of [...this.#scopes]) scope.end(new Closed(null, 'client'));
+    if (this.#parent === null) this.servers.close();
+  }
+
+  get #lineage(): GroupCaller[] {
+    return this.#parent === null ? [this] : [this, ...this.#parent.#lineage];
+  }
+
+  /**
+   * Finds the leader, or the member with this id. Returns why it was not found if a later attempt may succeed.
+   *
+   * @throws AdminRefused
+   */
+  async #route(member: NodeId | undefined, scope: CallScope): Promise<Answered | string> {
+    const find = (survey: Survey): Answered | undefined => {
+      const answers = survey.answersOf(this.#clusterId ?? survey.clusterId);
+      const id = member ?? answers[0]?.status.leader?.id;
+      return answers.find((one) => one.id === id && (member !== undefined || one.status.role === 'leader'));
+    };
+    // The first replica to answer may be a stray one of another cluster, so the first call waits for a majority.
+    const isAgreed = (survey: Survey): boolean =>
+      this.#clusterId !== null || 2 * survey.answersOf(survey.clusterId).length > memberCount(survey);
+    const survey = await this.survey(scope, (one) => find(one) !== undefined && isAgreed(one));
+    const found = find(survey);
+    if (scope.failure !== null) return survey.problems.join('; ');
+    if (found !== undefined) {
+      this.#clusterId ??= found.status.clusterId;
+      return found;
+    }
+    if (survey.refusal !== null) throw survey.refusal;
+    const view = survey.answersOf(this.#clusterId ?? survey.clusterId)[0]?.status;
+    if (
+      view === undefined &&
+      2 * survey.answersOf(survey.clusterId).length > memberCount(survey) &&
+      survey.clusterId !== null
+    ) {
+      throw new AdminRefused(
+        `the members now belong to cluster ${survey.clusterId}, but this client has used cluster ${this.#clusterId}; create a new client`,
+        { reason: 'cluster-changed' },
+      );
+    }
+    const wanted = member ?? view?.leader?.id;
+    const replies = survey.replies.filter(({ id }) => id === wanted);
+    const [{ error = null } = {}] = replies;
+    if (
+      error instanceof AdminRefused &&
+      error.reason !== 'unknown-group' &&
+      replies.every((one) => one.error instanceof AdminRefused)
+    )
+      throw new AdminRefused(`${wanted} refuses admin calls: ${error.message}`, { reason: error.reason });
+    if (
+      member !== undefined &&
+      view?.leader &&
+      !members(view.configuration).some(({ id }) => id === member)
+    ) {
+      const ids = members(view.configuration).map(({ id }) => id);
+      throw new AdminRefused(`${member} is not a member; the members are ${ids.join(', ')}`, {
+        reason: 'unknown-member',
+      });
+    }
+    return [
+      wanted === undefined ? 'no leader is known' : `${wanted} cannot be used`,
+      ...survey.problems,
+    ].join('; ');
+  }
+}
+
+/** How long the search for a replica waits for the others, once one member has answered. */
+const PATIENCE_MS = 2000;
+const PAUSE_MS_MAX = 500;
+
+const memberCount = ({ replies }: Survey): number =>
+  new Set(replies.map(({ id, address, status }) => status?.id ?? (id || address))).size;
+
+const reasonOf = (error: KontikiError): unknown => ('reason' in error ? error.reason : undefined);
+
+async function* relay(
+  exchange: Exchange,
+  scope: CallScope,
+  attempt: { hasBytes: boolean },
+): AsyncGenerator<unknown, unknown> {
+  const values = exchange.read();
+  try {
+    for (let next = await values.next(); ; next = await values.next()) {
+      if (next.done) return next.value;
+      attempt.hasBytes ||= next.value instanceof Uint8Array;
+      if (next.value === null) scope.liftTimeout();
+      else yield next.value;
+    }
+  } finally {
+    if (!attempt.hasBytes) scope.restoreTimeout();
+    await values.return(undefined);
+  }
+}
+
+/** Whether another attempt may succeed, on the same replica or on another. */
+function isTransient(error: KontikiError): boolean {
+  const reason = reasonOf(error);
+  if (error instanceof OutcomeUnknown) return reason !== 'timed-out';
+  if (error instanceof ProposalDropped) return reason === 'overwritten';
+  if (error instanceof NotLeader || error instanceof Closed || error instanceof Overloaded) return true;
+  return (
+    isUnreachable(error) ||
+    reason === 'not-leader' ||
+    reason === 'storage-reopened' ||
+    (error instanceof AdminRefused && reason === 'unknown-group')
+  );
+}
+
+/** A transfer fails with `Closed` when the old leader stops, although it may have handed over. */
+function mayHaveRun({ isSent, isAnswered }: Exchange, error: KontikiError): boolean {
+  return isAnswered ? !error.outcomeKnown || error instanceof Closed : isSent;
+}
+
+function interruption(operation: string, failure: KontikiError, why: string): KontikiError {
+  if (!(failure instanceof AdminFailed)) return failure;
+  const { message, reason, cause } = failure;
+  return new AdminFailed(`${operation}: ${message}${why === '' ? '' : `; ${why}`}`, { reason, cause });
+}
+
+/** An error that says "nothing has changed" is true of the whole call only if the leader has decided it. */
+function afterUncertainAttempt(operation: string, error: unknown): unknown {
+  const isUndecided =
+    error instanceof AdminFailed ||
+    error instanceof AdminRefused ||
+    error instanceof Closed ||
+    error instanceof InvalidOptions;
+  if (!isUndecided) return error;
+  const reason = reasonOf(error);
+  return new OutcomeUnknown(`${operation} may or may not take effect: ${error.message}`, {
+    reason: reason === 'timed-out' || reason === 'aborted' ? reason : 'retry-failed',
+    cause: error,
+  });
+}
