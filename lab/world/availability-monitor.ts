@@ -38,6 +38,7 @@ export class AvailabilityMonitor {
   readonly #obligations = new ServiceObligations();
   readonly #owesService: boolean;
   readonly #bounds: LeadershipBounds;
+  #hasClients = true;
 
   constructor(
     group: GroupUnderTest,
@@ -60,9 +61,15 @@ export class AvailabilityMonitor {
    */
   sampleQuorum(nowMs: number): void {
     const { replicas, scenario } = this.#group;
-    if (!this.#owesService || !isQuorumEnough(scenario, this.#operations)) return;
+    if (!this.#owesService || !this.#hasClients || !isQuorumEnough(scenario, this.#operations)) return;
     const clientMachines = machinesOfClients(scenario.workload, replicas.machineIds);
     this.#obligations.recordQuorum(nowMs, findHealthyQuorum(replicas, clientMachines));
+  }
+
+  /** Ends the obligation to serve. The remaining calls go to chosen replicas, which may be down. */
+  onClientsStopped(nowMs: number): void {
+    this.#hasClients = false;
+    this.#obligations.recordQuorum(nowMs, null);
   }
 
   /** Returns null if the group has a leader, and otherwise a message that says it has none. */

@@ -172,6 +172,7 @@ export class ScenarioRun<AnyStage extends Stage> {
       drained = true;
     });
     await this.#runUntil(this.#nowMs + workload.timeoutMs + DRAIN_GRACE_MS, () => drained);
+    for (const monitor of this.#monitors) monitor.onClientsStopped(this.#nowMs);
     // A leader that the clients keep overloaded may refuse every forwarded proposal, so this wait comes after them.
     if (!(await this.#waitForAllGroups((one) => one.whyNotServed(), within, this.#nowMs))) return;
     if (await this.#waitForAllGroups((one) => one.whyNotConverged(), within, this.#nowMs))
