@@ -17,6 +17,8 @@ export interface CliEnvironment {
    * The width of the terminal on which a progress line can be redrawn, or null if there is no such terminal.
    */
   readonly terminalColumns: number | null;
+  /** Whether stdout is a terminal whose screen can be cleared. */
+  readonly isOutputTerminal: boolean;
   /** Whether output may be coloured. */
   readonly colour: boolean;
   /** The number of CPU cores available. */

@@ -27,6 +27,7 @@ export function nodeEnvironment(): CliEnvironment {
     print: (text) => stdout.write(text),
     printError: (text) => stderr.write(text),
     terminalColumns: stderr.isTTY && env.TERM !== 'dumb' ? stderr.columns || 80 : null,
+    isOutputTerminal: stdout.isTTY === true && env.TERM !== 'dumb',
     colour: supportsColour(stdout.isTTY === true, env),
     cores: availableParallelism(),
     variables: env,
@@ -174,7 +175,8 @@ function writeError(path: string, error: unknown): FileRefused {
   return new FileRefused(`${path}: cannot be written (${messageOf(error)})`, { cause: error });
 }
 
-function describeWriteError(path: string, error: unknown): string {
+/** Returns why a file cannot be created, and what to do about it. */
+export function describeWriteError(path: string, error: unknown): string {
   switch (codeOf(error)) {
     case 'ENOENT':
       // Windows also reports ENOENT if the parent is a file.

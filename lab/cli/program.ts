@@ -2,7 +2,14 @@ import { Command, CommanderError } from 'commander';
 import { packageVersion } from '../package.ts';
 import { SandboxUnavailable } from '../world/processes/sandbox-unavailable.ts';
 import { certs } from './certificates/commands.ts';
-import { type ArgumentsOf, addCommand, type CommandDefinition } from './command.ts';
+import * as cluster from './cluster/commands.ts';
+import {
+  type ArgumentsOf,
+  addCommand,
+  addParentCommand,
+  type CommandDefinition,
+  findCommand,
+} from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { explore } from './exploring/commands.ts';
@@ -70,6 +77,23 @@ export async function runProgram(
   add(parity, async () => (await import('./scenarios/parity.ts')).parityCommand);
   add(soak, async () => (await import('./fuzzing/soak.ts')).soakCommand);
   add(toxiproxy, async () => (await import('./tools/toxiproxy.ts')).toxiproxyCommand);
+  program.commandsGroup('Tools for a running cluster:');
+  const members = () => import('./cluster/member.ts');
+  const maintenance = () => import('./cluster/maintenance.ts');
+  add(cluster.status, async () => (await import('./cluster/status.ts')).statusCommand);
+  addParentCommand(program, cluster.member);
+  add(cluster.memberAdd, async () => (await members()).memberAddCommand);
+  add(cluster.memberRemove, async () => (await members()).memberRemoveCommand);
+  add(cluster.memberReplace, async () => (await members()).memberReplaceCommand);
+  add(cluster.memberPromote, async () => (await members()).memberPromoteCommand);
+  add(cluster.memberDemote, async () => (await members()).memberDemoteCommand);
+  add(cluster.memberAbort, async () => (await members()).memberAbortCommand);
+  add(cluster.transferLeader, async () => (await maintenance()).transferLeaderCommand);
+  add(cluster.snapshot, async () => (await maintenance()).snapshotCommand);
+  add(cluster.backup, async () => (await maintenance()).backupCommand);
+  add(cluster.check, async () => (await maintenance()).checkCommand);
+  add(cluster.repair, async () => (await maintenance()).repairCommand);
+  add(cluster.upgrade, async () => (await maintenance()).upgradeCommand);
   program.commandsGroup('Tools for stopped replicas:');
   add(inspect, async () => (await import('./offline/inspect.ts')).inspectCommand);
   add(verify, async () => (await import('./offline/verify.ts')).verifyCommand);
@@ -107,8 +131,8 @@ export async function runProgram(
   }
 }
 
-function printHelp(program: Command, name: string | undefined): void {
-  const command = name === undefined ? program : program.commands.find((one) => one.name() === name);
-  if (command === undefined) program.error(`error: unknown command '${name}'`);
+function printHelp(program: Command, words: readonly string[]): void {
+  const command = findCommand(program, words);
+  if (command === undefined) program.error(`error: unknown command '${words.join(' ')}'`);
   command.outputHelp();
 }

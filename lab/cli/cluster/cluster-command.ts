@@ -1,3 +1,5 @@
+import type { Clock } from '../../../src/platform/clock.ts';
+import { nodeClock } from '../../../src/platform/node-clock.ts';
 import { type CliEnvironment, interruptible } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { type ConnectionArguments, type ConnectionOptions, resolveConnection } from './connection.ts';
@@ -8,6 +10,7 @@ export interface ClusterContext {
   /** The options for `connect` or `connectAdmin`. The command closes the client that it opens. */
   readonly connection: ConnectionOptions;
   readonly output: Output;
+  readonly clock: Clock;
   /** Aborted by Ctrl-C. */
   readonly signal: AbortSignal;
 }
@@ -30,7 +33,7 @@ export function clusterCommand(
       const problems: string[] = [];
       const connection = await resolveConnection(args, env, problems);
       if (problems.length > 0) throw new InvalidInput(...problems);
-      return await work({ connection, output, signal });
+      return await work({ connection, output, clock: env.clientPlatform?.clock ?? nodeClock(), signal });
     } catch (error) {
       const failure = failureOf(error, name);
       if (signal.aborted) {
@@ -47,4 +50,19 @@ export function clusterCommand(
       output.clearProgress();
     }
   });
+}
+
+/** Waits, and rejects at once on Ctrl-C. */
+export async function sleep(delayMs: number, { clock, signal }: ClusterContext): Promise<void> {
+  signal.throwIfAborted();
+  await new Promise<void>((resolve) => {
+    const wake = (): void => {
+      clock.clearTimer(timer);
+      signal.removeEventListener('abort', wake);
+      resolve();
+    };
+    const timer = clock.setTimer(delayMs, wake);
+    signal.addEventListener('abort', wake);
+  });
+  signal.throwIfAborted();
 }

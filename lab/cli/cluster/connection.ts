@@ -5,7 +5,7 @@ import { durationOption } from '../option-values.ts';
 
 /** The options that every command for a running cluster takes. Spread them into its `parameters`. */
 export const connectionParameters = {
-  '--endpoints <id=host:port,...>': 'one or more members; the others are discovered',
+  '--endpoints <list>': 'members as ID=HOST:PORT, separated by commas; one is enough',
   '--group <name>': 'Raft group (default: "default")',
   '--ca <file>': "certificate of the cluster's authority",
   '--cert <file>': 'certificate to present',

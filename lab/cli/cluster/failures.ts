@@ -12,6 +12,18 @@ export class InvalidInput extends Error {
   }
 }
 
+/** A failure in the command itself, such as a full disk, as opposed to one that the cluster reported. */
+export class CommandFailed extends KontikiError {
+  readonly code: string;
+  readonly reason: string;
+  readonly outcomeKnown = true;
+  constructor(code: string, message: string, options: { readonly reason: string; readonly cause?: unknown }) {
+    super(message, options);
+    this.code = code;
+    this.reason = options.reason;
+  }
+}
+
 /** Why a command failed. With `--json`, it is printed under the key `error`. */
 export interface Failure {
   /** The error's `code`, as listed in docs/errors.md, or `KONTIKI_INVALID_INPUT`. */
@@ -27,7 +39,11 @@ export interface Failure {
 const UNAVAILABLE: ReadonlyMap<string | null, string> = new Map([
   ['timed-out', 'Run `kontiki status` to see which members answer, or raise --timeout.'],
   ['not-trusted', 'Check --ca, --cert and --key, and the ids in --endpoints.'],
-  ['not-served', 'Check --group, and that the members were opened with `serveClients` or `serveAdmin`.'],
+  ['not-admin', 'Pass an admin certificate and its key with --cert and --key.'],
+  ['not-secure', 'Pass --ca, --cert and --key, or open the members with `serveAdmin: { insecure: true }`.'],
+  ['not-enabled', 'See docs/admin.md.'],
+  ['unknown-group', 'Check --group.'],
+  ['not-served', 'Check --group, and that the members were opened with `serveClients`.'],
   ['other-version', 'Use the release of `kontiki` that the cluster runs.'],
   ['other-receiver', 'Check the ids and addresses in --endpoints.'],
   ['cluster-changed', 'Check that all of --endpoints belong to one cluster.'],
@@ -49,7 +65,8 @@ export function failureOf(error: unknown, command: string): Failure | null {
   const reason = 'reason' in error && typeof error.reason === 'string' ? error.reason : null;
   const failure = { code: error.code, reason, message: error.message };
   if (!error.outcomeKnown) {
-    const advice = 'The operation may have taken effect, or may still do so. Check before you repeat it.';
+    const advice =
+      'The operation may have taken effect, or may still do so. Check its effect before you repeat it.';
     return { ...failure, advice, exitCode: exitCode.outcomeUnknown };
   }
   const advice = UNAVAILABLE.get(reason) ?? null;

@@ -19,7 +19,7 @@ export const help = {
   name: 'help',
   description: 'Show help for a command.',
   parameters: {
-    '[command]': 'command name; omit it to list all commands',
+    '[command...]': 'command name, such as `run` or `member add`; omit it to list all commands',
   },
 } as const satisfies CommandDefinition;
 

@@ -4,6 +4,7 @@ import { type ExitCode, exitCode } from '../exit-code.ts';
 import { shippedScenarios } from '../scenarios/shipped-scenarios.ts';
 
 interface CommandCompletions {
+  /** For a nested command, all of its words, such as `member add`. */
   readonly name: string;
   readonly options: readonly string[];
   /** The values that shell completion offers for this command's arguments, in addition to file names. */
@@ -23,30 +24,42 @@ export function completionCommand(shell: string, program: Command, env: CliEnvir
     env.printError(`found the unknown shell ${shell}, expected one of ${Object.keys(shells).join(', ')}\n`);
     return exitCode.badInput;
   }
-  env.print(script(program.commands.map(completionsOf)));
+  env.print(script(program.commands.flatMap((command) => completionsOf(command))));
   return exitCode.ok;
 }
 
-function completionsOf(command: Command): CommandCompletions {
+/** Nested commands come before their parent, because the first case that matches wins. */
+function completionsOf(command: Command, name = command.name()): CommandCompletions[] {
   const [argument] = command.registeredArguments;
-  return {
-    name: command.name(),
-    options: [...command.options.flatMap(({ long }) => long ?? []), '--help'],
-    values: argument?.name().startsWith('scenario') ? shippedScenarios() : [],
-  };
+  const children = command.commands;
+  return [
+    ...children.flatMap((child) => completionsOf(child, `${name} ${child.name()}`)),
+    {
+      name,
+      options: [...command.options.flatMap(({ long }) => long ?? []), '--help'],
+      values: argument?.name().startsWith('scenario')
+        ? shippedScenarios()
+        : children.map((child) => child.name()),
+    },
+  ];
 }
+
+const isTopLevel = (name: string): boolean => !name.includes(' ');
 
 function bashScript(commands: readonly CommandCompletions[]): string {
   const cases = commands.map(
-    ({ name, options, values }) => `    ${name}) words='${[...options, ...values].join(' ')}' ;;`,
+    ({ name, options, values }) => `    '${name} '*) words='${[...options, ...values].join(' ')}' ;;`,
   );
   return `_kontiki() {
   local word=\${COMP_WORDS[COMP_CWORD]} words
   if [ "$COMP_CWORD" = 1 ]; then
-    COMPREPLY=($(compgen -W '${commands.map(({ name }) => name).join(' ')}' -- "$word"))
+    COMPREPLY=($(compgen -W '${commands
+      .map(({ name }) => name)
+      .filter(isTopLevel)
+      .join(' ')}' -- "$word"))
     return
   fi
-  case \${COMP_WORDS[1]} in
+  case "\${COMP_WORDS[1]} \${COMP_WORDS[2]} " in
 ${cases.join('\n')}
   esac
   COMPREPLY=($(compgen -W "$words" -- "$word") $(compgen -f -- "$word"))
@@ -56,14 +69,14 @@ complete -o filenames -F _kontiki kontiki
 }
 
 function fishScript(commands: readonly CommandCompletions[]): string {
-  const lines = commands.flatMap(({ name, options, values }) => [
-    `complete -c kontiki -n __fish_use_subcommand -f -a ${name}`,
-    ...options.map(
-      (option) => `complete -c kontiki -n '__fish_seen_subcommand_from ${name}' -l ${option.slice(2)}`,
-    ),
-    ...(values.length === 0
-      ? []
-      : [`complete -c kontiki -n '__fish_seen_subcommand_from ${name}' -a '${values.join(' ')}'`]),
-  ]);
+  const lines = commands.flatMap(({ name, options, values }) => {
+    const conditions = name.split(' ').map((word) => `__fish_seen_subcommand_from ${word}`);
+    const complete = `complete -c kontiki -n '${conditions.join('; and ')}'`;
+    return [
+      ...(isTopLevel(name) ? [`complete -c kontiki -n __fish_use_subcommand -f -a ${name}`] : []),
+      ...options.map((option) => `${complete} -l ${option.slice(2)}`),
+      ...(values.length === 0 ? [] : [`${complete} -a '${values.join(' ')}'`]),
+    ];
+  });
   return `${lines.join('\n')}\n`;
 }

@@ -59,6 +59,8 @@ describe('the command line', () => {
     [['run'], 'found no scenario file'],
     [['run', '--json'], "option '--json <file>' argument missing"],
     [['schema', 'extra'], 'too many arguments'],
+    [['member'], 'Usage: kontiki member'],
+    [['member', 'walk'], "unknown command 'walk'"],
     [['help', 'walk'], "unknown command 'walk'"],
     [['completion', 'constructor'], 'found the unknown shell constructor, expected one of bash, zsh, fish'],
     [['init', ''], 'found an empty argument after init'],
@@ -118,6 +120,7 @@ describe('the command line', () => {
 
   it('prints the same help for `help <command>` as for `--help`', async () => {
     expect(await kontiki('help', 'run')).toEqual(await kontiki('run', '--help'));
+    expect(await kontiki('help', 'member', 'add')).toEqual(await kontiki('member', 'add', '--help'));
     expect(await kontiki('help', 'help')).toEqual(await kontiki('help', '--help'));
     expect(await kontiki('help')).toEqual(await kontiki('--help'));
   });
@@ -136,6 +139,8 @@ describe('the command line', () => {
   it.for([
     ['kontiki qu', 'qu'],
     ['kontiki ve', 'verify'],
+    ['kontiki member pro', 'promote'],
+    ['kontiki member add n4 --lea', '--learner'],
     ['kontiki run partition-l', 'partition-leader'],
     ['kontiki recover --con', '--confirm'],
   ] as const)('completes `%s` in bash', async ([line, completed], context) => {

@@ -34,6 +34,7 @@ export function testMachine(
       this.errors.push(text);
     },
     terminalColumns: options.liveColumns ?? null,
+    isOutputTerminal: options.liveColumns !== undefined,
     colour: false,
     cores: 1,
     variables: options.variables ?? {},

@@ -1,0 +1,215 @@
+import type { ConsistencyStatus, NodeStatus } from '../../../src/index.ts';
+import { validityProblem } from '../../../src/transport/tcp/tls-expiry.ts';
+import type { ClusterView, MemberView } from './cluster-view.ts';
+import { describeProgress, formatBytes } from './formats.ts';
+
+/** Something that an operator should know about a cluster, and what to do about it. */
+export interface Finding {
+  /** A stable identifier, whereas the texts may change between releases. */
+  readonly kind: string;
+  /** The member that it concerns, or null if it concerns the whole cluster. */
+  readonly member: string | null;
+  readonly message: string;
+  readonly advice: string;
+}
+
+export interface Diagnosis {
+  readonly health: 'healthy' | 'degraded' | 'unavailable';
+  /** Any problem makes the cluster at least `degraded`. */
+  readonly problems: readonly Finding[];
+  /** Findings that do not affect the health. */
+  readonly notes: readonly Finding[];
+}
+
+/** A server that waits to be added repeats its request every few seconds. After this time it is taken to be gone. */
+const NEWCOMER_MS_MAX = 10_000;
+
+/** @param nowMs - The wall-clock time, against which certificates are checked. */
+export function diagnose(view: ClusterView, nowMs: number): Diagnosis {
+  const members = view.members.filter(({ membership }) => membership !== 'none');
+  const outage = outageOf(view, members);
+  const consistency = members
+    .map(({ status }) => status?.consistency)
+    .find((one) => one?.verdict === 'diverged');
+  const problems = [
+    ...(outage === null ? [] : [outage]),
+    ...(consistency === undefined ? [] : [divergenceOf(consistency)]),
+    ...members.flatMap((member) => problemsOf(member, view, nowMs)),
+  ];
+  const health = outage !== null ? 'unavailable' : problems.length > 0 ? 'degraded' : 'healthy';
+  return { health, problems, notes: view.reference === null ? [] : notesOf(view, view.reference, members) };
+}
+
+/** Describes a `diverged` verdict. */
+export function divergenceOf({ reason, minority, divergence }: ConsistencyStatus): Finding {
+  const [wrong = 'MEMBER'] = minority;
+  const majority = divergence?.sides.find((side) => !side.members.some((id) => minority.includes(id)));
+  const right = (minority.length > 0 && majority?.members[0]) || 'OTHER';
+  const command = `\`kontiki repair ${wrong} --from ${right} --save ${wrong}-before-repair.backup\``;
+  const advice =
+    minority.length > 0
+      ? `If the majority is right, run ${command}.`
+      : `No majority agrees. Decide which state is right, and run ${command} for each member that has another.`;
+  return finding('diverged', null, `The members' states have diverged: ${reason}.`, advice);
+}
+
+const finding = (kind: string, member: string | null, message: string, advice: string): Finding => ({
+  kind,
+  member,
+  message,
+  advice,
+});
+
+/** Returns why the cluster serves no requests, or null if it does. */
+function outageOf({ reference, leader }: ClusterView, members: readonly MemberView[]): Finding | null {
+  const outage = (kind: string, message: string, advice: string): Finding =>
+    finding(kind, null, message, advice);
+  if (members.every(({ status }) => status === null)) {
+    return outage(
+      'no-answer',
+      'No member answered.',
+      'Check that the servers are running, and check --endpoints, --group and the certificates.',
+    );
+  }
+  if (reference === null) {
+    return outage(
+      'not-bootstrapped',
+      'The cluster has not been created yet.',
+      'Start every member of the bootstrap list: the first start needs all of them.',
+    );
+  }
+  if (members.some(({ id, status }) => id === leader && status?.consistency.isolated)) {
+    return outage(
+      'leader-isolated',
+      `The leader ${leader} has diverged from the majority, and serves nothing.`,
+      'Another voter takes over once it has caught up. If none does, see docs/consistency.md.',
+    );
+  }
+  if (leader !== null) return null;
+  const voters = members.filter(({ membership }) => membership === 'voter');
+  const down = voters
+    .filter(({ status }) => status?.state !== 'running' || status.clusterId !== reference.clusterId)
+    .map(({ id }) => id);
+  if (down.length * 2 < voters.length) {
+    return outage(
+      'no-leader',
+      'There is no leader, although a majority of the voters answered.',
+      'An election takes a few seconds. If this lasts, check the network between the members.',
+    );
+  }
+  return outage(
+    'no-quorum',
+    `There is no quorum: only ${voters.length - down.length} of ${voters.length} voters are up.`,
+    `Bring back ${down.join(', ')}. If too many are permanently lost, see \`kontiki recover --help\`.`,
+  );
+}
+
+function problemsOf(member: MemberView, view: ClusterView, nowMs: number): Finding[] {
+  const { id, status } = member;
+  if (status === null) return [silenceOf(member, view)];
+  const certificates = (status.certificates ?? []).flatMap((one) => validityProblem(one, nowMs) ?? []);
+  const readiness = readinessProblemOf(member, status, view);
+  return [
+    ...(readiness === null ? [] : [readiness]),
+    ...certificates.map(({ reason, message }) =>
+      finding(`certificate-${reason}`, id, `On ${id}, ${message}.`, 'See docs/encryption.md.'),
+    ),
+  ];
+}
+
+function silenceOf({ id, address, error }: MemberView, { reference, leader }: ClusterView): Finding {
+  const name = id === '' ? address : `${id} at ${address}`;
+  const message = `${name} did not report its status${error === null ? '' : `: ${error.message}`}.`;
+  if (error?.code === 'KONTIKI_ADMIN_REFUSED') {
+    return finding(
+      'refused',
+      id,
+      message,
+      'Use an admin certificate, and open the member with `serveAdmin`.',
+    );
+  }
+  const isMissed = reference?.role !== 'leader' || reference.quorum.missing.some((one) => one.id === id);
+  const isVoter = reference?.configuration.voters.some((voter) => voter.id === id);
+  if (id === leader || (isVoter && !isMissed)) {
+    const advice = `The cluster heard from ${id} moments ago. If this lasts, check the route from here to ${address}.`;
+    return finding('unreachable', id, message, advice);
+  }
+  const replace =
+    leader === null ? '' : ` If it is permanently lost, run \`kontiki member replace ${id} NEW\`.`;
+  return finding('unreachable', id, message, `Start it, or check its address and its log.${replace}`);
+}
+
+/** Returns the most specific reason why a member that answered cannot be relied on, or null if there is none. */
+function readinessProblemOf(
+  { id, address }: MemberView,
+  { clusterId, state, disk, damage, consistency, notReady }: NodeStatus,
+  { reference, leader }: ClusterView,
+): Finding | null {
+  const problem = (kind: string, message: string, advice: string): Finding =>
+    finding(kind, id, message, advice);
+  if (clusterId !== null && clusterId !== reference?.clusterId) {
+    return problem(
+      'other-cluster',
+      `${id} at ${address} belongs to another cluster (${clusterId}).`,
+      'Check --endpoints. After a restore, stop the servers of the former cluster.',
+    );
+  }
+  if (state !== 'running') {
+    const message =
+      state === 'stopped' ? `${id} has stopped.` : `${id} is reopening its storage after a failed write.`;
+    return problem(state, message, 'Its log has the cause. Check its disk, and restart it if this lasts.');
+  }
+  if (disk?.nearlyFull) {
+    return problem(
+      'disk-nearly-full',
+      `The disk of ${id} is nearly full, so it accepts no entries.`,
+      `Free at least ${formatBytes(Math.max(0, disk.enoughBytes - disk.freeBytes))} in ${disk.directory}. It then resumes by itself.`,
+    );
+  }
+  if (damage !== null) {
+    return problem(
+      'log-damaged',
+      `The log of ${id} is damaged${damage.report === null ? '' : `: ${damage.report}`}.`,
+      'The other members repair it, so keep them running. Check its disk.',
+    );
+  }
+  if (consistency.isolated) {
+    return problem('isolated', `${id} has diverged, and serves nothing.`, 'Repair it with `kontiki repair`.');
+  }
+  // Without a leader no member is ready, and the outage already says so. A member without data adds why it waits.
+  if (notReady === null || (leader === null && clusterId !== null)) return null;
+  return problem('not-ready', `${id} is not ready: ${notReady}.`, 'Do not stop another member until it is.');
+}
+
+function notesOf(view: ClusterView, reference: NodeStatus, members: readonly MemberView[]): Finding[] {
+  const notes: Finding[] = [];
+  const { change, configuration, newcomers, versions } = reference;
+  if (change !== null) {
+    const message = `A membership change is in progress: ${describeProgress(change.progress)}.`;
+    notes.push(finding('changing', null, message, 'Wait for it, or run `kontiki member abort`.'));
+  }
+  const waiting = newcomers.filter(
+    ({ answer, askedMsAgo }) => answer === 'waiting-for-operator' && askedMsAgo <= NEWCOMER_MS_MAX,
+  );
+  for (const { id, address } of waiting) {
+    const verb = members.some((member) => member.id === id) ? 'replace' : 'add';
+    const advice = `To admit it, run \`kontiki member ${verb} ${id}\`.`;
+    notes.push(finding('newcomer', id, `${id} at ${address} asks to join.`, advice));
+  }
+  for (const { id, address, membership } of view.members) {
+    if (membership !== 'none' || waiting.some((one) => one.id === id)) continue;
+    const message = `${id === '' ? address : id} is not a member.`;
+    notes.push(finding('not-a-member', id, message, 'If it was removed, drop it from the endpoints.'));
+  }
+  const voters = configuration.voters.length;
+  if (voters % 2 === 0 && change === null) {
+    const message = `${voters} voters tolerate no more failures than ${voters - 1}.`;
+    notes.push(finding('even-voters', null, message, 'Add or remove a voter.'));
+  }
+  const common = Math.min(...members.map(({ status }) => status?.versions.supported.stateMachine.max ?? 0));
+  if (common > versions.active.stateMachine) {
+    const message = `Every member supports version ${common}, but version ${versions.active.stateMachine} is active.`;
+    notes.push(finding('upgradable', null, message, `To activate it, run \`kontiki upgrade ${common}\`.`));
+  }
+  return notes;
+}

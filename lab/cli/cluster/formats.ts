@@ -1,0 +1,30 @@
+import type { MembershipProgress } from '../../../src/raft/event.ts';
+import { formatCounted } from '../../report/quantities.ts';
+
+const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+
+/** Formats a size at low precision, such as `512 B` or `1.5 GiB`. */
+export function formatBytes(bytes: number): string {
+  if (!Number.isFinite(bytes)) return 'unlimited';
+  const power = Math.min(Math.floor(Math.log2(Math.max(1, bytes)) / 10), BYTE_UNITS.length - 1);
+  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${BYTE_UNITS[power]}`;
+}
+
+export function describeProgress(progress: MembershipProgress): string {
+  switch (progress.phase) {
+    case 'catching-up':
+      return progress.members
+        .map(({ id, behind, caughtUp }) =>
+          caughtUp
+            ? `${id} has caught up`
+            : `${id} is catching up, ${formatCounted(behind, 'entry', 'entries')} behind`,
+        )
+        .join('; ');
+    case 'joint':
+      return 'the old and the new voters decide together';
+    case 'leaving-joint':
+      return 'the new configuration is being committed';
+    case 'aborting':
+      return 'the change is being undone';
+  }
+}

@@ -1,0 +1,97 @@
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { withBackupFile } from '../../../../lab/cli/cluster/backup-file.ts';
+import { Output } from '../../../../lab/cli/cluster/output.ts';
+import { VirtualCluster } from '../../../node/virtual-cluster.ts';
+import { temporaryFolder, testMachine } from '../test-machine.ts';
+
+let backup: Buffer;
+beforeAll(async () => {
+  const cluster = new VirtualCluster();
+  await cluster.play(async () => {
+    const { leader } = await cluster.bootstrap(['a']);
+    await leader.propose(1234);
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of leader.backup()) chunks.push(chunk);
+    backup = Buffer.concat(chunks);
+    await cluster.close();
+  });
+});
+
+type Chunks = () => AsyncGenerator<Uint8Array>;
+
+const whole: Chunks = async function* () {
+  yield backup.subarray(0, 50);
+  yield backup.subarray(50);
+};
+
+function save(path: string, chunks: Chunks, overwrite = false) {
+  const context = { output: new Output(testMachine(), false), signal: new AbortController().signal };
+  return withBackupFile({ path, overwrite }, context, (write) => write(chunks()));
+}
+
+describe('a backup file', () => {
+  it('gets its name only when it is complete, and only its owner can read it', async () => {
+    const folder = temporaryFolder();
+    const path = join(folder, 'x.backup');
+    const saved = await save(path, async function* () {
+      yield* whole();
+      expect(readdirSync(folder)).not.toContain('x.backup');
+    });
+    expect(saved).toMatchObject({ file: path, bytes: backup.length, group: 'default' });
+    expect(readdirSync(folder)).toEqual(['x.backup']);
+    expect(readFileSync(path)).toEqual(backup);
+    if (process.platform !== 'win32') expect(statSync(path).mode & 0o077).toBe(0);
+  });
+
+  it.each<[string, Chunks]>([
+    [
+      'connection lost',
+      async function* () {
+        yield backup.subarray(0, 50);
+        throw new Error('connection lost');
+      },
+    ],
+    [
+      'failed verification (damaged)',
+      async function* () {
+        yield backup.subarray(0, -1);
+      },
+    ],
+    [
+      'failed verification (damaged)',
+      async function* () {
+        yield backup.map((byte, at) => (at === backup.length - 33 ? byte ^ 1 : byte));
+      },
+    ],
+  ])('leaves only the former file after a failure, even with --overwrite: %s', async (message, chunks) => {
+    const folder = temporaryFolder();
+    const path = join(folder, 'x.backup');
+    writeFileSync(path, 'former');
+    await expect(save(path, chunks, true)).rejects.toThrow(message);
+    expect(readdirSync(folder)).toEqual(['x.backup']);
+    expect(readFileSync(path, 'utf8')).toBe('former');
+  });
+
+  it('replaces a file only with --overwrite, even one that appears during the backup', async () => {
+    const folder = temporaryFolder();
+    const path = join(folder, 'x.backup');
+    const overtaken = save(path, async function* () {
+      writeFileSync(path, 'other');
+      yield* whole();
+    });
+    await expect(overtaken).rejects.toThrow('another program created the file');
+    await expect(save(path, whole)).rejects.toThrow('already exists');
+    expect(readFileSync(path, 'utf8')).toBe('other');
+    await save(path, whole, true);
+    expect(readFileSync(path)).toEqual(backup);
+    expect(readdirSync(folder)).toEqual(['x.backup']);
+  });
+
+  it('is refused if its directory is missing, or if it names a directory', async () => {
+    const folder = temporaryFolder();
+    await expect(save(join(folder, 'missing', 'x.backup'), whole)).rejects.toThrow('does not exist');
+    await expect(save(folder, whole, true)).rejects.toThrow('expected the name of a regular file');
+  });
+});

@@ -1,0 +1,71 @@
+import type { CliEnvironment } from '../../../../lab/cli/environment.ts';
+import type { Options } from '../../../node/nodes.ts';
+import { VirtualCluster } from '../../../node/virtual-cluster.ts';
+import { type TestEnvironment, testMachine } from '../test-machine.ts';
+
+export const served = { serveAdmin: { insecure: true } } as const;
+
+export interface Outcome {
+  readonly code: number;
+  readonly out: string;
+  readonly err: string;
+}
+
+export const outcomeOf = (code: number, env: TestEnvironment): Outcome => ({
+  code,
+  out: env.printed.join(''),
+  err: env.errors.join(''),
+});
+
+/** Runs commands against a cluster of `a`, `b` and `c` in virtual time. */
+export class Operator {
+  readonly cluster = new VirtualCluster();
+
+  static async play(
+    script: (operator: Operator) => Promise<void>,
+    options: (id: string) => Partial<Options> = () => ({}),
+  ): Promise<void> {
+    const operator = new Operator();
+    await operator.cluster.play(async () => {
+      await operator.cluster.bootstrap(['a', 'b', 'c'], (id) => ({ ...served, ...options(id) }));
+      await script(operator).finally(() => operator.cluster.close());
+    });
+  }
+
+  get followers(): string[] {
+    return this.cluster.nodes.filter((node) => node !== this.cluster.leader).map(({ id }) => id);
+  }
+
+  environment(options: { liveColumns?: number } = {}): TestEnvironment {
+    const variables = { KONTIKI_ENDPOINTS: 'a=a,b=b,c=c' };
+    return testMachine({ ...options, variables, clientPlatform: this.cluster.clientPlatform });
+  }
+
+  async run<Args>(
+    command: (args: Args, env: CliEnvironment) => Promise<number>,
+    args: NoInfer<Args>,
+    env = this.environment(),
+  ): Promise<Outcome> {
+    return outcomeOf(await command(args, env), env);
+  }
+
+  /** Starts a server that asks to join. */
+  async start(id: string): Promise<void> {
+    const join = { seeds: this.cluster.nodes.map(({ id }) => ({ id, address: id })) };
+    this.cluster.nodes.push(await this.cluster.open(id, { ...served, join }));
+  }
+
+  async stop(id: string): Promise<void> {
+    const { nodes } = this.cluster;
+    await nodes
+      .splice(
+        nodes.findIndex((node) => node.id === id),
+        1,
+      )[0]
+      ?.close();
+  }
+
+  async wait(ms: number): Promise<void> {
+    await new Promise<void>((resolve) => this.cluster.clientPlatform.clock.setTimer(ms, resolve));
+  }
+}

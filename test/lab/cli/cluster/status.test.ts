@@ -1,0 +1,148 @@
+import { beforeAll, describe, expect, it } from 'vitest';
+import { clusterViewOf } from '../../../../lab/cli/cluster/cluster-view.ts';
+import { diagnose } from '../../../../lab/cli/cluster/diagnosis.ts';
+import { statusCommand } from '../../../../lab/cli/cluster/status.ts';
+import type { NodeStatus } from '../../../../src/index.ts';
+import { Operator } from './operator.ts';
+
+const once = { interval: '2s' };
+
+describe('kontiki status', () => {
+  it('tells a healthy, a degraded and an unavailable cluster apart, and names the members to bring back', () =>
+    Operator.play(async (operator) => {
+      const [first = '', second = ''] = operator.followers;
+      const healthy = await operator.run(statusCommand, { ...once, endpoints: `${first}=${first}` });
+      expect(healthy).toMatchObject({ code: 0, err: '' });
+      expect(healthy.out).toMatch(
+        new RegExp(`^${operator.cluster.leader.id} +\\w +leader +\\d+ +0 +- +1 \\(1\\)`, 'm'),
+      );
+      expect(healthy.out.match(/follower/g)).toHaveLength(2);
+
+      await operator.stop(first);
+      await operator.wait(5000);
+      const degraded = await operator.run(statusCommand, once);
+      expect(degraded.code).toBe(1);
+      expect(degraded.out).toContain(`kontiki member replace ${first} NEW`);
+
+      await operator.stop(second);
+      await operator.wait(5000);
+      const unavailable = await operator.run(statusCommand, { ...once, json: true });
+      expect(unavailable.code).toBe(3);
+      expect(JSON.parse(unavailable.out)).toMatchObject({
+        health: 'unavailable',
+        leader: null,
+        problems: [
+          { kind: 'no-quorum', advice: expect.stringContaining(`Bring back ${first}, ${second}.`) },
+          { kind: 'unreachable', member: first },
+          { kind: 'unreachable', member: second },
+        ],
+      });
+
+      await operator.cluster.close();
+      expect(await operator.run(statusCommand, once)).toMatchObject({
+        code: 3,
+        out: expect.stringContaining('No member answered.'),
+      });
+    }));
+
+  it('does not report a refusal as a degraded cluster', () =>
+    Operator.play(
+      async (operator) => {
+        const { code, out } = await operator.run(statusCommand, { ...once, json: true });
+        expect(code).toBe(3);
+        expect(JSON.parse(out).error).toMatchObject({ code: 'KONTIKI_ADMIN_REFUSED', reason: 'not-secure' });
+      },
+      () => ({ serveAdmin: true }),
+    ));
+
+  it('stays healthy while a server asks to join, and says how to admit it', () =>
+    Operator.play(async (operator) => {
+      await operator.start('d');
+      await operator.wait(2000);
+      const { code, out } = await operator.run(statusCommand, once);
+      expect(code).toBe(0);
+      expect(out).toContain('run `kontiki member add d`');
+    }));
+
+  it('refreshes with --watch until Ctrl-C, and clears the screen only for a table on a terminal', () =>
+    Operator.play(async (operator) => {
+      for (const json of [true, false]) {
+        const env = operator.environment({ liveColumns: 80 });
+        const watching = operator.run(statusCommand, { ...once, watch: true, json }, env);
+        await operator.wait(5000);
+        env.interrupt();
+        const { code, out } = await watching;
+        expect(code).toBe(130);
+        expect(env.listening()).toBe(false);
+        if (!json) expect(out.split('\x1b[2J')).toHaveLength(4);
+        else
+          expect(
+            out
+              .trim()
+              .split('\n')
+              .map((line) => JSON.parse(line).health),
+          ).toEqual(Array(3).fill('healthy'));
+      }
+    }));
+});
+
+describe('the diagnosis', () => {
+  const DAY_MS = 86_400_000;
+  let statuses: NodeStatus[];
+  beforeAll(() =>
+    Operator.play(async ({ cluster }) => {
+      statuses = cluster.nodes
+        .map((node) => node.status())
+        .sort((a, b) => Number(a.role === 'leader') - Number(b.role === 'leader'));
+    }),
+  );
+
+  /** Diagnoses a healthy cluster on day 100, after changing the status of its first `count` members. */
+  function diagnoseWith(change: Partial<NodeStatus>, count = 1) {
+    const members = statuses.map((status, at) => ({
+      id: status.id,
+      address: status.id,
+      status: at < count ? { ...status, ...change } : status,
+      error: null,
+    }));
+    return diagnose(clusterViewOf({ members }), 100 * DAY_MS);
+  }
+
+  const validUntil = (day: number): Partial<NodeStatus> => ({
+    certificates: [{ role: 'own', subject: 'CN=a', validFromMs: 0, validToMs: day * DAY_MS }],
+  });
+
+  it.each<[string[], Partial<NodeStatus>]>([
+    [[], validUntil(200)],
+    [['certificate-expiring'], validUntil(101)],
+    [['certificate-expired'], validUntil(99)],
+    [['other-cluster'], { clusterId: 'ffffffffffffffff', term: 99, role: 'leader' }],
+    [['reopening'], { state: 'reopening', notReady: 'the storage is being reopened' }],
+    [['not-ready'], { notReady: 'it is behind' }],
+    [
+      ['disk-nearly-full'],
+      {
+        notReady: 'full',
+        disk: { directory: 'data', freeBytes: 1, reserveBytes: 5, enoughBytes: 9, nearlyFull: true },
+      },
+    ],
+  ])('of a follower is %j', (kinds, change) => {
+    const { health, problems } = diagnoseWith(change);
+    expect(problems.map(({ kind, member }) => [kind, member])).toEqual(
+      kinds.map((kind) => [kind, statuses[0]?.id]),
+    );
+    expect(health).toBe(kinds.length === 0 ? 'healthy' : 'degraded');
+  });
+
+  it('tells a missing leader from a cluster that was never created', () => {
+    expect(diagnoseWith({ leader: null }, 3).problems.map(({ kind }) => kind)).toEqual(['no-leader']);
+    expect(diagnoseWith({ leader: null, clusterId: null }, 3).problems[0]?.kind).toBe('not-bootstrapped');
+  });
+
+  it('suggests an upgrade only once every member supports the version', () => {
+    const supported = { format: { min: 1, max: 2 }, stateMachine: { min: 1, max: 2 } };
+    const versions = { active: { format: 1, stateMachine: 1, index: 0 }, supported };
+    expect(diagnoseWith({ versions }, 2).notes).toEqual([]);
+    expect(diagnoseWith({ versions }, 3).notes).toMatchObject([{ kind: 'upgradable' }]);
+  });
+});
