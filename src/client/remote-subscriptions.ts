@@ -4,6 +4,7 @@ import { untrustedMsgpackCodec } from '../common/codec/command-codec.ts';
 import { Closed, NotLeader, ReadFailed } from '../common/errors.ts';
 import { BufferedSubscription, type EventSource } from '../common/subscriptions/buffered-subscription.ts';
 import { Compacted } from '../common/subscriptions/cursor-errors.ts';
+import { EventDecoder } from '../common/subscriptions/event-decoder.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
 import type { TimerHandle } from '../platform/clock.ts';
 import type { Dispatcher } from './dispatcher.ts';
@@ -15,7 +16,7 @@ import type { Outcome, ReplicaLink, ResponseHandler } from './replica-link.ts';
  */
 export class RemoteSubscriptions {
   readonly #dispatcher: Dispatcher;
-  readonly #codec = untrustedMsgpackCodec();
+  readonly #decoder = new EventDecoder(untrustedMsgpackCodec());
   readonly #open = new Set<RemoteSubscription>();
   #timer: TimerHandle | null = null;
 
@@ -27,7 +28,7 @@ export class RemoteSubscriptions {
   }
 
   subscribe<Event>(stream: string, options: SubscribeOptions): Subscription<Event> {
-    const subscription = new BufferedSubscription<unknown>(this.#dispatcher.clock, this.#codec);
+    const subscription = new BufferedSubscription<unknown>(this.#dispatcher.clock, this.#decoder);
     const remote = new RemoteSubscription(this.#dispatcher, subscription, () => this.#remove(remote));
     if (this.#dispatcher.isClosing) subscription.fail(new Closed(null, 'client'));
     else if (subscription.open(stream, options, remote)) {

@@ -1,6 +1,7 @@
 import type { TimerHandle } from '../platform/clock.ts';
 import { invalid } from './arguments.ts';
-import { onAbort } from './connection.ts';
+import { isTransient, onAbort } from './connection.ts';
+import { LeaseLost } from './errors.ts';
 import { HeldLease, type Lease, type LeaseKeeper } from './lease-keeper.ts';
 import { type LockRequest, LockSession, type Ticket } from './lock-session.ts';
 import type { Fence } from './transactions.ts';
@@ -63,7 +64,32 @@ export class LockRunner {
         );
       return this.#hold(lease, request, signal, callback);
     }
-    const shared = this.#share(ttlMs ?? this.#ttlMs);
+    const { connection } = this.#keeper;
+    let hasRun = false;
+    const run = (lock: Lock | null): Result | PromiseLike<Result> => {
+      hasRun = true;
+      return callback(lock);
+    };
+    // A request whose lease could not be granted, or was lost while it waited, starts again with a new lease.
+    for (;;) {
+      try {
+        return await this.#holdWithSharedLease(ttlMs ?? this.#ttlMs, request, signal, run);
+      } catch (error) {
+        if (hasRun || request.ifAvailable || !isOutage(error)) throw error;
+      }
+      await connection.pause(signal);
+      signal?.throwIfAborted();
+      connection.refuseWhenClosed();
+    }
+  }
+
+  async #holdWithSharedLease<Result>(
+    ttlMs: number,
+    request: LockRequest,
+    signal: AbortSignal | undefined,
+    callback: (lock: Lock | null) => Result | PromiseLike<Result>,
+  ): Promise<Result> {
+    const shared = this.#share(ttlMs);
     try {
       return await this.#hold(
         shared.lease ?? (await unlessAborted(shared.granted, signal)),
@@ -157,6 +183,11 @@ export class LockRunner {
     if (shared.idleTimer !== null) this.#keeper.connection.clock.clearTimer(shared.idleTimer);
     shared.idleTimer = null;
   }
+}
+
+/** Returns whether the error comes from an outage, and not from a refusal, `close` or this coordinator's `revoke`. */
+function isOutage(error: unknown): boolean {
+  return error instanceof LeaseLost ? error.reason === 'not-renewed' || error.reason === 'not-found' : isTransient(error);
 }
 
 /** Settles as `promise` does, or rejects with the signal's reason if it aborts first. */

@@ -1,7 +1,9 @@
 import type { ReadOptions } from '../index.ts';
-import { checkedText, checkOptions, invalid, READ_OPTIONS } from './arguments.ts';
+import { boundsOf, checkedText, checkOptions, invalid, type KeySelector, READ_OPTIONS, SELECTOR_OPTIONS } from './arguments.ts';
 import type { Connection } from './connection.ts';
+import { successor } from './key-order.ts';
 import type { HoldOptions, Lock, LockRunner } from './lock-runner.ts';
+import type { QueueRow } from './protocol.ts';
 
 export interface LockOptions extends HoldOptions {
   /** Any number of `shared` requests can hold a lock together. Default: `exclusive`. */
@@ -32,8 +34,10 @@ export class Locks {
    * Waits for the lock, and holds it until the callback settles. Then releases it, and settles as the callback did.
    * The callback should stop when its `signal` aborts. Only its `token` can stop a holder that was paused.
    *
-   * @throws LeaseLost if the lease ended while the request was waiting.
-   * @throws The errors of `propose`, if no lease could be granted. The callback has not run.
+   * It waits through outages until `options.signal` aborts, unless it has `ifAvailable` or a `lease` of its own.
+   *
+   * @throws LeaseLost if the lease ended while the request was waiting, and cannot be replaced.
+   * @throws The errors of `propose`, if the request cannot succeed. The callback has not run.
    */
   request<Result>(name: string, callback: Callback<Lock, Result>): Promise<Result>;
   request<Result>(
@@ -68,13 +72,32 @@ export class Locks {
   async query(name: string, options: ReadOptions = {}): Promise<LockQueue> {
     checkOptions(options, READ_OPTIONS);
     this.#connection.refuseWhenClosed();
-    const queue = await this.#connection.read(['lock', checkedText('name', name)], options);
-    const all = queue.map(([lease, isShared, token]) => ({ mode: modeOf(isShared), token, lease }));
-    return {
-      held: all.filter(({ token }) => token !== 0),
-      pending: all.filter(({ token }) => token === 0).map(({ mode, lease }) => ({ mode, lease })),
-    };
+    return queueOf(await this.#connection.read(['lock', checkedText('name', name)], options));
   }
+
+  /**
+   * Lists the selected locks and elections that have requests, in the order of their names. A list with more than
+   * 4 MiB of names takes several reads, so its parts can reflect different moments.
+   */
+  async list(options: KeySelector & ReadOptions = {}): Promise<(LockQueue & { readonly name: string })[]> {
+    checkOptions(options, [...SELECTOR_OPTIONS, ...READ_OPTIONS]);
+    const [first, to] = boundsOf(options);
+    const locks: (LockQueue & { readonly name: string })[] = [];
+    for (let from = first; ; from = successor(locks.at(-1)?.name ?? from)) {
+      this.#connection.refuseWhenClosed();
+      const [page, hasMore] = await this.#connection.read(['locks', from, to], options);
+      for (const [name, queue] of page) locks.push({ name, ...queueOf(queue) });
+      if (!hasMore) return locks;
+    }
+  }
+}
+
+function queueOf(rows: readonly QueueRow[]): LockQueue {
+  const all = rows.map(([lease, isShared, token]) => ({ mode: modeOf(isShared), token, lease }));
+  return {
+    held: all.filter(({ token }) => token !== 0),
+    pending: all.filter(({ token }) => token === 0).map(({ mode, lease }) => ({ mode, lease })),
+  };
 }
 
 const modeOf = (isShared: boolean): Lock['mode'] => (isShared ? 'shared' : 'exclusive');

@@ -84,7 +84,12 @@ export interface Queries {
   lease(id: number): readonly [ttlMs: number, keys: readonly string[]] | null;
   /** Lists the locks that a lease holds. Null if the lease does not exist. */
   grants(lease: number): readonly [sequence: number, grants: readonly Grant[]] | null;
-  lock(name: string): readonly (readonly [lease: number, isShared: boolean, token: number])[];
+  lock(name: string): readonly QueueRow[];
+  /** Returns the first page of the locks whose names are in the range. */
+  locks(
+    from: string,
+    to: string | null,
+  ): readonly [locks: readonly (readonly [name: string, queue: readonly QueueRow[]])[], hasMore: boolean];
   leader(name: string): readonly [sequence: number, leader: LeaderRow | null];
   status(): CoordinationStatus;
 }
@@ -102,13 +107,18 @@ export type CoordinationQuery = Call<Queries>;
 
 /** Has one event per revision, whose sequence is the revision. */
 export const KEY_STREAM = 'coordination.keys';
-/** A change is the new row, or the deleted key. `jumpedTo` is the revision that the latest jump led to, or 0. */
-export type KeyEvent = readonly [jumpedTo: number, changes: readonly (Row | string)[]];
+/**
+ * `jumpedTo` is the revision that the latest jump led to, or 0. Each change follows, as the fields of the new `Row`, or
+ * as the deleted key and null. Every replica encodes every event, and nested lists would take much longer.
+ */
+export type KeyEvent = readonly [jumpedTo: number, ...changes: (Stored | null)[]];
 
 /** Has one event for each change of a lock that a waiter or an observer needs to know of. */
 export const LOCK_STREAM = 'coordination.locks';
 export type LockEvent = readonly [grants: readonly Grant[], leader: LeaderRow | null];
 export type Grant = readonly [lease: number, id: number, token: number];
+/** A request for a lock. `token` is 0 while it waits. */
+export type QueueRow = readonly [lease: number, isShared: boolean, token: number];
 export type LeaderRow = readonly [value: Stored, token: number];
 
 /** The keys by which subscribers filter `LOCK_STREAM`. */

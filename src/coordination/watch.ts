@@ -1,9 +1,10 @@
-import { Compacted, type ReadOptions, type Subscription } from '../index.ts';
+import { Compacted, type Delivery, type ReadOptions, type Subscription } from '../index.ts';
 import { boundsOf, checkOptions, invalid, type KeySelector, SELECTOR_OPTIONS } from './arguments.ts';
-import { abortingOnReturn, type Connection, isTransient } from './connection.ts';
+import { type Connection, isTransient, onAbort } from './connection.ts';
 import { contains } from './key-order.ts';
-import { type Bounds, KEY_STREAM, type KeyEvent } from './protocol.ts';
-import { type Entry, entryOf } from './values.ts';
+import { type Bounds, KEY_STREAM, type KeyEvent, type Stored } from './protocol.ts';
+import { decodeValue, type Entry } from './values.ts';
+import { WatchIterator } from './watch-iterator.ts';
 
 export interface WatchOptions extends KeySelector {
   /** The first revision to deliver, which may lie in the future. Default: the one after the current revision. */
@@ -42,6 +43,10 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
   readonly #signal: AbortSignal | undefined;
   readonly #open: AbortController;
   readonly #started: Promise<Subscription<KeyEvent>>;
+  /** Set once the iteration has passed the start and the listing. */
+  #subscription: Subscription<KeyEvent> | null = null;
+  /** Equals `#open.signal.aborted`, which is much slower to read. */
+  #isClosed = false;
   /** The revision after which the watch starts, unless it starts at the current one. */
   #after: number | undefined;
   #listing: WatchedRevision<Value> | null = null;
@@ -56,6 +61,9 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     this.#signal = signal;
     this.#after = fromRevision === undefined ? undefined : fromRevision - 1;
     this.#open = connection.openWatcher(signal);
+    onAbort(this.#open.signal, () => {
+      this.#isClosed = true;
+    });
     this.#started = this.#start(initial ? (readOptions) => list({ ...selector, ...readOptions }) : null);
     this.#started.catch((error) => this.#open.abort({ error }));
   }
@@ -66,39 +74,12 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
   }
 
   [Symbol.asyncIterator](): AsyncGenerator<Change<Value>, void> {
-    return abortingOnReturn(this.#open, this.#changes());
+    return this.#iterate(({ changes }) => changes);
   }
 
   /** Iterates over whole revisions instead. With `initial`, the first item is the listing, even if it is empty. */
   revisions(): AsyncGenerator<WatchedRevision<Value>, void> {
-    return abortingOnReturn(this.#open, this.#revisions());
-  }
-
-  async *#changes(): AsyncGenerator<Change<Value>, void> {
-    for await (const { changes } of this.#revisions()) {
-      for (const change of changes) {
-        if (this.#open.signal.aborted) break;
-        yield change;
-      }
-    }
-  }
-
-  async *#revisions(): AsyncGenerator<WatchedRevision<Value>, void> {
-    const { signal: open } = this.#open;
-    try {
-      const subscription = await this.#started;
-      if (this.#listing !== null && !open.aborted) yield this.#listing;
-      this.#listing = null;
-      for await (const { event, cursor } of subscription) {
-        this.#refuseIfBefore(event[0]);
-        yield { revision: cursor.sequence, changes: this.#changesOf(event, cursor.sequence) };
-      }
-    } catch (error) {
-      if (!open.aborted || open.reason?.error === error) throw error;
-    } finally {
-      this.close();
-    }
-    this.#signal?.throwIfAborted();
+    return this.#iterate((revision) => [revision]);
   }
 
   /** Ends the iteration without an error. Idempotent. */
@@ -108,6 +89,27 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  #iterate<Item>(itemsOf: (revision: WatchedRevision<Value>) => readonly Item[]): AsyncGenerator<Item, void> {
+    return new WatchIterator<Delivery<KeyEvent> | WatchedRevision<Value>, Item>({
+      isClosed: () => this.#isClosed,
+      next: () => this.#subscription?.next() ?? this.#first(),
+      itemsOf: (next) => itemsOf('event' in next ? this.#revisionOf(next) : next),
+      close: () => this.close(),
+      throwIfFailed: (failure) => {
+        const { aborted, reason } = this.#open.signal;
+        if (failure !== null && (!aborted || reason?.error === failure.error)) throw failure.error;
+        this.#signal?.throwIfAborted();
+      },
+    });
+  }
+
+  async #first(): Promise<IteratorResult<Delivery<KeyEvent> | WatchedRevision<Value>, unknown>> {
+    this.#subscription = await this.#started;
+    const listing = this.#listing;
+    this.#listing = null;
+    return listing === null ? this.#subscription.next() : { done: false, value: listing };
   }
 
   async #start(list: List<Value> | null): Promise<Subscription<KeyEvent>> {
@@ -159,17 +161,32 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     if (this.#after !== undefined && this.#after < jumpedTo) throw new Compacted(this.#after, jumpedTo);
   }
 
-  #changesOf([, all]: KeyEvent, revision: number): Change<Value>[] {
+  #revisionOf({ event, cursor }: Delivery<KeyEvent>): WatchedRevision<Value> {
+    this.#refuseIfBefore(event[0]);
+    const revision = cursor.sequence;
+    // The replica sends an event only if one of its keys is watched.
+    if (event.length === 1 + widthAt(event, 1)) return { revision, changes: [changeAt(event, 1, revision)] };
     const changes: Change<Value>[] = [];
-    for (const change of all) {
-      const isDeletion = typeof change === 'string';
-      if (all.length > 1 && !contains(this.#bounds, isDeletion ? change : change[0])) continue;
-      changes.push(
-        isDeletion
-          ? { type: 'delete', revision, key: change }
-          : { type: 'put', revision, ...entryOf<Value>(change) },
-      );
-    }
-    return changes;
+    for (let at = 1; at < event.length; at += widthAt(event, at))
+      if (contains(this.#bounds, event[at] as string)) changes.push(changeAt(event, at, revision));
+    return { revision, changes };
   }
+}
+
+/** Returns the number of fields of the change that starts at `at`. */
+const widthAt = (event: KeyEvent, at: number): number => (event[at + 1] === null ? 2 : 6);
+
+function changeAt<Value>(event: KeyEvent, at: number, revision: number): Change<Value> {
+  const key = event[at] as string;
+  if (event[at + 1] === null) return { type: 'delete', revision, key };
+  return {
+    type: 'put',
+    revision,
+    key,
+    value: decodeValue(event[at + 1] as Stored),
+    createRevision: event[at + 2] as number,
+    modRevision: event[at + 3] as number,
+    version: event[at + 4] as number,
+    lease: (event[at + 5] as number) || null,
+  };
 }

@@ -26,7 +26,7 @@ export interface RestoreMeta {
   readonly records?: ReadonlyMap<string, Uint8Array>;
 }
 
-/** The second argument of `query`. See `StateMachineHooks.querySignal` for when it is passed. */
+/** The second argument of `query`, if the state machine's hooks have `querySignal: true`. */
 export interface QueryContext {
   /** Aborted when the caller aborts, times out or disconnects, or the node stops, before the query has answered. */
   readonly signal: AbortSignal;
@@ -62,10 +62,7 @@ export interface StateMachineHooks extends TimedHooks<TimedMeta> {
    * Any error stops the replica.
    */
   migrate?(migration: Migration): void | Promise<void>;
-  /**
-   * Whether `query` receives a `QueryContext`. Default: only if it is written like `query(query, { signal })`, with a
-   * required second parameter and the word `signal` in its source. Set it if `query` is bound, wrapped or delegates.
-   */
+  /** If true, `query` receives a `QueryContext` as its second argument. Default: false. */
   readonly querySignal?: boolean;
   /** Declares that the state machine keeps its state on disk, so that a restart does not rebuild it. */
   readonly persistence?: Persistence;
@@ -113,7 +110,7 @@ export interface StateMachine<Command, Result, Query, Answer> {
    * Answers a query from the current state. Must not change the state. A pending promise delays neither commands nor
    * other reads.
    *
-   * @param context - A `QueryContext`; see `StateMachineHooks.querySignal`.
+   * @param context - A `QueryContext`, if the hooks have `querySignal: true`.
    */
   // biome-ignore lint/suspicious/noExplicitAny: a state machine may have an optional second parameter of its own.
   query(query: Query, context?: any): Answer | Promise<Answer>;

@@ -1,10 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
-import { Coordinator, coordination } from '../../src/coordination/index.ts';
+import { describe, expect, it, vi } from 'vitest';
+import { type CoordinationQuery, Coordinator, coordination } from '../../src/coordination/index.ts';
 import { adoptGroup } from '../../src/host/adopt-group.ts';
 import { Compacted, ForeignCursor, InvalidOptions, ReadFailed } from '../../src/index.ts';
 import { restoreBackup } from '../../src/storage/index.ts';
 import { Cluster, collect } from './cluster.ts';
+import { Machine } from './machine.ts';
 
 it.each(['client', 'n1'])('the store works from %s', async (name) => {
   const cluster = await Cluster.ready(['n1']);
@@ -159,6 +160,40 @@ describe('a watch', () => {
     expect(() => [kv.watch(), kv.watch()]).not.toThrow();
   });
 
+  it('answers overlapping calls of `next` in order, and drops the rest of a revision when it is closed', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const { kv } = cluster.user('client').coordinator;
+    const watch = kv.watch({ fromRevision: 2 });
+    const iterator = watch[Symbol.asyncIterator]();
+    const first = iterator.next();
+    const fourth = first.then(() => iterator.next());
+    const calls = [first, iterator.next(), iterator.next(), fourth];
+    for (const keys of ['ab', 'cde'])
+      await cluster.settle(kv.transaction({ success: [...keys].map((put) => ({ put, value: 0 })) }));
+    expect((await cluster.settle(Promise.all(calls))).map(({ value }) => value?.key)).toEqual([...'abcd']);
+    watch.close();
+    expect(await iterator.next()).toEqual({ done: true, value: undefined });
+  });
+
+  it('continues when another watch of the same range is closed, and can follow the last one', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const { kv } = cluster.user('n1').coordinator;
+    let former = kv.watch({ key: 'a' });
+    kv.watch({ key: 'b' });
+    for (const closesFirst of [false, true]) {
+      await cluster.settle(former.ready());
+      if (closesFirst) former.close();
+      const watch = kv.watch({ key: 'a' });
+      const { items } = collect(watch);
+      await cluster.settle(watch.ready());
+      former.close();
+      await cluster.settle(kv.put('a', 1));
+      await cluster.advance(10);
+      expect(items).toHaveLength(1);
+      former = watch;
+    }
+  });
+
   it('or an observer fails, instead of retrying silently, if its client cannot use the cluster', async () => {
     const cluster = await Cluster.ready(['n1']);
     const error = new ReadFailed('the certificate was refused', { reason: 'not-trusted' });
@@ -224,6 +259,20 @@ it('a restore voids leases, never reuses a revision or a token, and fails the wa
   expect(await cluster.settle(kv.list())).toEqual({ entries: [], revision: 1e12 + 3 });
   await cluster.until(() => holding.abortedAt !== undefined);
   expect(await cluster.settle(locks.request('job', ({ token }) => token))).toBe(1e12 + 2);
+});
+
+it('`locks.list` returns the selected locks in order, also from several pages', async () => {
+  const m = new Machine();
+  const lease = m.apply('grant', 1000);
+  const names = ['z', ...Array.from({ length: 4100 }, (_, at) => `${9999 - at}`.padEnd(1024))];
+  for (const [id, name] of [...names, 'z'].entries()) m.acquire(lease, id, { name });
+  const read = vi.fn(async (query: CoordinationQuery) => m.machine.query(query));
+  const { locks } = new Coordinator({ read, propose: vi.fn(), subscribe: vi.fn() });
+  expect((await locks.list()).map(({ name }) => name)).toEqual(names.reverse());
+  expect(read).toHaveBeenCalledTimes(2);
+  expect(await locks.list({ prefix: 'z' })).toEqual([
+    { name: 'z', held: [{ mode: 'exclusive', token: 1, lease }], pending: [{ mode: 'exclusive', lease }] },
+  ]);
 });
 
 it('docs/coordination.md names every option, setting and reason', () => {

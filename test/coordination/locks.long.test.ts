@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { LeaseLost } from '../../src/coordination/index.ts';
-import { OutcomeUnknown } from '../../src/index.ts';
+import { Closed, OutcomeUnknown } from '../../src/index.ts';
 import { Cluster, collect, type Holding } from './cluster.ts';
 
 const granted = async (cluster: Cluster, holding: Holding): Promise<number> => {
@@ -115,10 +115,11 @@ describe('a lock', () => {
     expect((await cluster.settle(cluster.user('a').coordinator.locks.query('job'))).held).toHaveLength(1);
   });
 
-  it('rejects a waiter whose lease was lost, and does not run it on a grant that arrives late', async () => {
+  it('rejects a waiter whose own lease was lost, and does not run it on a grant that arrives late', async () => {
     const cluster = await Cluster.ready(['n1']);
     const first = await cluster.hold(cluster.user('a'));
-    const cutOff = await cluster.hold(cluster.user('b'));
+    const b = cluster.user('b');
+    const cutOff = await cluster.hold(b, { lease: await cluster.settle(b.coordinator.leases.grant()) });
     cluster.isolate('b');
     expect(await cluster.settle(cutOff.ended)).toMatchObject({ reason: 'not-renewed' });
     first.release();
@@ -133,9 +134,53 @@ describe('a lock', () => {
       if (name === 'acquire') skippedMs = 3000;
       return result;
     };
-    const holding = await cluster.hold(late);
+    const holding = await cluster.hold(late, { lease: await cluster.settle(late.coordinator.leases.grant()) });
     expect(holding.lock).toBeUndefined();
     expect(await cluster.settle(holding.ended)).toBeInstanceOf(LeaseLost);
+  });
+
+  it.each(['client', 'n1'])('and a campaign from %s wait through an outage that outlasts leases and timeouts', async (name) => {
+    const cluster = await Cluster.ready();
+    const first = await cluster.hold(cluster.user('first'));
+    const user = cluster.user(name);
+    const before = await cluster.hold(user);
+    const heal = cluster.isolate(name);
+    const campaign = user.coordinator.elections.campaign('boss', name, { ttlMs: 4000 });
+    const during = await cluster.hold(user, { ttlMs: 5000 });
+    await cluster.advance(25_000);
+    heal();
+    await cluster.settle(campaign);
+    first.release();
+    const waiting = new Set([before, during]);
+    while (waiting.size > 0) {
+      await cluster.until(() => [...waiting].some(({ lock }) => lock !== undefined));
+      for (const holding of waiting) if (holding.lock !== undefined && waiting.delete(holding)) holding.release();
+    }
+    expect(await cluster.settle(Promise.all([before.ended, during.ended]))).toEqual([null, null]);
+  });
+
+  it('stops waiting for an outage at an abort, a close or with ifAvailable, and never runs a callback twice', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const user = cluster.user('client');
+    const { locks } = user.coordinator;
+    let runs = 0;
+    const running = locks.request('other', ({ signal }) => {
+      runs += 1;
+      return new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+    });
+    await cluster.until(() => runs === 1);
+    cluster.isolate('client');
+    await expect(cluster.settle(running)).rejects.toBeInstanceOf(LeaseLost);
+    const trying = locks.request('job', { ifAvailable: true }, () => {});
+    await expect(cluster.settle(trying)).rejects.toMatchObject({ reason: 'timed-out' });
+
+    const abort = new AbortController();
+    const [aborted, closed] = [await cluster.hold(user, { signal: abort.signal }), await cluster.hold(user)];
+    await cluster.advance(25_000);
+    abort.abort('enough');
+    expect(await aborted.ended).toBe('enough');
+    await cluster.settle(user.coordinator.close());
+    expect(await cluster.settle(closed.ended)).toBeInstanceOf(Closed);
   });
 
   it('is not left behind by an aborted request, whether its acquire is applied before or after the release', async () => {

@@ -140,7 +140,31 @@ describe('keys', () => {
   });
 });
 
+it('a caller that modifies an answer or a result does not change the state', () => {
+  const m = new Machine();
+  m.put('a', Buffer.of(1));
+  m.apply('acquire', m.apply('grant', 1000), 0, 1, 'boss', false, false, Buffer.of(1));
+  const answers = () => [m.query('get', 'a'), m.query('range', '', null, 9, 0), m.query('leader', 'boss')];
+  const before = JSON.stringify(answers());
+  const erase = (value: unknown): void => {
+    if (Array.isArray(value)) value.forEach(erase);
+    if (Array.isArray(value) || value instanceof Uint8Array) value.fill(0);
+  };
+  erase([answers(), m.run(['get', 'a', null, 9])]);
+  expect(JSON.stringify(answers())).toBe(before);
+});
+
 describe('limits', () => {
+  it('the short form of a put is refused as a transaction is', () => {
+    const m = new Machine();
+    m.apply('configure', { keysMax: 1, valueBytesMax: 4, storeBytesMax: 4 });
+    expect(m.apply('put', 'a', 'x', 0)).toBe(2);
+    expect(m.refusal(() => m.apply('put', 'a', 'xxxxx', 0))).toBe('value-too-large');
+    expect(m.refusal(() => m.apply('put', 'a', 'xxxx', 0))).toBe('store-full');
+    expect(m.refusal(() => m.apply('put', 'b', '', 0))).toBe('store-full');
+    expect(m.refusal(() => m.apply('put', 'a', '', 7))).toBe('lease-not-found');
+  });
+
   it('each configurable limit admits its value and refuses one more', () => {
     const m = new Machine();
     m.apply('configure', {
@@ -255,7 +279,7 @@ describe('leases', () => {
     m.advanceTo(1899);
     expect(m.keys()).toEqual(['a', 'b', 'c']);
     m.advanceTo(1900);
-    expect(m.events[KEY_STREAM].at(-1)).toEqual([0, ['a', 'c']]);
+    expect(m.events[KEY_STREAM].at(-1)).toEqual([0, 'a', null, 'c', null]);
     expect(m.query('revision')[0]).toBe(4);
   });
 

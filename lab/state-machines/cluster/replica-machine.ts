@@ -83,8 +83,8 @@ export class ReplicaMachine {
           );
         },
       }),
-      ...((given !== undefined || querySignal) && {
-        [hooks]: { ...this.#wrapHooks(given ?? {}), querySignal },
+      ...(given !== undefined && {
+        [hooks]: { ...this.#wrapHooks(given), querySignal },
       }),
     };
   }

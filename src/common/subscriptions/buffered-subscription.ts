@@ -1,5 +1,4 @@
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
-import type { CommandCodec } from '../codec/command-codec.ts';
 import { LinkedList, type ListNode } from '../collections/linked-list.ts';
 import { InvalidOptions, ReadFailed } from '../errors.ts';
 import { type SignalWatcher, SignalWatchers } from '../requests/abort-signal.ts';
@@ -7,6 +6,7 @@ import { AwaitingCaller } from '../requests/caller.ts';
 import { type GiveUp, refusalOf } from '../requests/request.ts';
 import { CREDIT_MAX, costOf, type EncodedEvent } from './credit.ts';
 import { ForeignCursor } from './cursor-errors.ts';
+import type { EventDecoder } from './event-decoder.ts';
 import { validateSubscription } from './subscribe-options.ts';
 import type { Cursor, Delivery, KeyRange, SubscribeOptions, Subscription } from './subscription.ts';
 
@@ -36,7 +36,7 @@ type Next<Event> = IteratorResult<Delivery<Event>, undefined>;
  */
 export class BufferedSubscription<Event> implements Subscription<Event> {
   readonly #clock: Clock;
-  readonly #codec: CommandCodec<unknown>;
+  readonly #decoder: EventDecoder;
   #source: EventSource | null = null;
   #stream = '';
   #keys: KeyRange | null = null;
@@ -60,9 +60,9 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
   #timer: TimerHandle | null = null;
   #watch: { readonly watchers: SignalWatchers; readonly node: ListNode<SignalWatcher> } | null = null;
 
-  constructor(clock: Clock, codec: CommandCodec<unknown>) {
+  constructor(clock: Clock, decoder: EventDecoder) {
     this.#clock = clock;
-    this.#codec = codec;
+    this.#decoder = decoder;
   }
 
   // ---- the reader's side
@@ -233,8 +233,7 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
       return { done: true, value: undefined };
     }
     const { sequence, bytes } = node.value;
-    // Each subscription decodes its own copy, because a reader may modify the event.
-    const event = this.#codec.decode(bytes) as Event;
+    const event = this.#decoder.decode(bytes) as Event;
     this.#bufferedCost -= costOf(node.value);
     this.#buffer.remove(node);
     this.#consumed = this.#buffer.first === null ? (this.#received ?? sequence) : sequence;

@@ -20,9 +20,10 @@ import {
   VERSION,
 } from '../protocol.ts';
 import { check, checkInteger, checkKey, checkList, checkValue, refuse } from './checks.ts';
+import { answerOf } from './item.ts';
 import type { HistoryLimits } from './key-store.ts';
 import { State } from './state.ts';
-import { transact } from './transaction.ts';
+import { putAlone, transact } from './transaction.ts';
 
 /** The limits of the history that serves watches and reads at earlier revisions. */
 export interface CoordinationOptions {
@@ -85,7 +86,7 @@ export class CoordinationMachine
     const { keys, leases, settings } = this.#state;
     switch (command[0]) {
       case 'put':
-        return transact(this.#state, meta, [], [['put', command[1], command[2], command[3], false]], [])[0];
+        return putAlone(this.#state, meta, command[1], command[2], command[3]);
       case 'transaction':
         return transact(this.#state, meta, command[1], command[2], command[3]);
       case 'acquire':
@@ -121,14 +122,16 @@ export class CoordinationMachine
   query(query: CoordinationQuery): unknown {
     const { keys, leases, locks, settings } = this.#state;
     switch (query[0]) {
-      case 'get':
-        return keys.get(query[1]) ?? null;
+      case 'get': {
+        const item = keys.get(query[1]);
+        return item === undefined ? null : answerOf(item);
+      }
       case 'range': {
         const [, from, to, limit] = query;
         const at = query[4] || keys.revision;
         const isReadable = at >= keys.oldestRevision && at <= keys.revision;
         const page = isReadable ? keys.range(from, to, Math.min(limit, LIMITS.keys), LIMITS.bytes, at) : null;
-        return [keys.revision, keys.oldestRevision, page];
+        return [keys.revision, keys.oldestRevision, page && [page[0], page[1].map(answerOf)]];
       }
       case 'revision':
         return [keys.revision, keys.jumpedTo];
@@ -140,6 +143,8 @@ export class CoordinationMachine
         return leases.get(query[1]) === undefined ? null : [locks.sequence, locks.grantsOf(query[1])];
       case 'lock':
         return locks.queueOf(query[1]);
+      case 'locks':
+        return locks.page([query[1], query[2]], LIMITS.bytes);
       case 'leader':
         return [locks.sequence, locks.leaderOf(query[1])];
       case 'status': {

@@ -1,9 +1,8 @@
 import { EmptyBTree } from 'sorted-btree';
 import type { TimedMeta } from '../../index.ts';
 import { contains, sortKey } from '../key-order.ts';
-import { KEY_STREAM, type KeyEvent, type Row, type StepResult } from '../protocol.ts';
-import { sizeOf } from './checks.ts';
-import { hashRow } from './row-hash.ts';
+import { KEY_STREAM, type KeyEvent, type Row, type Stored } from '../protocol.ts';
+import { type Item, itemOf, rowOf } from './item.ts';
 
 /** The limits of the history that serves watches and reads at earlier revisions. */
 export interface HistoryLimits {
@@ -14,11 +13,11 @@ export interface HistoryLimits {
 /** The part of sorted-btree's class that the store uses. */
 interface Tree {
   readonly size: number;
-  get(key: string): Row | undefined;
-  set(key: string, row: Row): boolean;
+  get(key: string): Item | undefined;
+  set(key: string, item: Item): boolean;
   delete(key: string): boolean;
   maxKey(): string | undefined;
-  values(firstKey?: string): IterableIterator<Row>;
+  values(firstKey?: string): IterableIterator<Item>;
   /** Without a callback, counts the keys a leaf at a time. */
   forRange(low: string, high: string, includeHigh: boolean): number;
   /** Takes constant time: the two trees share their nodes, and copy one before they change it. */
@@ -32,18 +31,15 @@ const compareKeys = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 
 interface Change {
   readonly revision: number;
   readonly key: string;
-  readonly before: Row | undefined;
-  readonly after: Row | undefined;
-  /** The size of both rows. */
+  readonly before: Item | undefined;
+  readonly after: Item | undefined;
+  /** The size of both items. */
   readonly bytes: number;
 }
 
-export const sizeOfRow = (row: Row | undefined): number =>
-  row === undefined ? 0 : sizeOf(row[0]) + sizeOf(row[1]);
-
 /**
  * The ordered keys and their revisions. Writes are visible at once, and are then either committed as one revision
- * or rolled back. Rows are never modified, so snapshots and answers can share them.
+ * or rolled back. Items are never modified, so snapshots can share them.
  */
 export class KeyStore {
   /** As in etcd, an empty store is at revision 1. */
@@ -51,7 +47,7 @@ export class KeyStore {
   /** The revision that the latest jump led to, or 0. Earlier revisions may have had other contents elsewhere. */
   jumpedTo = 0;
   bytes = 0;
-  /** The sum of the rows' hashes. */
+  /** The sum of the items' hashes. */
   hash = 0;
   readonly #tree = new BTree(undefined, compareKeys);
   readonly #keysByLease = new Map<number, Set<string>>();
@@ -83,25 +79,25 @@ export class KeyStore {
     return oldest === undefined ? this.revision : oldest.revision - 1;
   }
 
-  get(key: string): Row | undefined {
+  get(key: string): Item | undefined {
     return this.#tree.get(sortKey(key));
   }
 
-  /** Returns the number of keys in the range, and the first `limit` rows. Stops early after `bytesMax`. */
-  range(from: string, to: string | null, limit: number, bytesMax: number, at = this.revision): StepResult {
+  /** Returns the number of keys in the range, and the first `limit` items. Stops early after `bytesMax`. */
+  range(from: string, to: string | null, limit: number, bytesMax: number, at = this.revision): [count: number, items: Item[]] {
     const tree = at === this.revision ? this.#tree : this.#rewound(from, to, at);
     const low = sortKey(from);
     const high = to === null ? (tree.maxKey() ?? '') : sortKey(to);
     const count = low > high ? 0 : tree.forRange(low, high, to === null);
-    const rows: Row[] = [];
+    const items: Item[] = [];
     let bytes = 0;
-    for (const row of tree.values(low)) {
-      if (rows.length >= Math.min(count, limit)) break;
-      bytes += sizeOfRow(row);
-      if (bytes > bytesMax && rows.length > 0) break;
-      rows.push(row);
+    for (const item of tree.values(low)) {
+      if (items.length >= Math.min(count, limit)) break;
+      bytes += item.bytes;
+      if (bytes > bytesMax && items.length > 0) break;
+      items.push(item);
     }
-    return [count, rows];
+    return [count, items];
   }
 
   countOfLease(lease: number): number {
@@ -113,11 +109,14 @@ export class KeyStore {
     return [...(this.#keysByLease.get(lease) ?? [])].sort((a, b) => compareKeys(sortKey(a), sortKey(b)));
   }
 
-  /** Returns the previous row. */
-  put(key: string, value: Row[1], lease: number): Row | undefined {
-    const before = this.get(key);
+  /** Returns the previous item. */
+  put(given: string, value: Stored, lease: number): Item | undefined {
+    const before = this.get(given);
+    // Keeping the key's first string keeps the strings that a search compares close together in memory.
+    const key = before?.key ?? given;
     const revision = this.revision + 1;
-    const after: Row = [key, value, before?.[2] ?? revision, revision, (before?.[4] ?? 0) + 1, lease];
+    const createRevision = before?.createRevision ?? revision;
+    const after = itemOf([key, value, createRevision, revision, (before?.version ?? 0) + 1, lease]);
     this.#uncommitted.push({ revision, key, before, after, bytes: this.#replace(key, before, after) });
     return before;
   }
@@ -134,7 +133,11 @@ export class KeyStore {
     if (changes.length === 0) return;
     this.#uncommitted = [];
     this.revision += 1;
-    const event: KeyEvent = [this.jumpedTo, changes.map(({ key, after }) => after ?? key)];
+    const event: [...KeyEvent] = [this.jumpedTo];
+    for (const { key, after } of changes) {
+      if (after === undefined) event.push(key, null);
+      else event.push(key, after.value, after.createRevision, after.modRevision, after.version, after.lease);
+    }
     meta.emit(KEY_STREAM, event, { keys: changes.map(({ key }) => key), sequence: this.revision });
     for (const change of changes) {
       this.#undo.push(change);
@@ -160,11 +163,14 @@ export class KeyStore {
 
   /** Returns the current rows in order. Takes constant time, and later writes do not affect the result. */
   freeze(): Iterable<Row> {
-    return this.#tree.clone().values();
+    const items = this.#tree.clone().values();
+    return (function* () {
+      for (const item of items) yield rowOf(item);
+    })();
   }
 
   load(row: Row): void {
-    this.#replace(row[0], undefined, row);
+    this.#replace(row[0], undefined, itemOf(row));
   }
 
   /** Removes the changes of the oldest revision. Their empty slots are removed in bulk. */
@@ -192,14 +198,15 @@ export class KeyStore {
     return tree;
   }
 
-  /** Returns the size of both rows. */
-  #replace(key: string, before: Row | undefined, after: Row | undefined): number {
+  /** Returns the size of both items. */
+  #replace(key: string, before: Item | undefined, after: Item | undefined): number {
     if (after === undefined) this.#tree.delete(sortKey(key));
     else this.#tree.set(sortKey(key), after);
-    const [bytesBefore, bytesAfter] = [sizeOfRow(before), sizeOfRow(after)];
+    const bytesBefore = before?.bytes ?? 0;
+    const bytesAfter = after?.bytes ?? 0;
     this.bytes += bytesAfter - bytesBefore;
-    this.hash = (this.hash + (after ? hashRow(after) : 0) - (before ? hashRow(before) : 0)) | 0;
-    this.#reattach(key, before?.[5] ?? 0, after?.[5] ?? 0);
+    this.hash = (this.hash + (after?.hash ?? 0) - (before?.hash ?? 0)) | 0;
+    this.#reattach(key, before?.lease ?? 0, after?.lease ?? 0);
     return bytesBefore + bytesAfter;
   }
 

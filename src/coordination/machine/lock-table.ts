@@ -1,5 +1,7 @@
 import type { TimedMeta } from '../../index.ts';
+import { contains, sortKey } from '../key-order.ts';
 import {
+  type Bounds,
   electionTopic,
   type Grant,
   type LeaderRow,
@@ -7,8 +9,11 @@ import {
   type LockEvent,
   leaseTopic,
   type Queries,
+  type QueueRow,
   type Stored,
 } from '../protocol.ts';
+import { sizeOf } from './checks.ts';
+import { copyOf } from './item.ts';
 import type { LeaseTable } from './lease-table.ts';
 
 /** `token` is 0 while the request waits. `value` is null unless the request is a candidate in an election. */
@@ -109,9 +114,23 @@ export class LockTable {
     return queue;
   }
 
+  /** Takes time in proportion to all locks, because the table does not keep their names in order. */
+  page(bounds: Bounds, nameBytesMax: number): ReturnType<Queries['locks']> {
+    const names = [...this.#locks.keys()].filter((name) => contains(bounds, name));
+    const sorted = names.map((name) => [sortKey(name), name] as const).sort(([a], [b]) => (a < b ? -1 : 1));
+    const page: [string, readonly QueueRow[]][] = [];
+    let bytes = 0;
+    for (const [, name] of sorted) {
+      bytes += sizeOf(name);
+      if (bytes > nameBytesMax) break;
+      page.push([name, this.queueOf(name)]);
+    }
+    return [page, page.length < names.length];
+  }
+
   leaderOf(name: string): LeaderRow | null {
     const holder = this.#locks.get(name)?.first;
-    return holder && holder.value !== null ? [holder.value, holder.token] : null;
+    return holder && holder.value !== null ? [copyOf(holder.value), holder.token] : null;
   }
 
   rows(): RequestRow[] {

@@ -11,7 +11,7 @@ import {
   TARGETS,
 } from '../protocol.ts';
 import { check, checkInteger, checkKey, checkList, checkValue, refuse, sizeOf } from './checks.ts';
-import { sizeOfRow } from './key-store.ts';
+import { answerOf, type Item } from './item.ts';
 import type { State } from './state.ts';
 
 /** Runs a transaction with etcd's semantics. It makes at most one revision, and changes nothing if refused. */
@@ -33,17 +33,13 @@ export function transact(
   try {
     let answerBytes = 0;
     for (const step of succeeded ? success : failure) {
-      const result = run(state, meta, step);
-      for (const row of result[1]) answerBytes += sizeOfRow(row);
+      const [count, items] = run(state, meta, step);
+      for (const item of items) answerBytes += item.bytes;
       // The margin admits one value of the maximum size with its key.
       if (answerBytes > LIMITS.bytes + LIMITS.keyBytes) tooLarge(`returns more than ${LIMITS.bytes} bytes`);
-      results.push(result);
+      results.push([count, items.map(answerOf)]);
     }
-    // A store that is above a lowered limit still accepts the transactions that do not make it grow.
-    if (keys.size > Math.max(size, settings.keysMax))
-      refuse('store-full', `the store would exceed keysMax (${settings.keysMax})`);
-    if (keys.bytes > Math.max(bytes, settings.storeBytesMax))
-      refuse('store-full', `the store would exceed storeBytesMax (${settings.storeBytesMax})`);
+    checkGrowth(state, size, bytes);
   } catch (error) {
     keys.rollBack();
     throw error;
@@ -52,33 +48,62 @@ export function transact(
   return [keys.revision, succeeded, results];
 }
 
-function run({ keys, leases }: State, meta: TimedMeta, step: Step): StepResult {
+/** Does the same as a transaction with one put, without its lists. Returns the new revision. */
+export function putAlone(state: State, meta: TimedMeta, key: string, value: Stored, lease: number): number {
+  const { keys, settings } = state;
+  checkPut(key, value, lease, settings.valueBytesMax);
+  const { size, bytes } = keys;
+  try {
+    put(state, meta, key, value, lease);
+    checkGrowth(state, size, bytes);
+  } catch (error) {
+    keys.rollBack();
+    throw error;
+  }
+  keys.commit(meta);
+  return keys.revision;
+}
+
+/** A store that is above a lowered limit still accepts the transactions that do not make it grow. */
+function checkGrowth({ keys, settings }: State, sizeBefore: number, bytesBefore: number): void {
+  if (keys.size > Math.max(sizeBefore, settings.keysMax))
+    refuse('store-full', `the store would exceed keysMax (${settings.keysMax})`);
+  if (keys.bytes > Math.max(bytesBefore, settings.storeBytesMax))
+    refuse('store-full', `the store would exceed storeBytesMax (${settings.storeBytesMax})`);
+}
+
+function run(state: State, meta: TimedMeta, step: Step): [count: number, items: readonly Item[]] {
+  const { keys } = state;
   // A result has no next page, so the range is not cut short. `transact` refuses one that is too large.
   if (step[0] === 'get') return keys.range(step[1], step[2], step[3], Number.POSITIVE_INFINITY);
   const room = LIMITS.keys - keys.uncommittedChanges;
   if (step[0] === 'delete') {
-    const [count, rows] = keys.range(step[1], step[2], room, Number.POSITIVE_INFINITY);
+    const [count, items] = keys.range(step[1], step[2], room, Number.POSITIVE_INFINITY);
     if (count > room) tooLarge(`changes more than ${LIMITS.keys} keys`);
-    for (const [key] of rows) keys.delete(key);
-    return [count, step[3] ? rows : []];
+    for (const { key } of items) keys.delete(key);
+    return [count, step[3] ? items : []];
   }
   const [, key, value, lease, returnsPrevious] = step;
   if (room === 0) tooLarge(`changes more than ${LIMITS.keys} keys`);
+  const before = put(state, meta, key, value, lease);
+  return [1, returnsPrevious && before !== undefined ? [before] : []];
+}
+
+/** Returns the previous item. */
+function put({ keys, leases }: State, meta: TimedMeta, key: string, value: Stored, lease: number): Item | undefined {
   if (lease !== 0) leases.require(lease, meta);
   const before = keys.put(key, value, lease);
   if (lease !== 0 && keys.countOfLease(lease) > LIMITS.keys)
     refuse('lease-full', `lease ${lease} already has ${LIMITS.keys} keys`);
-  return [1, returnsPrevious && before !== undefined ? [before] : []];
+  return before;
 }
-
-const FIELDS = { createRevision: 2, modRevision: 3, version: 4, lease: 5 } as const;
 
 function holds({ keys, locks }: State, condition: Condition): boolean {
   if (condition[0] === 'lock') return locks.isHeld(condition[1], condition[2]);
   const [target, key, operator, operand] = condition;
-  const row = keys.get(key);
+  const item = keys.get(key);
   // As in etcd, a missing key has no value to compare, even with `!=`, and its other fields are 0.
-  const actual = target === 'value' ? row?.[1] : (row?.[FIELDS[target]] ?? 0);
+  const actual = target === 'value' ? item?.value : (item?.[target] ?? 0);
   if (actual === undefined) return false;
   const order = compare(actual, operand);
   if (operator === '=') return order === 0;
@@ -112,9 +137,7 @@ function checkBranch(steps: readonly Step[], valueBytesMax: number): void {
   for (const step of steps) {
     check(Array.isArray(step) && ['put', 'delete', 'get'].includes(step[0]), 'an operation');
     if (step[0] === 'put') {
-      checkKey(step[1]);
-      checkValue(step[2], valueBytesMax);
-      checkInteger('lease', step[3]);
+      checkPut(step[1], step[2], step[3], valueBytesMax);
       bytes += sizeOf(step[2]);
     } else check(typeof step[1] === 'string' && (step[2] === null || typeof step[2] === 'string'), 'a range');
     if (step[0] === 'get') checkInteger('limit', step[3], 0, LIMITS.keys);
@@ -125,6 +148,12 @@ function checkBranch(steps: readonly Step[], valueBytesMax: number): void {
     if (step[0] === 'put' && steps.some((other) => other !== step && writes(other, step[1])))
       refuse('duplicate-key', `the transaction writes the key ${JSON.stringify(step[1])} twice`);
   }
+}
+
+function checkPut(key: string, value: Stored, lease: number, valueBytesMax: number): void {
+  checkKey(key);
+  checkValue(value, valueBytesMax);
+  checkInteger('lease', lease);
 }
 
 function writes(step: Step, key: string): boolean {

@@ -1,15 +1,11 @@
 import { hooks, type QueryContext, type StateMachine } from '../state-machine.ts';
 
 /**
- * Returns whether `query` is called with a `QueryContext`. Earlier releases passed one argument, so a program may use
- * an optional second parameter for its own purposes, as in `query(prefix, limit = 10)`. Without the `querySignal`
- * hook, the context is therefore passed only to a function that can take it and that mentions `signal`.
+ * Returns whether `query` is called with a `QueryContext`. A state machine must ask for it, because the releases pass
+ * one argument, and a program may use a second parameter for its own purposes, as in `query(prefix, limit = 10)`.
  */
-export function takesQueryContext(
-  stateMachine: Pick<StateMachine<never, unknown, never, unknown>, 'query' | typeof hooks>,
-): boolean {
-  const { query } = stateMachine;
-  return stateMachine[hooks]?.querySignal ?? (query.length !== 1 && /\bsignal\b/.test(String(query)));
+export function takesQueryContext(stateMachine: Pick<StateMachine<never, unknown, never, unknown>, typeof hooks>): boolean {
+  return stateMachine[hooks]?.querySignal === true;
 }
 
 /** Creates its signal on first use, because an `AbortSignal` costs more than the rest of a read. */

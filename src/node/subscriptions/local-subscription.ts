@@ -1,12 +1,13 @@
 import { msgpackCodec } from '../../common/codec/command-codec.ts';
 import { Closed } from '../../common/errors.ts';
 import { BufferedSubscription } from '../../common/subscriptions/buffered-subscription.ts';
+import { EventDecoder } from '../../common/subscriptions/event-decoder.ts';
 import type { SubscribeOptions, Subscription } from '../../common/subscriptions/subscription.ts';
 import { whyNoLeader } from '../requests/why-no-leader.ts';
 import type { Outlet, Subscriber } from './subscriber.ts';
 import type { SubscriptionHub } from './subscription-hub.ts';
 
-const codec = msgpackCodec();
+const decoder = new EventDecoder(msgpackCodec());
 
 /**
  * Subscribes to a stream of this process's replica. The reader cannot move to another replica, so the subscription
@@ -18,7 +19,7 @@ export function subscribeLocally<Event>(
   options: SubscribeOptions,
 ): Subscription<Event> {
   const { clock, replica } = hub.parts;
-  const subscription = new BufferedSubscription<Event>(clock, codec);
+  const subscription = new BufferedSubscription<Event>(clock, decoder);
   let subscriber: Subscriber | null = null;
   let stopListening = (): void => {};
   let isStarted = false;

@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { EventHistory } from '../events/event-history.ts';
-import { type RangeEntry, RangeIndex, sortKeyOf } from './range-index.ts';
+import { type RangeEntry, RangeIndex, type SortedRange, sortKeyOf } from './range-index.ts';
 import type { Subscriber } from './subscriber.ts';
 
 export interface FeedOwner {
@@ -20,8 +20,9 @@ export class StreamFeed {
   readonly #owner: FeedOwner;
   readonly #stopListening: () => void;
   readonly #unfiltered = new Set<Subscriber>();
-  readonly #filtered = new Map<Subscriber, RangeEntry<Subscriber>>();
-  readonly #index = new RangeIndex<Subscriber>();
+  /** Subscribers with equal ranges share an entry of the index, so an event is compared with each range once. */
+  readonly #filtered = new Map<string, RangeEntry<Set<Subscriber>>>();
+  readonly #index = new RangeIndex<Set<Subscriber>>();
   /** The sequence of the last event that was offered. */
   #offered: number;
   /** The events that were appended since all subscribers were last visited. */
@@ -43,15 +44,22 @@ export class StreamFeed {
   }
 
   add(subscriber: Subscriber): void {
-    if (subscriber.range === null) this.#unfiltered.add(subscriber);
-    else this.#filtered.set(subscriber, this.#index.add(subscriber.range, subscriber));
+    const { range } = subscriber;
+    if (range === null) this.#unfiltered.add(subscriber);
+    else {
+      const name = nameOf(range);
+      const entry = this.#filtered.get(name) ?? this.#index.add(range, new Set());
+      this.#filtered.set(name, entry);
+      entry.value.add(subscriber);
+    }
   }
 
   delete(subscriber: Subscriber): void {
-    const entry = this.#filtered.get(subscriber);
-    if (entry !== undefined) this.#index.delete(entry);
-    this.#filtered.delete(subscriber);
     this.#unfiltered.delete(subscriber);
+    const entry = subscriber.range && this.#filtered.get(nameOf(subscriber.range));
+    if (!entry?.value.delete(subscriber) || entry.value.size > 0) return;
+    this.#index.delete(entry);
+    this.#filtered.delete(nameOf(entry));
   }
 
   close(): void {
@@ -64,10 +72,10 @@ export class StreamFeed {
     this.#offered = this.#history.lastSequence;
     const event = this.#history.after(this.#offered - 1, 1)?.[0];
     if (event === undefined) return;
-    const offer = (subscriber: Subscriber): void => {
-      if (subscriber.offer(event, previous)) this.#owner.onPending(subscriber);
+    const offer = (subscribers: ReadonlySet<Subscriber>): void => {
+      for (const subscriber of subscribers) if (subscriber.offer(event, previous)) this.#owner.onPending(subscriber);
     };
-    for (const subscriber of this.#unfiltered) offer(subscriber);
+    offer(this.#unfiltered);
     let bytes = event.bytes.length;
     for (const key of event.keys) {
       this.#index.forEachContaining(sortKeyOf(key), offer);
@@ -78,7 +86,7 @@ export class StreamFeed {
 
   /** A snapshot can skip events or, after a repair, rewind them, so every subscriber continues from its cursor. */
   #onRestored(): void {
-    for (const subscriber of [...this.#unfiltered, ...this.#filtered.keys()])
+    for (const subscriber of this.#subscribers())
       subscriber.fallBehind(this.#offered);
     this.#offered = this.#history.lastSequence;
     this.#visitAll();
@@ -105,8 +113,12 @@ export class StreamFeed {
     this.#clearTimer();
     this.#unreported.events = 0;
     this.#unreported.bytes = 0;
-    for (const subscriber of this.#unfiltered) this.#owner.onNeedsVisit(subscriber);
-    for (const subscriber of this.#filtered.keys()) this.#owner.onNeedsVisit(subscriber);
+    for (const subscriber of this.#subscribers()) this.#owner.onNeedsVisit(subscriber);
+  }
+
+  *#subscribers(): Generator<Subscriber> {
+    yield* this.#unfiltered;
+    for (const { value } of this.#filtered.values()) yield* value;
   }
 
   #clearTimer(): void {
@@ -114,6 +126,8 @@ export class StreamFeed {
     this.#progressTimer = null;
   }
 }
+
+const nameOf = ({ from, to }: SortedRange): string => JSON.stringify([from, to]);
 
 /** Progress is reported once this share of the history is new, or `PROGRESS_MS` after an event. */
 const PROGRESS_SHARE = 1 / 4;

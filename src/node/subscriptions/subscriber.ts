@@ -153,7 +153,9 @@ export class Subscriber {
   }
 
   #add(event: StoredEvent): void {
-    this.#pending.push(event);
+    // A first `push` would reserve room for 17 events, and most shipments have one.
+    if (this.#pending.length === 0) this.#pending = [event];
+    else this.#pending.push(event);
     this.#credit -= costOf(event);
     this.#cursor = event.sequence;
   }

@@ -56,8 +56,6 @@ export class TimedState {
   readonly #codec = logCodec<unknown>();
   /** The changes of the call in progress, or null between calls. */
   #changes: Change[] | null = null;
-  /** The last sequence that the call in progress has emitted on each stream. */
-  readonly #sequences = new Map<string, number>();
 
   constructor(hooks: StateMachineHooks | undefined, versions: Pick<AppliedVersions, 'active' | 'metaOf'>) {
     this.#hooks = hooks ?? {};
@@ -186,7 +184,6 @@ export class TimedState {
   #endCall(): readonly Change[] {
     const changes = this.#isActive ? this.#changes : null;
     this.#changes = null;
-    if (this.#sequences.size > 0) this.#sequences.clear();
     return changes ?? [];
   }
 
@@ -224,7 +221,7 @@ export class TimedState {
     const history = this.events.history(stream);
     if (history === null)
       throw new TypeError(`meta.emit: stream ${formatValue(stream)} is not declared in the \`events\` hook`);
-    const last = this.#sequences.get(stream) ?? history.lastSequence;
+    const last = lastEmitted(changes, stream) ?? history.lastSequence;
     const { sequence = last + 1, keys: given } = options ?? {};
     if (!Number.isSafeInteger(sequence) || sequence <= last)
       throw new RangeError(
@@ -234,9 +231,17 @@ export class TimedState {
       throw new TypeError(`meta.emit: expected a list of keys, found ${formatValue(given)}`);
     const keys = given === undefined ? NO_KEYS : [...given].map(keyOf);
     changes.push({ kind: 'emit', stream, event: { sequence, keys, bytes: this.#codec.encode(event) } });
-    this.#sequences.set(stream, sequence);
     return sequence;
   };
+}
+
+/** Returns the last sequence that a call has emitted on a stream. All searches for one stream pass each change once. */
+function lastEmitted(changes: readonly Change[], stream: string): number | undefined {
+  for (let at = changes.length - 1; at >= 0; at -= 1) {
+    const change = changes[at] as Change;
+    if (change.kind === 'emit' && change.stream === stream) return change.event.sequence;
+  }
+  return undefined;
 }
 
 /** Replaces lone surrogates as UTF-8 does, so that a replica that restored a snapshot holds the same string. */

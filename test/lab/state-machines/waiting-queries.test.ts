@@ -58,6 +58,7 @@ describe('underFaults with queries that wait', () => {
   it('passes a signal that it aborts, and warns if no command answers a query', async () => {
     const signals: AbortSignal[] = [];
     const create = () => ({
+      [hooks]: { querySignal: true },
       apply: () => null,
       query(_: number, { signal }: QueryContext): Promise<never> {
         signals.push(signal);

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { Closed, hooks, type QueryContext, type StateMachine } from '../../../src/index.ts';
-import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
 import { VirtualClient } from '../../client/virtual-client.ts';
 import { withStreams } from '../subscriptions/streams.ts';
 
@@ -75,18 +74,8 @@ it('a signal that is first used after the node has closed is already aborted', (
   );
 });
 
-it('a query with a second parameter of its own gets one argument', () =>
+it('without the hook, a query gets one argument, whatever its parameters are', () =>
   withStreams(
-    () => ({ stateMachine: { apply: () => 0, query: (_query: string, limit?: number) => limit ?? 10 } }),
+    () => ({ stateMachine: { apply: () => 0, query: (_query: string, signal?: number) => signal ?? 10 } }),
     async ({ leader }) => expect(await leader.read('')).toBe(10),
   ));
-
-it.each<[string, Parameters<typeof takesQueryContext>[0], boolean]>([
-  ['destructures the signal', { query: (_query, { signal }) => signal }, true],
-  ['has a rest parameter', { query: (...args) => args[1].signal }, true],
-  ['has a default value', { query: (query: { signal: number }, limit = 10) => query.signal + limit }, false],
-  ['opts in', { query: () => 0, [hooks]: { querySignal: true } }, true],
-  ['opts out', { query: (_query, signal) => signal, [hooks]: { querySignal: false } }, false],
-])('the context is passed or not to a query that %s', (_name, stateMachine, expected) => {
-  expect(takesQueryContext(stateMachine)).toBe(expected);
-});

@@ -1,0 +1,54 @@
+import { Buffer } from 'node:buffer';
+import type { CommandCodec } from '../codec/command-codec.ts';
+
+/** Larger events are not remembered, which bounds the memory that an idle decoder keeps alive. */
+const REMEMBERED_BYTES_MAX = 16 * 1024;
+const NOT_PLAIN = Symbol('not plain');
+
+/**
+ * Decodes the events of several subscriptions. Each gets a value of its own, because a reader may modify it. The
+ * subscriptions that receive one event get the same `bytes`, so from the third on, the value is copied instead of
+ * decoded. That is faster, and the copies share their strings.
+ */
+export class EventDecoder {
+  readonly #codec: Pick<CommandCodec<unknown>, 'decode'>;
+  #bytes: Uint8Array | null = null;
+  /** The value of `#bytes`, which no reader has seen. Null until the bytes are decoded a second time. */
+  #original: { readonly value: unknown } | typeof NOT_PLAIN | null = null;
+
+  constructor(codec: Pick<CommandCodec<unknown>, 'decode'>) {
+    this.#codec = codec;
+  }
+
+  decode(bytes: Uint8Array): unknown {
+    if (bytes !== this.#bytes) {
+      this.#bytes = bytes.length <= REMEMBERED_BYTES_MAX ? bytes : null;
+      this.#original = null;
+      return this.#codec.decode(bytes);
+    }
+    if (this.#original === NOT_PLAIN) return this.#codec.decode(bytes);
+    this.#original ??= { value: this.#codec.decode(bytes) };
+    const { value } = this.#original;
+    const copy = copyOf(value);
+    if (copy !== NOT_PLAIN) return copy;
+    this.#original = NOT_PLAIN;
+    return value;
+  }
+}
+
+/** Copies primitives, buffers, arrays and plain objects. Returns `NOT_PLAIN` if the value contains anything else. */
+function copyOf(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Buffer.isBuffer(value)) return Uint8Array.prototype.slice.call(value);
+  if (Array.isArray(value)) {
+    const items = value.map(copyOf);
+    return items.includes(NOT_PLAIN) ? NOT_PLAIN : items;
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return NOT_PLAIN;
+  const fields: Record<string, unknown> = { ...value };
+  for (const name of Object.keys(fields)) {
+    fields[name] = copyOf(fields[name]);
+    if (fields[name] === NOT_PLAIN) return NOT_PLAIN;
+  }
+  return fields;
+}
