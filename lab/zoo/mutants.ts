@@ -21,6 +21,7 @@ import { sqliteMutants } from './mutants/sqlite.ts';
 import { storageMutants } from './mutants/storage.ts';
 import { transportMutants } from './mutants/transport.ts';
 import { upgradeMutants } from './mutants/upgrades.ts';
+import { whileLeaderMutants } from './mutants/while-leader.ts';
 
 /**
  * All deliberate bugs (mutants) for mutation testing, sorted by name. `kontiki zoo` tests them in this order.
@@ -31,6 +32,7 @@ export const mutants: readonly Mutant[] = [
   ...conductMutants,
   ...connectionMutants,
   ...coordinationMutants,
+  ...whileLeaderMutants,
   ...diagnosticMutants,
   ...electionMutants,
   ...hostMutants,

@@ -4,6 +4,7 @@ import { clockBoundsOf } from './clock-bounds.ts';
 import type { CoordinationHistory } from './coordination-history.ts';
 import { FencedLocks } from './fenced-locks.ts';
 import { HoldersStop } from './holders-stop.ts';
+import { LeaderWork } from './leader-work.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
 import { WatchesEqualLog } from './watches-equal-log.ts';
 
@@ -30,6 +31,7 @@ export function coordinationCheckers(scenario: Scenario, history: CoordinationHi
     new LeaseExpiry(history, clocks),
     ...(isWithinDrift ? [new HoldersStop(history)] : []),
     new WatchesEqualLog(history, spec.historyRevisions),
+    new LeaderWork(history),
     outcomes,
   ];
 }

@@ -40,7 +40,8 @@ export class WatchesEqualLog implements Checker {
   finish(): Finding {
     return this.#history.findViolation(this.name, (record) => {
       if (record.kind === 'transition') return this.#apply(record);
-      return record.kind === 'lock-used' || record.kind === 'misbehaved' ? null : this.#check(record);
+      if (record.kind === 'lock-used' || record.kind === 'leader-worked') return null;
+      return record.kind === 'misbehaved' ? null : this.#check(record);
     });
   }
 

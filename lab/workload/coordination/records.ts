@@ -1,4 +1,5 @@
 import type { CoordinationCommand, Queries } from '../../../src/coordination/protocol.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index, Term } from '../../../src/raft/log/entry.ts';
 
 /** The names of the workload's locks. Participants also campaign for the last one. */
@@ -6,7 +7,7 @@ export const LOCKS = ['job', 'leader'] as const;
 export const ELECTION = LOCKS[1];
 
 /** The input of the checkers of the coordination workload. It is plain data, so that it can be stored in a file. */
-export type CoordinationRecord = Transition | LockUse | WatchRecord | Misbehavior;
+export type CoordinationRecord = Transition | LockUse | LeaderStep | WatchRecord | Misbehavior;
 
 /** A record with the true time at which it was made. */
 export type Timed<Record = CoordinationRecord> = Record & { readonly atMs: number };
@@ -36,6 +37,19 @@ export interface LockUse {
   readonly isShared: boolean;
   /** Counts the uses of one grant. Use 0 is the start of the callback, and each later one follows a timer. */
   readonly use: number;
+}
+
+/** Work that runs with `whileLeader` found its signal not aborted. */
+export interface LeaderStep {
+  readonly kind: 'leader-worked';
+  /** Names one run of the work. */
+  readonly by: string;
+  readonly member: NodeId;
+  /** The term that the work was given. */
+  readonly term: Term;
+  /** Whether the member's status shows it as the leader of that term. */
+  readonly leads: boolean;
+  readonly appliedIndex: Index;
 }
 
 export type WatchRecord = { readonly by: string } & (

@@ -137,16 +137,19 @@ class ReplicaProgram {
   async takePart(node: Node, name: string): Promise<void> {
     const spec = this.#setup.scenario.workload.coordination;
     if (spec === undefined) return;
-    await takePart({
-      name,
-      spec,
-      cluster: node as unknown as CoordinationCluster,
-      clock: this.#platform.clock,
-      drifts: false,
-      trueNowMs: () => this.#now(),
-      random: this.#platform.random.stream(`participant ${name}`),
-      record: this.#recordCoordination,
-    });
+    await takePart(
+      {
+        name,
+        spec,
+        cluster: node as unknown as CoordinationCluster,
+        clock: this.#platform.clock,
+        drifts: false,
+        trueNowMs: () => this.#now(),
+        random: this.#platform.random.stream(`participant ${name}`),
+        record: this.#recordCoordination,
+      },
+      node,
+    );
   }
 
   readonly #recordCoordination: Recorder = (record) =>

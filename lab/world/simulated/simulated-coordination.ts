@@ -88,16 +88,19 @@ export class SimulatedCoordination {
       endOfTurn: (callback) => own.endOfTurn(inMember(callback)),
     };
     const running = machine.call((node) =>
-      takePart({
-        name,
-        spec,
-        clock,
-        cluster: node as unknown as CoordinationCluster,
-        drifts: false,
-        trueNowMs: this.#trueNowMs,
-        random: simulation.random.stream(`participant ${name}`),
-        record: this.#record,
-      }),
+      takePart(
+        {
+          name,
+          spec,
+          clock,
+          cluster: node as unknown as CoordinationCluster,
+          drifts: false,
+          trueNowMs: this.#trueNowMs,
+          random: simulation.random.stream(`participant ${name}`),
+          record: this.#record,
+        },
+        node,
+      ),
     );
     return running?.finally(() => process.kill()) ?? null;
   }

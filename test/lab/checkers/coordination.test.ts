@@ -45,6 +45,28 @@ const use = (atMs: number, by: string, token: number, count: number): Step => [
   { kind: 'lock-used', by, name: 'job', token, isShared: false, use: count },
 ];
 
+describe('work under whileLeader', () => {
+  const step = (member: string, term: number, leads = true, appliedIndex = 0): Step => [
+    0,
+    { kind: 'leader-worked', by: `${member} ${term}`, member, term, leads, appliedIndex },
+  ];
+
+  it('may overlap in different terms, but not in one', () => {
+    expect(rejecting([step('n1', 1), step('n2', 2), step('n1', 1)])).toEqual([]);
+    expect(rejecting([step('n1', 1), step('n2', 1)])).toEqual(['leader-work']);
+  });
+
+  it('follows the commands of earlier terms', () => {
+    expect(rejecting([command(0), step('n1', 1), step('n2', 2, true, 1)])).toEqual([]);
+    expect(rejecting([command(0), step('n2', 2)])).toEqual(['leader-work']);
+  });
+
+  it('may take one step after its member has stopped leading, but not two', () => {
+    expect(rejecting([step('n1', 1), step('n1', 1, false)])).toEqual([]);
+    expect(rejecting([step('n1', 1), step('n1', 1, false), step('n1', 1, false)])).toEqual(['leader-work']);
+  });
+});
+
 describe('leases', () => {
   it('may expire at their time to live, and earlier only by as much as a clock is fast', () => {
     const fast = '{at: 0s, for: 1s, clock: {on: all, rate: 1.1}}';

@@ -14,6 +14,10 @@ const partitions = scenario(
   '{at: 1s, for: 1200ms, every: 1600ms, times: 3, partition: leader}',
 );
 const elections = scenario('ttl: 1s', '{at: 1s, for: 700ms, every: 800ms, times: 6, pause: leader}');
+const deposedLeaders = scenario(
+  'clients: 0, members: 4',
+  '{at: 1s, for: 700ms, every: 800ms, times: 6, partition: leader}',
+);
 const shortHistory = scenario(
   'clients: 1, members: 2, history-revisions: 3',
   '{at: 500ms, for: 1200ms, every: 1800ms, times: 3, partition: one follower}',
@@ -47,4 +51,6 @@ export const coordinationCases: readonly (readonly [mutant: string, checker: str
   ['watch-loses-deletions', 'watches-equal-log', shortHistory],
   ['snapshot-skips-events', 'watches-equal-log', shortHistory],
   ['restore-rewinds-revisions', 'recovery-drill', restore],
+  ['deposed-leader-keeps-working', 'leader-work', deposedLeaders],
+  ['leader-works-on-old-state', 'leader-work', deposedLeaders],
 ];

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { coordinationMutants } from '../../../lab/zoo/mutants/coordination.ts';
+import { whileLeaderMutants } from '../../../lab/zoo/mutants/while-leader.ts';
 import { coordinationCases } from './coordination-scenarios.ts';
 import { firstViolation } from './first-violation.ts';
 import { mutatedBuild } from './mutated-build.ts';
@@ -12,7 +13,9 @@ const cases = coordinationCases.filter(
 );
 
 it('every coordination mutant has a scenario', () => {
-  expect(coordinationCases.map(([name]) => name)).toEqual(coordinationMutants.map(({ name }) => name));
+  expect(coordinationCases.map(([name]) => name)).toEqual(
+    [...coordinationMutants, ...whileLeaderMutants].map(({ name }) => name),
+  );
 });
 
 it.each(cases)('the mutant %s is caught by %s', async (mutant, checker, text) => {
