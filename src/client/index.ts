@@ -51,3 +51,4 @@ export {
 export type { ClusterStatus, MemberStatus } from './admin/cluster-status.ts';
 export { type Client, connect } from './client.ts';
 export type { ClientOptions, ConnectOptions } from './options.ts';
+export { connectRouter, type Router, type RouterOptions } from './router.ts';
