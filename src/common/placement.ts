@@ -1,6 +1,22 @@
-import type { ClusterId, GroupId, Incarnation } from '../raft/identity.ts';
+import type { ClusterId, GroupId, Incarnation, NodeId } from '../raft/identity.ts';
 import type { Index, Term } from '../raft/log/entry.ts';
-import type { Configuration } from '../raft/membership/configuration.ts';
+import type { Configuration, ConfigurationId, Member } from '../raft/membership/configuration.ts';
+import type { MembershipChange } from '../raft/membership/membership-change.ts';
+import type { BootstrapMember } from '../raft/message.ts';
+
+/** The admin operations of a `RaftHost`. All but `hosts.list` concern the group that the call names. */
+export interface HostOperations {
+  /** Sends the host's copies as data, in lists of `CopyStatus`. */
+  'hosts.list': { args: Record<string, never>; result: { id: NodeId; acceptsGroups: boolean } };
+  /** Opens the group as a joiner. The result is null if the host's factory declines the group. */
+  'hosts.place': { args: { seeds: readonly BootstrapMember[]; address: string }; result: Member | null };
+  /** Changes the membership on the leader. The result is a committed configuration. */
+  'hosts.change': { args: { change: MembershipChange; expected: ConfigurationId }; result: Configuration };
+  /** Deletes the host's copy. The result says why it was kept, and is null if it is gone. */
+  'hosts.delete': { args: Omit<CopyDeletion, 'group' | 'clusterId'>; result: string | null };
+  /** The ordinary operation on a group. */
+  transferLeadership: { args: { to: NodeId | null }; result: { id: NodeId } };
+}
 
 /** What a host reports about its copy of a group. A copy is a replica's data, whether or not it is a member. */
 export interface CopyStatus {

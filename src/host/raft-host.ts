@@ -16,6 +16,7 @@ import type { GroupId, NodeId } from '../raft/identity.ts';
 import { platformKey } from '../raft/option-validation.ts';
 import type { TransportEvent } from '../transport/contract.ts';
 import { GroupStorage } from './group-storage.ts';
+import { hostOperations } from './host-operations.ts';
 import {
   assertValidGroup,
   assertValidHostOptions,
@@ -120,7 +121,6 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     });
     this.#platform = { clock: sharedTurns(clock), random };
     this.#endpoint = new SharedEndpoint(options.transport, clock);
-    this.#admin = AdminService.serve(options, clock, (name, event) => this.#reporter.report(name, event));
     this.#storage = new SharedStorage(options.storage, options.id, clock, (identity) =>
       this.#endpoint.setIdentity(identity),
     );
@@ -139,6 +139,12 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       remove: (group) => this.remove(group),
       reportFailure: (group, error) => this.#reportFailure(group, error),
     });
+    this.#admin = AdminService.serve(
+      options,
+      clock,
+      (name, event) => this.#reporter.report(name, event),
+      hostOperations(options, this.#placed, this.#running),
+    );
   }
 
   /**

@@ -107,12 +107,11 @@ class Machine {
     this.#databases = new SimulatedDatabases(this.device, this.disk);
   }
 
-  /** @param Host - The class to open, which may come from a build with a planted bug. */
-  open(options: Partial<RaftHostOptions>, Host: typeof RaftHost = RaftHost): Promise<RaftHost> {
+  open(options: Partial<RaftHostOptions>): Promise<RaftHost> {
     const process = this.#start();
     const platform = this.#platformOf(process);
     const { clock } = platform;
-    return Host.open({
+    return RaftHost.open({
       id: this.#id,
       platform: { clock, random: this.#world.simulation.random.stream(process.name) },
       storage: fileStorage({ directory: '/data', scrubIntervalMs: this.scrubIntervalMs, platform }),

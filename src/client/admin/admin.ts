@@ -14,6 +14,7 @@ import type { GroupId, NodeId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import type { Configuration } from '../../raft/membership/configuration.ts';
 import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
+import { Hosts } from '../hosts/hosts.ts';
 import { type ConnectOptions, clientSettings } from '../options.ts';
 import { AdminServers, isUnreachable, resultOf } from './admin-servers.ts';
 import { type ClusterStatus, clusterStatusOf } from './cluster-status.ts';
@@ -85,10 +86,13 @@ export function connectAdmin(options: AdminOptions | readonly string[] | string)
  * - `AdminFailed` if it timed out or was aborted and has changed nothing, or `OutcomeUnknown` if it may have.
  */
 export class Admin implements AsyncDisposable {
+  /** Operations on all groups of a set of `RaftHost`s. */
+  readonly hosts: Hosts;
   readonly #caller: GroupCaller;
 
   constructor(caller: GroupCaller) {
     this.#caller = caller;
+    this.hosts = new Hosts(caller);
   }
 
   /**

@@ -45,6 +45,7 @@ export function planLeaderBalance(layout: Layout): Plan {
 /** Plans transfers that leave a host without leaders. A group that has no quorum without it is a problem. */
 export function planLeaderDrain(layout: Layout, host: NodeId): Plan {
   const plan = new Plan();
+  plan.requireGroupsOf(host, layout);
   const loads = new Map<NodeId | null, number>();
   const load = (id: NodeId | null): number => loads.get(id) ?? 0;
   for (const { leader } of layout.groups) loads.set(leader, load(leader) + 1);

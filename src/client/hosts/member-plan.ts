@@ -16,11 +16,7 @@ export function planRebalance(layout: Layout, declines: Declines): Plan {
   const planner = new MemberPlanner(layout, declines, null);
   const { plan } = planner;
   for (const group of layout.groups) planner.tidy(group);
-  for (const { id, address, error } of layout.hosts) {
-    if (error === null) continue;
-    const message = `${id || address} does not answer; start it, replace it, or remove it from the endpoints: ${error.message}`;
-    plan.problems.push({ group: null, message });
-  }
+  plan.requireAnswers(layout.hosts);
   if (layout.up.size === layout.hosts.length) planner.spread();
   return plan;
 }
@@ -36,6 +32,7 @@ export function planEvacuation(layout: Layout, declines: Declines, from: NodeId,
     planner.plan.problems.push({ group: null, message: `${to} ${why}` });
     return planner.plan;
   }
+  planner.plan.requireGroupsOf(from, layout);
   for (const group of layout.groups) {
     if (!group.copies.has(from) && membersWithId(group.configuration, from).length === 0) continue;
     if (planner.tidy(group, from === to ? from : null) && from !== to) planner.evacuate(group, from, to);

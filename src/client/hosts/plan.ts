@@ -1,5 +1,5 @@
 import type { GroupId, NodeId } from '../../raft/identity.ts';
-import type { GroupLayout, PlacementProblem } from './layout.ts';
+import type { GroupLayout, HostAnswer, Layout, PlacementProblem } from './layout.ts';
 
 /** One step of an operation on hosts. */
 export type PlacementStep =
@@ -37,6 +37,20 @@ export class Plan {
   addProblem({ name, leader, copies }: GroupLayout, message: string): void {
     this.problems.push({ group: name, message });
     if (leader !== null && copies.get(leader)?.replica?.isChanging === true) this.isWaitingForChange = true;
+  }
+
+  /** Adds a problem for each of these hosts that does not answer. */
+  requireAnswers(hosts: readonly HostAnswer[]): void {
+    for (const { id, address, error } of hosts) {
+      if (error === null) continue;
+      const message = `${id || address} does not answer (${error.message}); start it, replace it, or remove it from the endpoints`;
+      this.problems.push({ group: null, message });
+    }
+  }
+
+  /** A host that is down may have groups that are only on other hosts that are down, and so are in no plan. */
+  requireGroupsOf(host: NodeId, { up, hosts }: Layout): void {
+    if (!up.has(host)) this.requireAnswers(hosts.filter(({ id }) => id !== host));
   }
 }
 

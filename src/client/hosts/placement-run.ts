@@ -1,0 +1,184 @@
+import { AdminFailed, AdminRefused } from '../../common/admin/errors.ts';
+import { ErrorWithReason, KontikiError } from '../../common/errors.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import type { GroupId, NodeId } from '../../raft/identity.ts';
+import type { AdminServers } from '../admin/admin-servers.ts';
+import type { CallScope } from '../admin/call-scope.ts';
+import { HostCaller } from './host-caller.ts';
+import type { GroupLayout, Layout, PlacementProblem } from './layout.ts';
+import type { Declines } from './member-plan.ts';
+import type { PlacementStep, Plan } from './plan.ts';
+import { type CallHost, GroupDeclined, GroupSteps } from './steps.ts';
+import { type Placement, summaryOf } from './summary.ts';
+
+/** Reports a step that has ended. */
+export interface PlacementProgress {
+  readonly step: PlacementStep;
+  /** Why the step failed, or null if it succeeded. A failed step is planned again. */
+  readonly error: string | null;
+  /** The number of steps that have succeeded so far. */
+  readonly done: number;
+  /** The number of steps that are left in the current plan. Later plans can add more. */
+  readonly remaining: number;
+}
+
+/** The result of an operation on hosts: the placement at its end, and the number of steps of each kind. */
+export interface PlacementResult extends Placement {
+  readonly steps: Readonly<Record<PlacementStep['kind'], number>>;
+}
+
+/** An operation on hosts has stopped before it reached its goal. It is safe to run it again. */
+export class PlacementIncomplete extends ErrorWithReason<'stalled'> {
+  readonly code = 'KONTIKI_PLACEMENT_INCOMPLETE';
+  readonly outcomeKnown = true;
+  readonly problems: readonly PlacementProblem[];
+  constructor(problems: readonly PlacementProblem[]) {
+    const shown = problems
+      .slice(0, 3)
+      .map(({ group, message }) => (group === null ? message : `group ${group}: ${message}`));
+    if (problems.length > shown.length) shown.push(`and ${problems.length - shown.length} more`);
+    super(`the operation makes no more progress: ${shown.join('; ')}`, { reason: 'stalled' });
+    this.problems = problems;
+  }
+}
+
+/** Returns what remains to be done. A phase that has steps runs before the phases after it. */
+export type Phase = (layout: Layout, declines: Declines) => Plan;
+
+/** An operation gives up after this many rounds without progress, which takes about 20 seconds. */
+const STALLED_ROUNDS_MAX = 10;
+const PAUSE_MS_MIN = 100;
+const PAUSE_MS_MAX = 4000;
+
+/**
+ * Runs an operation in rounds: it surveys the hosts, plans, and runs the steps, until nothing is left to plan. It
+ * stores nothing and takes no lock. An operation that is run again, or by a second operator, simply plans from what
+ * it finds, exactly like the round after a failed step.
+ */
+export class PlacementRun {
+  readonly #servers: AdminServers;
+  readonly #scope: CallScope;
+  readonly #caller: HostCaller;
+  readonly #concurrency: number;
+  readonly #onProgress: (progress: PlacementProgress) => void;
+  readonly #steps = { transfer: 0, move: 0, open: 0, readmit: 0, cancel: 0, delete: 0 };
+  readonly #declined = new Set<string>();
+  #done = 0;
+
+  constructor(
+    servers: AdminServers,
+    scope: CallScope,
+    concurrency: number,
+    onProgress: (progress: PlacementProgress) => void,
+  ) {
+    this.#servers = servers;
+    this.#scope = scope;
+    this.#caller = new HostCaller(servers, scope);
+    this.#concurrency = concurrency;
+    this.#onProgress = onProgress;
+  }
+
+  async run(phases: readonly Phase[]): Promise<PlacementResult> {
+    const declines = (host: NodeId, group: GroupId): boolean => this.#declined.has(`${host} ${group}`);
+    // Progress is a plan that is smaller than ever before. Successful steps are not enough, because two operators
+    // with opposite goals could undo each other's steps for ever.
+    const smallest = new Map<number, number>();
+    let stalls = 0;
+    for (let layout = await this.#caller.survey(); ; layout = await this.#surveyAgain()) {
+      const surveyed = layout;
+      const plans = phases.map((phase) => phase(surveyed, declines));
+      const plan = plans.find(({ stepCount }) => stepCount > 0) ?? plans.find(({ size }) => size > 0);
+      if (plan === undefined) return { ...summaryOf(layout), steps: this.#steps };
+      const [phase, declinedBefore] = [plans.indexOf(plan), this.#declined.size];
+      const failures = await this.#runSteps(layout, plan);
+      const hasProgressed =
+        plan.size < (smallest.get(phase) ?? Infinity) || this.#declined.size > declinedBefore;
+      smallest.set(phase, Math.min(plan.size, smallest.get(phase) ?? Infinity));
+      if (hasProgressed) stalls = 0;
+      else if (!plan.isWaitingForChange || stalls < STALLED_ROUNDS_MAX / 2) stalls += 1;
+      if (stalls >= STALLED_ROUNDS_MAX) {
+        const problems = [...(plans.find((one) => one.problems.length > 0)?.problems ?? []), ...failures];
+        const undone = { group: null, message: 'its steps are being undone, probably by another operator' };
+        throw new PlacementIncomplete(problems.length > 0 ? problems : [undone]);
+      }
+      if (stalls > 0 || failures.length > 0) await this.#pause(stalls);
+    }
+  }
+
+  /** Surveys the hosts, and bears with a short loss of contact with all of them. */
+  async #surveyAgain(): Promise<Layout> {
+    for (let failures = 1; ; failures += 1) {
+      try {
+        return await this.#caller.survey();
+      } catch (error) {
+        const isFinal =
+          error === this.#scope.failure || error instanceof AdminRefused || !(error instanceof KontikiError);
+        if (isFinal) throw error;
+        if (failures >= STALLED_ROUNDS_MAX)
+          throw new PlacementIncomplete([{ group: null, message: `no host answers: ${error.message}` }]);
+        await this.#pause(failures);
+      }
+    }
+  }
+
+  /** Runs the steps of at most `concurrency` groups at a time, and returns the failures. */
+  async #runSteps(layout: Layout, plan: Plan): Promise<PlacementProblem[]> {
+    const failures: PlacementProblem[] = [];
+    const silent = new Set<NodeId>();
+    const queue = plan.steps.entries();
+    let remaining = plan.stepCount;
+    const work = async (): Promise<void> => {
+      for (const [group, steps] of queue) {
+        const runner = new GroupSteps(layout, group, this.#callFor(layout, group, silent));
+        for (const step of steps) {
+          const error = await this.#runStep(runner, step);
+          if (error === null) remaining -= 1;
+          else failures.push({ group: group.name, message: error });
+          this.#onProgress({ step, error, done: this.#done, remaining });
+          if (error !== null) break;
+        }
+      }
+    };
+    await Promise.all(Array.from({ length: Math.min(this.#concurrency, plan.steps.size) }, work));
+    return failures;
+  }
+
+  /** Returns why the step failed, or null if it succeeded. */
+  async #runStep(runner: GroupSteps, step: PlacementStep): Promise<string | null> {
+    try {
+      await runner.run(step);
+      this.#steps[step.kind] += 1;
+      this.#done += 1;
+      return null;
+    } catch (error) {
+      if (this.#scope.failure !== null) throw this.#scope.failure;
+      if (error instanceof GroupDeclined) this.#declined.add(`${error.host} ${step.group}`);
+      return messageOf(error);
+    }
+  }
+
+  /** @param silent - The hosts that have failed in this round. Without it, each group would wait for a timeout. */
+  #callFor({ up }: Layout, { name, clusterIds }: GroupLayout, silent: Set<NodeId>): CallHost {
+    return async (id, operation, args) => {
+      const host = up.get(id);
+      if (host === undefined || silent.has(id)) throw new Error(`${id} does not answer`);
+      try {
+        return await this.#caller.call(host, {
+          operation,
+          arguments: args,
+          group: name,
+          clusterId: clusterIds[0],
+        });
+      } catch (error) {
+        if (error instanceof AdminFailed && error.reason !== 'operation-failed') silent.add(id);
+        throw new Error(`${id}: ${messageOf(error)}`);
+      }
+    };
+  }
+
+  #pause(failures: number): Promise<void> {
+    const ms = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** failures);
+    // The jitter keeps two operators from correcting the same imbalance at the same moment, again and again.
+    return this.#scope.sleep(this.#servers.settings.random.integer(ms / 2, ms * 1.5));
+  }
+}

@@ -1,0 +1,75 @@
+import type { GroupId, NodeId } from '../../raft/identity.ts';
+import { members } from '../../raft/membership/configuration.ts';
+import { type Layout, whyUnavailable } from './layout.ts';
+
+/** The hosts and their groups. */
+export interface Placement {
+  readonly hosts: readonly HostSummary[];
+  readonly groups: readonly GroupSummary[];
+}
+
+export interface HostSummary {
+  /** Empty if the host did not answer, and only its address is known. */
+  readonly id: NodeId;
+  readonly address: string;
+  /** The number of groups that list the host as a voter or learner. */
+  readonly replicas: number;
+  readonly leaders: number;
+  /** The number of copies that the host stores although their groups do not list it. */
+  readonly leftovers: number;
+  /** Why the host did not answer, or null if it did. */
+  readonly error: { readonly code: string; readonly message: string } | null;
+}
+
+export interface GroupSummary {
+  readonly name: GroupId;
+  readonly leader: NodeId | null;
+  readonly voters: readonly NodeId[];
+  readonly learners: readonly NodeId[];
+  /** The hosts that store a copy of the group without being members. */
+  readonly leftovers: readonly NodeId[];
+  /** What is wrong with the group, or null if it has a leader and all its members are running. */
+  readonly problem: string | null;
+}
+
+export function summaryOf(layout: Layout): Placement {
+  const hosts = layout.hosts.map(({ id, address, error }) => ({
+    id,
+    address,
+    replicas: 0,
+    leaders: 0,
+    leftovers: 0,
+    error,
+  }));
+  const byId = new Map(hosts.map((host) => [host.id, host]));
+  const count = (field: 'replicas' | 'leaders' | 'leftovers', ids: Iterable<NodeId>): void => {
+    for (const id of ids) {
+      const host = byId.get(id);
+      if (host !== undefined) host[field] += 1;
+    }
+  };
+  const groups = layout.groups.map((group): GroupSummary => {
+    const { name, leader, configuration, copies } = group;
+    const listed = members(configuration);
+    const ids = new Set(listed.map(({ id }) => id));
+    const leftovers = [...copies.keys()].filter((id) => !ids.has(id));
+    count('replicas', ids);
+    count('leaders', leader === null ? [] : [leader]);
+    count('leftovers', leftovers);
+    const absent = listed
+      .filter(
+        ({ id, incarnation }) => !copies.get(id)?.replica || copies.get(id)?.incarnation !== incarnation,
+      )
+      .map(({ id }) => id);
+    return {
+      name,
+      leader,
+      voters: configuration.voters.map(({ id }) => id),
+      learners: configuration.learners.map(({ id }) => id),
+      leftovers,
+      problem:
+        whyUnavailable(group) ?? (absent.length === 0 ? null : `it is not running on ${absent.join(', ')}`),
+    };
+  });
+  return { hosts, groups };
+}

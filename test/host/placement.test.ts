@@ -1,0 +1,137 @@
+import { describe, expect, it } from 'vitest';
+import { PlacementCluster } from '../../lab/world/simulated/placement/placement-cluster.ts';
+import { AdminServers, resultOf } from '../../src/client/admin/admin-servers.ts';
+import { CallScope } from '../../src/client/admin/call-scope.ts';
+import { type Placement, PlacementIncomplete } from '../../src/client/index.ts';
+import { clientSettings } from '../../src/client/options.ts';
+
+async function started(ids: string, groups: number) {
+  const cluster = new PlacementCluster(1, [...ids], groups, { replacement: 'approved' });
+  await cluster.bootstrapped();
+  const { world } = cluster;
+  const admin = cluster.operator('operator');
+  const statusOf = (id: string) => cluster.hosts.get(id)?.nodes.get('g0')?.status();
+  return { cluster, world, admin, hosts: admin.hosts, statusOf };
+}
+
+const countsOf = ({ hosts }: Placement): string[] =>
+  hosts.map(({ id, replicas, leaders, leftovers }) => `${id} ${replicas}/${leaders}/${leftovers}`);
+
+describe('rebalance', () => {
+  it('spreads the groups of three hosts over four, within its concurrency, and no write fails', async () => {
+    const { cluster, world, hosts } = await started('abcd', 8);
+    let isDone = false;
+    const rebalance = hosts.rebalance({ concurrency: 2 }).finally(() => (isDone = true));
+    let movingMax = 0;
+    for (let turn = 0; !isDone; turn += 1) {
+      cluster.write(`g${turn % 8}`);
+      await world.advance(2);
+      const configurations = cluster.groups.map((group) => cluster.checker.committedConfiguration(group));
+      movingMax = Math.max(movingMax, configurations.filter(({ learners }) => learners.length > 0).length);
+    }
+    const result = await rebalance;
+    await world.until(() => cluster.writes.pending === 0);
+    expect(countsOf(result)).toEqual(['a 6/2/0', 'b 6/2/0', 'c 6/2/0', 'd 6/2/0']);
+    expect([result.steps.move, movingMax, cluster.writes.failed]).toEqual([6, 2, 0]);
+    expect(cluster.writes.acknowledged).toBeGreaterThan(16);
+    expect(await cluster.violations()).toEqual([]);
+    expect(Object.values((await world.settle(hosts.rebalance())).steps)).toEqual([0, 0, 0, 0, 0, 0]);
+  });
+
+  it('finishes a move that was interrupted after any of its calls', async () => {
+    const { cluster, world, hosts } = await started('abcd', 1);
+    // A move of a follower makes four calls: it places, adds, replaces and deletes.
+    for (let calls = 1; calls <= 4; calls += 1) {
+      const [from, to] = calls % 2 === 1 ? ['c', 'd'] : ['d', 'c'];
+      const abort = new AbortController();
+      let left = calls;
+      for (const host of cluster.hosts.values())
+        host
+          .removeAllListeners()
+          .on('admin-call', ({ phase }) => phase === 'started' && --left === 0 && abort.abort());
+      await expect(world.settle(hosts.replace(from, to, { signal: abort.signal }))).rejects.toMatchObject({
+        reason: 'aborted',
+      });
+      const { groups } = await world.settle(hosts.replace(from, to));
+      expect(groups).toMatchObject([{ voters: ['a', 'b', to], learners: [], leftovers: [], problem: null }]);
+    }
+    expect(await cluster.violations()).toEqual([]);
+  });
+
+  it('keeps groups off a host whose factory declines them', async () => {
+    const { cluster, world, hosts } = await started('abcd', 3);
+    cluster.declines = (host, group) => host === 'd' && group !== 'g2';
+    await world.settle(hosts.rebalance());
+    expect([...(cluster.hosts.get('d')?.nodes.keys() ?? [])]).toEqual(['g2']);
+  });
+});
+
+describe('replace', () => {
+  it('replaces a host that is down, and deletes its old copies when it is back', async () => {
+    const { cluster, world, hosts } = await started('abcd', 2);
+    cluster.kill('a');
+    expect((await world.settle(hosts.replace('a', 'd'))).steps.move).toBe(2);
+    cluster.start('a');
+    // By then the old replicas have learned of their removal, and have stopped.
+    await world.until(() => cluster.hosts.has('a') && cluster.hosts.get('a')?.nodes.size === 0);
+    expect(countsOf(await world.settle(hosts.list()))[0]).toBe('a 0/0/2');
+    expect(countsOf(await world.settle(hosts.drain('a', { replicas: true })))[0]).toBe('a 0/0/0');
+    expect(await cluster.violations([...'bcd'])).toEqual([]);
+  });
+
+  it('gives a host that lost its disk its replicas back', async () => {
+    const { cluster, world, hosts } = await started('abcd', 1);
+    await world.settle(hosts.replace('c', 'd'));
+    cluster.kill('d', { wipe: true });
+    cluster.start('d');
+    expect((await world.settle(hosts.replace('d'))).steps).toMatchObject({ open: 1, readmit: 1 });
+    expect(await cluster.violations()).toEqual([]);
+  });
+
+  it('does not report success while a group may be hidden on hosts that are down', async () => {
+    const { cluster, world, hosts } = await started('abcd', 1);
+    for (const id of 'abc') cluster.kill(id);
+    await expect(world.settle(hosts.replace('c', 'd'))).rejects.toThrow(PlacementIncomplete);
+  });
+});
+
+describe('drain', () => {
+  it('moves the leaders of quiescent groups off a host, and balanceLeaders gives some back', async () => {
+    const { world, hosts } = await started('abc', 3);
+    await world.advance(3000);
+    expect(countsOf(await world.settle(hosts.drain('a')))).toEqual(['a 3/0/0', 'b 3/2/0', 'c 3/1/0']);
+    expect(countsOf(await world.settle(hosts.balanceLeaders()))).toEqual(['a 3/1/0', 'b 3/1/0', 'c 3/1/0']);
+    await expect(world.settle(hosts.drain('x'))).rejects.toMatchObject({ reason: 'unknown-member' });
+    await expect(hosts.drain('a b', { concurrency: 0 })).rejects.toThrow(
+      /host: expected.*concurrency: expected/s,
+    );
+  });
+});
+
+it('a host refuses a delayed deletion, and any other whose proof does not hold', async () => {
+  const { cluster, world, admin, statusOf } = await started('abcd', 1);
+  const outdated = statusOf('a')?.configuration;
+  await world.settle(admin.hosts.replace('c', 'd'));
+  const { incarnation, clusterId, configuration } = statusOf('d') ?? {};
+  const servers = new AdminServers(clientSettings(cluster.connection('slow operator')));
+  const remove = (proof: object, cluster = clusterId): Promise<string | null> => {
+    const scope = new CallScope(servers.settings.clock, { timeoutMs: 1000 });
+    const request = {
+      operation: 'hosts.delete',
+      group: 'g0',
+      clusterId: cluster,
+      arguments: { incarnation, ...proof },
+    };
+    return world.settle(resultOf(servers.start({ id: 'd', address: 'd' }, request, scope).read()));
+  };
+  expect(await remove({ committed: outdated })).toMatch(/later than/);
+  expect(await remove({ committed: configuration })).toMatch(/lists the host/);
+  expect(await remove({ committed: outdated, incarnation: '0'.repeat(16) })).toMatch(
+    /placed on the host again/,
+  );
+  expect(await remove({ committed: outdated }, '0'.repeat(16))).toMatch(/belongs to cluster/);
+  await expect(remove({ committed: { ...outdated, id: 'x' } })).rejects.toThrow(/committed configuration/);
+  await world.settle(cluster.hosts.get('d')?.nodes.get('g0')?.close() ?? Promise.reject());
+  expect(await remove({ committed: outdated })).toMatch(/later than/);
+  expect(await cluster.violations()).toEqual([]);
+});
