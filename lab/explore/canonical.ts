@@ -34,6 +34,7 @@ export function canonical(state: RaftState): string {
     drops: undefined,
     timers: {
       election: ago(state.timers.election),
+      failover: ago(state.timers.failover),
       heartbeat: ago(state.timers.heartbeat),
       quorum: ago(state.timers.quorum),
       membership: ago(state.timers.membership),
@@ -45,6 +46,7 @@ export function canonical(state: RaftState): string {
     // An expired period no longer affects behaviour, no matter how long ago it expired.
     silentUntil: state.silentUntil > now ? state.silentUntil - now : 0,
     leaderHeardAt: heardAgo !== null && heardAgo > -electionTimeoutMinMs ? heardAgo : null,
+    failoverTurnAt: ago(state.failoverTurnAt),
     quorumConfirmedAt: ago(state.quorumConfirmedAt),
     rounds: state.rounds.map(({ round, sentAt }) => ({ round, sentAt: sentAt - now })),
     lastSequence: state.lastSequence + 1 - oldest,

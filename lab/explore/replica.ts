@@ -88,12 +88,13 @@ export class Replica implements Machine<Input, Outcome> {
 
   /** The actions that can happen in the current state, regardless of budgets. */
   get actions(): Action[] {
-    const { role, timers, change, snapshot, appliedIndex, wasMember } = this.#core.state;
+    const { role, leader, timers, change, snapshot, appliedIndex, wasMember } = this.#core.state;
     const leads = role === 'leader';
     const possible: Record<Action, boolean> = {
       persist: this.#disk.pending.length > 0,
       'store-chunk': this.#disk.chunks.length > 0,
       timeout: timers.election !== null || timers.quorum !== null,
+      suspect: !leads && leader !== null,
       heartbeat: timers.heartbeat !== null,
       propose: leads,
       read: true,
@@ -151,6 +152,9 @@ export class Replica implements Machine<Input, Outcome> {
       case 'timeout':
         this.#now += this.#options.electionTimeoutMaxMs;
         core.tick(this.#now);
+        break;
+      case 'suspect':
+        core.peerLost(this.#now, core.state.leader?.id ?? '');
         break;
       case 'heartbeat':
         this.#now += this.#options.heartbeatIntervalMs;

@@ -40,6 +40,7 @@ export interface ReplicaView extends RaftState {
 /** The name of the budget that limits each action. */
 export const budgetOf = {
   timeout: 'timeouts',
+  suspect: 'suspicions',
   heartbeat: 'heartbeats',
   crash: 'crashes',
   wipe: 'wipes',

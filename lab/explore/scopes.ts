@@ -57,6 +57,24 @@ const preVote: Scope = {
   mutants: ['vote-for-a-shorter-log'],
 };
 
+const failover: Scope = {
+  name: 'failover',
+  description: 'Followers are told, falsely, that the leader is gone, while it serves a read.',
+  voters,
+  options: {},
+  preparation: n1Leads,
+  actors: { read: ['n1'] },
+  lost: ['Heartbeat term=3', 'AppendEntries'],
+  budgets: { suspicions: 2, reads: 1, messages: 24 },
+  milestones: {
+    'the old leader still leads when another is elected': ({ n1, n2, n3 }) =>
+      leads(n1) && (leads(n2) || leads(n3)),
+    'the leader serves the read during a pre-vote': ({ n1, n2, n3 }) =>
+      n1.readsGranted > 0 && [n2, n3].some(({ role }) => role === 'pre-candidate'),
+  },
+  mutants: [],
+};
+
 const replication: Scope = {
   name: 'replication',
   description:
@@ -228,6 +246,7 @@ const reads: Scope = {
 export const scopes: readonly Scope[] = [
   elections,
   preVote,
+  failover,
   replication,
   figure8,
   joint,

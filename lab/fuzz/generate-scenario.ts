@@ -7,6 +7,7 @@ import { withCoordination } from './generate-coordination.ts';
 import { withDamage } from './generate-damage.ts';
 import { withDivergence } from './generate-divergence.ts';
 import { withDrills } from './generate-drills.ts';
+import { withFailover } from './generate-failover.ts';
 import { withHosts } from './generate-hosts.ts';
 import { withSmallLimits } from './generate-limits.ts';
 import { withPersistence } from './generate-persistence.ts';
@@ -64,7 +65,8 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
   );
   const all = withPersistence(random, upgraded);
   const bounded = 'limits' in all.cluster ? { 'memory-bounded': true } : {};
-  return restrictToFaultModel(withCoordination(random, { ...all, expect: { ...all.expect, ...bounded } }));
+  const coordinated = withCoordination(random, { ...all, expect: { ...all.expect, ...bounded } });
+  return restrictToFaultModel(withFailover(random, coordinated));
 }
 
 /**

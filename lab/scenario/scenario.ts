@@ -1,5 +1,6 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { CoordinationSpec } from './coordination-spec.ts';
+import type { FailoverSpec } from './failover-spec.ts';
 import type { TcpSpec } from './tcp-spec.ts';
 
 /** A validated scenario with its defaults filled in. Times are in milliseconds. */
@@ -63,6 +64,7 @@ export interface ClusterSpec {
   readonly snapshots: SnapshotSpec;
   readonly sessions: SessionSpec;
   readonly limits: LimitSpec;
+  readonly failover?: FailoverSpec | undefined;
   readonly hooks?: HooksSpec | undefined;
   readonly persistence?: PersistenceSpec | undefined;
   /** Further limits and timeouts, by the API that takes them and their name in that API. */

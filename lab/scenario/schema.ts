@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { calls } from './call-settings.ts';
 import { coordination } from './coordination-settings.ts';
+import { failover } from './failover-settings.ts';
 import { step } from './fault-settings.ts';
 import { options } from './option-settings.ts';
 import { persistence } from './persistence-settings.ts';
@@ -59,6 +60,7 @@ export const clusterSettings = {
     .describe(
       'The bound on clock drift that the replicas are configured with. Setting it allows lease reads.',
     ),
+  failover,
   snapshots: section({
     entries: integer(1, 1_000_000_000)
       .default(10_000)

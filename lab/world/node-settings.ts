@@ -1,18 +1,15 @@
 import type { RaftNodeOptions } from '../../src/node/options.ts';
 import { scalingSnapshotPolicy } from '../../src/node/snapshots/scaling-policy.ts';
 import { type SnapshotPolicyOptions, snapshotPolicy } from '../../src/node/snapshots/snapshot-policy.ts';
+import type { RaftOptions } from '../../src/raft/options.ts';
 import type { FileStorageOptions } from '../../src/storage/index.ts';
 import type { ClusterSpec } from '../scenario/scenario.ts';
 
 /** Converts a scenario's cluster settings to `RaftNode` options. */
-export function nodeSettings({
-  snapshots,
-  sessions,
-  limits,
-  options,
-  hooks,
-  ...cluster
-}: ClusterSpec): Pick<
+export function nodeSettings(
+  { snapshots, sessions, limits, options, hooks, ...cluster }: ClusterSpec,
+  ownRaftOptions: Partial<RaftOptions> = {},
+): Pick<
   RaftNodeOptions<unknown, unknown, unknown, unknown>,
   | 'pendingRequestsMax'
   | 'snapshots'
@@ -50,6 +47,7 @@ export function nodeSettings({
       snapshotChunkBytes: snapshots.chunkBytes,
       snapshotBytesPerSecondMax: snapshots.bytesPerSecond,
       clockDriftMaxRatio: cluster.clockDriftPerMille === null ? null : cluster.clockDriftPerMille / 1000,
+      ...ownRaftOptions,
     },
   };
 }

@@ -6,6 +6,7 @@ import { connectionMutants } from './mutants/connections.ts';
 import { coordinationMutants } from './mutants/coordination.ts';
 import { diagnosticMutants } from './mutants/diagnostics.ts';
 import { electionMutants } from './mutants/election.ts';
+import { failoverMutants } from './mutants/failover.ts';
 import { hostMutants } from './mutants/hosts.ts';
 import { livelockMutants } from './mutants/livelocks.ts';
 import { membershipMutants } from './mutants/membership.ts';
@@ -35,6 +36,7 @@ export const mutants: readonly Mutant[] = [
   ...whileLeaderMutants,
   ...diagnosticMutants,
   ...electionMutants,
+  ...failoverMutants,
   ...hostMutants,
   ...livelockMutants,
   ...membershipMutants,

@@ -52,6 +52,9 @@ export class SharedEndpoint {
         for (const group of this.#groupsConcernedBy(event)) this.#groups.get(group)?.observe(event);
       },
       receive: (envelope) => this.#receive(envelope),
+      peerLost: (peer) => {
+        for (const group of this.#peers.groupsOf(peer)) this.#groups.get(group)?.peerLost?.(peer);
+      },
     });
     this.#openedAt = this.#clock.now();
   }

@@ -64,6 +64,7 @@ export class Lifecycle {
         identity: { ...boot.self, clusterId: boot.instance.identity.clusterId },
         receive: (envelope) => this.#replica.receive(envelope),
         observe: (event) => this.#parts.emit('transport', event),
+        peerLost: (peer) => this.#replica.input((now, core) => core.peerLost(now, peer)),
         mayServeLater: () => false,
         resting: quiescentReplica(this.#settings.raft, this.#replica),
       });

@@ -242,6 +242,11 @@ function checkRole(state: RaftState, check: Check): void {
   check(leads || state.progress.length === 0, 'only a leader tracks peer progress', state.progress.length);
   check(leads || timers.heartbeat === null, 'only a leader sends heartbeats', timers.heartbeat);
   check(leads || timers.quorum === null, 'only a leader checks its quorum', timers.quorum);
+  check(
+    timers.failover === null || (leader === null && role !== 'candidate' && state.failoverTurnAt !== null),
+    'a fast failover ends when a leader is known or a new term begins',
+    timers.failover,
+  );
   check(!leads || timers.election === null, 'a leader has no election timer', timers.election);
   check(
     !leads || (leader !== null && sameMember(leader, self)),

@@ -20,6 +20,12 @@ export interface RaftOptions {
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
   /**
+   * Whether a follower starts an election as soon as the transport reports that the leader's process is gone,
+   * instead of waiting for its election timeout. It has no effect if `preVote` is off or `clockDriftMaxRatio` is
+   * set. A follower on which it has an effect does not support the lease of a leader. Default: true.
+   */
+  readonly fastFailover?: boolean;
+  /**
    * The maximum drift between the clocks of any two members, as a ratio. With 0.1, while one clock advances
    * 1,000 ms, every other advances between 900 and 1,111 ms.
    *
@@ -101,6 +107,7 @@ export const defaultRaftOptions: RaftOptions = {
   heartbeatIntervalMs: 100,
   preVote: true,
   checkQuorum: true,
+  fastFailover: true,
   clockDriftMaxRatio: null,
   electionPriority: 100,
   clockGapMs: 250,
@@ -119,6 +126,11 @@ export const defaultRaftOptions: RaftOptions = {
   catchUpTimeoutMs: 60_000,
   replacement: 'automatic',
 };
+
+/** Returns whether a replica acts on reports that its leader is gone; see election/failover.ts. */
+export function failsOverFast({ fastFailover = true, preVote, clockDriftMaxRatio }: RaftOptions): boolean {
+  return fastFailover && preVote && clockDriftMaxRatio === null;
+}
 
 /**
  * The core's source of randomness. `integer` returns a uniform integer between `from` (inclusive) and `to`
@@ -155,7 +167,8 @@ export function validateRaftOptions(options: RaftOptions): string[] {
   ): void => {
     if (!names.some((name) => invalid.has(name)) && !holds()) problems.push(message());
   };
-  for (const name of ['preVote', 'checkQuorum'] as const) {
+  for (const name of ['preVote', 'checkQuorum', 'fastFailover'] as const) {
+    if (name === 'fastFailover' && options[name] === undefined) continue;
     if (typeof options[name] !== 'boolean')
       problems.push(`${name} must be true or false; it is ${formatValue(options[name])}`);
   }

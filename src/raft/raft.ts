@@ -2,6 +2,7 @@ import type { Context } from './context.ts';
 import type { Effect } from './effect.ts';
 import { onQuorumTimeout } from './election/check-quorum.ts';
 import { onElectionTimeout } from './election/election.ts';
+import { onFailoverTimeout, onPeerLost } from './election/failover.ts';
 import type { StepDownResult, TransferResult } from './election/leadership-transfer.ts';
 import {
   advanceLeadershipTransfer,
@@ -405,6 +406,11 @@ export class Raft {
     if (this.#begin(now)) wake(this.#context, noContactMs);
   }
 
+  /** Reports that the process of `peer` seems to be gone. A false report is safe; see election/failover.ts. */
+  peerLost(now: number, peer: NodeId): void {
+    if (this.#begin(now)) onPeerLost(this.#context, peer);
+  }
+
   /** Runs the timers that are due. Before `deadline` it is a no-op. */
   tick(now: number): void {
     if (!this.#begin(now)) return;
@@ -425,6 +431,7 @@ export class Raft {
       sendTimeoutNow(this.#context);
       resumeReplacement(this.#context);
     }
+    if (due(timers.failover)) onFailoverTimeout(this.#context);
     if (due(timers.election)) onElectionTimeout(this.#context);
   }
 

@@ -121,6 +121,7 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
     repairing: recovered === start.recovered && (recovered.damage?.holes.length ?? 0) > 0,
     endAsked: null,
     leaderHeardAt: null,
+    failoverTurnAt: null,
     votes: [],
     owed: { vote: null, acknowledgement: null },
     progress: [],

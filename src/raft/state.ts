@@ -122,8 +122,10 @@ export interface RaftState {
    * start.
    */
   headStartMs: number;
-  /** The time of the last contact with a leader, or null if there has been none. */
+  /** The time of the last contact with a leader, or null if there has been none or that leader was reported gone. */
   leaderHeardAt: number | null;
+  /** The time of this replica's turn to campaign in a fast failover, or null if it is not taking part in one. */
+  failoverTurnAt: number | null;
 
   /**
    * Whether the disk had lost entries that this replica may have acknowledged, at the time the core started.

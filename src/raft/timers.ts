@@ -7,6 +7,8 @@ export interface Timers {
    * instead.
    */
   election: number | null;
+  /** When a replica whose leader was reported gone next requests pre-votes (election/failover.ts). */
+  failover: number | null;
   /** When the leader sends the next heartbeat round. */
   heartbeat: number | null;
   /** When the leader steps down, unless a quorum acknowledges a heartbeat round first. */
@@ -28,6 +30,7 @@ export interface Timers {
 
 export const noTimers: Timers = {
   election: null,
+  failover: null,
   heartbeat: null,
   quorum: null,
   membership: null,
@@ -40,6 +43,7 @@ export const noTimers: Timers = {
 /** Returns the earliest due time, or null if no timer is set. */
 export function earliest(timers: Timers): number | null {
   let due = timers.election;
+  if (timers.failover !== null && (due === null || timers.failover < due)) due = timers.failover;
   if (timers.heartbeat !== null && (due === null || timers.heartbeat < due)) due = timers.heartbeat;
   if (timers.quorum !== null && (due === null || timers.quorum < due)) due = timers.quorum;
   if (timers.membership !== null && (due === null || timers.membership < due)) due = timers.membership;

@@ -108,6 +108,13 @@ export interface LocalEndpoint {
    */
   observe(event: TransportEvent): void;
   /**
+   * A transport may call this when the process of a peer seems to be gone: the connections in both directions have
+   * closed, and a new attempt to connect has failed. If that peer was the leader, an election then starts without
+   * waiting for a timeout. Call it after delivering the peer's last message. A false report is safe, but it causes
+   * a needless election if a quorum gets it.
+   */
+  peerLost?(peer: NodeId): void;
+  /**
    * The handle with which an endpoint that is shared by several Raft groups suspends this replica's
    * heartbeats while its group is idle (quiescence). Other endpoints ignore it.
    */

@@ -23,7 +23,10 @@ class Sabotage {
   readonly cluster: Cluster;
 
   constructor(options: Partial<RaftOptions> = {}) {
-    this.cluster = new Cluster([...'abcde'], { initialVoters: [...'abc'], options });
+    this.cluster = new Cluster([...'abcde'], {
+      initialVoters: [...'abc'],
+      options: { fastFailover: false, ...options },
+    });
     this.lockstep = new Lockstep(this.cluster);
     this.lockstep.elect('a');
     this.cluster.propose('a', 'x', 'y');

@@ -50,7 +50,7 @@ describe('after an hour of quiescence (an idle group with heartbeats suspended)'
 });
 
 test('an idle follower that resumes its suspended timers still refuses to vote for the minimum election timeout after its last heartbeat', () => {
-  const n1 = new Single({ appliedIndex: 1, options: { clockGapMs: 1_000_000 } });
+  const n1 = new Single({ appliedIndex: 1, options: { clockGapMs: 1_000_000, fastFailover: false } });
   const heartbeat = (round: number) =>
     ({ kind: 'Heartbeat', term: 1, round, leaderCommit: 1, freshness: null }) as const;
   n1.now = 1000;

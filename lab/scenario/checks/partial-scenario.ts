@@ -34,6 +34,8 @@ export interface PartialScenario {
    * the setting is invalid.
    */
   readonly clockDriftPerMille: number | null | undefined;
+  /** Whether some processes start with leases off. */
+  readonly mixesLeases: boolean;
   readonly reads: WorkloadSpec['reads'] | null;
   readonly limits: LimitSpec | null;
   readonly hasCoordination: boolean;
@@ -83,6 +85,7 @@ export function readPartially(value: unknown, issues: readonly FlatIssue[]): Par
     heartbeatMs: read(clusterSettings.heartbeat, cluster.heartbeat),
     latency: read(networkSettings.latency, mapping(root.network).latency),
     clockDriftPerMille: read(clusterSettings['clock-drift'], cluster['clock-drift']),
+    mixesLeases: (read(clusterSettings.failover, cluster.failover)?.withoutLeasesPerMille ?? 0) > 0,
     reads: read(workloadSettings.reads, mapping(root.workload).reads),
     limits: read(clusterSettings.limits, cluster.limits),
     hasCoordination: mapping(root.workload).coordination !== undefined,

@@ -30,6 +30,8 @@ export function notExpressed({ cluster, expect, network, timeline, workload }: S
   const features = {
     'several groups per process: each process runs only the first group': (cluster.groups ?? 1) > 1,
     'the settings under `network.tcp`: real processes use TCP with its defaults': network.tcp !== undefined,
+    '`cluster.failover`: the TCP transport reports lost peers, and all replicas have the same options':
+      cluster.failover !== undefined,
     'the calls of `workload.calls`: they are not made': workload.calls !== undefined,
     '`cluster.persistence`: the state is in memory': cluster.persistence !== undefined,
     'recovery drills: they are skipped': faults.some(({ kind }) => kind === 'drill'),

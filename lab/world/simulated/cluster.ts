@@ -16,6 +16,7 @@ import { Cluster, type Links } from '../cluster.ts';
 import type { MachineHooks, StartupFlags } from '../machine.ts';
 import type { SimulatedProcess } from './engine/process.ts';
 import type { Simulation } from './engine/simulation.ts';
+import { SimulatedFailover } from './failover.ts';
 import { type DiskCopy, type GroupOnMachines, rangeUs, SimulatedMachine } from './machine.ts';
 import { type EnvelopeCodec, type LinkQuality, SimulatedNetwork, wireCodec } from './network/network.ts';
 import { TcpNetwork } from './network/tcp/tcp-network.ts';
@@ -87,12 +88,16 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     const { simulation, scenario, stateMachine, codec, groups, observe, found } = options;
     const network = networkOf(simulation, scenario);
     const tcp = scenario.network.tcp && new TcpNetwork(network, scenario.network.tcp, found);
+    const failover =
+      scenario.cluster.failover &&
+      new SimulatedFailover(network, scenario.cluster.failover, scenario.network);
     const nowMs = (): number => simulation.nowUs / 1000;
     const build: Build<Command, Result, Query, Answer> = (identity, hooks) =>
       new SimulatedMachine({
         simulation,
         network,
         tcp,
+        failover,
         cluster: scenario.cluster,
         disk: scenario.disk,
         stateMachine,
@@ -109,7 +114,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
       schedule: (delayMs, label, callback) => {
         simulation.schedule(delayMs * 1000, label, callback);
       },
-      links: linksOf(network),
+      links: linksOf(network, failover),
       build: (id, hooks) => build({ id, name: id, refused: (error) => this.#onRefusal(id, error) }, hooks),
       observe: (replica, observation) => observe({ atMs: nowMs(), replica, kind: 'replica', observation }),
       onMachineEvent: observe,
@@ -267,9 +272,12 @@ function cachingCodec(): EnvelopeCodec {
  */
 type BytesWithEnvelope = Uint8Array & { envelope?: Envelope };
 
-function linksOf(network: SimulatedNetwork): Links {
+function linksOf(network: SimulatedNetwork, failover: SimulatedFailover | undefined): Links {
   return {
-    cut: (links) => network.cut(links),
+    cut: (links) => {
+      failover?.onCut(links);
+      return network.cut(links);
+    },
     flap: (links, turn) => network.flap(links, rangeUs(turn)),
     degrade: (links, degradation) => network.override(links, qualityOf(degradation)),
     isHealthy: (link, latencyMaxMs) => network.isHealthy(link, latencyMaxMs * 1000),

@@ -33,6 +33,7 @@ import { SimulatedProcess } from './engine/process.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
 import type { Simulation } from './engine/simulation.ts';
 import { simulatedWork } from './engine/work.ts';
+import type { SimulatedFailover } from './failover.ts';
 import { MachineGroups } from './machine-groups.ts';
 import type { SimulatedNetwork } from './network/network.ts';
 import { type TcpNetwork, tcpAddress } from './network/tcp/tcp-network.ts';
@@ -48,6 +49,7 @@ export interface MachineOptions<Command, Result, Query, Answer> extends MachineH
   readonly network: SimulatedNetwork;
   /** If set, the replica uses the production TCP transport. */
   readonly tcp?: TcpNetwork | undefined;
+  readonly failover?: SimulatedFailover | undefined;
   /** The id of the replica. */
   readonly id: NodeId;
   /** The name of the machine, which is also its address. Default: the replica's id. */
@@ -471,14 +473,16 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
         openDatabase: this.#databases.forProcess(process),
       },
     });
+    const transport =
+      this.#options.tcp?.transport(process, clock, this.name, this.address) ??
+      simulatedTransport(network, process, this.name, this.address);
+    this.#options.failover?.watch(transport, this.name, process);
     return {
       id,
       logger: this.#options.logger,
       platform: { clock, random: random.stream('node') },
       storage: cluster.deletesLogs === false ? withoutDeleteLog(storage) : storage,
-      transport:
-        this.#options.tcp?.transport(process, clock, this.name, this.address) ??
-        simulatedTransport(network, process, this.name, this.address),
+      transport,
     };
   }
 
@@ -508,7 +512,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
           codec,
           ...startupOptions(this, (host) => this.#addressOf(host), this.#flagsOf(group), position),
           serveClients: servesClients,
-          ...nodeSettings(cluster),
+          ...nodeSettings(cluster, this.#options.failover?.optionsOf(process)),
           observer: observerOfNextNode(),
         });
         return [group.name, { options, faults: this.groups.faultsOf(group.name) }];

@@ -91,7 +91,7 @@ export const membershipMutants: readonly Mutant[] = [
     file: 'src/node/cluster/joining.js',
     edits: [
       {
-        find: "(message.answer === 'waiting-for-operator' && wasRemoved(this.#state))",
+        find: "(message.answer === 'waiting-for-operator' && wasRemoved(this.#state) && !this.#wasJustAdded())",
         plant: '(wasRemoved(this.#state))',
       },
     ],

@@ -119,6 +119,11 @@ export class BootstrapCoordinator {
     this.#timer = null;
   }
 
+  /** Creates the cluster now, and not at the next query, if nothing stands in the way any more. */
+  bootstrapIfReady(): void {
+    if (this.#timer !== null && this.#bootstrapIfAllAgree()) this.stop();
+  }
+
   onAnswer(envelope: Envelope, { empty, otherMembers }: BootstrapAnswer): void {
     const { id, incarnation } = envelope.from;
     if (this.#timer === null || !this.#others().some((member) => member.id === id)) return;
@@ -128,7 +133,7 @@ export class BootstrapCoordinator {
     else this.#inOtherGroup.add(id);
     if (!empty) this.#refusedAt.set(id, this.#clock.now());
     else if (otherMembers === null) this.#empty.set(id, incarnation);
-    if (this.#bootstrapIfAllAgree()) this.stop();
+    this.bootstrapIfReady();
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { Clock } from '../../platform/clock.ts';
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { GroupId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
 import type {
@@ -58,6 +58,9 @@ export class Bootstrapping {
   #coordinator: BootstrapCoordinator | null = null;
   /** The bootstrap lists that differ from this replica's, with the time at which each was last received. */
   readonly #lists = new Map<NodeId, { readonly list: DifferingList; readonly at: number }>();
+  /** The latest query that arrived while this replica was still waiting to hear from an existing cluster. */
+  #earlyQuery: { readonly from: ReplicaId; readonly members: readonly BootstrapMember[] } | null = null;
+  #waitTimer: TimerHandle | null = null;
   #stopped = false;
 
   constructor(settings: BootstrappingSettings, actions: BootstrappingActions) {
@@ -117,6 +120,7 @@ export class Bootstrapping {
       changed: () => this.#actions.changed(),
     });
     this.#coordinator.start();
+    this.#continueAfterWait();
   }
 
   /**
@@ -125,6 +129,7 @@ export class Bootstrapping {
    */
   stop(): void {
     this.#stopped = true;
+    if (this.#waitTimer !== null) this.#settings.clock.clearTimer(this.#waitTimer);
     this.#coordinator?.stop();
     this.#coordinator = null;
   }
@@ -136,17 +141,43 @@ export class Bootstrapping {
     const differs = !this.#stopped && listed !== null && !sameList(listed, members);
     if (differs) this.#recordList({ id: from.id, members });
     else this.#removeList(from.id);
+    this.#earlyQuery = null;
+    this.#answer(from, members, differs);
+  }
+
+  #answer(from: ReplicaId, members: readonly BootstrapMember[], differs: boolean): void {
+    const { listed } = this.#settings;
     // A replica that coordinates its own bootstrap does not take part in another. So if two bootstrap lists
     // start with different members, both coordinators wait and neither creates a cluster.
     const isFree = this.#actions.mayParticipate() && this.#coordinator === null;
     // Do not answer the bootstrap query until it is certain that no existing cluster has this replica as a
-    // member. Ignoring the query is harmless, because the bootstrap coordinator repeats it.
-    if (isFree && !differs && !this.#detector.isUnknown()) return;
+    // member. A query that is never answered does no harm, because the bootstrap coordinator repeats it.
+    if (isFree && !differs && !this.#detector.isUnknown()) {
+      this.#earlyQuery = { from, members };
+      this.#continueAfterWait();
+      return;
+    }
     if (isFree) this.#sendMetadata(from, members);
     this.#actions.send(from, {
       kind: 'BootstrapAnswer',
       empty: isFree,
       otherMembers: differs ? listed : null,
+    });
+  }
+
+  /** Makes the bootstrap continue as soon as the wait for an existing cluster ends, and not at the next query. */
+  #continueAfterWait(): void {
+    const { clock } = this.#settings;
+    const leftMs = this.#detector.waitUntil - clock.now();
+    if (leftMs <= 0 || this.#waitTimer !== null || this.#stopped) return;
+    this.#waitTimer = clock.setTimer(Math.ceil(leftMs), () => {
+      this.#waitTimer = null;
+      // If the timer has fired early, these calls find that the wait is not over, and the timer is set again.
+      this.#continueAfterWait();
+      this.#coordinator?.bootstrapIfReady();
+      const query = this.#earlyQuery;
+      this.#earlyQuery = null;
+      if (query !== null) this.#answer(query.from, query.members, false);
     });
   }
 

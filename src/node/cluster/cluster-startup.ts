@@ -196,7 +196,7 @@ export class ClusterStartup {
           this.#bootstrapping.observe(envelope);
           return false;
         }
-        this.#adopt(envelope.clusterId);
+        this.#adopt(envelope.clusterId, envelope);
         return true;
     }
   }
@@ -306,15 +306,19 @@ export class ClusterStartup {
   }
 
   /**
-   * Stores the id of the cluster that contacted this replica. Messages that arrive before the id is durable
-   * are dropped, and Raft resends them.
+   * Stores the id of the cluster that contacted this replica. The invitation is handled once the id is
+   * durable, because in a new cluster it is the first pre-vote, which would be repeated only after an election
+   * timeout. Other messages that arrive meanwhile are dropped, and Raft resends them.
    */
-  #adopt(clusterId: ClusterId): void {
+  #adopt(clusterId: ClusterId, invitation: Envelope): void {
     if (this.#begun) return;
     this.#begun = true;
     this.#bootstrapping.stop();
     const { core, instance } = this.#boot;
-    this.#enter(instance.adoptCluster(clusterId), clusterId, (now) => core.adoptCluster(now, clusterId));
+    this.#enter(instance.adoptCluster(clusterId), clusterId, (now) => {
+      core.adoptCluster(now, clusterId);
+      core.receive(now, invitation);
+    });
   }
 
   #enter(durable: Promise<void>, clusterId: ClusterId, feedCore: (now: number) => void): void {

@@ -63,6 +63,8 @@ export class Joining {
    */
   #leaderlessSince: number | null = null;
   #clusterId: ClusterId | null = null;
+  /** The time at which this boot first knew that a committed configuration had listed the replica. */
+  #memberSince: number | null = null;
   #requesting = false;
   /**
    * Additional targets for join requests: cluster members that contacted this replica from an id or address
@@ -89,6 +91,7 @@ export class Joining {
 
   /** Starts or stops sending join requests as needed. Called after each batch of the Raft core's effects. */
   afterDrain(): void {
+    if (this.#state.wasMember) this.#memberSince ??= this.#settings.clock.now();
     const dueAt = this.#dueAt();
     if (dueAt === null) {
       this.#stopRequesting();
@@ -140,7 +143,18 @@ export class Joining {
     }
     if (message.answer === 'retired') this.#actions.retired();
     else if (message.answer === 'boot-went-back') this.#actions.bootRolledBack();
-    else if (message.answer === 'waiting-for-operator' && wasRemoved(this.#state)) this.#actions.removed();
+    else if (message.answer === 'waiting-for-operator' && wasRemoved(this.#state) && !this.#wasJustAdded())
+      this.#actions.removed();
+  }
+
+  /**
+   * Whether the replica became a member so recently that a deposed leader may not know it, and may still be
+   * answering join requests (see `isLeadershipConfirmed` in raft/membership/newcomers.ts).
+   */
+  #wasJustAdded(): boolean {
+    const state = this.#state;
+    if (this.#memberSince === null || !isMember(currentConfiguration(state), state.self)) return false;
+    return this.#settings.clock.now() - this.#memberSince < state.options.electionTimeoutMinMs;
   }
 
   /** Returns the time at which to send the next join request, or null if none is needed. */

@@ -8,7 +8,12 @@ import { becomeFollower } from './roles.ts';
  * The timeout is `electionTimeoutMinMs`, measured from when the leader sent the last round that a quorum
  * confirmed. Each member of that quorum received the round after it was sent, and refuses to vote for
  * `electionTimeoutMinMs` after receiving it. Any election needs the vote of one of those members. So if
- * clocks run at the same rate, a partitioned leader steps down before another leader can be elected.
+ * clocks run at the same rate, a leader behind a silent partition steps down before another can be elected.
+ *
+ * That order is not guaranteed. A member stops refusing when this leader is reported gone (failover.ts), so after
+ * false reports two replicas can lead, in different terms, until this timeout. The older one can then commit
+ * nothing and confirm no heartbeat round, because a quorum has left its term, and it has no lease. Code that must
+ * know that no later leader exists therefore needs a new round or a lease, and not just the role of leader.
  */
 export function onQuorumTimeout(context: Context): void {
   if (revertJointToOldVoters(context)) return;

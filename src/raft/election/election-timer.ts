@@ -31,7 +31,7 @@ export function armElectionTimer(context: Context): void {
  * stalled or isolated state machine or a nearly full disk, always uses the maximum delay, so that it leads only if no
  * other replica can.
  */
-function currentHeadStartMs({ headStartMs, options, stall, restoring }: RaftState): number {
+export function currentHeadStartMs({ headStartMs, options, stall, restoring }: RaftState): number {
   const isHealthy =
     !stall.stateMachineStalled && !stall.isolated && !stall.diskNearlyFull && restoring === null;
   return isHealthy ? headStartMs : options.electionTimeoutMaxMs;

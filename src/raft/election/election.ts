@@ -11,7 +11,7 @@ import { isPastMissing } from '../replication/damage.ts';
 import type { RaftState } from '../state.ts';
 import { armElectionTimer, halveHeadStart } from './election-timer.ts';
 import { becomeLeader } from './leadership.ts';
-import { becomeFollower, enterTerm, setLeader, setRole } from './roles.ts';
+import { becomeFollower, endFailover, enterTerm, setLeader, setRole } from './roles.ts';
 import { isStorageStalled } from './stall.ts';
 
 /**
@@ -87,6 +87,8 @@ export function handleRequestPreVote(context: Context, from: ReplicaId, message:
   if (granted && state.role === 'pre-candidate' && yieldsTo(state, from)) {
     becomeFollower(context, state.hardState.term, `${from.id} requested pre-votes at the same time`);
   }
+  // The requester is at least as likely to win, so taking a turn in a fast failover could only split the vote.
+  if (granted && state.role === 'follower') endFailover(state);
 }
 
 /**
@@ -163,19 +165,33 @@ export function handleVoteResponse(context: Context, from: ReplicaId, message: V
  * Starts the PreVote phase, which checks whether a campaign could succeed before the term is incremented. A
  * partitioned replica therefore keeps its term, and does not depose the leader when it returns.
  */
-function requestPreVotes(context: Context): void {
+export function requestPreVotes(context: Context, reason = 'no contact with a leader'): void {
   const { state } = context;
   state.votes = [];
   setLeader(context, null);
-  setRole(context, 'pre-candidate', 'no contact with a leader');
+  setRole(context, 'pre-candidate', reason);
   armElectionTimer(context);
-  sendToVoters(context, {
-    kind: 'RequestPreVote',
-    term: state.hardState.term + 1,
-    lastLogIndex: state.log.lastIndex,
-    lastLogTerm: lastTerm(state.log),
-  });
+  sendToVoters(context, preVoteRequest(state));
   recordVote(context, state.self, true);
+}
+
+/**
+ * Asks the voters that refused a pre-vote again. Their refusals are discarded, because `recordVote` counts only the
+ * first response of each member.
+ */
+export function repeatRefusedPreVotes(context: Context): void {
+  const { state } = context;
+  for (const { member, granted } of state.votes) if (!granted) send(context, member, preVoteRequest(state));
+  state.votes = state.votes.filter(({ granted }) => granted);
+}
+
+function preVoteRequest({ hardState, log }: RaftState): RequestPreVote {
+  return {
+    kind: 'RequestPreVote',
+    term: hardState.term + 1,
+    lastLogIndex: log.lastIndex,
+    lastLogTerm: lastTerm(log),
+  };
 }
 
 /** Starts a campaign at the request of the current leader, skipping the PreVote phase. */
@@ -247,7 +263,7 @@ function isHoldingOffVotes(state: RaftState): boolean {
  * Returns whether a leader may be relying on this replica not to vote. That is so if this replica is itself
  * the leader, if it is quiescent (idle, with heartbeats suspended), or if it had contact with a leader within
  * `electionTimeoutMinMs`. That period runs to its end even if the replica has since stopped following that
- * leader.
+ * leader, unless the replica promised nothing and the leader was reported gone (failover.ts).
  */
 function hasRecentLeader(state: RaftState): boolean {
   if (state.role === 'leader' || state.rests) return true;

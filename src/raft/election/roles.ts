@@ -7,6 +7,7 @@ import type { Term } from '../log/entry.ts';
 import { saveHardState } from '../log/log-changes.ts';
 import { resetReadsOnStepDown } from '../reads/waiting-reads.ts';
 import { noPacing } from '../replication/state.ts';
+import type { RaftState } from '../state.ts';
 import { armElectionTimer } from './election-timer.ts';
 import { endLeadershipTransfer } from './ongoing-leadership-transfer.ts';
 
@@ -52,7 +53,14 @@ export function enterTerm(context: Context, term: Term, votedFor: MemberId | nul
   saveHardState(state, term, votedFor);
   state.owed = { vote: null, acknowledgement: null };
   state.verifiedIndex = 0;
+  endFailover(state);
   setLeader(context, null);
+}
+
+/** Stops this replica's attempts to replace a leader that was reported gone (failover.ts). */
+export function endFailover(state: RaftState): void {
+  state.failoverTurnAt = null;
+  state.timers.failover = null;
 }
 
 export function setRole(context: Context, role: Role, reason: string): void {
@@ -67,6 +75,7 @@ export function setLeader(context: Context, leader: MemberId | null): void {
   const { state } = context;
   const known = state.leader;
   if (known === null ? leader === null : leader !== null && sameMember(known, leader)) return;
+  if (leader !== null) endFailover(state);
   state.leader = leader === null ? null : { id: leader.id, incarnation: leader.incarnation };
   emit(context, { kind: 'leader-changed', term: state.hardState.term, leader: leader?.id ?? null });
 }

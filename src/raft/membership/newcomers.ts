@@ -122,8 +122,12 @@ function replace(context: Context, by: Member): JoinOutcome {
 }
 
 /**
- * Returns whether a quorum confirmed this leader so recently that no other leader can have been elected
- * (dissertation 6.4.1).
+ * Returns whether this leader's configuration includes every change that was committed `electionTimeoutMinMs` ago
+ * or earlier, because a quorum has confirmed the leader since then.
+ *
+ * A later leader may exist nevertheless (election/failover.ts), and that does no harm. A replacement needs a quorum
+ * to commit, and a retirement is never undone. `waiting-for-operator` stops a replica that was a member, but one
+ * that was added within that time ignores it (node/cluster/joining.ts).
  */
 function isLeadershipConfirmed(state: RaftState): boolean {
   const { quorumConfirmedAt, now, options } = state;

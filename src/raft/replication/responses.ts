@@ -2,6 +2,7 @@ import type { Context } from '../context.ts';
 import { send } from '../context.ts';
 import { ownVoteIsMissing, requestVotes } from '../election/election.ts';
 import { acknowledgeableIndex, isVoteDurable } from '../log/durability-rules.ts';
+import { failsOverFast } from '../options.ts';
 import { stampNow } from '../reads/freshness.ts';
 import type { RaftState } from '../state.ts';
 
@@ -59,9 +60,11 @@ function acknowledge(context: Context): void {
 
 /**
  * Returns how many more milliseconds this follower will ignore vote requests because of its last contact with
- * the leader. The leader bases its lease on this value.
+ * the leader. The leader bases its lease on this value. A follower that would vote sooner if the leader were
+ * reported gone promises nothing (election/failover.ts).
  */
 function promiseMs(state: RaftState): number {
+  if (failsOverFast(state.options)) return 0;
   if (!state.options.checkQuorum || state.leaderHeardAt === null) return 0;
   const left = state.leaderHeardAt + state.options.electionTimeoutMinMs - state.now;
   return left > 0 ? left : 0;

@@ -37,6 +37,10 @@ export class TcpContext {
     this.#local.receive(envelope);
   }
 
+  peerLost(peer: NodeId): void {
+    this.#local.peerLost?.(peer);
+  }
+
   mayServeLater(group: GroupId): boolean {
     return this.#local.mayServeLater?.(group) ?? true;
   }

@@ -24,6 +24,8 @@ export interface LinkOwner {
   onWelcomed(): void;
   /** Called when a connection attempt fails. */
   onFailed(): void;
+  /** Called when the attempt that follows `suspect` gets no answer from the peer. */
+  onLost(): void;
 }
 
 /**
@@ -53,6 +55,8 @@ export class TcpLink {
   #failures = 0;
   /** The time at which the last connection attempt started. */
   #dialledAt = 0;
+  /** True from a call of `suspect` until the peer has shown that it is up, or an attempt has failed. */
+  #isSuspected = false;
 
   /** Creates the outbound link to one peer. The link does not dial until `wake` is called. */
   constructor(context: TcpContext, peer: LinkTarget, owner: LinkOwner) {
@@ -107,9 +111,19 @@ export class TcpLink {
    * up.
    */
   wake(): void {
+    this.#isSuspected = false;
     if (this.#closed || this.#data) return;
     this.#failures = 0;
     this.#dial();
+  }
+
+  /**
+   * Finds out whether the peer's process is gone, after its last connection to this side has closed. The link dials
+   * without a backoff, now or as soon as its own connection closes too.
+   */
+  suspect(): void {
+    this.#isSuspected = true;
+    if (!this.#closed && !this.#data) this.#dial();
   }
 
   close(): void {
@@ -146,6 +160,7 @@ export class TcpLink {
   #onReady(): void {
     this.failure = null;
     this.#failures = 0;
+    this.#isSuspected = false;
     this.#context.noteHandshake(this.peer.id);
     this.#owner.onWelcomed();
     this.#context.emit({ kind: 'connected', peer: this.peer.id });
@@ -182,8 +197,15 @@ export class TcpLink {
     // link, and closing must be able to cancel that attempt.
     const pauseMs = backoffMs(this.#context.settings, this.#failures);
     this.#failures += 1;
-    this.#schedule(Math.max(0, pauseMs - this.#waitedMs(wasReady)), () => this.#dial());
-    if (!wasReady) this.#owner.onFailed();
+    const skipsPause = this.#isSuspected && wasReady;
+    this.#schedule(skipsPause ? 0 : Math.max(0, pauseMs - this.#waitedMs(wasReady)), () => this.#dial());
+    if (!wasReady) {
+      // A refused handshake shows that a process is running.
+      const isLost = this.#isSuspected && refusal === null;
+      this.#isSuspected = false;
+      if (isLost) this.#owner.onLost();
+      this.#owner.onFailed();
+    }
     const { id, address } = this.peer;
     if (refusal !== null) {
       this.#context.emit({ kind: 'refused', peer: id, address, reason: refusal, message: reason });

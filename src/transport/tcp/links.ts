@@ -46,7 +46,7 @@ export class TcpLinks {
 
   /** Returns why each address of the peer `id` failed, or null if one is connected or none has failed. */
   whyUnreachable(id: NodeId): string | null {
-    const links = [...this.#links.values()].filter(({ peer }) => peer.id === id);
+    const links = this.#linksTo(id);
     if (links.some(({ ready }) => ready)) return null;
     return links.flatMap(({ failure }) => failure ?? []).join('; ') || null;
   }
@@ -56,7 +56,12 @@ export class TcpLinks {
    * that peer has connected to this side, which shows that it is up.
    */
   wake(id: NodeId): void {
-    for (const link of [...this.#links.values()]) if (link.peer.id === id) link.wake();
+    for (const link of this.#linksTo(id)) link.wake();
+  }
+
+  /** Checks whether the process of peer `id` is gone. Called when its last connection to this side has closed. */
+  suspect(id: NodeId): void {
+    for (const link of this.#linksTo(id)) link.suspect();
   }
 
   close(): void {
@@ -85,6 +90,9 @@ export class TcpLinks {
       const link = new TcpLink(this.#context, target, {
         onWelcomed: () => this.#onAttempt(key, true),
         onFailed: () => this.#onAttempt(key, false),
+        onLost: () => {
+          if (!this.#linksTo(target.id).some(({ ready }) => ready)) this.#context.peerLost(target.id);
+        },
       });
       this.#links.set(key, link);
       added.push(link);
@@ -97,6 +105,10 @@ export class TcpLinks {
     // Dial the new links only after all bookkeeping is done, because a failed attempt runs callbacks that may
     // call `setPeers` re-entrantly.
     for (const link of added) link.wake();
+  }
+
+  #linksTo(id: NodeId): TcpLink[] {
+    return [...this.#links.values()].filter(({ peer }) => peer.id === id);
   }
 
   #onAttempt(key: string, succeeded: boolean): void {

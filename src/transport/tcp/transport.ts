@@ -283,7 +283,12 @@ export class TcpEndpoint implements TcpTransport {
         this.#handshaking.delete(closed);
         this.#clients.delete(closed);
         const key = inboundKey(closed);
-        if (key !== null && this.#inbound.get(key) === closed) this.#inbound.delete(key);
+        if (key === null || this.#inbound.get(key) !== closed) return;
+        this.#inbound.delete(key);
+        // A peer that is still connected to this side is running, even if its own address refuses connections, as
+        // it does while a proxy in front of it restarts.
+        const id = closed.sender?.id ?? '';
+        if (!this.callers().some((caller) => caller.id === id)) this.#links?.suspect(id);
       },
     });
     this.#handshaking.add(inbound);
@@ -296,8 +301,9 @@ export class TcpEndpoint implements TcpTransport {
     if (inbound.sender === null || key === null) return;
     // Close any older connection from the same peer process for the same kind of traffic. A peer reconnects
     // only after abandoning its previous connection, even if this side has not seen that one close.
-    this.#inbound.get(key)?.destroy('replaced by a newer connection');
+    const older = this.#inbound.get(key);
     this.#inbound.set(key, inbound);
+    older?.destroy('replaced by a newer connection');
     this.#links?.wake(inbound.sender.id);
   }
 }

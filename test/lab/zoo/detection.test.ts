@@ -41,6 +41,20 @@ const twice = /(took effect|was applied) twice/;
 const powerLoss = /fault: +power loss/;
 
 const scenarioCases: readonly ScenarioCase[] = [
+  ...['failover-misses-hosted-groups', 'failover-waits-for-the-backoff'].map((mutant) => ({
+    mutant,
+    scenario: scenarios.hostOfIdleGroupKilled,
+    seeds: 1,
+    checker: 'new-leader-within',
+    message: /none of n1, n3 led a later term/,
+  })),
+  {
+    mutant: 'failover-refusal-sticks',
+    scenario: scenarios.busyLeaderKilled,
+    seeds: 10,
+    checker: 'new-leader-within',
+    message: /within 200 ms none of/,
+  },
   {
     mutant: 'transfer-names-a-later-leader',
     scenario: readFileSync(

@@ -143,3 +143,21 @@ timeline:
   - {at: 2500ms, for: 200ms, crash: n1}
   - {at: 2600ms, disk: {on: n1, rot: blocks}}
 `;
+
+/** n2 leads the second group, which is quiescent when n2 is killed. */
+export const hostOfIdleGroupKilled = `
+duration: 2500ms
+cluster: {groups: 2}
+network: {tcp: {reconnect: 1s..1s}}
+workload: {clients: 1, operations-per-second: 5}
+timeline: [{at: 2s, for: 400ms, crash: n2}]
+expect: {new-leader-within: 200ms}`;
+
+/** The followers' logs often differ when the leader is killed, so that only one of them can win. */
+export const busyLeaderKilled = `
+duration: 3s
+cluster: {failover: {}}
+network: {latency: 1ms..10ms}
+workload: {clients: 3, operations-per-second: 100}
+timeline: [{at: 600ms, for: 250ms, crash: leader}, {at: 1600ms, for: 250ms, crash: leader}, {at: 2600ms, for: 250ms, crash: leader}]
+expect: {new-leader-within: 200ms}`;

@@ -149,6 +149,20 @@ describe("a replica's requests to join the cluster", () => {
     expect(member.calls).toContain('removed');
   });
 
+  it('that a deposed leader answers with `waiting-for-operator` do not stop a replica that was just added', () => {
+    const { clock, calls, state, joining, answer } = joiningOf(listing('n1', 'n2'));
+    joining.afterDrain();
+    clock.advance(2_000);
+    state.wasMember = true;
+    joining.afterDrain();
+    clock.advance(499);
+    answer('waiting-for-operator');
+    expect(calls).not.toContain('removed');
+    clock.advance(1);
+    answer('waiting-for-operator');
+    expect(calls).toContain('removed');
+  });
+
   it('are sent immediately by a member that its own log shows as removed, once it has no leader', () => {
     const { clock, calls, state, joining, answer } = joiningOf(listing('n2'), []);
     state.wasMember = true;

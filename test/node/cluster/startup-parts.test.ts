@@ -43,7 +43,7 @@ it('a replica no longer coordinates a bootstrap after stop()', () => {
     { mayParticipate: () => true, send() {}, bootstrap() {}, changed() {} },
   );
   bootstrapping.start();
-  expect([bootstrapping.isCoordinating, clock.timersSet]).toEqual([true, 1]);
+  expect([bootstrapping.isCoordinating, clock.timersSet]).toEqual([true, 2]);
   bootstrapping.stop();
   expect([bootstrapping.isCoordinating, clock.timersSet]).toEqual([false, 0]);
 });

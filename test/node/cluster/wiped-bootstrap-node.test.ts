@@ -98,7 +98,15 @@ describe('the node that created a cluster (bootstrap node), if it lost its disk 
   it('bootstraps a new cluster, and the members that adopted the first cluster id give it up', async () => {
     const members = list('n1', 'n2', 'n3');
     const open = (id: string): Promise<Node> => nodes.open({ id, bootstrap: { members } });
-    const [bootstrapNode, ...others] = await Promise.all(members.map(({ id }) => open(id)));
+    // The others adopt the cluster id from the pre-vote request, and the election gets no further.
+    const transport = nodes.network.transport('n1');
+    const send = transport.send.bind(transport);
+    transport.send = (envelope) => envelope.message.kind === 'RequestVote' || send(envelope);
+    const [bootstrapNode, ...others] = await Promise.all([
+      nodes.open({ id: 'n1', bootstrap: { members }, transport }),
+      open('n2'),
+      open('n3'),
+    ]);
     await eventually(() => truth(others.every((node) => node.status().clusterId !== null)));
     const lost = others[0]?.status().clusterId;
     expect(others.map((node) => node.status().lastIndex)).toEqual([0, 0]);

@@ -57,7 +57,7 @@ describe('the hold-off in which a follower does not vote after contact with a le
   });
 
   test('a heartbeat response reports the remaining hold-off time in promiseMs', () => {
-    const n1 = new Single();
+    const n1 = new Single({ options: { fastFailover: false } });
     n1.receive('n2', { kind: 'Heartbeat', term: 2, round: 1, leaderCommit: 0, freshness: null });
     n1.now = 120;
     n1.persistAll();

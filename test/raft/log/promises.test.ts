@@ -92,7 +92,7 @@ describe("a replica's responses depend on what is durable", () => {
         round: 1,
         matchIndex: 1,
         verifiedIndex: 1,
-        promiseMs: 500,
+        promiseMs: 0,
         stamp: 0,
       },
     ]);
@@ -130,7 +130,7 @@ describe("a replica's responses depend on what is durable", () => {
         round: 7,
         matchIndex: 1,
         verifiedIndex: 2,
-        promiseMs: 500,
+        promiseMs: 0,
         stamp: 0,
       },
     ]);

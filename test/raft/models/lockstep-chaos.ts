@@ -71,6 +71,8 @@ export class LockstepChaos {
         cacheBytesMax: 150,
         snapshotChunkBytes: 4000,
         catchUpTimeoutMs: 3000,
+        // The model checks only the vote hold-offs that followers promise.
+        fastFailover: false,
         ...profile.options,
       },
     });

@@ -73,6 +73,7 @@ export class TcpWorld {
       identity: identityOf(id, clusterId),
       receive: (received) => replica.received.push(received),
       observe: (event) => replica.events.push(event),
+      peerLost: (peer) => replica.lost.push(peer),
     });
     return replica;
   }
@@ -149,6 +150,7 @@ export class TcpReplica implements Peer {
   readonly transport: TcpTransport;
   readonly received: Envelope[] = [];
   readonly events: TransportEvent[] = [];
+  readonly lost: string[] = [];
 
   constructor(id: string, transport: TcpTransport) {
     this.id = id;
