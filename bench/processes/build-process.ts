@@ -70,8 +70,10 @@ async function open({ id, members, directory }: OpenRequest): Promise<void> {
       query: () => applied,
     },
     bootstrap: { members },
+    // The leader must stay the same, even on a busy machine.
+    raft: { electionTimeoutMinMs: 2000, electionTimeoutMaxMs: 4000 },
   });
-  isLeader = (await node.waitForLeader({ timeoutMs: 30_000 })).id === id;
+  isLeader = (await node.waitForLeader({ timeoutMs: 60_000 })).id === id;
 }
 
 async function propose({ callers, commands, valueBytes }: CountedLoad): Promise<void> {

@@ -18,8 +18,15 @@ const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 
 const isWindows = process.platform === 'win32';
 
-/** The maximum size of one read or write call. Node refuses calls of 2 GiB or more. */
-const IO_BYTES_MAX = 1024 * 1024 * 1024;
+/** The maximum size of one read call. Node refuses calls of 2 GiB or more. */
+const READ_BYTES_MAX = 1024 * 1024 * 1024;
+
+/**
+ * The maximum size of one write call. Linux sizes the units of its page cache (folios) by the write that creates
+ * them, and every later write and sync visits all blocks of a unit. Preallocating a megabyte of zeros with one
+ * call would therefore make each small commit into them more expensive.
+ */
+const WRITE_BYTES_MAX = 64 * 1024;
 
 /**
  * Chooses at random how many zero bytes to preallocate at the end of a growing file. A write that
@@ -105,7 +112,7 @@ class NodeFile implements DiskFile {
     const bytes = Buffer.allocUnsafeSlow(length);
     let filled = 0;
     while (filled < length) {
-      const wanted = Math.min(length - filled, IO_BYTES_MAX);
+      const wanted = Math.min(length - filled, READ_BYTES_MAX);
       const { bytesRead } = await read(this.#fd, bytes, filled, wanted, offset + filled);
       if (bytesRead === 0) break;
       filled += bytesRead;
@@ -124,7 +131,7 @@ class NodeFile implements DiskFile {
   async write(offset: number, data: Uint8Array): Promise<void> {
     let written = 0;
     while (written < data.length) {
-      const wanted = Math.min(data.length - written, IO_BYTES_MAX);
+      const wanted = Math.min(data.length - written, WRITE_BYTES_MAX);
       written += fs.writeSync(this.#fd, data, written, wanted, offset + written);
     }
     this.#size = Math.max(this.#size, offset + data.length);

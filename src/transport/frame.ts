@@ -159,11 +159,11 @@ const SLAB_BYTES = 4096;
 
 /**
  * Returns the buffer size for a partly received frame: twice the bytes received so far or, once 8 KiB have
- * arrived, eight times as many (up to 128 KiB) if that is more. The faster growth avoids reallocations: TLS
- * delivers only 16 KiB at a time, and every discarded buffer brings the next major GC closer.
+ * arrived, sixteen times as many (up to 2 MiB) if that is more. The faster growth avoids reallocations: Node
+ * delivers at most 64 KiB at a time, and every discarded buffer brings the next major GC closer.
  */
 function capacityFor(arrivedBytes: number, frameBytes: number): number {
-  const ample = arrivedBytes < 8 * 1024 ? 0 : Math.min(8 * arrivedBytes, 128 * 1024);
+  const ample = arrivedBytes < 8 * 1024 ? 0 : Math.min(16 * arrivedBytes, 2 * 1024 * 1024);
   return Math.min(frameBytes, Math.max(2 * arrivedBytes, ample));
 }
 

@@ -36,6 +36,15 @@ describe('nodeDisk', () => {
     expect(await readFile(at('f'), 'utf8')).toBe('Jell!');
   });
 
+  it('writes data that takes several system calls at the right offsets', async () => {
+    const data = Buffer.alloc(200_001, 'abcdefg');
+    const file = await disk.open(at('f'), { create: true });
+    await file.write(3, data);
+    await file.append(data);
+    await file.close();
+    expect((await readFile(at('f'))).equals(Buffer.concat([Buffer.alloc(3), data, data]))).toBe(true);
+  });
+
   it("reads to the end of the file when the requested length exceeds Node's 2 GiB limit", async () => {
     await writeFile(at('f'), 'all there is');
     const file = await disk.open(at('f'));

@@ -5,7 +5,6 @@ import type { Counters } from '../counters.ts';
 import { MalformedFrame } from '../errors.ts';
 import { FrameReader } from '../frame.ts';
 import { handshakeBytesMax } from '../handshake.ts';
-import { paceMinorGc } from './gc-pacing.ts';
 
 /** The callbacks for events on a `FramedSocket`. None is called after `onClosed`. */
 export interface SocketOwner {
@@ -88,7 +87,6 @@ export class FramedSocket {
     this.#queueBytes += frame.length;
     this.#writtenBytes += frame.length;
     this.#counters.bytesSent += frame.length;
-    paceMinorGc(frame.length);
     if (frame.length >= IMMEDIATE_FLUSH_BYTES) {
       this.#flush();
       return;
@@ -183,7 +181,6 @@ export class FramedSocket {
   #read(chunk: Uint8Array): void {
     if (this.#closed) return;
     this.#counters.bytesReceived += chunk.length;
-    paceMinorGc(COPIES_OF_RECEIVED * chunk.length);
     try {
       this.#reader.push(chunk);
       for (let body = this.#reader.next(); body !== null; body = this.#reader.next()) {
@@ -205,11 +202,6 @@ const EMPTY = new Uint8Array(0);
  * Producing that much data takes longer than a separate write, so batching would save little.
  */
 const IMMEDIATE_FLUSH_BYTES = 8 * 1024;
-/**
- * How many times each received byte is allocated, as an estimate for pacing garbage collection: when it is
- * read, when a split frame is reassembled, and when it is passed to the state machine.
- */
-const COPIES_OF_RECEIVED = 3;
 /** How long a closing socket waits for the other side to read its last bytes. */
 const LINGER_MS = 1000;
 const BATCH_BYTES = 256 * 1024;

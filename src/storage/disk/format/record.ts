@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import { bufferOf } from '../../../platform/buffer-of.ts';
 import { crc32 } from '../../../platform/checksum.ts';
 import type { Disk } from '../../../platform/disk.ts';
@@ -14,12 +15,12 @@ export function encodeRecord(value: unknown, seed: number): Buffer {
 }
 
 /**
- * Like `encodeRecord`, but pads the result with zeros to `size` bytes.
+ * Like `encodeRecord`, but takes the value's JSON text, and pads the result with zeros to `size` bytes.
  *
  * @throws RangeError if the record does not fit.
  */
-export function encodeRecordWithin(size: number, value: unknown, seed: number): Buffer {
-  const bytes = encode(JSON.stringify(value), seed, size);
+export function encodeRecordWithin(size: number, json: string, seed: number): Buffer {
+  const bytes = encode(json, seed, size);
   if (bytes.length > size)
     throw new RangeError(
       `a record of ${bytes.length} bytes does not fit into the ${size} bytes reserved for it`,

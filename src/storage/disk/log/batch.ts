@@ -4,6 +4,7 @@ import { entryBytes } from '../../../raft/log/entry-size.ts';
 import type { LogFloor, WriteRequest } from '../../contract.ts';
 import { type BlockAllocator, type PackedBody, packCompressed, packPlain } from '../format/block.ts';
 import type { Compression } from '../format/compression.ts';
+import { CommitMemory } from './commit-memory.ts';
 import type { GroupLog } from './group-log.ts';
 
 /**
@@ -55,6 +56,7 @@ export class Batch {
    * lazily, so that a storage with a single log never allocates it.
    */
   #laterDrafts: Map<GroupLog, Draft> | null = null;
+  #memory: CommitMemory | null = null;
   #bytes = 0;
   #isClosed = false;
 
@@ -95,16 +97,28 @@ export class Batch {
   /**
    * Encodes and compresses each log's entries; later calls do nothing. No write may be added afterwards. An
    * encoding error is not thrown here, but fails the batch when it is written.
+   *
+   * @param spareMemory - The arenas that no batch is using, of which this batch takes one. Null if the backend
+   *   keeps the blocks, so that they need buffers of their own.
    */
-  pack(compression: Compression, allocate?: BlockAllocator): void {
+  pack(compression: Compression, spareMemory: CommitMemory[] | null): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    if (spareMemory !== null) this.#memory = spareMemory.pop() ?? new CommitMemory();
     for (const draft of this.drafts) {
       if (draft.firstIndex === null) continue;
-      const body = pack(draft, compression, allocate);
+      const body = pack(draft, compression, this.#memory?.allocate);
       if (body instanceof Promise) this.#waitFor(draft, body);
       else draft.body = body;
     }
+  }
+
+  /** Gives back the arena that `pack` took. Call it once the backend has finished with the batch's blocks. */
+  releaseMemory(spareMemory: CommitMemory[] | null): void {
+    if (this.#memory === null) return;
+    this.#memory.release();
+    spareMemory?.push(this.#memory);
+    this.#memory = null;
   }
 
   /** Resolves the promises of all writes in the batch. Call it once the batch is durable. */

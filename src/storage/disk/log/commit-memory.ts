@@ -1,5 +1,5 @@
 /**
- * A memory arena for the blocks of one disk commit (a write and its sync), reused by the next commit. V8
+ * A memory arena for the blocks of one disk commit (a write and its sync), reused by a later commit. V8
  * counts every new buffer towards a major GC, however briefly it lives, so allocating one per commit would
  * cost a busy replica several major GCs a second.
  */
@@ -25,13 +25,13 @@ export class CommitMemory {
    */
   release(): void {
     if (this.#used > this.#buffer.byteLength && this.#used <= USED_BYTES_MAX)
-      this.#buffer = new ArrayBuffer(2 * this.#used);
+      this.#buffer = new ArrayBuffer(Math.min(2 * this.#used, USED_BYTES_MAX));
     this.#used = 0;
   }
 }
 
 /**
- * The reusable buffer for encoding blocks does not grow to fit a disk write larger than this, because such
- * writes are rare.
+ * The largest reusable buffer. It fits a nearly full batch (256 KiB) plus the largest write of several entries
+ * (1 MiB). Only a single large entry needs more.
  */
-const USED_BYTES_MAX = 256 * 1024;
+const USED_BYTES_MAX = 1536 * 1024;

@@ -10,7 +10,7 @@ import { Compression } from '../format/compression.ts';
 import { describeHoles } from '../recovery/describe-verdict.ts';
 import { recoveredLog } from '../recovery/recovered-log.ts';
 import { Batch, type Draft, type PendingWrite, pack } from './batch.ts';
-import { CommitMemory } from './commit-memory.ts';
+import type { CommitMemory } from './commit-memory.ts';
 import { Compactor } from './compactor.ts';
 import type { GroupLog, LogShard } from './group-log.ts';
 import { lastBefore } from './live-blocks.ts';
@@ -57,10 +57,10 @@ export class Shard implements LogShard, ReclaimableShard {
   readonly compactor = new Compactor(this);
   readonly #compression: Compression;
   /**
-   * The reusable memory in which the batch now being written is encoded. Batches encoded ahead of time
-   * allocate their own buffers.
+   * The arenas that no batch is using, or null if the backend keeps the blocks that it is given. Only the batch
+   * being written and those encoded ahead of time hold one, so there are at most `PACKED_AHEAD + 1`.
    */
-  readonly #memory: CommitMemory | null;
+  readonly #spareMemory: CommitMemory[] | null;
   /** The queued write batches and other jobs, in execution order. New writes may join the last batch. */
   #queue: (Batch | PendingFill)[] = [];
   /** The number of write requests in the batch that is currently being written and synced. */
@@ -71,7 +71,7 @@ export class Shard implements LogShard, ReclaimableShard {
   constructor(backend: Backend, host: ShardHost) {
     this.backend = backend;
     this.host = host;
-    this.#memory = backend.copiesBlocks ? new CommitMemory() : null;
+    this.#spareMemory = backend.copiesBlocks ? [] : null;
     this.#compression = new Compression(host.codec, host.work);
   }
 
@@ -211,7 +211,7 @@ export class Shard implements LogShard, ReclaimableShard {
       const batch = queue[position];
       if (!(batch instanceof Batch)) continue;
       const isStillOpen = position === queue.length - 1 && !batch.isFull;
-      if (!isStillOpen) batch.pack(this.#compression);
+      if (!isStillOpen) batch.pack(this.#compression, this.#spareMemory);
     }
   }
 
@@ -227,7 +227,6 @@ export class Shard implements LogShard, ReclaimableShard {
     for (let job = this.#queue.shift(); job !== undefined; job = this.#queue.shift()) {
       try {
         const resolveJob = await this.#startJob(job);
-        this.#memory?.release();
         // The finished job's writes are durable, so they are acknowledged even if an error in another storage
         // shard has made the storage unusable in the meantime.
         this.#inFlight = 0;
@@ -245,7 +244,7 @@ export class Shard implements LogShard, ReclaimableShard {
    */
   #startJob(job: Batch | PendingFill): Promise<() => void> {
     this.#inFlight = requestsOf(job).length;
-    if (job instanceof Batch) job.pack(this.#compression, this.#memory?.allocate);
+    if (job instanceof Batch) job.pack(this.#compression, this.#spareMemory);
     this.#packAhead();
     return job instanceof Batch ? this.#commit(job) : job.run();
   }
@@ -262,6 +261,7 @@ export class Shard implements LogShard, ReclaimableShard {
     const sealed = sealDrafts(batch.drafts, this.host.seed);
     if (sealed.length > 0) await this.#append(sealed);
     if (batch.floor !== null) await this.#moveFloor(batch.floor.log, batch.floor.to);
+    batch.releaseMemory(this.#spareMemory);
     this.host.written(batch.writes.length);
     return batch.resolve;
   }

@@ -57,16 +57,16 @@ export class SlotFile {
    * @throws RangeError if the value does not fit.
    */
   async write(slot: number, value: unknown): Promise<void> {
-    await this.writeEncoded(slot, this.encode(value));
+    await this.writeEncoded(slot, this.encode(JSON.stringify(value)));
   }
 
   /**
-   * Encodes a value for `writeEncoded`.
+   * Encodes a value's JSON text for `writeEncoded`.
    *
    * @throws RangeError if the value does not fit.
    */
-  encode(value: unknown): Buffer {
-    return encodeRecordWithin(SLOT_BYTES, value, this.#seed);
+  encode(json: string): Buffer {
+    return encodeRecordWithin(SLOT_BYTES, json, this.#seed);
   }
 
   /** Writes an encoded value to a slot. It is not durable until `sync`. */

@@ -28,6 +28,7 @@ const noWatermark: Watermark = { durableNumber: 0, lowestNumber: 0 };
  */
 interface Slots {
   readonly group: GroupId;
+  readonly groupJson: string;
   /**
    * The index of the first of two adjacent slots in the watermark file, to which the group's highest durable
    * block number is written alternately.
@@ -152,6 +153,8 @@ export class WatermarkFile {
   saveCommitted(group: GroupId, position: LogPosition): void {
     const slots = this.#slots.get(group);
     if (slots === undefined || this.#closed) return;
+    // `#encode` would write invalid JSON for anything but finite numbers.
+    if (!Number.isFinite(position.index) || !Number.isFinite(position.term)) return;
     slots.committed = position;
     slots.isCommittedWritten = false;
     this.#newlyCommitted.add(slots);
@@ -167,7 +170,7 @@ export class WatermarkFile {
     if (slots === undefined) return;
     const mark = { durableNumber, lowestNumber: slots.mark.lowestNumber };
     const { committed } = slots;
-    slots.prepared = { mark, committed, bytes: this.#encode(group, mark, committed) };
+    slots.prepared = { mark, committed, bytes: this.#encode(slots, mark) };
   }
 
   /** Resolves when every durability watermark passed to `set` so far has been written and synced. */
@@ -239,9 +242,9 @@ export class WatermarkFile {
     let slots = this.#dirty.shift();
     while (slots !== undefined && this.#slots.get(slots.group) !== slots) slots = this.#dirty.shift();
     if (slots === undefined) return;
-    const { group, mark, committed, prepared } = slots;
+    const { mark, committed, prepared } = slots;
     const isPrepared = prepared !== null && isSame(prepared.mark, mark) && prepared.committed === committed;
-    const bytes = isPrepared ? prepared.bytes : this.#encode(group, mark, committed);
+    const bytes = isPrepared ? prepared.bytes : this.#encode(slots, mark);
     const slot = 1 - slots.lastWritten;
     // A write that only advances the committed position may stay unsynced for long. Such writes all go to the
     // spare slot, so that they cannot tear the slot that holds the synced watermark.
@@ -267,13 +270,19 @@ export class WatermarkFile {
     this.#onFailed(error);
   };
 
-  #encode(group: GroupId, { durableNumber, lowestNumber }: Watermark, committed: LogPosition | null): Buffer {
-    return this.#file.encode({ group, durableNumber, lowestNumber, committed: committed ?? undefined });
+  /** Encodes a `SlotRecord`. This runs for every commit, and a template is faster than `JSON.stringify`. */
+  #encode({ groupJson, committed }: Slots, { durableNumber, lowestNumber }: Watermark): Buffer {
+    const rest =
+      committed === null ? '' : `,"committed":{"index":${committed.index},"term":${committed.term}}`;
+    return this.#file.encode(
+      `{"group":${groupJson},"durableNumber":${durableNumber},"lowestNumber":${lowestNumber}${rest}}`,
+    );
   }
 
   #add(group: GroupId, firstSlot: number): Slots {
     const slots: Slots = {
       group,
+      groupJson: JSON.stringify(group),
       firstSlot,
       mark: noWatermark,
       committed: null,
