@@ -34,11 +34,15 @@ export async function tryStateMachines(docs, first) {
   });
 }
 
-/** Performs every task in docs/operations.md, on a cluster that already holds data. */
+/**
+ * Performs the main tasks in docs/operations.md without TLS, on a cluster that already holds data.
+ * `npm run campaign:operations` performs all of them, with TLS and under load.
+ */
 export async function tryOperations(docs, project) {
   const page = join(docs, 'operations.md');
   const [line] = codeBlocks(page, 'Add, replace and remove servers', 'text');
-  const [add, remove] = codeBlocks(page, 'Add, replace and remove servers', 'sh');
+  const [connect] = codeBlocks(page, 'Connect', 'sh');
+  const [, add, remove] = codeBlocks(page, 'Add, replace and remove servers', 'sh');
   const [backup, restore] = codeBlocks(page, 'Back up and restore', 'sh');
   const [recover] = codeBlocks(page, 'When the majority is lost', 'sh');
   const members = join(project, 'members.mjs');
@@ -46,19 +50,19 @@ export async function tryOperations(docs, project) {
   const apples = await withServers(project, initialIds, async (terminals) => {
     await terminals.stop('server.mjs', 'n1');
     terminals.start('server.mjs', 'n1');
-    runShell(codeBlocks(page, 'Restart and upgrade', 'sh')[0], project);
+    runShell(connect + codeBlocks(page, 'Restart', 'sh')[1], project);
 
     writeFileSync(members, originalMembers.replace(/^\];/m, `${line}];`));
     terminals.start('server.mjs', 'n4');
-    expectIn(runShell(add, project).stdout, 'members: n1, n2, n3, n4');
-    expectIn(runShell(remove, project).stdout, 'members: n2, n3, n4');
+    expectIn(runShell(connect + add, project).stdout, 'Voters: n1, n2, n3, n4');
+    expectIn(runShell(connect + remove, project).stdout, 'Voters: n2, n3, n4');
     await terminals.ended('server.mjs', 'n1');
 
     await terminals.stop('server.mjs', 'n2');
     rmSync(join(project, 'data', 'n2'), { recursive: true });
     terminals.start('server.mjs', 'n2');
     await fetchWithRetry(`${http('n2')}/ready`);
-    runShell(backup, project);
+    runShell(connect + backup, project);
     return Number(await fetchWithRetry(`${http('n2')}/apples`));
   });
   writeFileSync(members, originalMembers);

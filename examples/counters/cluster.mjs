@@ -20,4 +20,5 @@ process.on('SIGTERM', () => {
 const curl = process.platform === 'win32' ? 'curl.exe' : 'curl';
 console.log(`Once a leader is elected, try this in another terminal:
   ${curl} -X POST "http://${members[0].http}/apples?by=5"
-  ${curl} http://${members[1].http}/apples`);
+  ${curl} http://${members[1].http}/apples
+  npx kontiki status --config kontiki.yaml`);

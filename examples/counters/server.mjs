@@ -1,9 +1,9 @@
 // Runs one server of the cluster. Usage: node server.mjs n1
+import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { CommandRefused, InvalidOptions, KontikiError, RaftNode, Removed } from 'kontiki';
+import { CommandRefused, KontikiError, RaftNode, Removed } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
-import { handleAdminRequest, logWhileLeaderless } from './admin.mjs';
 import { Counters } from './counters.mjs';
 import { members } from './members.mjs';
 
@@ -29,6 +29,15 @@ const formatAddress = ({ host, port }) => (host.includes(':') ? `[${host}]:${por
 let stop = () => process.exit(0);
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stop());
 
+// To encrypt all links, create the `certs` folder: npx kontiki certs certs --members n1,n2,n3
+const hasTls = existsSync('certs');
+// The files are read for each new connection, so renewed certificates need no restart.
+const readCertificates = () => ({
+  ca: readFileSync('certs/ca.pem'),
+  cert: readFileSync(`certs/${self.id}.pem`),
+  key: readFileSync(`certs/${self.id}.key`),
+});
+
 const node = await RaftNode.open({
   id: self.id,
   // The group name keeps this cluster separate from other projects, even if they use the same addresses. The
@@ -38,12 +47,17 @@ const node = await RaftNode.open({
   // it.
   bootstrap: { members: members.map(({ id, address }) => ({ id, address })) },
   storage: fileStorage({ directory: `data/${self.id}` }),
-  transport: tcpTransport({ listen: formatAddress(listenAt(self.address)) }),
+  transport: tcpTransport({
+    listen: formatAddress(listenAt(self.address)),
+    tls: hasTls ? readCertificates : undefined,
+  }),
   address: self.address,
-  metadata: { http: self.http },
   stateMachine: new Counters(),
   // A follower forwards commands to the leader, so clients can write to any server.
   forwardProposals: true,
+  // Serves `kontiki status`, `kontiki backup` and the like at `address`. With TLS they need the admin
+  // certificate. Without it, anyone who can reach that port can download all data and remove servers.
+  serveAdmin: { insecure: !hasTls },
 }).catch((error) => exitWithError(`${self.id} cannot start: ${error.message}`));
 stop = () => node.close();
 
@@ -51,15 +65,28 @@ node.on('leader-changed', ({ leader, term }) => {
   if (leader === self.id) console.log(`${self.id} is the leader in term ${term}`);
 });
 
-logWhileLeaderless(node);
+// After a few seconds without a leader, log why, and again whenever the reason changes.
+let secondsWithoutLeader = 0;
+let lastReason = null;
+setInterval(() => {
+  const { leader, notReady } = node.status();
+  secondsWithoutLeader = leader === null ? secondsWithoutLeader + 1 : 0;
+  const reason = secondsWithoutLeader > 3 ? notReady : null;
+  if (reason !== null && reason !== lastReason) console.log(`${self.id} is waiting: ${reason}`);
+  lastReason = reason;
+}, 1_000).unref();
 
 // GET /apples reads the counter "apples", and POST /apples?by=5 adds 5 to it. Every server handles both.
 const server = createServer(async (request, response) => {
   if (!request.url.startsWith('/')) return response.writeHead(400).end('expected a path, such as /apples\n');
+  // The readiness check, for load balancers and supervisors: 200 means that this server has caught up.
+  if (request.method === 'GET' && request.url === '/ready') {
+    const { notReady } = node.status();
+    return response.writeHead(notReady === null ? 200 : 503).end(`${notReady ?? 'ready'}\n`);
+  }
   const { pathname, searchParams } = new URL(`http://localhost${request.url}`);
   const name = pathname.slice(1);
   try {
-    if (await handleAdminRequest(node, request, response)) return;
     const command = { name, by: Number(searchParams.get('by') ?? 1) };
     const unknown = [...searchParams.keys()].filter((key) => !Object.hasOwn(command, key));
     if (unknown.length > 0) return response.writeHead(400).end(`unknown query parameter: ${unknown}\n`);
@@ -68,9 +95,7 @@ const server = createServer(async (request, response) => {
     const value = request.method === 'POST' ? await node.propose(command) : await node.read(name);
     response.end(`${value}\n`);
   } catch (error) {
-    if (response.headersSent) return response.destroy();
-    const isBadRequest = error instanceof InvalidOptions || error instanceof SyntaxError;
-    response.statusCode = isBadRequest ? 400 : error instanceof CommandRefused ? 409 : 503;
+    response.statusCode = error instanceof CommandRefused ? 409 : 503;
     // If `outcomeKnown` is false, the command may have been applied, so retrying it could apply it twice.
     const unknown = error instanceof KontikiError && !error.outcomeKnown;
     response.end(`${error.message}${unknown ? ' (the command may have been applied)' : ''}\n`);

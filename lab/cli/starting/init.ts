@@ -28,7 +28,7 @@ export function initCommand(
   }
   const source = join(packageFolder, 'examples', template);
   const folder = resolve(directory);
-  const programs = readdirSync(source).filter((file) => file.endsWith('.mjs'));
+  const programs = readdirSync(source).filter((file) => /\.(mjs|yaml)$/.test(file));
   const existing = programs.filter((file) => existsSync(join(folder, file)));
   if (existing.length > 0) {
     env.printError(
@@ -39,8 +39,8 @@ export function initCommand(
   try {
     mkdirSync(folder, { recursive: true });
     for (const file of programs) copyFileSync(join(source, file), join(folder, file));
-    setGroupName(folder, template);
-    const others = writeIfMissing(folder, '.gitignore', 'node_modules/\ndata/\n');
+    setGroupName(folder, programs, template);
+    const others = writeIfMissing(folder, '.gitignore', 'node_modules/\ndata/\ncerts/\n*.backup\n');
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder));
     env.print(formatNextSteps([...programs, ...others], folder, testSummary));
   } catch (error) {
@@ -55,13 +55,13 @@ export function initCommand(
  * use the same ports, so distinct group names keep two projects on one machine from mistaking each other's
  * servers for their own.
  */
-function setGroupName(folder: string, template: string): void {
-  const server = join(folder, 'server.mjs');
+function setGroupName(folder: string, files: readonly string[], template: string): void {
   const name = basename(folder)
     .replace(/[^A-Za-z0-9._-]/g, '-')
     .slice(0, 64);
   if (name === '') return;
-  writeFileSync(server, readFileSync(server, 'utf8').replace(`group: '${template}'`, `group: '${name}'`));
+  for (const path of files.map((file) => join(folder, file)))
+    writeFileSync(path, readFileSync(path, 'utf8').replace(`group: '${template}'`, `group: '${name}'`));
 }
 
 /**

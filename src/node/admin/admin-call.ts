@@ -31,7 +31,7 @@ export class AdminCall {
   readonly #deadline: number;
   readonly #abort = new AbortController();
   /** Aborted when the client cancels the call or disconnects, or the group's replica stops. */
-  readonly signal = this.#abort.signal;
+  readonly signal: AbortSignal = this.#abort.signal;
   #unacknowledged = 0;
   /** The latest progress report that had no room in the window. */
   #heldProgress: { readonly value: unknown } | null = null;

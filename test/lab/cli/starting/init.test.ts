@@ -6,10 +6,10 @@ import { temporaryFolder, testMachine } from '../test-machine.ts';
 
 const project = [
   '.gitignore',
-  'admin.mjs',
   'cluster.mjs',
   'counters.mjs',
   'counters.test.mjs',
+  'kontiki.yaml',
   'members.mjs',
   'package.json',
   'server.mjs',
@@ -27,7 +27,8 @@ it('init creates the directory, and writes a project with start and test scripts
   const machine = testMachine();
   expect(initCommand({ folder }, machine)).toBe(0);
   expect(readdirSync(folder).sort()).toEqual(project);
-  expect(readFileSync(join(folder, 'server.mjs'), 'utf8')).toContain("group: 'my-theatre'");
+  for (const file of ['server.mjs', 'kontiki.yaml'])
+    expect(readFileSync(join(folder, file), 'utf8')).toContain("group: 'my-theatre'");
   expect(JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).scripts.test).toBe('node --test');
   expect(machine.printed.join('')).toContain('npm install --ignore-scripts');
   // No package.json depends on Kontiki here, so the project refers to this checkout.
