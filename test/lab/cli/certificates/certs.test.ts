@@ -13,6 +13,7 @@ import {
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { runProgram } from '../../../../lab/cli/program.ts';
+import { connectAdmin } from '../../../../src/client/index.ts';
 import { ServedCluster } from '../../../client/served-cluster.ts';
 import { type TestEnvironment, temporaryFolder, testMachine } from '../test-machine.ts';
 
@@ -97,7 +98,7 @@ describe.runIf(hasOpenssl)('kontiki certs', () => {
     expect(Math.round((Date.parse(validTo) - Date.parse(validFrom)) / 86_400_000)).toBe(30);
   });
 
-  it('issues certificates with which a member serves a client and an admin over TLS', async () => {
+  it('issues certificates with which a member serves both clients, and admin calls only to the admin', async () => {
     await existing();
     const tlsOf = (name: string) => ({
       ca: template['ca.pem'] ?? '',
@@ -106,12 +107,18 @@ describe.runIf(hasOpenssl)('kontiki certs', () => {
     });
     const cluster = new ServedCluster();
     onTestFinished(() => cluster.close());
-    const { node } = await cluster.openAlone(ID, { tls: tlsOf(ID) });
+    const { node } = await cluster.openAlone(ID, { tls: tlsOf(ID) }, { serveAdmin: true });
     await node.waitForLeader();
     for (const [position, name] of ['client', 'admin'].entries()) {
       const client = cluster.connect({ tls: tlsOf(name), requestTimeoutMs: 120_000 });
       expect(await client.propose(1)).toBe(position + 1);
     }
+    const snapshotAs = (name: string): Promise<unknown> => {
+      const admin = connectAdmin({ members: cluster.members, tls: tlsOf(name), requestTimeoutMs: 120_000 });
+      return admin.snapshot().finally(() => admin.close());
+    };
+    await snapshotAs('admin');
+    await expect(snapshotAs('client')).rejects.toMatchObject({ name: 'AdminRefused' });
     // The extended key usages are serverAuth and clientAuth, because a member also dials other members.
     expect(new X509Certificate(tlsOf(ID).cert).keyUsage).toEqual(['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2']);
   });
