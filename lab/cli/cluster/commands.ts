@@ -32,7 +32,7 @@ Exit codes:
   0    healthy
   1    degraded: the cluster serves requests, but has a problem
   2    invalid input
-  3    unavailable: there is no leader, or no member answered or accepted the caller
+  3    unavailable: there is no leader, or no member answered the call
   130  interrupted`,
 } as const satisfies CommandDefinition;
 
@@ -52,14 +52,14 @@ form a quorum afterwards. With --force, it waits for the missing voters instead,
 and aborts the change if they stay away.
 
 Without --timeout, the command waits a minute for the change to start, and then
-for as long as the change runs. Ctrl-C and a timeout only end the wait. To stop a
-change that has started, run \`kontiki member abort\`.
+for as long as the change runs. Ctrl-C and a timeout only end the wait. To stop
+a change that has started, run \`kontiki member abort\`.
 ${operationHelp}`;
 
 const newMemberHelp = `
-Start the new server first, with an empty directory, so that it asks to join. Its
-address comes from that request, unless you write ID=HOST:PORT. It gets a vote
-only once it has caught up.
+Start the new server first, with an empty directory, so that it asks to join.
+Its address comes from that request, unless you write ID=HOST:PORT. It gets
+a vote only once it has caught up.
 `;
 
 export const memberAdd = {
@@ -152,8 +152,8 @@ export const check = {
   description: 'Compare the states of all members at one log index.',
   parameters: connectionParameters,
   help: `
-Members compare the digest() of their state machines or, without that hook, their
-snapshots. If they differ, use \`kontiki repair\`.
+Members compare the digest() of their state machines or, without that hook,
+their snapshots. If they differ, use \`kontiki repair\`.
 ${connectionHelp}
 
 Exit codes:

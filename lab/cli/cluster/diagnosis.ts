@@ -99,7 +99,7 @@ function outageOf({ reference, leader }: ClusterView, members: readonly MemberVi
   }
   return outage(
     'no-quorum',
-    `There is no quorum: only ${voters.length - down.length} of ${voters.length} voters are up.`,
+    `There is no quorum: ${down.length} of the ${voters.length} voters did not answer, or cannot vote.`,
     `Bring back ${down.join(', ')}. If too many are permanently lost, see \`kontiki recover --help\`.`,
   );
 }

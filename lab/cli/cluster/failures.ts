@@ -49,6 +49,13 @@ const UNAVAILABLE: ReadonlyMap<string | null, string> = new Map([
   ['cluster-changed', 'Check that all of --endpoints belong to one cluster.'],
 ]);
 
+/** The advice for refusals whose message does not name the command or option that helps. */
+const REFUSED: ReadonlyMap<string | null, string> = new Map([
+  ['newcomer-not-heard', 'Start the new server first. `kontiki status` lists the servers that ask to join.'],
+  ['change-in-progress', 'Wait for that change, or stop it with `kontiki member abort`.'],
+  ['would-lose-quorum', '`kontiki status` shows who is down. --force starts the change anyway.'],
+]);
+
 /** Returns the message and exit code for an error, or null if the error is unexpected, and so is a bug. */
 export function failureOf(error: unknown, command: string): Failure | null {
   if (error instanceof InvalidInput || error instanceof InvalidOptions || error instanceof FileRefused) {
@@ -69,8 +76,8 @@ export function failureOf(error: unknown, command: string): Failure | null {
       'The operation may have taken effect, or may still do so. Check its effect before you repeat it.';
     return { ...failure, advice, exitCode: exitCode.outcomeUnknown };
   }
-  const advice = UNAVAILABLE.get(reason) ?? null;
-  return { ...failure, advice, exitCode: advice === null ? exitCode.refused : exitCode.unavailable };
+  const advice = UNAVAILABLE.get(reason) ?? REFUSED.get(reason) ?? null;
+  return { ...failure, advice, exitCode: UNAVAILABLE.has(reason) ? exitCode.unavailable : exitCode.refused };
 }
 
 /** Rewrites a problem that `connect` found in its options, so that it names the flag instead of the option. */

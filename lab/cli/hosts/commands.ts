@@ -5,7 +5,8 @@ const { '--group <name>': _, ...connection } = connectionParameters;
 
 const hostParameters = {
   ...connection,
-  '--endpoints <id=host:port,...>': 'the hosts; other members of their groups are discovered',
+  '--endpoints <list>':
+    'the hosts, as ID=HOST:PORT separated by commas; other members of their groups are discovered',
   '--timeout <duration>': 'how long to wait for each answer of a host',
 } as const;
 

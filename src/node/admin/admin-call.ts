@@ -59,7 +59,7 @@ export class AdminCall {
 
   /** The options for a call of the node's API on behalf of this call. */
   get limits(): RequestLimits {
-    return { timeoutMs: Math.max(1, this.remainingMs), signal: this.signal };
+    return { timeoutMs: Math.max(1, Math.ceil(this.remainingMs)), signal: this.signal };
   }
 
   /** Reports progress. If the client is slow to read, it gets only the latest report. */

@@ -53,6 +53,7 @@ describe('kontiki member', () => {
       const refused = await operator.run(memberRemoveCommand, { ids: [up], json: true });
       expect(refused.code).toBe(1);
       expect(JSON.parse(refused.out).error.reason).toBe('would-lose-quorum');
+      expect(refused.err).toContain('--force');
       const forced = operator.run(memberRemoveCommand, { ids: [up], force: true });
       await operator.wait(5000);
       heal();
