@@ -10,6 +10,7 @@ import {
   type CommandDefinition,
   findCommand,
 } from './command.ts';
+import * as coordination from './coordination/commands.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { explore } from './exploring/commands.ts';
@@ -101,6 +102,13 @@ export async function runProgram(
   add(hosts.hostsDrain, async () => (await import('./hosts/hosts.ts')).drainCommand);
   add(hosts.hostsReplace, async () => (await import('./hosts/hosts.ts')).replaceCommand);
   add(hosts.hostsRebalance, async () => (await import('./hosts/hosts.ts')).rebalanceCommand);
+  const kv = () => import('./coordination/kv.ts');
+  addParentCommand(program, coordination.kv);
+  add(coordination.kvGet, async () => (await kv()).kvGetCommand);
+  add(coordination.kvPut, async () => (await kv()).kvPutCommand);
+  add(coordination.kvDel, async () => (await kv()).kvDelCommand);
+  add(coordination.kvWatch, async () => (await kv()).kvWatchCommand);
+  add(coordination.locks, async () => (await import('./coordination/locks.ts')).locksCommand);
   program.commandsGroup('Tools for stopped replicas:');
   add(inspect, async () => (await import('./offline/inspect.ts')).inspectCommand);
   add(verify, async () => (await import('./offline/verify.ts')).verifyCommand);

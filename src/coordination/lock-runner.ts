@@ -187,7 +187,9 @@ export class LockRunner {
 
 /** Returns whether the error comes from an outage, and not from a refusal, `close` or this coordinator's `revoke`. */
 function isOutage(error: unknown): boolean {
-  return error instanceof LeaseLost ? error.reason === 'not-renewed' || error.reason === 'not-found' : isTransient(error);
+  return error instanceof LeaseLost
+    ? error.reason === 'not-renewed' || error.reason === 'not-found'
+    : isTransient(error);
 }
 
 /** Settles as `promise` does, or rejects with the signal's reason if it aborts first. */

@@ -1,5 +1,13 @@
 import type { ReadOptions } from '../index.ts';
-import { boundsOf, checkedText, checkOptions, invalid, type KeySelector, READ_OPTIONS, SELECTOR_OPTIONS } from './arguments.ts';
+import {
+  boundsOf,
+  checkedText,
+  checkOptions,
+  invalid,
+  type KeySelector,
+  READ_OPTIONS,
+  SELECTOR_OPTIONS,
+} from './arguments.ts';
 import type { Connection } from './connection.ts';
 import { successor } from './key-order.ts';
 import type { HoldOptions, Lock, LockRunner } from './lock-runner.ts';

@@ -33,7 +33,8 @@ export class WatchIterator<Event, Item> implements AsyncGenerator<Item, void> {
 
   next(): Promise<Next<Item>> {
     this.#calls += 1;
-    const call = this.#calls > 1 ? this.#lastCall.then(this.#step, this.#step) : Promise.resolve(this.#step());
+    const call =
+      this.#calls > 1 ? this.#lastCall.then(this.#step, this.#step) : Promise.resolve(this.#step());
     // A result that is already there must not be kept alive.
     if (this.#calls > 0) this.#lastCall = call;
     return call;

@@ -84,13 +84,23 @@ export class Cluster extends HostWorld {
     );
   }
 
-  /** Returns a user with a client of its own or, if `name` is a member, with that member's node. */
-  user(name: string, options: CoordinatorOptions = {}): User {
-    const process = new SimulatedProcess(this.simulation, `user on ${name}`);
+  /** Returns the clock, randomness and network of a client on the given machine. */
+  clientPlatform(
+    name: string,
+    process = new SimulatedProcess(this.simulation, `client on ${name} at ${this.nowMs}`),
+  ) {
     const clock = this.machine(name).clock.forProcess(process);
     const random = this.simulation.random.stream(process.name);
     const { network } = this;
     const dial = simulatedDial({ network, process, clock, random, sharesLinksOf: name, breaksPerMille: 0 });
+    return { clock, random, dial };
+  }
+
+  /** Returns a user with a client of its own or, if `name` is a member, with that member's node. */
+  user(name: string, options: CoordinatorOptions = {}): User {
+    const process = new SimulatedProcess(this.simulation, `user on ${name}`);
+    const platform = this.clientPlatform(name, process);
+    const { clock } = platform;
     const members = this.ids.map((id) => ({ id, address: id }));
     const target: CoordinationCluster =
       this.nodes.get(name) ??
@@ -98,7 +108,7 @@ export class Cluster extends HostWorld {
         members,
         group: 'coordination',
         whenClusterChanges: 'follow',
-        platform: { clock, random, dial },
+        platform,
       });
     const observed: CoordinationCluster = {
       propose: (command, limits) => {

@@ -134,30 +134,36 @@ describe('a lock', () => {
       if (name === 'acquire') skippedMs = 3000;
       return result;
     };
-    const holding = await cluster.hold(late, { lease: await cluster.settle(late.coordinator.leases.grant()) });
+    const holding = await cluster.hold(late, {
+      lease: await cluster.settle(late.coordinator.leases.grant()),
+    });
     expect(holding.lock).toBeUndefined();
     expect(await cluster.settle(holding.ended)).toBeInstanceOf(LeaseLost);
   });
 
-  it.each(['client', 'n1'])('and a campaign from %s wait through an outage that outlasts leases and timeouts', async (name) => {
-    const cluster = await Cluster.ready();
-    const first = await cluster.hold(cluster.user('first'));
-    const user = cluster.user(name);
-    const before = await cluster.hold(user);
-    const heal = cluster.isolate(name);
-    const campaign = user.coordinator.elections.campaign('boss', name, { ttlMs: 4000 });
-    const during = await cluster.hold(user, { ttlMs: 5000 });
-    await cluster.advance(25_000);
-    heal();
-    await cluster.settle(campaign);
-    first.release();
-    const waiting = new Set([before, during]);
-    while (waiting.size > 0) {
-      await cluster.until(() => [...waiting].some(({ lock }) => lock !== undefined));
-      for (const holding of waiting) if (holding.lock !== undefined && waiting.delete(holding)) holding.release();
-    }
-    expect(await cluster.settle(Promise.all([before.ended, during.ended]))).toEqual([null, null]);
-  });
+  it.each(['client', 'n1'])(
+    'and a campaign from %s wait through an outage that outlasts leases and timeouts',
+    async (name) => {
+      const cluster = await Cluster.ready();
+      const first = await cluster.hold(cluster.user('first'));
+      const user = cluster.user(name);
+      const before = await cluster.hold(user);
+      const heal = cluster.isolate(name);
+      const campaign = user.coordinator.elections.campaign('boss', name, { ttlMs: 4000 });
+      const during = await cluster.hold(user, { ttlMs: 5000 });
+      await cluster.advance(25_000);
+      heal();
+      await cluster.settle(campaign);
+      first.release();
+      const waiting = new Set([before, during]);
+      while (waiting.size > 0) {
+        await cluster.until(() => [...waiting].some(({ lock }) => lock !== undefined));
+        for (const holding of waiting)
+          if (holding.lock !== undefined && waiting.delete(holding)) holding.release();
+      }
+      expect(await cluster.settle(Promise.all([before.ended, during.ended]))).toEqual([null, null]);
+    },
+  );
 
   it('stops waiting for an outage at an abort, a close or with ifAvailable, and never runs a callback twice', async () => {
     const cluster = await Cluster.ready(['n1']);

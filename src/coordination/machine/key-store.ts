@@ -84,7 +84,13 @@ export class KeyStore {
   }
 
   /** Returns the number of keys in the range, and the first `limit` items. Stops early after `bytesMax`. */
-  range(from: string, to: string | null, limit: number, bytesMax: number, at = this.revision): [count: number, items: Item[]] {
+  range(
+    from: string,
+    to: string | null,
+    limit: number,
+    bytesMax: number,
+    at = this.revision,
+  ): [count: number, items: Item[]] {
     const tree = at === this.revision ? this.#tree : this.#rewound(from, to, at);
     const low = sortKey(from);
     const high = to === null ? (tree.maxKey() ?? '') : sortKey(to);

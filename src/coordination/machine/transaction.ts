@@ -90,7 +90,13 @@ function run(state: State, meta: TimedMeta, step: Step): [count: number, items: 
 }
 
 /** Returns the previous item. */
-function put({ keys, leases }: State, meta: TimedMeta, key: string, value: Stored, lease: number): Item | undefined {
+function put(
+  { keys, leases }: State,
+  meta: TimedMeta,
+  key: string,
+  value: Stored,
+  lease: number,
+): Item | undefined {
   if (lease !== 0) leases.require(lease, meta);
   const before = keys.put(key, value, lease);
   if (lease !== 0 && keys.countOfLease(lease) > LIMITS.keys)

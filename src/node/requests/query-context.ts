@@ -4,7 +4,9 @@ import { hooks, type QueryContext, type StateMachine } from '../state-machine.ts
  * Returns whether `query` is called with a `QueryContext`. A state machine must ask for it, because the releases pass
  * one argument, and a program may use a second parameter for its own purposes, as in `query(prefix, limit = 10)`.
  */
-export function takesQueryContext(stateMachine: Pick<StateMachine<never, unknown, never, unknown>, typeof hooks>): boolean {
+export function takesQueryContext(
+  stateMachine: Pick<StateMachine<never, unknown, never, unknown>, typeof hooks>,
+): boolean {
   return stateMachine[hooks]?.querySignal === true;
 }
 

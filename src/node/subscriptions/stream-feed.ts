@@ -73,7 +73,8 @@ export class StreamFeed {
     const event = this.#history.after(this.#offered - 1, 1)?.[0];
     if (event === undefined) return;
     const offer = (subscribers: ReadonlySet<Subscriber>): void => {
-      for (const subscriber of subscribers) if (subscriber.offer(event, previous)) this.#owner.onPending(subscriber);
+      for (const subscriber of subscribers)
+        if (subscriber.offer(event, previous)) this.#owner.onPending(subscriber);
     };
     offer(this.#unfiltered);
     let bytes = event.bytes.length;
@@ -86,8 +87,7 @@ export class StreamFeed {
 
   /** A snapshot can skip events or, after a repair, rewind them, so every subscriber continues from its cursor. */
   #onRestored(): void {
-    for (const subscriber of this.#subscribers())
-      subscriber.fallBehind(this.#offered);
+    for (const subscriber of this.#subscribers()) subscriber.fallBehind(this.#offered);
     this.#offered = this.#history.lastSequence;
     this.#visitAll();
   }

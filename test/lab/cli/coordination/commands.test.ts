@@ -1,0 +1,140 @@
+import { expect, it } from 'vitest';
+import { runProgram } from '../../../../lab/cli/program.ts';
+import { Cluster } from '../../../coordination/cluster.ts';
+import { testMachine } from '../test-machine.ts';
+
+/** Starts a command. Its arguments are the words of `line`. */
+async function start(cluster: Cluster, line: string) {
+  const variables = { KONTIKI_ENDPOINTS: 'n1=n1', KONTIKI_GROUP: 'coordination' };
+  const env = testMachine({ variables, clientPlatform: cluster.clientPlatform('operator') });
+  const { onInterrupt } = env;
+  const started = new Promise<void>((resolve) => {
+    env.onInterrupt = (callback) => {
+      resolve();
+      return onInterrupt(callback);
+    };
+  });
+  const code = runProgram(line.split(' '), env, () => Promise.reject());
+  // Simulated time does not wait for the import of the command.
+  await Promise.race([started, code]);
+  const ended = async () => ({
+    code: await cluster.settle(code),
+    out: env.printed.join(''),
+    err: env.errors.join(''),
+  });
+  return { env, ended };
+}
+
+const run = async (cluster: Cluster, line: string) => (await start(cluster, line)).ended();
+
+it('puts, gets and deletes keys, and reports a missing key and a failed condition', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  expect(await run(cluster, 'kv put a/1 100')).toEqual({ code: 0, out: 'Set a/1 at revision 2.\n', err: '' });
+  expect(JSON.parse((await run(cluster, 'kv put a/2 {"n":1} --parse --json')).out)).toEqual({ revision: 3 });
+  expect((await run(cluster, 'kv put a/1 x --if-revision 0')).code).toBe(1);
+  await run(cluster, 'kv put b x --if-revision 0');
+  expect((await run(cluster, 'kv get --prefix a/')).out).toBe(
+    'KEY  REVISION  LEASE  VALUE\na/1  2         -      100\na/2  3         -      {"n":1}\n',
+  );
+  expect(JSON.parse((await run(cluster, 'kv get --all --json')).out)).toMatchObject({
+    revision: 4,
+    entries: [{ value: '100' }, { value: { n: 1 } }, { key: 'b' }],
+  });
+  expect((await run(cluster, 'kv del b --if-revision 3')).code).toBe(1);
+  expect((await run(cluster, 'kv del --prefix a/')).out).toBe('Deleted 2 keys at revision 5.\n');
+  expect(await run(cluster, 'kv get a/1')).toEqual({
+    code: 1,
+    out: '',
+    err: 'The key a/1 does not exist.\n',
+  });
+  expect((await run(cluster, 'kv get a/1 --revision 2')).out).toBe('100\n');
+});
+
+it('escapes control characters, and prints the values that JSON lacks', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  const { kv, locks } = cluster.user('n1').coordinator;
+  const text = '\u001b[2J\n\u009b\u202e';
+  await cluster.settle(kv.put(text, text));
+  await cluster.settle(kv.put('z', [Buffer.of(1), new Set([2n]), new Date(0), Number.NaN, { text }]));
+  await cluster.settle(new Promise((held) => locks.request(text, () => new Promise(() => held(null)))));
+  for (const line of ['kv get --all', 'kv get --all --json', 'locks', 'locks --json']) {
+    const { out } = await run(cluster, line);
+    expect([line, /\\u001b\[2J\\(n|u000a)\\u009b\\u202e/.test(out), /[^\n -~]/.test(out)]).toEqual([
+      line,
+      true,
+      false,
+    ]);
+  }
+  const { entries } = JSON.parse((await run(cluster, 'kv get --all --json')).out);
+  expect(entries).toMatchObject([
+    { key: text, value: text },
+    { value: [{ base64: 'AQ==' }, ['2'], '1970-01-01T00:00:00.000Z', 'NaN', { text }] },
+  ]);
+});
+
+it('watches until Ctrl-C', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  const { kv } = cluster.user('n1').coordinator;
+  await cluster.settle(kv.put('a', '\u001b'));
+  const watches = [
+    await start(cluster, 'kv watch a --initial'),
+    await start(cluster, 'kv watch --all --from-revision 3 --json'),
+  ];
+  await cluster.until(() => watches.every(({ env }) => env.errors.length > 0));
+  await cluster.settle(kv.delete('a'));
+  await cluster.advance(100);
+  for (const { env } of watches) env.interrupt();
+  expect(await watches[0]?.ended()).toMatchObject({ code: 130, out: '2 put a \\u001b\n3 delete a\n' });
+  expect(await watches[1]?.ended()).toMatchObject({
+    code: 130,
+    out: '{"type":"delete","revision":3,"key":"a"}\n',
+  });
+});
+
+it('lists the holders and waiters of locks', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  expect(await run(cluster, 'locks')).toEqual({ code: 0, out: '', err: 'No lock is held.\n' });
+  await cluster.hold(cluster.user('a'));
+  await cluster.hold(cluster.user('b'), { mode: 'shared' });
+  expect((await run(cluster, 'locks job')).out).toBe(
+    'NAME  STATE  MODE       LEASE  TOKEN\njob   holds  exclusive  1      1\njob   waits  shared     2      -\n',
+  );
+  expect(JSON.parse((await run(cluster, 'locks --prefix x --json')).out)).toEqual({ locks: [] });
+});
+
+it('refuses invalid arguments, and gives up on a cluster that does not answer', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  cluster.kill('n1');
+  const invalid = [
+    'kv del',
+    'kv del a --prefix a',
+    'kv del --prefix a --if-revision 2',
+    'kv get a --revision x',
+  ];
+  for (const line of [
+    ...invalid,
+    'kv put a { --parse',
+    'kv watch a --initial --from-revision 2',
+    'locks a --prefix a',
+  ])
+    expect([line, (await run(cluster, line)).code]).toEqual([line, 2]);
+  expect((await run(cluster, 'kv watch a --timeout 1s')).code).toBe(3);
+});
+
+it.each([() => null, () => Promise.reject(new Error('unknown query'))])(
+  'sends no command to another state machine',
+  async (query) => {
+    const cluster = Object.assign(new Cluster(), { ids: ['n1'] });
+    const applied: unknown[] = [];
+    const stateMachine = { apply: (command: unknown) => applied.push(command), query };
+    const bootstrap = { members: [{ id: 'n1', address: 'n1' }] };
+    const host = await cluster.host('n1');
+    await cluster.settle(host.open('coordination', { stateMachine, bootstrap, serveClients: true }));
+    const { code, err } = await run(cluster, 'kv put a b');
+    expect([code, err, applied]).toEqual([
+      2,
+      expect.stringContaining('does not run kontiki/coordination'),
+      [],
+    ]);
+  },
+);
