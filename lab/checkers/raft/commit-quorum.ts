@@ -26,6 +26,11 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
   readonly watches = ['opened', 'raft-event', 'stopped', 'step'] as const;
   readonly #committed = new LogTerms();
   readonly #previous = new Map<NodeId, PreviousStep>();
+  /**
+   * The highest commit index that a leader has emitted. On real processes, a follower can learn it, and record its
+   * step, before the leader has recorded the step in which this checker judges it.
+   */
+  #announcedIndex: Index = 0;
 
   /** The state on which later verdicts depend, for `kontiki explore`. */
   get memory(): unknown {
@@ -49,7 +54,9 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
     }
     const previous = this.#previous.get(replica);
     if (observation.kind === 'raft-event' && observation.event.kind === 'commit-advanced' && previous) {
-      previous.emittedCommitIndex = observation.event.commitIndex;
+      const { term, commitIndex } = observation.event;
+      previous.emittedCommitIndex = commitIndex;
+      if (term === previous.ledTerm) this.#announcedIndex = Math.max(this.#announcedIndex, commitIndex);
     }
     if (observation.kind === 'stopped' && previous && previous.ledTerm !== null) {
       this.#acceptAsCommitted(this.shadows.of(replica), previous.emittedCommitIndex);
@@ -101,6 +108,7 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
         : `${prefix} of term ${term} as committed, but the committed entry at that index has term ${known}`;
     }
     if (ledTerm === null) {
+      if (commitIndex <= this.#announcedIndex) return null;
       return `${prefix} of term ${term} as committed, but no leader has committed beyond ${this.#committed.lastIndex}`;
     }
     if (term !== ledTerm) {

@@ -39,6 +39,21 @@ describe('the checker that a committed entry is durable on a quorum (commit-quor
     expect(check((stream) => announced(stream).step('n2', follows))).toBe(null);
   });
 
+  test("accepts a follower's step that overtakes the leader's, and still judges the leader's", () => {
+    const overtaken = (stream: Stream): Stream =>
+      withLeader(stream)
+        .wrote('n2', { entries: log })
+        .committed('n1', 2, 2)
+        .step('n2', { term: 2, commit: 2 });
+    expect(check(overtaken)).toBe(null);
+    expect(check((stream) => overtaken(stream).step('n1', commits))).toMatch(/only n1 held it durably/);
+    const alone = (stream: Stream): Stream =>
+      withLeader(stream).wrote('n2', { entries: log }).committed('n2', 2, 2);
+    expect(check((stream) => alone(stream).step('n2', { term: 2, commit: 2 }))).toMatch(
+      /no leader has committed/,
+    );
+  });
+
   test('does not count a follower whose pending write truncates the entry', () => {
     expect(
       check((stream) =>
