@@ -27,3 +27,16 @@ export function withCalls(parent: SimulatedRandom, document: ScenarioDocument): 
     expect: { ...document.expect, ...(random.chance(400) ? { telemetry: true } : {}) },
   };
 }
+
+/** The share of the scenarios with `calls`, in thousandths, that also use the admin API. */
+const ADMIN_PER_MILLE = 400;
+
+export function withAdminCalls(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  const { workload } = document;
+  if (
+    !('calls' in workload) ||
+    !parent.stream(`admin of ${JSON.stringify(document)}`).chance(ADMIN_PER_MILLE)
+  )
+    return document;
+  return { ...document, workload: { ...workload, calls: { ...Object(workload.calls), admin: true } } };
+}

@@ -2,7 +2,7 @@ import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 import { type Family, families, pick, themes, timingFaults } from './families.ts';
 import { driftPercent, restrictToFaultModel } from './fault-model.ts';
-import { withCalls } from './generate-calls.ts';
+import { withAdminCalls, withCalls } from './generate-calls.ts';
 import { withCoordination } from './generate-coordination.ts';
 import { withDamage } from './generate-damage.ts';
 import { withDivergence } from './generate-divergence.ts';
@@ -66,7 +66,7 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
   const all = withPersistence(random, upgraded);
   const bounded = 'limits' in all.cluster ? { 'memory-bounded': true } : {};
   const coordinated = withCoordination(random, { ...all, expect: { ...all.expect, ...bounded } });
-  return restrictToFaultModel(withFailover(random, coordinated));
+  return withAdminCalls(random, restrictToFaultModel(withFailover(random, coordinated)));
 }
 
 /**

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { callKinds } from './scenario.ts';
-import { integer, keyword, section } from './settings.ts';
+import { flag, integer, keyword, section } from './settings.ts';
 
 /** The schema of `workload.calls`. */
 export const calls = section({
@@ -10,8 +10,17 @@ export const calls = section({
     .min(1, { error: 'at least one kind of call' })
     .optional()
     .describe('The kinds of call to choose from. Default: all kinds.'),
+  admin: flag()
+    .optional()
+    .describe(
+      'Whether an operator also works through the admin API, and an intruder tries to. Default: false.',
+    ),
 })
-  .transform(({ 'per-second': perSecond, kinds = [...callKinds] }) => ({ perSecond, kinds }))
+  .transform(({ 'per-second': perSecond, kinds = [...callKinds], ...rest }) => ({
+    perSecond,
+    kinds,
+    ...rest,
+  }))
   .optional()
   .describe(
     'Additional calls that cover the rest of the public API, such as `backup` and `stepDown`, each with a check of its outcome. They are made only in the simulator.',

@@ -198,6 +198,8 @@ export type CallKind = (typeof callKinds)[number];
 export interface CallsSpec {
   readonly perSecond: number;
   readonly kinds: readonly CallKind[];
+  /** Whether the replicas serve the admin API, and an operator uses it. */
+  readonly admin?: boolean | undefined;
 }
 
 /** Periods without writes. `atMs` is measured from the election of the first leader. */

@@ -1,6 +1,7 @@
 import { Closed, OutcomeUnknown, TransferFailed } from '../../src/common/errors.ts';
+import type { RequestedChange } from '../../src/node/requests/requested-change.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { Configuration } from '../../src/raft/membership/configuration.ts';
+import type { Configuration, ConfigurationId } from '../../src/raft/membership/configuration.ts';
 import type { ResolvedChange } from '../faults/world.ts';
 import type { Machine } from './machine.ts';
 
@@ -17,24 +18,32 @@ export function requestMembershipChange(
   timeoutMs: number,
   incarnationOf: (id: NodeId) => string | undefined = () => undefined,
 ): Promise<Configuration> | null {
+  return machine.call((node) => node.changeMembership(requestedChange(change, incarnationOf), { timeoutMs }));
+}
+
+/** Converts a change to the form of the public API. */
+export function requestedChange(
+  { add, addLearners, promote, demote, remove, replace, update = [] }: ResolvedChange,
+  incarnationOf: (id: NodeId) => string | undefined,
+): RequestedChange {
   const named = (id: NodeId) => ({ id, incarnation: incarnationOf(id) });
-  const { add, addLearners, promote, demote, remove, replace, update = [] } = change;
-  return machine.call((node) =>
-    node.changeMembership(
-      {
-        add: [
-          ...add.map((id) => ({ ...named(id), role: 'voter' as const })),
-          ...addLearners.map((id) => ({ ...named(id), role: 'learner' as const })),
-        ],
-        promote,
-        demote,
-        remove,
-        replace: replace.map(({ id, by }) => ({ id, by: named(by) })),
-        update,
-      },
-      { timeoutMs },
-    ),
-  );
+  return {
+    add: [
+      ...add.map((id) => ({ ...named(id), role: 'voter' as const })),
+      ...addLearners.map((id) => ({ ...named(id), role: 'learner' as const })),
+    ],
+    promote,
+    demote,
+    remove,
+    replace: replace.map(({ id, by }) => ({ id, by: named(by) })),
+    update,
+  };
+}
+
+/** An operator that makes some of the scenario's membership changes through the admin API. */
+export interface RemoteOperator {
+  /** Returns null if this change is to be made on the leader's node instead. */
+  changeMembership(change: RequestedChange, expected: ConfigurationId): Promise<Configuration> | null;
 }
 
 /**

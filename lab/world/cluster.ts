@@ -8,7 +8,13 @@ import type { Link, LinkDegradation, ResolvedChange, World } from '../faults/wor
 import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import { holdsDurableState } from '../scenario/fault-traits.ts';
 import type { DurationRange, RotPlaces, RotTarget, Scenario } from '../scenario/scenario.ts';
-import { requestLeadershipTransfer, requestMembershipChange, settledConfiguration } from './admin-calls.ts';
+import {
+  type RemoteOperator,
+  requestedChange,
+  requestLeadershipTransfer,
+  requestMembershipChange,
+  settledConfiguration,
+} from './admin-calls.ts';
 import { GroupView } from './group-view.ts';
 import type { Machine, MachineHooks, StartupFlags } from './machine.ts';
 import { Operator } from './operator.ts';
@@ -59,6 +65,7 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   static readonly closes = 'closes';
   readonly machines: ReadonlyMap<NodeId, AnyMachine>;
   readonly #options: ClusterOptions<AnyMachine>;
+  remoteOperator: RemoteOperator | null = null;
   readonly #operator: Operator;
   readonly #supervisor: Supervisor;
   readonly #bootstrapIds: readonly NodeId[];
@@ -116,6 +123,13 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
               )
             : Promise.reject(new MembershipRefused('newcomer-not-heard', `${starting} is starting`));
         },
+        requestRemotely: (change, { id }) =>
+          newcomersOf(change).some((one) => this.#readded.has(one))
+            ? null
+            : (this.remoteOperator?.changeMembership(
+                requestedChange(change, () => undefined),
+                id,
+              ) ?? null),
         localConfiguration: (replica) => this.machine(replica).node?.status() ?? null,
         settled: () => this.settled(),
       },

@@ -22,6 +22,11 @@ export interface OperatedCluster {
    * never settle.
    */
   requestChange(replica: NodeId, change: ResolvedChange, timeoutMs: number): Promise<Configuration> | null;
+  /**
+   * Requests a change through the admin API, which finds the leader itself, or returns null to decline. The change
+   * must apply only to the configuration `before`, because the network may deliver it long after its call has ended.
+   */
+  requestRemotely?(change: ResolvedChange, before: Configuration): Promise<Configuration> | null;
   /** Returns this replica's current configuration and commit index, or null if it is down. */
   localConfiguration(
     replica: NodeId,
@@ -112,7 +117,29 @@ export class Operator {
   change(change: ResolvedChange, onDone: OnDone): void {
     this.#lastAnswer = 'no replica answered';
     this.#mayBeApplied = false;
-    this.#try(change, this.#options.nowMs(), onDone);
+    const { cluster, nowMs, schedule, onWrongAnswer } = this.#options;
+    const sinceMs = nowMs();
+    const before = cluster.settled();
+    const response = before && !isApplied(change, before) ? cluster.requestRemotely?.(change, before) : null;
+    if (!response) {
+      this.#try(change, sinceMs, onDone);
+      return;
+    }
+    response
+      .then(
+        (answer) => {
+          this.#mayBeApplied = true;
+          const problem = problemInAnswer(change, answer, null) ?? unrequestedChange(change, before, answer);
+          if (problem !== null)
+            onWrongAnswer(
+              `the operator asked to ${describeChange(change)}, and the admin API reported success with ${problem}`,
+            );
+        },
+        (error: unknown) => {
+          this.#mayBeApplied = error instanceof OutcomeUnknown;
+        },
+      )
+      .then(() => schedule(0, 'the operator checks the result', () => this.#try(change, sinceMs, onDone)));
   }
 
   #try(change: ResolvedChange, sinceMs: number, onDone: OnDone): void {

@@ -1,4 +1,5 @@
 import type { Mutant } from './mutant.ts';
+import { adminMutants } from './mutants/admin.ts';
 import { callMutants } from './mutants/calls.ts';
 import { clientMutants } from './mutants/clients.ts';
 import { conductMutants } from './mutants/conduct.ts';
@@ -28,6 +29,7 @@ import { whileLeaderMutants } from './mutants/while-leader.ts';
  * All deliberate bugs (mutants) for mutation testing, sorted by name. `kontiki zoo` tests them in this order.
  */
 export const mutants: readonly Mutant[] = [
+  ...adminMutants,
   ...callMutants,
   ...clientMutants,
   ...conductMutants,

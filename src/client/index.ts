@@ -5,6 +5,7 @@
  */
 
 export { AdminFailed, type AdminRefusal, AdminRefused } from '../common/admin/errors.ts';
+export type { AdminProgress } from '../common/admin/progress.ts';
 export type { CommandCodec } from '../common/codec/command-codec.ts';
 export { msgpackCodec } from '../common/codec/command-codec.ts';
 export {

@@ -177,6 +177,9 @@ describe('invalid calls', () => {
     AdminWorld.play(async (world) => {
       const { admin } = await world.start(undefined, (id) => (id === 'n1' ? { serveAdmin: false } : {}));
       if (world.cluster.leader.id !== 'n1') await admin.transferLeadership('n1');
-      await expect(admin.snapshot()).rejects.toMatchObject({ reason: 'not-enabled', message: /^n1 refuses/ });
+      await expect(admin.snapshot()).rejects.toMatchObject({
+        reason: 'not-enabled',
+        message: expect.stringMatching(/^n1 refuses/),
+      });
     }));
 });

@@ -13,6 +13,8 @@ export interface CertificateRequest {
   /** The issuer. Without one, the certificate is self-signed. */
   readonly by?: Issued;
   readonly isAuthority?: boolean;
+  /** The organisational units of the subject. Not for authorities. */
+  readonly units?: readonly string[];
   readonly dnsNames?: readonly string[];
   /** The only extended key usage. Without one, every usage is allowed. */
   readonly usage?: 'serverAuth' | 'clientAuth';
@@ -30,8 +32,9 @@ export function issue(name: string, request: CertificateRequest = {}): Issued {
   const { fromMs = Date.now() - DAY_MS, toMs = Date.now() + 365 * DAY_MS } = request;
   const { publicKey, privateKey } = generateKeyPairSync('ed25519');
   const ed25519 = sequence(oid('2b6570'));
-  const nameOf = (commonName: string): Buffer =>
-    sequence(der(0x31, sequence(oid('550403'), der(0x0c, commonName))));
+  const attribute = (id: string, value: string): Buffer => der(0x31, sequence(oid(id), der(0x0c, value)));
+  const nameOf = (commonName: string, units: readonly string[] = []): Buffer =>
+    sequence(...units.map((unit) => attribute('55040b', unit)), attribute('550403', commonName));
   const time = (ms: number): Buffer =>
     der(0x18, `${new Date(ms).toISOString().replace(/\D/g, '').slice(0, 14)}Z`);
   const extension = (id: string, ...values: Buffer[]): Buffer =>
@@ -48,7 +51,7 @@ export function issue(name: string, request: CertificateRequest = {}): Issued {
     ed25519,
     nameOf(by?.name ?? name),
     sequence(time(fromMs), time(toMs)),
-    nameOf(name),
+    nameOf(name, request.units),
     publicKey.export({ type: 'spki', format: 'der' }),
     der(0xa3, sequence(...extensions)),
   );

@@ -19,6 +19,7 @@ import { type ExternalClientOptions, externalClient } from '../external-client.t
 import { StepTrace } from '../results/step-trace.ts';
 import type { GroupUnderTest, ObservedReplicas } from '../stage.ts';
 import { ApiCalls } from './calls/api-calls.ts';
+import type { ClientPlatform } from './calls/caller.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { SimulatedClock } from './engine/clock.ts';
 import { SimulatedProcess } from './engine/process.ts';
@@ -103,8 +104,11 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
         deliver: (machine, make) => cluster.machine(machine).call(make, name),
         addressOf: (machine) => cluster.machine(machine).address,
         connect: (client) => this.connect(client),
+        group: name,
+        platformOf: (client) => this.#platformOf(client),
         found: (violation) => this.found(violation),
       });
+    if (name === firstGroup) cluster.remoteOperator = this.calls?.remote ?? null;
     const spec = scenario.workload.coordination;
     this.coordination =
       spec &&
@@ -173,25 +177,27 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
     return this.name === firstGroup ? what : `${this.name}: ${what}`;
   }
 
-  /** Creates an external client with its own simulated process, clock and random stream. */
+  /** Creates an external client. */
   connect(client: number, overrides: Partial<ExternalClientOptions> = {}): ExternalClient {
+    const { scenario, cluster } = this.#options;
+    // Every third client is given only the members' addresses, and has to learn their ids.
+    const settings = { group: this.name, knowsIds: client % 3 !== 2, ...overrides };
+    const addressOf = cluster.tcp === undefined ? (member: NodeId): string => member : tcpAddress;
+    return externalClient(scenario, addressOf, this.#platformOf(client), settings);
+  }
+
+  /** Creates the simulated process, clock and random stream of an external client. */
+  #platformOf(client: number): ClientPlatform {
     const { simulation, scenario, cluster } = this.#options;
     const { network, machineIds } = cluster;
     const name = this.#withGroupPrefix(`client ${client}`);
-    // Every third client is given only the members' addresses, and has to learn their ids.
-    const settings = { group: this.name, knowsIds: client % 3 !== 2, ...overrides };
     if (cluster.tcp !== undefined) {
       // The clients of all groups that have this number run in one process, and share its connections.
       const { clock, dial } = cluster.tcp.client(`client ${client}`, {
         machine: machineOfClient(client, machineIds),
         resetsPerMille: Math.max(cluster.tcp.spec.resetsPerMille, scenario.workload.lostAnswersPerMille),
       });
-      return externalClient(
-        scenario,
-        tcpAddress,
-        { clock, random: simulation.random.stream(name), dial },
-        settings,
-      );
+      return { clock, random: simulation.random.stream(name), dial };
     }
     const process = new SimulatedProcess(simulation, name);
     const clock = new SimulatedClock({ simulation, name }).forProcess(process);
@@ -204,6 +210,6 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
       random: random.stream('connections'),
       breaksPerMille: scenario.workload.lostAnswersPerMille,
     });
-    return externalClient(scenario, (member) => member, { clock, random, dial }, settings);
+    return { clock, random, dial };
   }
 }

@@ -105,6 +105,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
         groups,
         logger: options.logger,
         servesClients: tcp !== undefined || usesClientProtocol(scenario.workload) || hasDrills(scenario),
+        servesAdmin: scenario.workload.calls?.admin,
         ...identity,
         ...hooks,
       });

@@ -23,6 +23,7 @@ import type {
 import type { Machine, MachineHooks, StartupFlags } from '../machine.ts';
 import { nodeSettings, storageSettings } from '../node-settings.ts';
 import { isRotTarget } from '../rot-target.ts';
+import { serveAdminOn } from './calls/intruder.ts';
 import { Closing } from './closing.ts';
 import { type DatabasesCopy, SimulatedDatabases } from './database/databases.ts';
 import { SimulatedDevice } from './disk/device.ts';
@@ -70,6 +71,7 @@ export interface MachineOptions<Command, Result, Query, Answer> extends MachineH
   readonly groups?: readonly GroupOnMachines<Command, Result, Query, Answer>[] | undefined;
   /** Whether the replica accepts connections from external clients. */
   readonly servesClients?: boolean;
+  readonly servesAdmin?: boolean | undefined;
   readonly logger?: Logger | undefined;
   /** Called when a replica fails to open. Default: the simulation fails. */
   readonly refused?: (error: unknown) => void;
@@ -483,6 +485,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
       platform: { clock, random: random.stream('node') },
       storage: cluster.deletesLogs === false ? withoutDeleteLog(storage) : storage,
       transport,
+      ...(this.#options.servesAdmin ? serveAdminOn(transport) : {}),
     };
   }
 

@@ -65,7 +65,10 @@ export class Exchange {
   onAnswer(answer: AdminAnswer): void {
     if (this.#answers.length > DATA_WINDOW) throw new MalformedFrame('the server ignores flow control');
     this.#answers.push(answer);
-    if (answer.kind !== 'data') this.isAnswered = true;
+    if (answer.kind !== 'data') {
+      this.isAnswered = true;
+      this.#link.release(this);
+    }
     this.#wake();
   }
 

@@ -1,4 +1,5 @@
 import { AdminFailed } from '../../common/admin/errors.ts';
+import type { AdminProgress } from '../../common/admin/progress.ts';
 import {
   BackupFailed,
   InvalidOptions,
@@ -9,7 +10,6 @@ import {
 import { isId } from '../../common/option-checks.ts';
 import type { RequestOptions } from '../../common/requests/request.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
-import type { MembershipProgress } from '../../raft/event.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import type { Configuration } from '../../raft/membership/configuration.ts';
@@ -34,7 +34,9 @@ export type AdminOptions = Pick<
   'members' | 'group' | 'tls' | 'requestTimeoutMs' | 'reconnect' | 'platform'
 >;
 
-export interface AdminMembershipOptions extends MembershipOptions {
+export interface AdminMembershipOptions extends Omit<MembershipOptions, 'onProgress'> {
+  /** Called at each step of the change, and twice a second in between. If it throws, the call fails with that error. */
+  readonly onProgress?: ((progress: AdminProgress) => void) | undefined;
   /**
    * Starts the change even if a majority of the new voters is down. The leader then waits for them for up to
    * `raft.catchUpTimeoutMs`, and aborts the change if they stay away. Default: false.
@@ -134,7 +136,7 @@ export class Admin implements AsyncDisposable {
       arguments: (before) => ({ change, force, expected, ...retryOf(before) }),
     };
     return resultOf(this.#caller.call(plan, options, MEMBERSHIP_TIMEOUT_MS), (progress) =>
-      onProgress?.(progress as MembershipProgress),
+      onProgress?.(progress as AdminProgress),
     );
   }
 

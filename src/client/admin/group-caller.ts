@@ -1,7 +1,6 @@
 import { AdminFailed, AdminRefused } from '../../common/admin/errors.ts';
 import {
   Closed,
-  InvalidOptions,
   KontikiError,
   NotLeader,
   OutcomeUnknown,
@@ -133,7 +132,10 @@ export class GroupCaller {
           if (!(error instanceof KontikiError) || attempt.hasBytes) throw error;
           const isRetried = isTransient(error) || (isUncertain && reasonOf(error) === 'transfer-in-progress');
           if (!isRetried && error !== scope.failure) throw error;
-          if (plan.changes && mayHaveRun(exchange, error)) {
+          if (
+            plan.changes &&
+            (error === scope.failure ? exchange.isSent : mayHaveRun(plan, exchange, error))
+          ) {
             isUncertain = true;
             before ??= status;
           }
@@ -219,7 +221,7 @@ export class GroupCaller {
 }
 
 /** How long the search for a replica waits for the others, once one member has answered. */
-const PATIENCE_MS = 2000;
+const PATIENCE_MS = 1000;
 const PAUSE_MS_MAX = 500;
 
 const memberCount = ({ replies }: Survey): number =>
@@ -260,9 +262,10 @@ function isTransient(error: KontikiError): boolean {
   );
 }
 
-/** A transfer fails with `Closed` when the old leader stops, although it may have handed over. */
-function mayHaveRun({ isSent, isAnswered }: Exchange, error: KontikiError): boolean {
-  return isAnswered ? !error.outcomeKnown || error instanceof Closed : isSent;
+function mayHaveRun({ recover }: CallPlan, { isSent, isAnswered }: Exchange, error: KontikiError): boolean {
+  if (!isAnswered) return isSent;
+  // A transfer fails with `Closed` when the old leader stops, although it may have handed over.
+  return !error.outcomeKnown || (error instanceof Closed && recover !== undefined);
 }
 
 function interruption(operation: string, failure: KontikiError, why: string): KontikiError {
@@ -271,14 +274,12 @@ function interruption(operation: string, failure: KontikiError, why: string): Ko
   return new AdminFailed(`${operation}: ${message}${why === '' ? '' : `; ${why}`}`, { reason, cause });
 }
 
-/** An error that says "nothing has changed" is true of the whole call only if the leader has decided it. */
+/**
+ * The error of a retry says nothing about an earlier attempt, which may still be on its way, or whose effect a later
+ * change may have overwritten.
+ */
 function afterUncertainAttempt(operation: string, error: unknown): unknown {
-  const isUndecided =
-    error instanceof AdminFailed ||
-    error instanceof AdminRefused ||
-    error instanceof Closed ||
-    error instanceof InvalidOptions;
-  if (!isUndecided) return error;
+  if (!(error instanceof KontikiError && error.outcomeKnown)) return error;
   const reason = reasonOf(error);
   return new OutcomeUnknown(`${operation} may or may not take effect: ${error.message}`, {
     reason: reason === 'timed-out' || reason === 'aborted' ? reason : 'retry-failed',

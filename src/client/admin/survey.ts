@@ -3,7 +3,7 @@ import type { KontikiError } from '../../common/errors.ts';
 import type { ClusterId, GroupId, NodeId } from '../../raft/identity.ts';
 import { members } from '../../raft/membership/configuration.ts';
 import type { DialledReplica } from '../../transport/client-channel.ts';
-import { type AdminServers, keyOf, resultOf } from './admin-servers.ts';
+import { type AdminServers, isUnreachable, keyOf, resultOf } from './admin-servers.ts';
 import { CallScope } from './call-scope.ts';
 import type { NodeStatus } from './node-types.ts';
 
@@ -116,16 +116,22 @@ export class Survey {
     );
   }
 
+  async #statusOf(member: DialledReplica, isRetry = false): Promise<NodeStatus> {
+    const exchange = this.#servers.start(member, { operation: 'status', group: this.#group }, this.#scope);
+    try {
+      return await resultOf<NodeStatus>(exchange.read());
+    } catch (error) {
+      // A connection from an earlier call may be stale although the member is up.
+      if (isRetry || !exchange.isSent || !isUnreachable(error)) throw error;
+      return this.#statusOf(member, true);
+    }
+  }
+
   #ask({ id, address }: DialledReplica): void {
     const reply: Reply = { id, address, status: null, error: null };
     if (this.#replies.has(keyOf(reply)) || this.#scope.failure !== null) return;
     this.#replies.set(keyOf(reply), reply);
-    const exchange = this.#servers.start(
-      { id, address },
-      { operation: 'status', group: this.#group },
-      this.#scope,
-    );
-    resultOf<NodeStatus>(exchange.read())
+    this.#statusOf({ id, address })
       .then((status) => {
         if (this.#scope.failure !== null) return;
         const listed = members(status.configuration);

@@ -106,7 +106,7 @@ export class AdminCall {
 
   #nextAck(): Promise<void> {
     this.#awaitedAck = this.#wait(ACK_WITHIN_MS);
-    return this.#awaitedAck.promise;
+    return this.#awaitedAck.promise.finally(() => this.signal.throwIfAborted());
   }
 
   #wait(timeoutMs: number): AwaitedRequest<void> {
@@ -114,7 +114,8 @@ export class AdminCall {
     return new AwaitedRequest<void>(
       this.#clock,
       { timeoutMs, signal: this.signal },
-      (_inLog, why, interruption) => new AdminFailed(`the client stopped reading: ${why}`, interruption),
+      (_inLog, _why, interruption) =>
+        new AdminFailed(`the client has read nothing for ${timeoutMs} ms`, interruption),
       () => {},
     );
   }

@@ -1,6 +1,9 @@
+import type { AdminProgress } from '../../common/admin/progress.ts';
 import { InvalidOptions, MembershipRefused, OutcomeUnknown } from '../../common/errors.ts';
 import { sameRequest } from '../../common/requests/request.ts';
+import type { TimerHandle } from '../../platform/clock.ts';
 import { isInstance } from '../../platform/thrown-value.ts';
+import type { MembershipProgress } from '../../raft/event.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import { progressOfChange } from '../../raft/membership/active-change.ts';
 import { type Configuration, isJoint } from '../../raft/membership/configuration.ts';
@@ -29,8 +32,7 @@ export async function changeMembership(target: AdminTarget, call: AdminCall): Pr
   const before = retryOf(call)?.configuration;
   const submit = async (id: string | undefined): Promise<Configuration> => {
     if (!force) await refuseLossOfQuorum(target, call, change);
-    const onProgress = (progress: unknown): void => call.progress(progress);
-    return target.node.changeMembership(change, { ...call.limits, expected: id, onProgress });
+    return changeWithProgress(target, call, change, id);
   };
   if (before === undefined) return submit(expected);
   for (let now = await settledConfiguration(target, call); ; ) {
@@ -46,6 +48,52 @@ export async function changeMembership(target: AdminTarget, call: AdminCall): Pr
       now = later;
     }
   }
+}
+
+const PROGRESS_INTERVAL_MS = 500;
+
+async function changeWithProgress(
+  target: AdminTarget,
+  call: AdminCall,
+  change: RequestedChange,
+  expected: string | undefined,
+): Promise<Configuration> {
+  const { clock, replica } = target.parts;
+  // The core reports only the end of each catch-up round, and the first round can take hours.
+  const repeatLater = (): TimerHandle =>
+    clock.setTimer(PROGRESS_INTERVAL_MS, () => {
+      timer = repeatLater();
+      if (hasStarted && replica.running !== null) reportProgress(replica.running.state, call);
+    });
+  let timer = repeatLater();
+  let hasStarted = false;
+  const onProgress = (progress: MembershipProgress): void => {
+    hasStarted = true;
+    call.progress(progress);
+  };
+  try {
+    return await target.node.changeMembership(change, { ...call.limits, expected, onProgress });
+  } finally {
+    clock.clearTimer(timer);
+  }
+}
+
+function reportProgress(state: RaftState, call: AdminCall): void {
+  if (state.change === null) return;
+  const progress = progressOfChange(state, state.change);
+  if (progress.phase !== 'catching-up') {
+    call.progress(progress);
+    return;
+  }
+  const members = progress.members.map((member) => {
+    const transfer = state.progress.find((peer) => peer.member.id === member.id && peer.transfer)?.transfer;
+    if (!transfer) return member;
+    return {
+      ...member,
+      snapshot: { receivedBytes: transfer.acknowledgedOffset, totalBytes: transfer.snapshot.size },
+    };
+  });
+  call.progress({ ...progress, members } satisfies AdminProgress);
 }
 
 export async function abortMembershipChange(target: AdminTarget, call: AdminCall): Promise<Configuration> {
@@ -107,7 +155,7 @@ async function settledConfiguration(target: AdminTarget, call: AdminCall): Promi
     const isCommitted =
       state.commitIndex >= Math.max(state.termStartIndex, state.configurations.at(-1)?.index ?? 0);
     if (isCommitted && state.change === null && !isJoint(configuration)) return configuration;
-    if (state.change !== null) call.progress(progressOfChange(state, state.change));
+    reportProgress(state, call);
     if (call.remainingMs <= 0)
       throw new OutcomeUnknown('a membership change is still in progress', { reason: 'timed-out' });
     await call.sleep(Math.min(call.remainingMs, target.parts.settings.raft.heartbeatIntervalMs));

@@ -58,7 +58,7 @@ export async function transfer(caller: Caller): Promise<void> {
   });
 }
 
-function mayDepose({ disruptedAtMs, nowMs, options }: Caller): boolean {
+export function mayDepose({ disruptedAtMs, nowMs, options }: Caller): boolean {
   const calmMs = CALM_ELECTION_TIMEOUTS * options.scenario.cluster.electionTimeout.toMs;
   return nowMs >= (disruptedAtMs.at(-1) ?? Number.NEGATIVE_INFINITY) + calmMs;
 }

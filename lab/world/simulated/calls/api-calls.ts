@@ -8,6 +8,7 @@ import { Caller, type CallerOptions } from './caller.ts';
 import { awaitLargeAnswer, large } from './large-calls.ts';
 import { OwnCallers } from './own-callers.ts';
 import { checkPromptService } from './prompt-service.ts';
+import { RemoteAdmin } from './remote-admin.ts';
 import { localRead, pipeline, wait } from './request-calls.ts';
 import { useSession, visit } from './session-calls.ts';
 import { setUp } from './setup-calls.ts';
@@ -17,9 +18,13 @@ import { misuse } from './wrong-calls.ts';
 const codec = msgpackCodec<unknown>();
 /** The chance, in thousandths, that a step of a membership change is followed by an attempt to abort it. */
 const ABORT_PER_MILLE = 350;
+/** The chance, in thousandths, that a call is accompanied by one through the admin API. */
+const ADMIN_PER_MILLE = 400;
 
 /** Makes the calls of `workload.calls` on one group, and checks their outcomes. */
 export class ApiCalls implements ExtraCalls {
+  /** Null unless the scenario uses the admin API. */
+  readonly remote: RemoteAdmin | null;
   readonly #spec: CallsSpec;
   readonly #caller: Caller;
   readonly #ownCallers: OwnCallers;
@@ -49,6 +54,7 @@ export class ApiCalls implements ExtraCalls {
     this.#spec = spec;
     this.#caller = new Caller(options, new StateHistory((payload) => codec.decode(payload)));
     this.#ownCallers = new OwnCallers(this.#caller);
+    this.remote = spec.admin ? new RemoteAdmin(this.#caller, spec) : null;
   }
 
   get disruptedAtMs(): readonly number[] {
@@ -82,6 +88,7 @@ export class ApiCalls implements ExtraCalls {
   observe(world: WorldObservation): void {
     const caller = this.#caller;
     caller.states.observe(world);
+    this.remote?.observe(world);
     if (world.kind !== 'replica' || world.observation.kind !== 'raft-event') return;
     // A membership change is over so quickly that an abort at a random time would rarely meet one.
     const mayAbort =
@@ -102,6 +109,7 @@ export class ApiCalls implements ExtraCalls {
     const { perSecond, kinds } = this.#spec;
     this.#after(caller.options.random.integer(1, Math.ceil(2000 / perSecond) + 1), () => {
       this.#run(this.#calls[caller.pick(kinds)](caller));
+      if (this.remote !== null && caller.chance(ADMIN_PER_MILLE)) this.#run(this.remote.call());
       this.#scheduleNext();
     });
   }

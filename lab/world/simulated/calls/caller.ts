@@ -2,7 +2,9 @@ import { CommandRefused, KontikiError } from '../../../../src/common/errors.ts';
 import type { RequestOptions } from '../../../../src/common/requests/request.ts';
 import type { RaftNode } from '../../../../src/node/raft-node.ts';
 import type { Clock } from '../../../../src/platform/clock.ts';
-import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { Random } from '../../../../src/platform/random.ts';
+import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
+import type { Dial } from '../../../../src/transport/client-channel.ts';
 import type { CallProperty } from '../../../checkers/call-properties.ts';
 import type { Violation } from '../../../checkers/checker.ts';
 import type { StateHistory } from '../../../checkers/history/state-history.ts';
@@ -16,6 +18,12 @@ import type { SimulatedRandom } from '../engine/random.ts';
 
 export type KvNode = RaftNode<KvCommand, KvResult, KvQuery, KvResult>;
 
+export interface ClientPlatform {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly dial: Dial;
+}
+
 export interface CallerOptions {
   readonly scenario: Scenario;
   /** A clock that shows virtual time and that no fault affects. */
@@ -28,6 +36,8 @@ export interface CallerOptions {
   /** Returns the address that a replica listens on, or will listen on when it restarts. */
   readonly addressOf: (replica: NodeId) => string;
   readonly connect: (client: number) => ExternalClient;
+  readonly group: GroupId;
+  readonly platformOf: (client: number) => ClientPlatform;
   readonly found: (violation: Violation) => void;
 }
 

@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { BackupFailed, Closed } from '../../../../src/common/errors.ts';
-import type { NodeStatus } from '../../../../src/node/observing/status.ts';
 import { ChunkReader } from '../../../../src/node/sessions/chunk-reader.ts';
 import { readSnapshotHead } from '../../../../src/node/sessions/snapshot-head.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
@@ -57,11 +56,16 @@ export async function backup(caller: Caller): Promise<void> {
     if ('error' in next || isAbandoned) return;
     step = next.value;
   }
-  const problem = await problemInBackup(caller, Buffer.concat(chunks), before).catch(String);
+  const problem = await problemInBackup(caller, Buffer.concat(chunks), before.appliedIndex).catch(String);
   if (problem !== null) caller.report('outcome-is-true', `the backup of ${replica} is wrong: ${problem}`);
 }
 
-async function problemInBackup(caller: Caller, bytes: Buffer, before: NodeStatus): Promise<string | null> {
+/** @param indexMin - The last entry that the backup must hold. */
+export async function problemInBackup(
+  caller: Caller,
+  bytes: Buffer,
+  indexMin: Index,
+): Promise<string | null> {
   const body = bytes.subarray(0, -BACKUP_TRAILER_BYTES);
   if (!createHash('sha256').update(body).digest().equals(bytes.subarray(body.length)))
     return 'its checksum does not match';
@@ -71,8 +75,8 @@ async function problemInBackup(caller: Caller, bytes: Buffer, before: NodeStatus
   const head = decodeBackupHead(prefix, body.subarray(BACKUP_PREFIX_BYTES, contentAt));
   if (head.kind !== 'header') return `its header cannot be read (${JSON.stringify(head)})`;
   const { index, size } = head.header;
-  if (index < before.appliedIndex)
-    return `it ends at entry ${index}, but the replica had applied entry ${before.appliedIndex}`;
+  if (index < indexMin)
+    return `it ends at entry ${index}, but entry ${indexMin} had been applied before it began`;
   const content = body.subarray(contentAt);
   if (content.length !== size) return `it has ${content.length} bytes of content instead of ${size}`;
   return problemInContent(caller, content, index);
