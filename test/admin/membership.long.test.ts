@@ -1,10 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { connectAdmin } from '../../src/client/index.ts';
-import { RaftHost, type RequestedChange, snapshotPolicy } from '../../src/index.ts';
-import { memoryStorage } from '../../src/storage/index.ts';
-import { memoryNetwork } from '../../src/transport/index.ts';
-import { Total } from '../node/nodes.ts';
-import { AdminWorld, INSECURE, votersOf } from './admin-world.ts';
+import { type RequestedChange, snapshotPolicy } from '../../src/index.ts';
+import { AdminWorld, votersOf } from './admin-world.ts';
 
 describe('a change that would lose the quorum', () => {
   const changes: [string, (up: string, down: string) => RequestedChange, boolean][] = [
@@ -93,33 +89,6 @@ it('reports the bytes of a snapshot while a new member receives it', () =>
       },
     );
     expect(received.size).toBeGreaterThan(1);
-  }));
-
-it('a quiescent group is woken, so that its members do not count as down', () =>
-  AdminWorld.play(async (world) => {
-    const { clock, random } = world.cluster.clientPlatform;
-    const network = memoryNetwork({ clock, latencyMs: 1 });
-    const members = ['h1', 'h2', 'h3'].map((id) => ({ id, address: id }));
-    const hosts: RaftHost[] = [];
-    const nodes = [];
-    for (const { id } of members) {
-      const transport = network.transport(id);
-      const host = await RaftHost.open({
-        id,
-        storage: memoryStorage(),
-        transport,
-        platform: { clock, random },
-        ...INSECURE,
-      });
-      hosts.push(host);
-      nodes.push(await host.open('default', { stateMachine: new Total(), bootstrap: { members } }));
-    }
-    await world.sleep(20_000);
-    const peers = nodes.flatMap((node) => node.status().peers);
-    expect(peers.map(({ contactMsAgo }) => (contactMsAgo ?? 0) > 1000)).toEqual([true, true]);
-    await using admin = connectAdmin({ members, platform: { clock, random, dial: network.dial } });
-    expect((await admin.changeMembership({ demote: ['h3'] })).voters).toHaveLength(2);
-    for (const host of hosts) await host.close();
   }));
 
 describe('a retry after the first attempt has succeeded', () => {

@@ -1,4 +1,4 @@
-import type { MembershipProgress } from '../../../src/raft/event.ts';
+import type { AdminProgress } from '../../../src/client/index.ts';
 import { formatCounted } from '../../report/quantities.ts';
 
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
@@ -10,15 +10,16 @@ export function formatBytes(bytes: number): string {
   return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${BYTE_UNITS[power]}`;
 }
 
-export function describeProgress(progress: MembershipProgress): string {
+export function describeProgress(progress: AdminProgress): string {
   switch (progress.phase) {
     case 'catching-up':
       return progress.members
-        .map(({ id, behind, caughtUp }) =>
-          caughtUp
-            ? `${id} has caught up`
-            : `${id} is catching up, ${formatCounted(behind, 'entry', 'entries')} behind`,
-        )
+        .map(({ id, behind, caughtUp, snapshot }) => {
+          if (caughtUp) return `${id} has caught up`;
+          if (snapshot === undefined)
+            return `${id} is catching up, ${formatCounted(behind, 'entry', 'entries')} behind`;
+          return `${id} is receiving a snapshot, ${formatBytes(snapshot.receivedBytes)} of ${formatBytes(snapshot.totalBytes)}`;
+        })
         .join('; ');
     case 'joint':
       return 'the old and the new voters decide together';

@@ -90,7 +90,7 @@ function reportProgress(state: RaftState, call: AdminCall): void {
     if (!transfer) return member;
     return {
       ...member,
-      snapshot: { receivedBytes: transfer.acknowledgedOffset, totalBytes: transfer.snapshot.size },
+      snapshot: { receivedBytes: transfer.acknowledgedOffset ?? 0, totalBytes: transfer.snapshot.size },
     };
   });
   call.progress({ ...progress, members } satisfies AdminProgress);
@@ -122,11 +122,11 @@ async function refuseLossOfQuorum(
   call: AdminCall,
   change: RequestedChange,
 ): Promise<void> {
-  const { reads, settings, clock } = target.parts;
+  const { settings, clock } = target.parts;
   const { electionTimeoutMinMs, heartbeatIntervalMs } = settings.raft;
-  // A new leader, or the leader of a quiescent group, has no recent contact even with healthy members.
+  // A new leader has had no contact yet, even with healthy members.
   const refuseAt = clock.now() + electionTimeoutMinMs;
-  for (let round = 0; ; round += 1) {
+  for (;;) {
     const state = leaderState(target);
     const { present, newcomers } = votersAfter(change, currentConfiguration(state));
     const down = present.filter((member) => !isInContact(state, member)).map(({ id }) => id);
@@ -138,8 +138,6 @@ async function refuseLossOfQuorum(
         `only ${total - down.length} of the ${total} voters after the change are up, because the leader has no contact with ${down.join(', ')}; bring them back or remove them first, or force the change`,
       );
     }
-    // A read wakes a quiescent group.
-    if (round === 0) reads.barrier(call.signal).catch(() => {});
     await call.sleep(heartbeatIntervalMs);
   }
 }
