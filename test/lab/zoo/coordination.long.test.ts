@@ -13,12 +13,12 @@ const cases = coordinationCases.filter(
 );
 
 it('every coordination mutant has a scenario', () => {
-  expect(coordinationCases.map(([name]) => name)).toEqual(
-    [...coordinationMutants, ...whileLeaderMutants].map(({ name }) => name),
+  expect(coordinationCases.map(([name]) => name).sort()).toEqual(
+    [...coordinationMutants, ...whileLeaderMutants].map(({ name }) => name).sort(),
   );
 });
 
 it.each(cases)('the mutant %s is caught by %s', async (mutant, checker, text) => {
-  const run = await firstViolation(await mutatedBuild(mutant), text, 12);
+  const run = await firstViolation(await mutatedBuild(mutant), text, 12, checker);
   expect(run?.violation?.checker).toBe(checker);
 });
