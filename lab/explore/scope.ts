@@ -40,7 +40,6 @@ export interface ReplicaView extends RaftState {
 /** The name of the budget that limits each action. */
 export const budgetOf = {
   timeout: 'timeouts',
-  suspect: 'suspicions',
   heartbeat: 'heartbeats',
   crash: 'crashes',
   wipe: 'wipes',
@@ -50,6 +49,7 @@ export const budgetOf = {
   change: 'changes',
   abort: 'aborts',
   join: 'joins',
+  suspect: 'suspicions',
 } as const;
 
 export type BudgetedAction = keyof typeof budgetOf;

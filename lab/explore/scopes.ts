@@ -64,15 +64,16 @@ const failover: Scope = {
   options: {},
   preparation: n1Leads,
   actors: { read: ['n1'] },
-  lost: ['Heartbeat term=3', 'AppendEntries'],
+  lost: ['Heartbeat term=3', '->n1 AppendEntries'],
   budgets: { suspicions: 2, reads: 1, messages: 24 },
   milestones: {
+    'a pre-vote is refused': ({ n2, n3 }) => [...n2.votes, ...n3.votes].some(({ granted }) => !granted),
     'the old leader still leads when another is elected': ({ n1, n2, n3 }) =>
       leads(n1) && (leads(n2) || leads(n3)),
     'the leader serves the read during a pre-vote': ({ n1, n2, n3 }) =>
       n1.readsGranted > 0 && [n2, n3].some(({ role }) => role === 'pre-candidate'),
   },
-  mutants: [],
+  mutants: ['read-without-a-round'],
 };
 
 const replication: Scope = {

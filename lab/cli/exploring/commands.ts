@@ -22,8 +22,8 @@ lost. It checks Raft's safety properties after every step, and saves the
 shortest execution that violates one. A scope passes only if its search finishes
 and reaches all of its milestones. The same build always gives the same counts.
 
-Budgets: timeouts, suspicions, heartbeats, crashes, wipes, commands, reads,
-snapshots, changes, aborts, joins, duplicates, and messages (in flight at a
+Budgets: timeouts, heartbeats, crashes, wipes, commands, reads, snapshots,
+changes, aborts, joins, suspicions, duplicates, and messages (in flight at a
 time). Raising one by 1 often makes a search ten times as large.
 
   kontiki explore --list
