@@ -74,8 +74,8 @@ function outageOf({ reference, leader }: ClusterView, members: readonly MemberVi
   if (reference === null) {
     return outage(
       'not-bootstrapped',
-      'The cluster has not been created yet.',
-      'Start every member of the bootstrap list: the first start needs all of them.',
+      'No server that answered has joined a cluster yet.',
+      'For a new cluster, start every server of the bootstrap list. If the cluster exists, check that it runs, and name one of its members in --endpoints.',
     );
   }
   if (members.some(({ id, status }) => id === leader && status?.consistency.isolated)) {
@@ -203,7 +203,7 @@ function notesOf(view: ClusterView, reference: NodeStatus, members: readonly Mem
   }
   const voters = configuration.voters.length;
   if (voters % 2 === 0 && change === null) {
-    const message = `${voters} voters tolerate no more failures than ${voters - 1}.`;
+    const message = `A cluster of ${voters} voters tolerates no more failures than a cluster of ${voters - 1}.`;
     notes.push(finding('even-voters', null, message, 'Add or remove a voter.'));
   }
   const common = Math.min(...members.map(({ status }) => status?.versions.supported.stateMachine.max ?? 0));

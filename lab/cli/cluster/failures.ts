@@ -84,7 +84,8 @@ export function failureOf(error: unknown, command: string): Failure | null {
 function inTermsOfFlags(problem: string): string {
   return problem
     .replace(/^members(\[\d+\])?(\.\w+)?:/, '--endpoints:')
-    .replace(/^(?:tls\.)?(group|ca|cert|key):/, '--$1:')
+    .replace(/^(?:tls\.)?(group|ca|cert|key|from):/, '--$1:')
+    .replace(/^(?:add|remove|replace|promote|demote)\[\d+\][.\w]*: /, '')
     .replace(/^tls:/, '--ca, --cert or --key:')
     .replace('with `tls`', 'with TLS');
 }

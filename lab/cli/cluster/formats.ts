@@ -13,6 +13,7 @@ export function formatBytes(bytes: number): string {
 export function describeProgress(progress: AdminProgress): string {
   switch (progress.phase) {
     case 'catching-up':
+      if (progress.members.length === 0) return 'waiting for a majority of the new voters to answer';
       return progress.members
         .map(({ id, behind, caughtUp, snapshot }) => {
           if (caughtUp) return `${id} has caught up`;

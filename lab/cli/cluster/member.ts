@@ -1,7 +1,9 @@
 import { type Admin, OutcomeUnknown } from '../../../src/client/index.ts';
+import { MembershipAborted } from '../../../src/common/errors.ts';
 import type { NodeStatus, RequestedChange } from '../../../src/index.ts';
 import { hasTakenEffect } from '../../../src/node/admin/change-effect.ts';
 import type { MembershipProgress } from '../../../src/raft/event.ts';
+import { sameMember } from '../../../src/raft/identity.ts';
 import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
 import type { ArgumentsOf } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';
@@ -13,6 +15,8 @@ import type { memberAbort, memberAdd, memberRemove, memberReplace } from './comm
 import { describeProgress } from './formats.ts';
 
 const POLL_MS = 1000;
+const ABORTED =
+  'the membership change was aborted, by an operator or because a server did not answer or catch up; the voters are unchanged';
 
 type IdsArguments = ArgumentsOf<typeof memberRemove>;
 
@@ -90,6 +94,7 @@ function changeCommand(
         const result = mayWait
           ? await followChange(admin, change, onProgress, context).catch(() => null)
           : null;
+        if (result === 'aborted') throw new MembershipAborted(ABORTED, { reason: 'aborted' });
         if (result !== null) return result;
         output.note(
           'The change had started. `kontiki status` shows it, and `kontiki member abort` stops it.',
@@ -105,25 +110,32 @@ function changeCommand(
  * Follows a change that has outlasted the call's default timeout, as when a new server copies a large state. The
  * leader itself aborts a change that makes no progress.
  *
- * @returns The new configuration, or null if the change is not known to have completed.
+ * @returns The new configuration, `aborted`, or null if the outcome is unknown.
  */
 async function followChange(
   admin: Admin,
   change: RequestedChange,
   onProgress: (progress: MembershipProgress) => void,
   context: ClusterContext,
-): Promise<Configuration | null> {
+): Promise<Configuration | 'aborted' | null> {
   for (let first: NodeStatus | null = null; ; await sleep(POLL_MS, context)) {
     const { reference: leader } = clusterViewOf(await admin.status({ signal: context.signal }));
     first ??= leader;
     // A later leader may hold a configuration that is not committed.
     if (leader?.role !== 'leader' || leader.term !== first?.term) return null;
     const { configuration } = leader;
-    if (leader.change === null)
-      return hasTakenEffect(change, first.configuration, configuration) ? configuration : null;
+    if (leader.change === null) {
+      if (hasTakenEffect(change, first.configuration, configuration)) return configuration;
+      // Only during catch-up does the configuration still have the voters from before the change.
+      const wasCatchingUp = first.change?.progress.phase === 'catching-up';
+      return wasCatchingUp && haveSameVoters(first.configuration, configuration) ? 'aborted' : null;
+    }
     onProgress(leader.change.progress);
   }
 }
+
+const haveSameVoters = ({ voters: a }: Configuration, { voters: b }: Configuration): boolean =>
+  a.length === b.length && a.every((voter) => b.some((other) => sameMember(voter, other)));
 
 function printConfiguration(configuration: Configuration, { output }: ClusterContext): void {
   const list = (title: string, members: readonly Member[]): string[] =>

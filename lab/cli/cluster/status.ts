@@ -1,3 +1,4 @@
+import { AdminRefused } from '../../../src/client/index.ts';
 import { dateOf } from '../../../src/transport/tcp/tls-expiry.ts';
 import { formatCount } from '../../report/quantities.ts';
 import type { ArgumentsOf } from '../command.ts';
@@ -9,7 +10,7 @@ import { sleep } from './cluster-command.ts';
 import { type ClusterView, clusterViewOf, type MemberView } from './cluster-view.ts';
 import type { status } from './commands.ts';
 import { type Diagnosis, diagnose, type Finding } from './diagnosis.ts';
-import { InvalidInput } from './failures.ts';
+import { failureOf, InvalidInput } from './failures.ts';
 import { formatBytes } from './formats.ts';
 import { table } from './output.ts';
 
@@ -29,23 +30,35 @@ export function statusCommand(args: ArgumentsOf<typeof status>, env: CliEnvironm
     if (intervalMs < INTERVAL_MS_MIN) problems.push(`--interval: expected at least ${INTERVAL_MS_MIN}ms`);
     if (problems.length > 0) throw new InvalidInput(...problems);
     const timeoutMs = connection.requestTimeoutMs ?? TIMEOUT_MS;
-    for (;;) {
-      const view = clusterViewOf(await admin.status({ signal, timeoutMs }));
-      const nowMs = clock.wall();
-      const diagnosis = diagnose(view, nowMs);
-      const time = dateOf(Math.floor(nowMs / 1000) * 1000);
-      const json = { time, ...diagnosis, leader: view.leader, members: view.members };
-      const lines = formatStatus(view, diagnosis);
-      if (!args.watch) {
-        output.result(json, lines);
-        return EXIT_CODES[diagnosis.health];
-      }
+    const refresh = (json: object, lines: readonly string[]): void => {
+      const time = timeOf(clock.wall());
       if (env.isOutputTerminal && !output.isJson) env.print(CLEAR_SCREEN);
-      output.record(json, [time, ...lines, '']);
+      output.record({ time, ...json }, [time, ...lines, '']);
+    };
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        const view = clusterViewOf(await admin.status({ signal, timeoutMs }));
+        const diagnosis = diagnose(view, clock.wall());
+        const json = { ...diagnosis, leader: view.leader, members: view.members };
+        const lines = formatStatus(view, diagnosis);
+        if (!args.watch) {
+          output.result({ time: timeOf(clock.wall()), ...json }, lines);
+          return EXIT_CODES[diagnosis.health];
+        }
+        refresh(json, lines);
+      } catch (error) {
+        // The settings have worked before, so the refusal may pass, as when a host has not opened the group yet.
+        const failure = !isFirst && error instanceof AdminRefused ? failureOf(error, 'status') : null;
+        if (failure === null) throw error;
+        const { exitCode: _, ...details } = failure;
+        refresh({ health: 'unavailable', error: details }, [details.message, details.advice ?? '']);
+      }
       await sleep(intervalMs, context);
     }
   });
 }
+
+const timeOf = (nowMs: number): string => dateOf(Math.floor(nowMs / 1000) * 1000);
 
 function formatStatus(view: ClusterView, { health, problems, notes }: Diagnosis): string[] {
   const heading = [

@@ -60,6 +60,21 @@ describe('kontiki member', () => {
       expect((await forced).code).toBe(0);
     }));
 
+  it('reports that the leader has aborted a forced change whose voter stayed down', () =>
+    Operator.play(async (operator) => {
+      const [down = '', up = ''] = operator.followers;
+      await operator.stop(down);
+      await operator.wait(5000);
+      const { code, out, err } = await operator.run(memberRemoveCommand, {
+        ids: [up],
+        force: true,
+        json: true,
+      });
+      expect(JSON.parse(out).error.code).toBe('KONTIKI_MEMBERSHIP_ABORTED');
+      expect(code).toBe(1);
+      expect(err).toMatch(/^waiting for a majority of the new voters/);
+    }));
+
   it('keeps waiting for a server that needs longer than the default timeout to catch up', () =>
     Operator.play(async (operator) => {
       const resume = await startStalled(operator);
@@ -69,13 +84,13 @@ describe('kontiki member', () => {
       expect(await adding).toMatchObject({ code: 0, out: 'Voters: a, b, c, d\n' });
     }, patient));
 
-  it('does not report success for a slow change that another operator aborts', () =>
+  it('reports that another operator has aborted a slow change', () =>
     Operator.play(async (operator) => {
       await startStalled(operator);
       const adding = operator.run(memberAddCommand, { ids: ['d'] });
       await operator.wait(70_000);
       expect(await operator.run(memberAbortCommand, {})).toMatchObject({ code: 0, out: 'Voters: a, b, c\n' });
-      expect(await adding).toMatchObject({ code: 4, out: '' });
+      expect(await adding).toMatchObject({ code: 1, out: '', err: expect.stringContaining('was aborted') });
     }, patient));
 
   it('says that a change goes on after --timeout or Ctrl-C', () =>

@@ -45,6 +45,23 @@ describe('kontiki status', () => {
       });
     }));
 
+  it('keeps watching while the members refuse the call', () =>
+    Operator.play(async (operator) => {
+      const { cluster } = operator;
+      const env = operator.environment();
+      const watching = operator.run(statusCommand, { ...once, watch: true, json: true }, env);
+      await operator.wait(1000);
+      await cluster.close();
+      cluster.nodes.push(await cluster.open('a', { join: { seeds: [{ id: 'b', address: 'b' }] } }));
+      await operator.wait(4000);
+      env.interrupt();
+      const { code, out } = await watching;
+      const [, ...later] = out.trim().split('\n');
+      const refused = { health: 'unavailable', error: { reason: 'not-enabled' } };
+      expect(later.map((line) => JSON.parse(line))).toMatchObject([refused, refused]);
+      expect(code).toBe(130);
+    }));
+
   it('does not report a refusal as a degraded cluster', () =>
     Operator.play(
       async (operator) => {
@@ -62,6 +79,9 @@ describe('kontiki status', () => {
       const { code, out } = await operator.run(statusCommand, once);
       expect(code).toBe(0);
       expect(out).toContain('run `kontiki member add d`');
+      // The newcomer knows no members, so its answer alone does not show that there is no cluster.
+      const alone = await operator.run(statusCommand, { ...once, endpoints: 'd=d' });
+      expect(alone.out).toContain('name one of its members in --endpoints');
     }));
 
   it('refreshes with --watch until Ctrl-C, and clears the screen only for a table on a terminal', () =>
