@@ -131,7 +131,8 @@ function silenceOf({ id, address, error }: MemberView, { reference, leader }: Cl
   const isMissed = reference?.role !== 'leader' || reference.quorum.missing.some((one) => one.id === id);
   const isVoter = reference?.configuration.voters.some((voter) => voter.id === id);
   if (id === leader || (isVoter && !isMissed)) {
-    const advice = `The cluster heard from ${id} moments ago. If this lasts, check the route from here to ${address}.`;
+    // The failure may be recent, the group may be idle, or only this machine may be cut off.
+    const advice = `The other members do not report ${id} as missing. Check that it is running, and check the route from here to ${address}.`;
     return finding('unreachable', id, message, advice);
   }
   const replace =

@@ -56,7 +56,7 @@ export const kvPut = {
   },
   help: `
 A put detaches the key from its lease. Put -- before a key or value that
-starts with a dash.
+starts with a dash. For an empty string, pass '""' with --parse.
 
   kontiki kv put config/greeting 'Good morning'
   kontiki kv put config/limit 100 --parse --if-revision 7

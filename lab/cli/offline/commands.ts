@@ -16,11 +16,12 @@ const newCluster = {
 export const inspect = {
   name: 'inspect',
   description: 'Show the contents of backups and of the data directories of stopped replicas.',
-  usage: '<dir-or-backup...> [--group <name>] [--entries <from..to>]',
+  usage: '<dir-or-backup...> [--group <name>] [--entries <from..to>] [--json]',
   parameters: {
     '<directories...>': 'data directories of stopped replicas, or backup files; never modified',
     '--entries <from..to>': 'print these log entries instead of the summary (both ends inclusive)',
     '--group <name>': 'show only this group; required with --entries if there are several groups',
+    '--json': 'print the summary as JSON, or with --entries one line of JSON per entry',
   },
   help: `
 For each directory, prints the replica's identity. For each group, prints the

@@ -28,6 +28,15 @@ export function formatFoundEntry(found: FoundEntry): string {
   return `${entry.index}  term ${entry.term}  block ${block}  ${entry.kind}  ${size}${formatContent(entry)}`;
 }
 
+/** Returns a log entry, or a range of missing entries, for `--json`. Only `payload` is complete. */
+export function jsonOfFoundEntry(found: FoundEntry): object {
+  if (found.kind === 'missing') return { missing: found.range, why: found.why };
+  const { entry, block } = found;
+  const { index, term, kind } = entry;
+  const payload = Buffer.from(encodeEntryPayload(entry)).toString('base64');
+  return { index, term, block, kind, summary: formatContent(entry).trimStart(), payload };
+}
+
 function formatContent(entry: Entry): string {
   switch (entry.kind) {
     case 'noop':

@@ -5,12 +5,12 @@ import {
   type InspectionOptions,
   inspectDirectory,
 } from '../../../src/storage/offline/inspection.ts';
+import type { ReadResult } from './read-only-command.ts';
+
+export type Found = Inspection | BackupInspection;
 
 /** Inspects a regular file as a backup, and any other path as a data directory. */
-export function inspectPath(
-  path: string,
-  options: InspectionOptions,
-): Promise<Inspection | BackupInspection> {
+export function inspectPath(path: string, options: InspectionOptions): Promise<Found> {
   return isFile(path) ? inspectBackup(path, options) : inspectDirectory(path, options);
 }
 
@@ -21,4 +21,23 @@ export function isFile(path: string): boolean {
     // The attempt to read the path as a directory explains what is wrong with it.
     return false;
   }
+}
+
+/** Returns the output of `--json`. `describe` returns the entry for a path that could be read. */
+export function jsonOfResults(
+  results: readonly ReadResult<Found>[],
+  describe: (found: Found) => object = (found) => found,
+): object {
+  const entries = results.map((read) => {
+    if (read.refused === null) return describe(read.value);
+    const { directory: path, refused } = read;
+    const isBackup = refused.reason !== 'not-a-storage' && isFile(path);
+    const name = isBackup ? { file: path } : { directory: path };
+    return { verdict: 'refused', ...name, reason: refused.reason, message: refused.message };
+  });
+  const backups = entries.filter((entry) => 'file' in entry);
+  return {
+    directories: entries.filter((entry) => !('file' in entry)),
+    ...(backups.length > 0 && { backups }),
+  };
 }

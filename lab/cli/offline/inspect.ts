@@ -7,12 +7,13 @@ import {
   type UnidentifiedDirectory,
   withStoppedDirectory,
 } from '../../../src/storage/offline/stopped-directory.ts';
+import { Output } from '../cluster/output.ts';
 import type { ArgumentsOf } from '../command.ts';
 import { type CliEnvironment, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import type { inspect } from './commands.ts';
-import { formatFoundEntry } from './entry-line.ts';
-import { inspectPath, isFile } from './inspect-path.ts';
+import { formatFoundEntry, jsonOfFoundEntry } from './entry-line.ts';
+import { inspectPath, isFile, jsonOfResults } from './inspect-path.ts';
 import { formatBackup, formatInspection } from './inspection-report.ts';
 import { readOnlyCommand } from './read-only-command.ts';
 
@@ -25,6 +26,7 @@ export async function inspectCommand(
   env: CliEnvironment,
 ): Promise<ExitCode> {
   const { directories, entries, group } = args;
+  const output = new Output(env, args.json === true);
   if (entries === undefined) {
     return readOnlyCommand(directories, env, {
       read: async (directory, options) => {
@@ -39,10 +41,13 @@ export async function inspectCommand(
         );
       },
       onResult: (read) => {
-        if (read.refused !== null) return;
+        if (read.refused !== null || output.isJson) return;
         env.print('file' in read.value ? formatBackup(read.value) : formatInspection(read.value));
       },
-      onFinished: () => exitCode.ok,
+      onFinished: (results) => {
+        if (output.isJson) output.result(jsonOfResults(results), []);
+        return exitCode.ok;
+      },
     });
   }
   const range = parseRange(entries);
@@ -53,7 +58,9 @@ export async function inspectCommand(
         const why = '--entries needs a data directory: a backup holds a snapshot, and no log entries';
         throw new InspectionRefused('not-a-storage', `${directory} is a file. ${why}.`);
       }
-      await withStoppedDirectory(directory, options, (found) => printEntries(found, { range, group, env }));
+      await withStoppedDirectory(directory, options, (found) =>
+        printEntries(found, { range, group, output }),
+      );
     },
     onFinished: () => exitCode.ok,
   });
@@ -65,15 +72,18 @@ export async function inspectCommand(
  */
 async function printEntries(
   found: StoppedDirectory | UnidentifiedDirectory,
-  { range, group, env }: { range: EntryRange; group: string | undefined; env: CliEnvironment },
+  { range, group, output }: { range: EntryRange; group: string | undefined; output: Output },
 ): Promise<void> {
   const { directory } = found;
   if (found.identity === null) throw new InspectionRefused('unreadable', `${directory}: ${found.damage}`);
   const groups = liveGroups(found.groups, await recordsIn(found));
   const of = group ?? onlyGroup(directory, [...groups.keys()]);
   const log = groups.get(of) ?? of;
-  env.print(`${directory}, group ${of}\n`);
-  for await (const entry of entriesIn(found, log, range)) env.print(`${formatFoundEntry(entry)}\n`);
+  if (!output.isJson) output.record(null, [`${directory}, group ${of}`]);
+  for await (const entry of entriesIn(found, log, range)) {
+    if (output.isJson) output.record({ directory, group: of, ...jsonOfFoundEntry(entry) }, []);
+    else output.record(null, [formatFoundEntry(entry)]);
+  }
 }
 
 function onlyGroup(directory: string, groups: readonly string[]): string {

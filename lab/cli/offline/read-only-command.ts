@@ -5,6 +5,7 @@ import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.
 import { InspectionRefused } from '../../../src/storage/errors.ts';
 import type { ReadingOptions } from '../../../src/storage/offline/stopped-directory.ts';
 import { formatCount } from '../../report/quantities.ts';
+import { printable } from '../cluster/output.ts';
 import { type CliEnvironment, interruptible, messageOf } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { ProgressLine } from '../progress-line.ts';
@@ -61,7 +62,7 @@ export async function readOnlyCommand<T>(
           );
         progressLine.clear();
         results.push(read);
-        if (read.refused !== null) env.printError(`${read.refused.message}\n`);
+        if (read.refused !== null) env.printError(`${printable(read.refused.message)}\n`);
         context.onResult?.(read);
       }
       const code = context.onFinished(results);

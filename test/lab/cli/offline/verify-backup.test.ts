@@ -6,11 +6,19 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { runProgram } from '../../../../lab/cli/program.ts';
 import { packageVersion } from '../../../../lab/package.ts';
+import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
 import { crc32 } from '../../../../src/platform/checksum.ts';
 import { nodeDisk } from '../../../../src/platform/node-disk.ts';
 import { inspectBackup } from '../../../../src/storage/offline/backup-inspection.ts';
 import { writeReplicaContent } from '../../../fixtures/replica-content.ts';
-import { backupOf, CLUSTER, platformOn } from '../../../storage/offline/replicas.ts';
+import {
+  backupOf,
+  CLUSTER,
+  logOf,
+  oldConfiguration,
+  platformOn,
+  writeReplica,
+} from '../../../storage/offline/replicas.ts';
 import { temporaryFolder, testMachine } from '../test-machine.ts';
 
 async function kontiki(...args: string[]): Promise<{ code: number; out: string; err: string }> {
@@ -32,6 +40,48 @@ function flipped(offset: number): Buffer {
   bytes.writeUInt8(bytes.readUInt8(offset) ^ 1, offset);
   return bytes;
 }
+
+it('inspect and verify escape the stored text, with and without --json', async () => {
+  const text = '\u009b2J\u202e';
+  const configuration = oldConfiguration('1.1');
+  const voters = configuration.voters.map((voter) => ({ ...voter, address: text }));
+  const file = fileOf(backupOf('the state', { configuration: { ...configuration, voters } }));
+  const directory = join(temporaryFolder(), 'n1');
+  const payload = msgpackCodec().encode(text);
+  const entries = logOf([1, 1]).map((entry) => (entry.kind === 'command' ? { ...entry, payload } : entry));
+  await writeReplica(platformOn(nodeDisk()), directory, { id: 'n1', entries });
+  const commands = [
+    ['inspect', directory, '--entries', '2..3'],
+    ['verify', file, '--json'],
+    ['inspect', directory, '--entries', '2..3', '--json'],
+    ['inspect', directory, file, '--json'],
+  ];
+  const printed = [];
+  for (const args of commands) {
+    const { code, out } = await kontiki(...args);
+    expect([args, code, out.includes('\\u009b2J\\u202e'), out.includes(text)]).toEqual([
+      args,
+      0,
+      true,
+      false,
+    ]);
+    printed.push(out);
+  }
+  const [, , lines = '', summary = ''] = printed;
+  expect(
+    lines
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line)),
+  ).toMatchObject([
+    { directory, group: 'default', index: 2, term: 1, kind: 'command', summary: JSON.stringify(text) },
+    { directory, group: 'default', missing: { from: 3, to: 3 } },
+  ]);
+  expect(JSON.parse(summary)).toMatchObject({
+    directories: [{ directory, groups: [{ group: 'default', log: { to: 2 } }] }],
+    backups: [{ file, header: { configuration: { voters } } }],
+  });
+});
 
 describe('a backup file', () => {
   it('is described by inspect, and found clean by verify', async () => {
