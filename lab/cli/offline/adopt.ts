@@ -1,4 +1,5 @@
 import { adoptGroup } from '../../../src/host/adopt-group.ts';
+import { printableJson } from '../cluster/output.ts';
 import type { ArgumentsOf } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
@@ -12,12 +13,13 @@ import { offlineCommand } from './offline-command.ts';
 export function adoptCommand(args: ArgumentsOf<typeof adopt>, env: CliEnvironment): Promise<ExitCode> {
   const { 'source-dir': made, into, replace = false } = args;
   return offlineCommand('adopt', env, async (signal) => {
-    const { group, id, clusterId, hasReplaced } = await adoptGroup({ made, into, replace, signal });
+    const adopted = await adoptGroup({ made, into, replace, signal });
+    const { group, id, clusterId, hasReplaced } = adopted;
     const replaced = hasReplaced ? " The group's previous data in that directory was removed." : '';
-    env.print(
+    const text =
       `${into} now holds group ${group} of cluster ${clusterId}, as member ${id}.${replaced} The source directory ${made} was removed.\n` +
-        `Repeat this for the other members, then start the hosts and open the group: host.open('${group}', ...).\n`,
-    );
+      `Repeat this for the other members, then start the hosts and open the group: host.open('${group}', ...).\n`;
+    env.print(args.json ? `${printableJson(adopted)}\n` : text);
     return exitCode.ok;
   });
 }

@@ -11,6 +11,7 @@ const newCluster = {
     required: true,
     repeats: true,
   },
+  '--json': 'print the result as JSON',
 } as const;
 
 export const inspect = {
@@ -174,6 +175,7 @@ export const adopt = {
       required: true,
     },
     '--replace': 'remove the existing data of the group from that directory',
+    '--json': 'print the result as JSON',
   },
   help: `
 Use this with a RaftHost to restore or recover one group and leave the other

@@ -1,4 +1,5 @@
 import { recoverCluster } from '../../../src/storage/index.ts';
+import { printableJson } from '../cluster/output.ts';
 import type { ArgumentsOf } from '../command.ts';
 import { type CliEnvironment, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
@@ -21,7 +22,13 @@ export async function recoverCommand(
   if (problems.length > 0) return refuse(env, 'recover', problems, 'created');
   return offlineCommand('recover', env, async (signal) => {
     const { account, cluster } = await recoverCluster({ survivors, out, members, signal, group, confirm });
-    env.print(formatRecoveryReport(account));
+    const report = formatRecoveryReport(account);
+    if (args.json) {
+      const { phrase, isQuorum, last } = account;
+      env.print(`${printableJson({ report, phrase, isQuorum, last, cluster })}\n`);
+      return cluster === null ? exitCode.notConfirmed : exitCode.ok;
+    }
+    env.print(report);
     if (cluster === null) {
       const wrongPhrase =
         confirm === undefined

@@ -1,5 +1,6 @@
 import { restoreBackup } from '../../../src/storage/index.ts';
 import { formatCounted } from '../../report/quantities.ts';
+import { printableJson } from '../cluster/output.ts';
 import type { ArgumentsOf } from '../command.ts';
 import { type CliEnvironment, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
@@ -24,10 +25,10 @@ export async function restoreCommand(
   return offlineCommand('restore', env, async (signal) => {
     const cluster = await restoreBackup({ backup, out, members, ...settings, signal });
     const { clusterId, index, term, size } = cluster.backup;
-    env.print(
+    const text =
       `Restored the state after entry ${index} (term ${term}) of cluster ${clusterId}, ${formatCounted(size, 'byte')}.\n` +
-        formatNewCluster(cluster, { out, ...settings }),
-    );
+      formatNewCluster(cluster, { out, ...settings });
+    env.print(args.json ? `${printableJson(cluster)}\n` : text);
     return exitCode.ok;
   });
 }

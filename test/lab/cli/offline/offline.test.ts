@@ -53,6 +53,34 @@ describe('kontiki restore', () => {
     expect(machine.listening()).toBe(false);
   });
 
+  it('prints the new cluster as JSON, as do recover and adopt', async () => {
+    const { folder, file } = backupFile();
+    const json = async (...args: string[]) => JSON.parse((await kontiki(...args, '--json')).out);
+    const restored = await json('restore', file, '--out', join(folder, 'new'), ...two);
+    expect(restored).toMatchObject({ members: [{ id: 'm1' }, { id: 'm2' }], backup: { index: 42 } });
+    const recover = ['recover', join(folder, 'new', 'm1'), '--out', join(folder, 'next'), ...two];
+    const { phrase, cluster } = await json(...recover);
+    expect(cluster).toBeNull();
+    const { clusterId } = (await json(...recover, '--confirm', phrase)).cluster;
+    const host = join(folder, 'host');
+    const instance = await fileStorage({ directory: host }).open({ id: 'm1', isShared: true });
+    const users = {
+      group: 'users',
+      log: 'users',
+      use: 'live',
+      incarnation: null,
+      clusterId: CLUSTER,
+    } as const;
+    await (await GroupRegistry.open(instance)).append([users]);
+    await instance.close();
+    expect(await json('adopt', join(folder, 'next', 'm1'), '--into', host)).toEqual({
+      group: 'default',
+      id: 'm1',
+      clusterId,
+      hasReplaced: false,
+    });
+  });
+
   it('accepts the storage backend and the number of storage shards for the new members', async () => {
     const { folder, file } = backupFile();
     const out = join(folder, 'new');
