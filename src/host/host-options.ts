@@ -1,5 +1,4 @@
 import type { Logger } from 'pino';
-import { ADMIN_CHANNEL } from '../common/admin/protocol.ts';
 import { InvalidOptions } from '../common/errors.ts';
 import { isId, validateMembers } from '../common/option-checks.ts';
 import type { ServeAdmin } from '../node/admin/admin-option.ts';
@@ -27,8 +26,9 @@ export interface RaftHostOptions {
    */
   readonly groups?: ((name: GroupId) => AnyGroupOptions | null | Promise<AnyGroupOptions | null>) | undefined;
   /**
-   * The groups to create, each with its bootstrap list. Needs `groups`. Pass the same value to every host and at
-   * every start: a host skips the groups that do not list it, and those that it has removed.
+   * The groups to create, each with its bootstrap list. Needs `groups`. All hosts can be given the same value at
+   * every start: a host skips the groups that do not list it, and those that it has removed. A host that has lost its
+   * disk no longer knows the latter, so leave out the groups that exist before you move them (see docs/groups.md).
    */
   readonly initialGroups?:
     | readonly { readonly name: GroupId; readonly members: readonly BootstrapMember[] }[]
@@ -132,6 +132,5 @@ export function assertValidGroup(group: GroupId, options: object = {}): void {
   // The node would take a missing name for `default`.
   if (group === undefined) problems.push('group: expected the name of a group, found undefined');
   if (group === REGISTRY) problems.push(`group: ${REGISTRY} is reserved for the host's registry of groups`);
-  if (group === ADMIN_CHANNEL) problems.push(`group: ${ADMIN_CHANNEL} is reserved for the admin API`);
   if (problems.length > 0) throw new InvalidOptions(problems);
 }

@@ -120,7 +120,7 @@ export class PlacedGroups {
     // Only an open replica knows its latest configuration. A copy without a cluster id has none.
     if (node === null && stored !== null && stored.clusterId !== null) {
       node = await this.#open(group, {});
-      if (node === null) return "it is closed, and the host's `groups` factory has no options for it";
+      if (node === null) return 'it is closed, and no `groups` factory opens it; delete it with host.remove';
     }
     const copy = node === null ? stored && { ...stored, replica: null } : statusOfCopy(node);
     const obstacle = copy && obstacleToDeletion(this.#options.id, copy, deletion);

@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
+import { ADMIN_CHANNEL } from '../common/admin/protocol.ts';
 import { Closed, InvalidOptions } from '../common/errors.ts';
 import type { Anything } from '../common/requests/read-options.ts';
 import type { AdminCallEvent, AdminRefusedEvent } from '../node/admin/admin-events.ts';
@@ -238,6 +239,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     group: GroupId,
     options: GroupOptions<Command, Result, Query, Answer>,
   ): Promise<RaftNode<Command, Result, Query, Answer>> {
+    if (this.#admin !== null && group === ADMIN_CHANNEL)
+      throw new InvalidOptions([`group: ${ADMIN_CHANNEL} is reserved for the admin API`]);
     // A node can stop by itself before `RaftNode.open` has resolved, and must not be listed afterwards.
     let phase = 'running' as 'running' | 'stopping' | 'stopped';
     const onClosing = (): void => {

@@ -34,3 +34,13 @@ it('the group `default` keeps its plain name and identity, even if `Default` is 
   const names = await world.settle(world.machine('a').platform().disk.list('/data'));
   expect(names).toContain('snapshots-default');
 });
+
+it('the name `kontiki.admin` is reserved only on a host that serves the admin API', async () => {
+  const world = new HostWorld();
+  const host = await world.host('a');
+  await world.bootstrap('kontiki.admin', [host]);
+  await world.settle(host.close());
+  const serving = await world.host('a', { serveAdmin: true });
+  await expect(world.bootstrap('kontiki.admin', [serving])).rejects.toThrow(/reserved for the admin API/);
+  await world.settle(serving.remove('kontiki.admin'));
+});

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { PlacementCluster } from '../../lab/world/simulated/placement/placement-cluster.ts';
 import { AdminServers, resultOf } from '../../src/client/admin/admin-servers.ts';
 import { CallScope } from '../../src/client/admin/call-scope.ts';
-import { type Placement, PlacementIncomplete } from '../../src/client/index.ts';
+import { connectAdmin, type Placement, PlacementIncomplete } from '../../src/client/index.ts';
 import { clientSettings } from '../../src/client/options.ts';
 
 async function started(ids: string, groups: number) {
@@ -56,6 +56,39 @@ describe('rebalance', () => {
       expect(groups).toMatchObject([{ voters: ['a', 'b', to], learners: [], leftovers: [], problem: null }]);
     }
     expect(await cluster.violations()).toEqual([]);
+  });
+
+  it('does not count the outage of a host against the progress that it makes afterwards', async () => {
+    const { cluster, world, hosts } = await started('abcd', 8);
+    // Each of the six moves needs one more attempt than the one before, so that every round finishes only one.
+    const failuresLeft = new Map<string, number>();
+    cluster.declines = (_, group) => {
+      const left = failuresLeft.get(group) ?? failuresLeft.size;
+      failuresLeft.set(group, left - 1);
+      if (left > 0) throw new Error('the database is busy');
+      return false;
+    };
+    cluster.kill('d');
+    const rebalance = hosts.rebalance();
+    await world.advance(8000);
+    cluster.start('d');
+    expect((await world.settle(rebalance)).steps.move).toBe(6);
+  });
+
+  it('offers a host the address that its groups use, and not the one that the operator dials', async () => {
+    const { cluster, world, hosts } = await started('abcd', 2);
+    await world.settle(hosts.rebalance());
+    const { members, platform } = cluster.connection('operator behind a tunnel');
+    const dial: typeof platform.dial = (to, ...rest) => platform.dial({ ...to, address: to.id }, ...rest);
+    const tunnels = members.map(({ id }) => ({ id, address: `tunnel-to-${id}` }));
+    const offered: unknown[] = [];
+    cluster.hosts.get('d')?.on('admin-call', ({ operation, phase, arguments: { address } }) => {
+      if (operation === 'hosts.place' && phase === 'started') offered.push(address);
+    });
+    await world.settle(
+      connectAdmin({ members: tunnels, platform: { ...platform, dial } }).hosts.replace('a', 'd'),
+    );
+    expect(offered).toEqual(['d']);
   });
 
   it('keeps groups off a host whose factory declines them', async () => {

@@ -1,6 +1,11 @@
 import { type CopyStatus, indexOfConfiguration } from '../../common/placement.ts';
 import type { ClusterId, GroupId, NodeId } from '../../raft/identity.ts';
-import { type Configuration, emptyConfiguration, isJoint } from '../../raft/membership/configuration.ts';
+import {
+  type Configuration,
+  emptyConfiguration,
+  isJoint,
+  members,
+} from '../../raft/membership/configuration.ts';
 
 /** One host's answer to a survey. */
 export interface HostAnswer {
@@ -20,6 +25,8 @@ export interface Layout {
   /** The hosts that answered, by id. */
   readonly up: ReadonlyMap<NodeId, HostAnswer>;
   readonly groups: readonly GroupLayout[];
+  /** The addresses at which the groups reach their members. The operator may use others, such as tunnels. */
+  readonly addresses: ReadonlyMap<NodeId, string>;
 }
 
 export interface GroupLayout {
@@ -49,10 +56,20 @@ export function layoutOf(answers: readonly HostAnswer[]): Layout {
   for (const host of hosts)
     for (const copy of host.copies)
       copies.set(copy.group, (copies.get(copy.group) ?? new Map()).set(host.id, copy));
+  const groups = [...copies]
+    .sort(([a], [b]) => compare(a, b))
+    .map(([name, ofGroup]) => groupOf(name, ofGroup));
+  const addresses = new Map<NodeId, string>();
+  for (const group of groups) {
+    // A member whose copy is gone may have been on another machine with the same id.
+    for (const { id, incarnation, address } of members(group.configuration))
+      if (group.copies.get(id)?.incarnation === incarnation) addresses.set(id, address);
+  }
   return {
     hosts,
     up: new Map(hosts.filter(({ error }) => error === null).map((host) => [host.id, host])),
-    groups: [...copies].sort(([a], [b]) => compare(a, b)).map(([name, ofGroup]) => groupOf(name, ofGroup)),
+    groups,
+    addresses,
   };
 }
 

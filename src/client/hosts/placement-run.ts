@@ -81,21 +81,25 @@ export class PlacementRun {
   async run(phases: readonly Phase[]): Promise<PlacementResult> {
     const declines = (host: NodeId, group: GroupId): boolean => this.#declined.has(`${host} ${group}`);
     // Progress is a plan that is smaller than ever before. Successful steps are not enough, because two operators
-    // with opposite goals could undo each other's steps for ever.
-    const smallest = new Map<number, number>();
-    let stalls = 0;
+    // with opposite goals could undo each other's steps for ever. Only plans of the same phase and for the same
+    // running hosts are comparable, since a plan leaves out the moves that need a host that is down.
+    const smallest = new Map<string, number>();
+    const stalledRounds = new Map<string, number>();
     for (let layout = await this.#caller.survey(); ; layout = await this.#surveyAgain()) {
       const surveyed = layout;
       const plans = phases.map((phase) => phase(surveyed, declines));
       const plan = plans.find(({ stepCount }) => stepCount > 0) ?? plans.find(({ size }) => size > 0);
       if (plan === undefined) return { ...summaryOf(layout), steps: this.#steps };
-      const [phase, declinedBefore] = [plans.indexOf(plan), this.#declined.size];
+      const situation = [plans.indexOf(plan), ...layout.up.keys()].join(' ');
+      const declinedBefore = this.#declined.size;
       const failures = await this.#runSteps(layout, plan);
       const hasProgressed =
-        plan.size < (smallest.get(phase) ?? Infinity) || this.#declined.size > declinedBefore;
-      smallest.set(phase, Math.min(plan.size, smallest.get(phase) ?? Infinity));
-      if (hasProgressed) stalls = 0;
-      else if (!plan.isWaitingForChange || stalls < STALLED_ROUNDS_MAX / 2) stalls += 1;
+        plan.size < (smallest.get(situation) ?? Infinity) || this.#declined.size > declinedBefore;
+      smallest.set(situation, Math.min(plan.size, smallest.get(situation) ?? Infinity));
+      if (hasProgressed) stalledRounds.clear();
+      let stalls = stalledRounds.get(situation) ?? 0;
+      if (!hasProgressed && (!plan.isWaitingForChange || stalls < STALLED_ROUNDS_MAX / 2)) stalls += 1;
+      stalledRounds.set(situation, stalls);
       if (stalls >= STALLED_ROUNDS_MAX) {
         const problems = [...(plans.find((one) => one.problems.length > 0)?.problems ?? []), ...failures];
         const undone = { group: null, message: 'its steps are being undone, probably by another operator' };

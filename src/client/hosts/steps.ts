@@ -78,7 +78,8 @@ export class GroupSteps {
 
   async #place(host: NodeId): Promise<Member> {
     const seeds = new Map(members(this.#configuration).map(({ id, address }) => [id, { id, address }]));
-    const address = seeds.get(host)?.address ?? this.#layout.up.get(host)?.address ?? '';
+    const { addresses, up } = this.#layout;
+    const address = seeds.get(host)?.address ?? addresses.get(host) ?? up.get(host)?.address ?? '';
     const member = await this.#call(host, 'hosts.place', { seeds: [...seeds.values()], address });
     if (member === null) throw new GroupDeclined(host);
     return member;
