@@ -27,6 +27,7 @@ const READ_BYTES_MAX = 1024 * 1024 * 1024;
  * call would therefore make each small commit into them more expensive.
  */
 const WRITE_BYTES_MAX = 64 * 1024;
+const SECTOR_BYTES = 512;
 
 /**
  * Chooses at random how many zero bytes to preallocate at the end of a growing file. A write that
@@ -131,7 +132,8 @@ class NodeFile implements DiskFile {
   async write(offset: number, data: Uint8Array): Promise<void> {
     let written = 0;
     while (written < data.length) {
-      const wanted = Math.min(data.length - written, WRITE_BYTES_MAX);
+      // The process can be killed between two calls. Recovery takes that for a torn write only at a sector boundary.
+      const wanted = Math.min(data.length - written, WRITE_BYTES_MAX - ((offset + written) % SECTOR_BYTES));
       written += fs.writeSync(this.#fd, data, written, wanted, offset + written);
     }
     this.#size = Math.max(this.#size, offset + data.length);

@@ -45,8 +45,6 @@ export function sealFrame(frame: Uint8Array, rest: readonly Uint8Array[] = []): 
 export class FrameReader {
   /** The size limit for a frame body. May be changed between frames. */
   bodyBytesMax: number;
-  /** Whether a body that `next` returned since the last `push` may be a view of that chunk. */
-  sharesChunk = false;
   #chunk: Uint8Array = EMPTY;
   /** The start of a frame that was incomplete at the end of the previous chunk. */
   #partial: Uint8Array = EMPTY;
@@ -66,7 +64,6 @@ export class FrameReader {
    * consumed the previous chunk. The caller must not modify the chunk afterwards.
    */
   push(chunk: Uint8Array): void {
-    this.sharesChunk = false;
     // Convert the chunk to a plain Uint8Array. Decoded entry payloads are views of it, and they must not be
     // Buffers, because `Buffer.slice` shares memory where callers of `slice` expect a copy.
     this.#chunk =
@@ -99,7 +96,6 @@ export class FrameReader {
     const length = this.#frameLength(this.#chunk);
     if (this.#chunk.length < length) return this.#savePartial();
     const chunk = this.#chunk;
-    this.sharesChunk = true;
     this.#chunk = chunk.length === length ? EMPTY : chunk.subarray(length);
     return bodyOf(chunk, length);
   }

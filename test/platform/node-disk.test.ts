@@ -1,9 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import fs from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { nodeDisk } from '../../src/platform/node-disk.ts';
 
 const disk = nodeDisk();
@@ -20,6 +22,21 @@ afterEach(async () => {
 });
 
 describe('nodeDisk', () => {
+  it('splits a large write only at sector boundaries, because a kill can fall between the parts', async () => {
+    const file = await nodeDisk().open(join(directory, 'large'), { create: true });
+    const writeSync = vi.spyOn(fs, 'writeSync');
+    syncBuiltinESMExports();
+    try {
+      await file.write(100, new Uint8Array(200_000));
+      const positions = writeSync.mock.calls.map((call) => (call as unknown[])[4]);
+      expect(positions).toEqual([100, 65_536, 131_072, 196_608]);
+    } finally {
+      writeSync.mockRestore();
+      syncBuiltinESMExports();
+      await file.close();
+    }
+  });
+
   it('appends, overwrites, reads up to the end of the file, and truncates', async () => {
     const file = await disk.open(at('f'), { create: true });
     await file.append(Buffer.from('hello'));

@@ -1,6 +1,5 @@
-import { Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import type { Clock } from '../../platform/clock.ts';
-import { freeBuffer } from '../../platform/free-buffer.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { Counters } from '../counters.ts';
 import { MalformedFrame } from '../errors.ts';
@@ -188,9 +187,6 @@ export class FramedSocket {
         this.#owner.onFrame(body);
         if (this.#closed) return;
       }
-      // The reader has copied the whole chunk. Only a real socket is known to allocate each chunk for its reader.
-      if (chunk.length >= FREED_BYTES_MIN && !this.#reader.sharesChunk && this.#socket instanceof Socket)
-        freeBuffer(chunk);
       this.#owner.onBytes?.();
     } catch (error) {
       if (!(error instanceof MalformedFrame)) throw error;
@@ -206,8 +202,6 @@ const EMPTY = new Uint8Array(0);
  * Producing that much data takes longer than a separate write, so batching would save little.
  */
 const IMMEDIATE_FLUSH_BYTES = 8 * 1024;
-/** A smaller chunk is left to the garbage collector, which costs less than freeing it. */
-const FREED_BYTES_MIN = 16 * 1024;
 /** How long a closing socket waits for the other side to read its last bytes. */
 const LINGER_MS = 1000;
 const BATCH_BYTES = 256 * 1024;
