@@ -173,6 +173,12 @@ describe('invalid calls', () => {
       expect(clock.now() - begunAt).toBeLessThan(25);
     }));
 
+  it('to an unreachable host whose name begins like the admin channel are not reported as refused', () =>
+    AdminWorld.play(async (world) => {
+      const { members } = await world.connect(['kontiki.admin.svc']).status();
+      expect(members).toMatchObject([{ error: { reason: 'unreachable' } }]);
+    }));
+
   it('name the leader if only it lacks serveAdmin', () =>
     AdminWorld.play(async (world) => {
       const { admin } = await world.start(undefined, (id) => (id === 'n1' ? { serveAdmin: false } : {}));

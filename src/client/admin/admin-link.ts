@@ -161,7 +161,7 @@ function connectionError(refusal: ClientRefusal | null, why: string): KontikiErr
   if (refusal === 'not-trusted') return new AdminRefused(why, { reason: 'not-trusted' });
   // Hosts and earlier releases do not call this refusal final, because any group might open later. All of them
   // name the group that they do not serve.
-  if (refusal === 'other-version' || why.includes(` ${ADMIN_CHANNEL}`)) {
+  if (refusal === 'other-version' || why.includes(`group ${ADMIN_CHANNEL}`)) {
     return new AdminRefused(
       'the admin API is not enabled: open the node or host with `serveAdmin`, and upgrade Kontiki if its release lacks that option',
       { reason: 'not-enabled' },
