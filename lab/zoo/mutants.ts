@@ -12,6 +12,7 @@ import { hostMutants } from './mutants/hosts.ts';
 import { livelockMutants } from './mutants/livelocks.ts';
 import { membershipMutants } from './mutants/membership.ts';
 import { persistenceMutants } from './mutants/persistence.ts';
+import { placementMutants } from './mutants/placement.ts';
 import { readMutants } from './mutants/reads.ts';
 import { recoveryMutants } from './mutants/recovery.ts';
 import { replicationMutants } from './mutants/replication.ts';
@@ -43,6 +44,7 @@ export const mutants: readonly Mutant[] = [
   ...livelockMutants,
   ...membershipMutants,
   ...persistenceMutants,
+  ...placementMutants,
   ...readMutants,
   ...recoveryMutants,
   ...replicationMutants,

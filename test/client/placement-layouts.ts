@@ -1,6 +1,6 @@
 import type { HostAnswer } from '../../src/client/hosts/layout.ts';
-import { REPLACES } from '../../src/client/hosts/plan.ts';
 import type { CopyStatus } from '../../src/common/placement.ts';
+import { REPLACES } from '../../src/raft/membership/configuration.ts';
 
 /** A group whose hosts have ids of one character. The first voter is the leader. */
 export interface Sketch {

@@ -86,7 +86,7 @@ function operate(
       return exitCode.ok;
     } catch (error) {
       if (signal.aborted) output.note('Run the command again to finish the operation.');
-      if (!(error instanceof PlacementIncomplete)) throw error;
+      if (signal.aborted || !(error instanceof PlacementIncomplete)) throw error;
       const { code, reason, message, problems } = error;
       const advice = 'Fix these problems, and run the command again.';
       const lines = problems.map(({ group, message }) => `  ${group === null ? '' : `${group}: `}${message}`);

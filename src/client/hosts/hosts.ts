@@ -1,4 +1,4 @@
-import { AdminRefused } from '../../common/admin/errors.ts';
+import { AdminFailed, AdminRefused } from '../../common/admin/errors.ts';
 import { InvalidOptions } from '../../common/errors.ts';
 import { isId } from '../../common/option-checks.ts';
 import type { NodeId } from '../../raft/identity.ts';
@@ -8,7 +8,13 @@ import type { GroupCaller } from '../admin/group-caller.ts';
 import { HostCaller } from './host-caller.ts';
 import { planLeaderBalance, planLeaderDrain } from './leader-plan.ts';
 import { planEvacuation, planRebalance } from './member-plan.ts';
-import { type Phase, type PlacementProgress, type PlacementResult, PlacementRun } from './placement-run.ts';
+import {
+  type Phase,
+  PlacementIncomplete,
+  type PlacementProgress,
+  type PlacementResult,
+  PlacementRun,
+} from './placement-run.ts';
 import { type Placement, summaryOf } from './summary.ts';
 
 export interface HostListOptions {
@@ -38,8 +44,8 @@ const CONCURRENCY_MAX = 128;
  * the members of the groups that those have. Every operation can be interrupted at any point and run again, and
  * can throw:
  *
- * - `PlacementIncomplete` if it makes no more progress. `problems` says why.
- * - `AdminFailed` if it was aborted or timed out, or if no host can be reached.
+ * - `PlacementIncomplete` if it makes no more progress, or was aborted or timed out. `problems` says why.
+ * - `AdminFailed` if no host can be reached at the start, or if `list` was aborted or timed out.
  * - `AdminRefused` if the hosts refuse the caller.
  */
 export class Hosts {
@@ -105,7 +111,17 @@ export class Hosts {
   #run(options: PlacementOptions, phases: readonly Phase[]): Promise<PlacementResult> {
     const { concurrency = 4, onProgress = () => {} } = options;
     return this.#within(options, (scope) =>
-      new PlacementRun(this.#caller.servers, scope, concurrency, onProgress).run(phases),
+      new PlacementRun(this.#caller.servers, scope, concurrency, onProgress)
+        .run(phases)
+        .catch((error: unknown) => {
+          // `AdminFailed` would claim that nothing has changed.
+          if (error !== scope.failure || !(error instanceof AdminFailed)) throw error;
+          const reason = error.reason === 'timed-out' ? 'timed-out' : 'aborted';
+          throw new PlacementIncomplete([{ group: null, message: error.message }], {
+            reason,
+            cause: error.cause,
+          });
+        }),
     );
   }
 

@@ -1,7 +1,13 @@
 import type { GroupId, NodeId } from '../../raft/identity.ts';
-import { isMember, type Member, members, membersWithId } from '../../raft/membership/configuration.ts';
+import {
+  isMember,
+  type Member,
+  members,
+  membersWithId,
+  REPLACES,
+} from '../../raft/membership/configuration.ts';
 import { type GroupLayout, type Layout, whyUnavailable } from './layout.ts';
-import { Plan, REPLACES } from './plan.ts';
+import { Plan } from './plan.ts';
 
 /** Whether a host's factory has declined a group. */
 export type Declines = (host: NodeId, group: GroupId) => boolean;

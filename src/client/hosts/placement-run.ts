@@ -1,4 +1,5 @@
 import { AdminFailed, AdminRefused } from '../../common/admin/errors.ts';
+import type { InterruptionReason, ReasonOptions } from '../../common/error-reasons.ts';
 import { ErrorWithReason, KontikiError } from '../../common/errors.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
@@ -28,16 +29,20 @@ export interface PlacementResult extends Placement {
 }
 
 /** An operation on hosts has stopped before it reached its goal. It is safe to run it again. */
-export class PlacementIncomplete extends ErrorWithReason<'stalled'> {
+export class PlacementIncomplete extends ErrorWithReason<'stalled' | InterruptionReason> {
   readonly code = 'KONTIKI_PLACEMENT_INCOMPLETE';
   readonly outcomeKnown = true;
+  /** What is in the way. It has at least one item. */
   readonly problems: readonly PlacementProblem[];
-  constructor(problems: readonly PlacementProblem[]) {
+  constructor(
+    problems: readonly PlacementProblem[],
+    options: ReasonOptions<'stalled' | InterruptionReason> = { reason: 'stalled' },
+  ) {
     const shown = problems
       .slice(0, 3)
       .map(({ group, message }) => (group === null ? message : `group ${group}: ${message}`));
     if (problems.length > shown.length) shown.push(`and ${problems.length - shown.length} more`);
-    super(`the operation makes no more progress: ${shown.join('; ')}`, { reason: 'stalled' });
+    super(`the operation is not finished: ${shown.join('; ')}`, options);
     this.problems = problems;
   }
 }
@@ -135,7 +140,9 @@ export class PlacementRun {
       for (const [group, steps] of queue) {
         const runner = new GroupSteps(layout, group, this.#callFor(layout, group, silent));
         for (const step of steps) {
-          const error = await this.#runStep(runner, step);
+          // A move whose leader cannot be reached would only leave an empty copy on its target.
+          const isHopeless = step.kind === 'move' && silent.has(group.leader ?? '');
+          const error = isHopeless ? `${group.leader} does not answer` : await this.#runStep(runner, step);
           if (error === null) remaining -= 1;
           else failures.push({ group: group.name, message: error });
           this.#onProgress({ step, error, done: this.#done, remaining });

@@ -53,10 +53,3 @@ export class Plan {
     if (!up.has(host)) this.requireAnswers(hosts.filter(({ id }) => id !== host));
   }
 }
-
-/**
- * The metadata key that marks a learner as the target of a move. Its value is the id of the member to replace. The
- * mark is in the group's own log, so any operator can finish the move, and can tell this learner from one that is
- * meant to stay.
- */
-export const REPLACES = 'kontiki.replaces';

@@ -1,9 +1,9 @@
 import type { HostOperations } from '../../common/placement.ts';
 import type { NodeId } from '../../raft/identity.ts';
-import { type Configuration, type Member, members } from '../../raft/membership/configuration.ts';
+import { type Configuration, type Member, members, REPLACES } from '../../raft/membership/configuration.ts';
 import type { MembershipChange } from '../../raft/membership/membership-change.ts';
 import type { GroupLayout, Layout } from './layout.ts';
-import { type PlacementStep, REPLACES } from './plan.ts';
+import type { PlacementStep } from './plan.ts';
 
 /** Calls an operation for one group, on one of the hosts that answered the survey. */
 export type CallHost = <Name extends keyof HostOperations>(

@@ -14,6 +14,13 @@ export interface Member extends MemberId {
 export type Metadata = Readonly<Record<string, string>>;
 
 /**
+ * The metadata key that marks a learner as the target of a move between hosts. Its value is the id of the member to replace. The
+ * mark is in the group's own log, so any operator can finish the move, and can tell this learner from one that is
+ * meant to stay.
+ */
+export const REPLACES = 'kontiki.replaces';
+
+/**
  * The unique id of a configuration: the `index.term` of its log entry, or `0.0` before the first
  * configuration.
  */

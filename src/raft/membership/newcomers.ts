@@ -8,7 +8,7 @@ import { isInContact, isSilent } from '../replication/presence.ts';
 import type { RaftState } from '../state.ts';
 import { proposeMembership } from './active-change.ts';
 import type { Member } from './configuration.ts';
-import { isJoint, isMember, isRetired, membersWithId } from './configuration.ts';
+import { isJoint, isMember, isRetired, membersWithId, REPLACES } from './configuration.ts';
 import { canLeadAlone, currentConfiguration, leaderContact } from './membership.ts';
 import { moveMember } from './moved-member.ts';
 import { recordNewcomer } from './newcomer-list.ts';
@@ -87,7 +87,10 @@ function decideJoin(
   if (state.options.replacement === 'approved') return 'waiting-for-operator';
   if (!sameIdMembers.every((member) => isSilent(state, member))) return 'waiting-for-change';
   if (heldAs !== undefined) return heldAs;
-  return replace(context, memberOf(from, request));
+  // Without its mark, the learner of an unfinished move would be taken for one that is meant to stay.
+  const replaces = sameIdMembers[0]?.metadata?.[REPLACES];
+  const metadata = replaces === undefined ? request.metadata : { ...request.metadata, [REPLACES]: replaces };
+  return replace(context, memberOf(from, { ...request, metadata }));
 }
 
 /**

@@ -28,7 +28,7 @@ export function mutatedSqlite(name: string): Promise<typeof import('../../../src
 }
 
 /** Returns a function that imports a file of the mutated copy. */
-function plantedCopy(name: string) {
+export function plantedCopy(name: string) {
   const mutant = mutants.find((one) => one.name === name);
   if (mutant === undefined) throw new Error(`there is no mutant named ${name}`);
   // The copy must be inside the package, so that it resolves the same dependencies.

@@ -83,18 +83,17 @@ export class PlacementCluster {
   }
 
   /** Connects an operator, whose links to the hosts have `name` as their other end. */
-  operator(name: string, ids = this.ids): Admin {
-    return connectAdmin(this.connection(name, ids));
+  operator(name: string, process?: SimulatedProcess): Admin {
+    return connectAdmin(this.connection(name, process));
   }
 
-  /** Returns the options with which a new process connects to the hosts. */
-  connection(name: string, ids = this.ids) {
+  /** Returns the options with which a process connects to the hosts. */
+  connection(name: string, process = new SimulatedProcess(this.world.simulation, name)) {
     const { simulation, network } = this.world;
-    const process = new SimulatedProcess(simulation, name);
     const clock = new SimulatedClock({ simulation, name }).forProcess(process);
     const random = simulation.random.stream(`client ${name}`);
     const dial = simulatedDial({ network, process, clock, sharesLinksOf: name, random, breaksPerMille: 0 });
-    return { members: ids.map((id) => ({ id, address: id })), platform: { clock, random, dial } };
+    return { members: this.ids.map((id) => ({ id, address: id })), platform: { clock, random, dial } };
   }
 
   /** Appends a new value to a group's list. */

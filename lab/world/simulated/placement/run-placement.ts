@@ -1,5 +1,6 @@
 import { type Admin, KontikiError, type PlacementOptions } from '../../../../src/client/index.ts';
 import { messageOf } from '../../../../src/platform/thrown-value.ts';
+import { SimulatedProcess } from '../engine/process.ts';
 import type { SimulatedRandom } from '../engine/random.ts';
 import { PlacementCluster } from './placement-cluster.ts';
 
@@ -47,7 +48,7 @@ class Chaos {
   readonly counts: Record<string, number> = {};
   readonly #cluster: PlacementCluster;
   readonly #random: SimulatedRandom;
-  readonly #operators: readonly { readonly name: string; readonly admin: Admin }[];
+  readonly #operators: readonly { readonly process: SimulatedProcess; readonly admin: Admin }[];
   /** For each operator that is running an operation, the means to interrupt it. */
   readonly #running = new Map<Admin, AbortController>();
   /** The functions that end the current faults. */
@@ -58,25 +59,33 @@ class Chaos {
   constructor(cluster: PlacementCluster, random: SimulatedRandom) {
     this.#cluster = cluster;
     this.#random = random;
-    this.#operators = OPERATORS.map((name) => ({ name, admin: cluster.operator(name) }));
+    this.#operators = OPERATORS.map((name) => {
+      const process = new SimulatedProcess(cluster.world.simulation, name);
+      return { process, admin: cluster.operator(name, process) };
+    });
   }
 
   async round(): Promise<void> {
     const { world, groups } = this.#cluster;
     const random = this.#random;
-    for (const { admin } of this.#operators) {
-      if (random.chance(300)) this.#running.get(admin)?.abort();
-      if (!this.#running.has(admin) && random.chance(800)) this.#startOperation(admin);
-      // A move takes only milliseconds, so most of the interesting moments come soon after its start.
-      await world.advance(random.integer(0, 15));
-    }
     if (this.#faults.size < 2 && random.chance(600)) this.#faults.add(this.#injectFault());
-    for (let writes = random.integer(0, 6); writes > 0; writes -= 1) {
-      this.#cluster.write(this.#pick(groups));
-      await world.advance(random.integer(0, 40));
+    // A move takes only milliseconds. Stopping and resuming the operators at that pace interleaves their calls.
+    const turnUsMax = this.#pick([4000, 4000, 30_000]);
+    for (let turns = random.integer(0, 40); turns > 0; turns -= 1) {
+      const { admin, process } = this.#pick(this.#operators);
+      if (random.chance(50)) this.#running.get(admin)?.abort();
+      if (process.state === 'paused') {
+        if (random.chance(400)) process.resume();
+      } else if (!this.#running.has(admin)) this.#startOperation(admin);
+      else if (random.chance(600)) process.pause();
+      if (random.chance(100)) this.#cluster.write(this.#pick(groups));
+      if (this.#faults.size < 2 && random.chance(20)) this.#faults.add(this.#injectFault());
+      await world.simulation.run({ atUs: world.simulation.nowUs + random.integer(0, turnUsMax) });
     }
+    for (const { process } of this.#operators)
+      if (process.state === 'paused' && random.chance(500)) process.resume();
     // The longer waits let the groups become quiescent, and the survivors of a fault elect leaders.
-    await world.advance(random.integer(0, this.#pick([100, 500, 4000])));
+    await world.advance(random.integer(0, this.#pick([100, 100, 500, 3000])));
     for (const end of this.#faults) if (random.chance(500) && this.#faults.delete(end)) end();
   }
 
@@ -108,8 +117,6 @@ class Chaos {
       () => admin.hosts.drain(host, options),
       () => admin.hosts.balanceLeaders(options),
     ]);
-    if (this.#random.chance(300))
-      world.simulation.schedule(this.#random.integer(0, 40_000), 'interrupt', () => abort.abort());
     this.#running.set(admin, abort);
     operation()
       .catch(
@@ -145,6 +152,11 @@ class Chaos {
       () => (cluster.hosts.has(id) ? world.machine(id).pause() : () => {}),
       () => world.network.cut(linksOf(id)),
       () => world.network.override(linksOf(id), slow),
+      () =>
+        world.network.override(
+          ids.flatMap((one) => linksOf(one)),
+          slow,
+        ),
       // These two faults make an operator act on an outdated survey.
       () => world.network.cut(linksOf(operator, [id])),
       () => world.network.override(linksOf(operator), slow),

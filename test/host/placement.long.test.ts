@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
 import { PlacementCluster } from '../../lab/world/simulated/placement/placement-cluster.ts';
 import { AdminServers, resultOf } from '../../src/client/admin/admin-servers.ts';
 import { CallScope } from '../../src/client/admin/call-scope.ts';
@@ -50,6 +51,7 @@ describe('rebalance', () => {
           .removeAllListeners()
           .on('admin-call', ({ phase }) => phase === 'started' && --left === 0 && abort.abort());
       await expect(world.settle(hosts.replace(from, to, { signal: abort.signal }))).rejects.toMatchObject({
+        code: 'KONTIKI_PLACEMENT_INCOMPLETE',
         reason: 'aborted',
       });
       const { groups } = await world.settle(hosts.replace(from, to));
@@ -89,6 +91,24 @@ describe('rebalance', () => {
       connectAdmin({ members: tunnels, platform: { ...platform, dial } }).hosts.replace('a', 'd'),
     );
     expect(offered).toEqual(['d']);
+  });
+
+  it('finishes a move whose learner lost its disk and was readmitted', async () => {
+    const cluster = new PlacementCluster(1, [...'abcd'], 1);
+    const { world, checker } = cluster;
+    await cluster.bootstrapped();
+    const { hosts } = cluster.operator('operator');
+    await world.settle(hosts.replace('c', 'd'));
+    const abort = new AbortController();
+    cluster.hosts.get('a')?.once('admin-call', () => abort.abort());
+    await expect(world.settle(hosts.replace('d', 'c', { signal: abort.signal }))).rejects.toThrow(/aborted/);
+    await world.advance(100);
+    // As an initial member, the wiped host opens the group by itself, and asks to join it.
+    cluster.kill('c', { wipe: true });
+    cluster.start('c');
+    await world.until(() => checker.committedConfiguration('g0').retired.length > 0);
+    await world.settle(hosts.rebalance());
+    expect(await cluster.violations()).toEqual([]);
   });
 
   it('keeps groups off a host whose factory declines them', async () => {
@@ -139,6 +159,26 @@ describe('drain', () => {
       /host: expected.*concurrency: expected/s,
     );
   });
+});
+
+it('an operator who cancels a move that another has finished meanwhile removes no voter', async () => {
+  const { cluster, world, hosts } = await started('abcd', 1);
+  const processOf = (name: string) => new SimulatedProcess(world.simulation, name);
+  const [mover, canceller] = [processOf('mover'), processOf('canceller')];
+  const moving = cluster.operator('mover', mover).hosts.replace('c', 'd');
+  cluster.hosts.get('a')?.once('admin-call', () => mover.pause());
+  const cancelling = cluster.operator('canceller', canceller).hosts;
+  await world.settle(cancelling.list());
+  await world.advance(100);
+  expect((await world.settle(hosts.list())).groups[0]?.learners).toEqual(['d']);
+  const draining = cancelling.drain('b', { replicas: true });
+  canceller.pause();
+  await world.advance(100);
+  mover.resume();
+  await world.settle(moving);
+  canceller.resume();
+  expect((await world.settle(draining)).steps).toMatchObject({ cancel: 0, move: 1 });
+  expect(await cluster.violations([...'acd'])).toEqual([]);
 });
 
 it('a host refuses a delayed deletion, and any other whose proof does not hold', async () => {

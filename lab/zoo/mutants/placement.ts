@@ -1,0 +1,55 @@
+import type { Mutant } from '../mutant.ts';
+
+const common = { source: 'docs/groups.md', testOnly: true } as const;
+
+/** Bugs in moving groups between hosts. `runPlacement` detects them, because scenarios have no such operations. */
+export const placementMutants: readonly Mutant[] = [
+  {
+    ...common,
+    name: 'outdated-proof-deletes-a-copy',
+    description:
+      'A host deletes a copy on a delayed request, although another operator has made it a member since.',
+    file: 'src/host/placed-groups.js',
+    edits: [
+      { find: 'indexOfConfiguration(configuration) > indexOfConfiguration(committed)', plant: 'false' },
+    ],
+  },
+  {
+    ...common,
+    name: 'uncommitted-removal-deletes-a-copy',
+    description: "An operation deletes a copy as soon as the leader's latest configuration does not list it.",
+    file: 'src/client/hosts/layout.js',
+    edits: [{ find: 'leader?.isCommitted === true && !leader.isChanging', plant: 'leader !== null' }],
+  },
+  {
+    ...common,
+    name: 'moved-group-is-bootstrapped-again',
+    description: 'A host that restarts bootstraps an initial group that has moved to other hosts.',
+    file: 'src/host/placed-groups.js',
+    edits: [{ find: '!instance.registry.wasRetired(group)', plant: 'true' }],
+  },
+  {
+    ...common,
+    name: 'interrupted-move-leaves-its-learner',
+    description: 'An operation mistakes the learner of an interrupted move for one that is meant to stay.',
+    file: 'src/client/hosts/member-plan.js',
+    edits: [{ find: 'return metadata?.[REPLACES] !== undefined;', plant: 'return false;' }],
+  },
+  {
+    ...common,
+    name: 'readmitted-learner-loses-its-mark',
+    description:
+      'The learner of an unfinished move stays for ever if it is readmitted after losing its disk.',
+    source: 'found by simulating Kontiki',
+    file: 'src/raft/membership/newcomers.js',
+    edits: [{ find: 'sameIdMembers[0]?.metadata?.[REPLACES]', plant: 'undefined' }],
+  },
+  {
+    ...common,
+    name: 'move-ignores-other-operators',
+    description:
+      'The steps of an operation change a group without checking that it is still as they planned.',
+    file: 'src/host/host-operations.js',
+    edits: [{ find: '        expected,\n', plant: '' }],
+  },
+];

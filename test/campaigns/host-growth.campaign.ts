@@ -1,0 +1,115 @@
+import { type ChildProcess, execFile, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { connect, connectAdmin, type Placement } from '../../src/client/index.ts';
+
+const GROUPS = Number(process.env.KONTIKI_GROUPS ?? 300);
+const WRITERS = 8;
+const pathOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
+
+async function kill(child: ChildProcess): Promise<void> {
+  if (child.kill('SIGKILL')) await once(child, 'exit');
+}
+
+it(`three hosts with ${GROUPS} groups grow to four under load, and no write fails`, async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'kontiki-growth-'));
+  const members = (await freePorts(4)).map((port, at) => `${'abcd'[at]}=127.0.0.1:${port}`);
+  const children: ChildProcess[] = [];
+  onTestFinished(async () => {
+    await Promise.all(children.map(kill));
+    await rm(directory, { recursive: true });
+  });
+  const start = async (id: string): Promise<void> => {
+    const parameters = [id, join(directory, id), `${GROUPS}`, ...members];
+    const child = fork(pathOf('growing-host.mjs'), parameters, { execArgv: [] });
+    children.push(child);
+    expect(await Promise.race([once(child, 'message'), once(child, 'exit')])).toContain('open');
+  };
+  const kontiki = (command: string) => {
+    const parameters = ['hosts', command, '--json', '--endpoints', members.join()];
+    const running = promisify(execFile)(process.execPath, [
+      pathOf('../../dist/lab/cli/kontiki.js'),
+      ...parameters,
+    ]);
+    children.push(running.child);
+    return running;
+  };
+  const admin = connectAdmin({ members });
+  onTestFinished(() => admin.close());
+  const until = (isTrue: (placement: Placement) => boolean) =>
+    expect
+      .poll(async () => isTrue(await admin.hosts.list()), { timeout: 120_000, interval: 1000 })
+      .toBe(true);
+  const areHealthy = ({ groups }: Placement): boolean =>
+    groups.length === GROUPS && groups.every(({ problem }) => problem === null);
+
+  await Promise.all([...'abc'].map(start));
+  await until(areHealthy);
+  const groups = Array.from({ length: GROUPS }, (_, at) => ({
+    client: connect<number, void, void, number[]>({ members: members.slice(0, 3), group: `g${at}` }),
+    acknowledged: [] as number[],
+  }));
+  onTestFinished(async () => void (await Promise.all(groups.map(({ client }) => client.close()))));
+  const failures: unknown[] = [];
+  let [writes, slowestMs, isWriting] = [0, 0, true];
+  const write = async (): Promise<void> => {
+    const [value, startedAt] = [writes++, performance.now()];
+    const group = groups[value % GROUPS];
+    await group?.client.propose(value).then(
+      () => group.acknowledged.push(value),
+      (error) => failures.push(error),
+    );
+    slowestMs = Math.max(slowestMs, performance.now() - startedAt);
+  };
+  const writers = Array.from({ length: WRITERS }, async () => {
+    while (isWriting) await Promise.all([write(), sleep(50)]);
+  });
+  onTestFinished(() => {
+    isWriting = false;
+  });
+
+  await start('d');
+  const startedAt = performance.now();
+  const interrupted = kontiki('rebalance');
+  await until(({ hosts }) => hosts.some(({ id, replicas }) => id === 'd' && replicas > 0));
+  interrupted.child.kill('SIGINT');
+  await expect(interrupted).rejects.toMatchObject({ code: 130 });
+  const { steps } = JSON.parse((await kontiki('rebalance')).stdout);
+  const seconds = Math.round((performance.now() - startedAt) / 1000);
+  isWriting = false;
+  await Promise.all(writers);
+
+  const placement: Placement = JSON.parse((await kontiki('list')).stdout);
+  console.table(placement.hosts);
+  console.log({
+    seconds,
+    secondRun: steps,
+    writes,
+    failed: failures.length,
+    slowestMs: Math.round(slowestMs),
+  });
+  expect(failures).toEqual([]);
+  for (const { voters, learners, leftovers } of placement.groups)
+    expect([voters.length, learners, leftovers]).toEqual([3, [], []]);
+  expect(placement.hosts).toHaveLength(4);
+  for (const { replicas, leaders } of placement.hosts) {
+    expect(Math.abs(replicas / (GROUPS * 0.75) - 1)).toBeLessThanOrEqual(0.1);
+    expect(Math.abs(leaders / (GROUPS * 0.25) - 1)).toBeLessThanOrEqual(0.1);
+  }
+
+  // Every host finds its groups again after a crash, and opens none of those that it gave away.
+  await Promise.all(children.splice(0).map(kill));
+  await Promise.all([...'abcd'].map(start));
+  await until(areHealthy);
+  const layout = ({ groups }: Placement) => groups.map(({ voters, leftovers }) => ({ voters, leftovers }));
+  expect(layout(await admin.hosts.list())).toEqual(layout(placement));
+  for (const { client, acknowledged } of groups)
+    expect((await client.read()).sort()).toEqual(acknowledged.sort());
+});
