@@ -6,7 +6,7 @@ import type { BootstrapAnswer, BootstrapMember, Envelope, Message } from '../../
 import type { KnownBy } from './existing-cluster-detector.ts';
 import { type Obstacle, REPORT_VALID_MS } from './peer-reports.ts';
 
-const QUERY_INTERVAL_MS = 200;
+export const QUERY_INTERVAL_MS = 200;
 /**
  * How long the bootstrap coordinator trusts a member's report that its log is empty. A member that has a
  * cluster id and an empty log repeats the report, in its join requests, several times within this period.

@@ -14,6 +14,7 @@ import {
   BootstrapCoordinator,
   type BootstrapWaiting,
   type DifferingList,
+  QUERY_INTERVAL_MS,
   sameList,
 } from './bootstrap-coordinator.ts';
 import { ExistingClusterDetector, reportsEmptyLog } from './existing-cluster-detector.ts';
@@ -59,7 +60,11 @@ export class Bootstrapping {
   /** The bootstrap lists that differ from this replica's, with the time at which each was last received. */
   readonly #lists = new Map<NodeId, { readonly list: DifferingList; readonly at: number }>();
   /** The latest query that arrived while this replica was still waiting to hear from an existing cluster. */
-  #earlyQuery: { readonly from: ReplicaId; readonly members: readonly BootstrapMember[] } | null = null;
+  #earlyQuery: {
+    readonly from: ReplicaId;
+    readonly members: readonly BootstrapMember[];
+    readonly at: number;
+  } | null = null;
   #waitTimer: TimerHandle | null = null;
   #stopped = false;
 
@@ -153,7 +158,7 @@ export class Bootstrapping {
     // Do not answer the bootstrap query until it is certain that no existing cluster has this replica as a
     // member. A query that is never answered does no harm, because the bootstrap coordinator repeats it.
     if (isFree && !differs && !this.#detector.isUnknown()) {
-      this.#earlyQuery = { from, members };
+      this.#earlyQuery = { from, members, at: this.#settings.clock.now() };
       this.#continueAfterWait();
       return;
     }
@@ -177,7 +182,10 @@ export class Bootstrapping {
       this.#coordinator?.bootstrapIfReady();
       const query = this.#earlyQuery;
       this.#earlyQuery = null;
-      if (query !== null) this.#answer(query.from, query.members, false);
+      // A coordinator that has stopped repeating its query may have restarted with another list. The answer does
+      // not name the list, so that coordinator would take it as agreement.
+      if (query !== null && clock.now() - query.at <= 2 * QUERY_INTERVAL_MS)
+        this.#answer(query.from, query.members, false);
     });
   }
 

@@ -98,3 +98,23 @@ it('a notice sender reports a change of its requesters only when one is added or
   expect(requestersChanged).toHaveBeenCalledTimes(2);
   expect([sender.requestersBesides([]), clock.timersSet]).toEqual([[], 0]);
 });
+
+it.each([
+  [200, ['BootstrapAnswer']],
+  [2_000, []],
+])('a bootstrap query from %i ms before the end of the wait gets these answers: %j', (ageMs, expected) => {
+  const clock = new ManualClock();
+  const sent: string[] = [];
+  const transport = { callers: () => [], callsAgainWithinMs: 2_500 };
+  const bootstrapping = new Bootstrapping(
+    { self: replica('n2', 1), group, listed, metadata: {}, clock, raft: defaultRaftOptions, transport },
+    { mayParticipate: () => true, send: (_to, { kind }) => sent.push(kind), bootstrap() {}, changed() {} },
+  );
+  const query = { kind: 'BootstrapQuery', members: listed } as const;
+  clock.advance(2_500 - ageMs);
+  bootstrapping.onQuery(envelopeFrom('n1', query), query);
+  clock.advance(ageMs - 1);
+  expect(sent).toEqual([]);
+  clock.advance(1);
+  expect(sent).toEqual(expected);
+});
