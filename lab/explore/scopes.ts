@@ -59,7 +59,7 @@ const preVote: Scope = {
 
 const failover: Scope = {
   name: 'failover',
-  description: 'Followers are told, falsely, that the leader is gone, while it serves a read.',
+  description: 'Followers get a false report that the leader is gone, while it serves a read.',
   voters,
   options: {},
   preparation: n1Leads,

@@ -5,12 +5,12 @@ export const failover = section({
   'crashes-reported': percentage()
     .prefault('100%')
     .describe(
-      'The probability that a replica is told of a peer whose process has ended. A power loss is not reported. With `network.tcp`, the transport decides instead.',
+      'The probability that a replica gets a report of a peer whose process has ended. A power loss is not reported. With `network.tcp`, the transport decides instead.',
     ),
   'cuts-reported': percentage()
     .prefault('0%')
     .describe(
-      'The probability that a replica is told, falsely, that a peer is gone when a partition separates them.',
+      'The probability that a replica gets a false report that a peer is gone when a partition separates them.',
     ),
   disabled: percentage()
     .prefault('0%')

@@ -18,7 +18,7 @@ export interface HostOperations {
   transferLeadership: { args: { to: NodeId | null }; result: { id: NodeId } };
 }
 
-/** What a host reports about its copy of a group. A copy is a replica's data, whether or not it is a member. */
+/** A host's report on its copy of a group. A copy is a replica's data, whether or not it is a member. */
 export interface CopyStatus {
   readonly group: GroupId;
   readonly incarnation: Incarnation;

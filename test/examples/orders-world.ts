@@ -27,7 +27,7 @@ export const KEEP_MS = 45_000;
 const IDS = ['n1', 'n2', 'n3'];
 const members = IDS.map((id) => ({ id, address: id }));
 
-/** What a customer asked for with one idempotency key, and what the shop acknowledged. */
+/** A customer's request with one idempotency key, and the shop's acknowledgements. */
 export interface Purchase extends NewOrder {
   readonly ids: Set<number>;
   isPaid: boolean;

@@ -30,7 +30,7 @@ export interface Failure {
   readonly code: string;
   readonly reason: string | null;
   readonly message: string;
-  /** What to do next, or null if the message says so. */
+  /** The recommended next step, or null if the message says so. */
   readonly advice: string | null;
   readonly exitCode: ExitCode;
 }

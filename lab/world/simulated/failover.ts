@@ -15,7 +15,7 @@ interface OpenEndpoint {
 
 /**
  * Implements `cluster.failover`: it calls `peerLost` on the replicas as a transport would, after crashes and also
- * after partitions. Each replica is told or not by chance, so reports can be one-sided as well as false.
+ * after partitions. Each report is delivered or dropped at random, so reports can be one-sided as well as false.
  */
 export class SimulatedFailover {
   readonly #network: SimulatedNetwork;

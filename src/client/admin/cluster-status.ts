@@ -10,7 +10,7 @@ export interface ClusterStatus {
   readonly members: readonly MemberStatus[];
 }
 
-/** What one member answered. Exactly one of `status` and `error` is null. */
+/** The answer of one member. Exactly one of `status` and `error` is null. */
 export interface MemberStatus {
   /** Empty if only the address was given, and nothing answered there. */
   readonly id: NodeId;

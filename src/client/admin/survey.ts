@@ -7,7 +7,7 @@ import { type AdminServers, isUnreachable, keyOf, resultOf } from './admin-serve
 import { CallScope } from './call-scope.ts';
 import type { NodeStatus } from './node-types.ts';
 
-/** What one address answered. Both `status` and `error` are null while the answer is outstanding. */
+/** The answer from one address. Both `status` and `error` are null while the answer is outstanding. */
 export interface Reply extends DialledReplica {
   status: NodeStatus | null;
   error: KontikiError | null;

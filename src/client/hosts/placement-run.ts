@@ -32,7 +32,7 @@ export interface PlacementResult extends Placement {
 export class PlacementIncomplete extends ErrorWithReason<'stalled' | InterruptionReason> {
   readonly code = 'KONTIKI_PLACEMENT_INCOMPLETE';
   readonly outcomeKnown = true;
-  /** What is in the way. It has at least one item. */
+  /** The problems that block the operation. There is at least one. */
   readonly problems: readonly PlacementProblem[];
   constructor(
     problems: readonly PlacementProblem[],

@@ -16,7 +16,7 @@ export type PlacementStep =
   /** Deletes the copy on a host that is not a member. */
   | { readonly kind: 'delete'; readonly group: GroupId; readonly host: NodeId };
 
-/** What remains to be done. An operation has finished when its plan has no steps and no problems. */
+/** The remaining work. An operation has finished when its plan has no steps and no problems. */
 export class Plan {
   /** The steps of each group, which must run in order. Different groups are independent. */
   readonly steps = new Map<GroupLayout, PlacementStep[]>();

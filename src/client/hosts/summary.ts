@@ -28,7 +28,7 @@ export interface GroupSummary {
   readonly learners: readonly NodeId[];
   /** The hosts that store a copy of the group without being members. */
   readonly leftovers: readonly NodeId[];
-  /** What is wrong with the group, or null if it has a leader and all its members are running. */
+  /** The problem with the group, or null if it has a leader and all its members are running. */
   readonly problem: string | null;
 }
 

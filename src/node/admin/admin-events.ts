@@ -1,7 +1,7 @@
 import type { AdminRefusal } from '../../common/admin/errors.ts';
 import type { GroupId } from '../../raft/identity.ts';
 
-/** Who made an admin call. */
+/** The identity of the caller of an admin operation. */
 export interface AdminCaller {
   /** The remote address of the connection, or `unknown` if the transport does not report it. */
   readonly address: string;

@@ -119,7 +119,7 @@ export class BootstrapCoordinator {
     this.#timer = null;
   }
 
-  /** Creates the cluster now, and not at the next query, if nothing stands in the way any more. */
+  /** Creates the cluster now, and not at the next query, if all conditions are now met. */
   bootstrapIfReady(): void {
     if (this.#timer !== null && this.#bootstrapIfAllAgree()) this.stop();
   }

@@ -51,7 +51,7 @@ export class PlacementCluster {
     if (this.#starts.has(id)) return;
     const start = {};
     this.#starts.set(id, start);
-    const founders = this.ids.slice(0, VOTERS).map((one) => ({ id: one, address: one }));
+    const initialMembers = this.ids.slice(0, VOTERS).map((one) => ({ id: one, address: one }));
     const opening = this.world.machine(id).open({
       serveAdmin: { insecure: true },
       groups: (group) =>
@@ -65,7 +65,7 @@ export class PlacementCluster {
               metadata: { host: id },
               observer: this.checker.observer(id, group),
             },
-      initialGroups: this.groups.map((name) => ({ name, members: founders })),
+      initialGroups: this.groups.map((name) => ({ name, members: initialMembers })),
       onGroupRemoved: (group) => this.checker.onDeleted(id, group),
     });
     opening.then(
