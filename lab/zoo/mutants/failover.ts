@@ -33,6 +33,19 @@ export const failoverMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'failover-forgets-an-earlier-promise',
+    description: 'A report lets a replica vote just after a restart, although it may have promised not to.',
+    source: 'dissertation 6.4.1',
+    testOnly: true,
+    file: 'src/raft/election/failover.js',
+    edits: [
+      {
+        find: '    if (!failsOverFast(state.options) ||',
+        plant: '    state.silentUntil = state.now;\n    if (!failsOverFast(state.options) ||',
+      },
+    ],
+  },
+  {
     name: 'failover-refusal-sticks',
     description: 'A pre-vote that was refused before the voter had its own report stays refused.',
     source: 'a prototype of fast failover',

@@ -49,6 +49,13 @@ const scenarioCases: readonly ScenarioCase[] = [
     message: /none of n1, n3 led a later term/,
   })),
   {
+    mutant: 'failover-forgets-an-earlier-promise',
+    scenario: scenarios.leaderCutOffAfterARestart,
+    seeds: 20,
+    checker: 'lease-exclusive',
+    message: /still considers its read lease valid/,
+  },
+  {
     mutant: 'failover-refusal-sticks',
     scenario: scenarios.busyLeaderKilled,
     seeds: 10,

@@ -153,6 +153,14 @@ workload: {clients: 1, operations-per-second: 5}
 timeline: [{at: 2s, for: 400ms, crash: n2}]
 expect: {new-leader-within: 200ms}`;
 
+export const leaderCutOffAfterARestart = `
+duration: 6s
+cluster: {clock-drift: 10%, failover: {cuts-reported: 100%, without-leases: 50%}}
+workload: {clients: 1, operations-per-second: 10}
+timeline:
+  - {at: 500ms, every: 1500ms, times: 4, for: 1ms, crash: one follower}
+  - {at: 600ms, every: 1500ms, times: 4, for: 700ms, partition: leader}`;
+
 /** The followers' logs often differ when the leader is killed, so that only one of them can win. */
 export const busyLeaderKilled = `
 duration: 3s
