@@ -1,5 +1,5 @@
 import type { Observation } from '../../src/node/observing/observation.ts';
-import type { Checker, Violation, WorldObservation } from './checker.ts';
+import type { Checker, Finding, Violation, WorldObservation } from './checker.ts';
 import { ShadowStateChecker, ShadowStates } from './shadow-state.ts';
 
 /** The result of one checker in one run. */
@@ -9,24 +9,30 @@ export interface CheckerResult {
   readonly passed: boolean;
 }
 
+/** A checker with its bound `observe` method. Looking the method up on thirty classes in turn is slow. */
+interface Subscriber {
+  readonly checker: Checker;
+  readonly observe: ((observation: WorldObservation) => Finding) | undefined;
+}
+
 /**
  * Passes every event observed in a test cluster to several checkers, each of which verifies one property. A
  * checker that reports a violation is not called again; the others continue.
  */
 export class CheckerSet {
   readonly #all: readonly Checker[];
-  #active: readonly Checker[];
+  #active: readonly Subscriber[];
   /**
    * Caches, for each kind of event that a replica can report, the checkers that subscribe to that kind and
    * have not reported a violation yet.
    */
-  readonly #byObservationKind = new Map<Observation['kind'], readonly Checker[]>();
+  readonly #byObservationKind = new Map<Observation['kind'], readonly Subscriber[]>();
   readonly #violations: Violation[] = [];
   readonly #shadows = new ShadowStates();
 
   constructor(checkers: readonly Checker[]) {
     this.#all = checkers;
-    this.#active = checkers;
+    this.#active = checkers.map((checker) => ({ checker, observe: checker.observe?.bind(checker) }));
     for (const checker of checkers)
       if (checker instanceof ShadowStateChecker) checker.shadows = this.#shadows;
   }
@@ -43,8 +49,8 @@ export class CheckerSet {
    */
   observe(observation: WorldObservation): Violation | null {
     let first: Violation | null = null;
-    for (const checker of this.#checkersFor(observation)) {
-      const finding = checker.observe?.(observation) ?? null;
+    for (const { checker, observe } of this.#checkersFor(observation)) {
+      const finding = observe?.(observation) ?? null;
       if (finding === null) continue;
       const violation = this.#recordViolation(checker, finding, observation.atMs);
       first ??= violation;
@@ -60,7 +66,7 @@ export class CheckerSet {
    */
   finish(atMs: number): Violation | null {
     let first: Violation | null = null;
-    for (const checker of this.#active) {
+    for (const { checker } of this.#active) {
       const finding = checker.finish?.(atMs) ?? null;
       if (finding === null) continue;
       const violation = this.#recordViolation(checker, finding, atMs);
@@ -78,12 +84,12 @@ export class CheckerSet {
    * Returns the checkers that subscribe to this kind of observed event. Filtering saves time, because there
    * are thousands of events per second and most checkers need only a few kinds.
    */
-  #checkersFor(world: WorldObservation): readonly Checker[] {
+  #checkersFor(world: WorldObservation): readonly Subscriber[] {
     if (world.kind !== 'replica') return this.#active;
     const { kind } = world.observation;
     let watching = this.#byObservationKind.get(kind);
     if (watching === undefined) {
-      watching = this.#active.filter(({ watches }) => watches === undefined || watches.includes(kind));
+      watching = this.#active.filter(({ checker }) => checker.watches?.includes(kind) ?? true);
       this.#byObservationKind.set(kind, watching);
     }
     return watching;
@@ -97,7 +103,7 @@ export class CheckerSet {
     const violation =
       typeof finding === 'string' ? { checker: checker.name, message: finding, atMs } : finding;
     this.#violations.push(violation);
-    this.#active = this.#active.filter((other) => other !== checker);
+    this.#active = this.#active.filter((other) => other.checker !== checker);
     this.#byObservationKind.clear();
     return violation;
   }

@@ -350,8 +350,8 @@ export class KvClients {
       client.session = token;
     }
     running.isSent = true;
-    const { nextSequence } = client.session;
-    const retried = { ...client.session, nextSequence: nextSequence + 1, unanswered: [nextSequence] };
+    const { id, nextSequence, window } = client.session;
+    const retried = { id, unanswered: [nextSequence], nextSequence: nextSequence + 1, window };
     // Mark the write's sequence number as a retry only if an earlier attempt may have taken effect. Otherwise
     // send it as new.
     return target.proposeIn(replica, running.mayHaveApplied ? retried : client.session, call, options);
@@ -370,7 +370,8 @@ export class KvClients {
     const { call } = running.operation;
     this.history.ok(running.operation, result, this.#options.clock.now());
     if (running.inSession && client.session !== null) {
-      client.session = { ...client.session, nextSequence: client.session.nextSequence + 1 };
+      const { id, unanswered, nextSequence, window } = client.session;
+      client.session = { id, unanswered, nextSequence: nextSequence + 1, window };
     }
     this.#calls.noteResult(call, result);
     if (call.kind !== 'read' && client.external === null)
@@ -519,7 +520,7 @@ interface Client {
 }
 
 function newClient(given: Pick<Client, 'number' | 'replica' | 'dueAt' | 'external' | 'purpose'>): Client {
-  return { ...given, shouldSwitchReplica: false, operation: null, timer: null, session: null };
+  return { shouldSwitchReplica: false, operation: null, timer: null, session: null, ...given };
 }
 
 /**

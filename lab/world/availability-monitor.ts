@@ -38,6 +38,7 @@ export class AvailabilityMonitor {
   readonly #obligations = new ServiceObligations();
   readonly #owesService: boolean;
   readonly #bounds: LeadershipBounds;
+  readonly #clientMachines: readonly string[];
   #hasClients = true;
 
   constructor(
@@ -46,6 +47,7 @@ export class AvailabilityMonitor {
   ) {
     this.#group = group;
     this.#owesService = isServiceExpected(group.scenario);
+    this.#clientMachines = machinesOfClients(group.scenario.workload, group.replicas.machineIds);
     const found = (violation: Violation): void => group.found(violation);
     this.#bounds = new LeadershipBounds(group.replicas, group.scenario.expect, schedule, found);
   }
@@ -62,8 +64,7 @@ export class AvailabilityMonitor {
   sampleQuorum(nowMs: number): void {
     const { replicas, scenario } = this.#group;
     if (!this.#owesService || !this.#hasClients || !isQuorumEnough(scenario, this.#operations)) return;
-    const clientMachines = machinesOfClients(scenario.workload, replicas.machineIds);
-    this.#obligations.recordQuorum(nowMs, findHealthyQuorum(replicas, clientMachines));
+    this.#obligations.recordQuorum(nowMs, findHealthyQuorum(replicas, this.#clientMachines));
   }
 
   /** Ends the obligation to serve. The remaining calls go to chosen replicas, which may be down. */

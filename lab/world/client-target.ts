@@ -32,7 +32,9 @@ export interface ServingCluster {
 
 /** Adapts a cluster to the interface that the clients of the key-value workload use. */
 export function clientTarget(cluster: ServingCluster, consistency: ReadConsistency): ClientTarget {
-  const refused = (): Promise<never> => Promise.reject(new NotLeader(null));
+  // Clients retry a dead machine thousands of times, and capturing a stack trace for each refusal is slow.
+  const refusal = new NotLeader(null);
+  const refused = (): Promise<never> => Promise.reject(refusal);
   return {
     replicas: (): readonly NodeId[] => cluster.machineIds,
     propose: (replica, command, options) =>

@@ -211,10 +211,11 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
    */
   areConnected(one: NodeId, other: NodeId): boolean {
     const latencyMaxMs = this.#options.scenario.cluster.electionTimeout.fromMs / 4;
-    return [
-      { from: one, to: other },
-      { from: other, to: one },
-    ].every((link) => this.#options.links.isHealthy(link, latencyMaxMs));
+    const { links } = this.#options;
+    return (
+      links.isHealthy({ from: one, to: other }, latencyMaxMs) &&
+      links.isHealthy({ from: other, to: one }, latencyMaxMs)
+    );
   }
 
   cut(links: readonly Link[]): () => void {

@@ -102,7 +102,11 @@ export class GroupView {
     if (local === undefined) return true;
     const isElsewhere = (known: Member): boolean =>
       sameMember(known, member) && known.address !== member.address;
-    return ![local.voters, local.outgoing, local.learners].some((set) => set.some(isElsewhere));
+    return !(
+      local.voters.some(isElsewhere) ||
+      local.outgoing.some(isElsewhere) ||
+      local.learners.some(isElsewhere)
+    );
   }
 
   /** Returns the running replica that leads in the highest term, or null if there is none. */
@@ -130,8 +134,9 @@ export class GroupView {
   }
 
   observe(replica: NodeId, observation: Observation): void {
-    if (observation.kind === 'write-failed' || observation.kind === 'stopped') this.#termsLed.delete(replica);
-    if (observation.kind !== 'step') return;
+    const { kind } = observation;
+    if (kind === 'write-failed' || kind === 'stopped') this.#termsLed.delete(replica);
+    if (kind !== 'step') return;
     const { role, hardState, configurations } = observation.state;
     const local = configurations.at(-1)?.configuration;
     if (local !== undefined) this.#localConfigurations.set(replica, local);

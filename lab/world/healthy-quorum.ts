@@ -48,8 +48,11 @@ export function findHealthyQuorum(
   const latest = configurations.at(-1);
   if (latest === undefined || cluster.leaderAppliesSlowly) return null;
   const { voters, outgoing } = latest;
-  const members = new Map([...voters, ...outgoing].map((member) => [identityKey(member), member]));
-  const healthy = [...members.values()].filter((member) => cluster.isHealthy(member));
+  const members =
+    outgoing.length === 0
+      ? voters
+      : [...new Map([...voters, ...outgoing].map((member) => [identityKey(member), member])).values()];
+  const healthy = members.filter((member) => cluster.isHealthy(member));
   // Two members can communicate only if they are connected and know each other's current address. A replica
   // that missed a member's change of address still uses the old one.
   const canCommunicate = (one: Member, other: Member): boolean =>
@@ -61,8 +64,11 @@ export function findHealthyQuorum(
     for (const one of healthy) {
       if (one !== first && group.every((member) => canCommunicate(member, one))) group.push(one);
     }
-    const identities = new Set(group.map(identityKey));
-    if (!configurations.every((configuration) => isQuorum(configuration, identities))) continue;
+    // The common case needs no counting: all voters of the only configuration are a quorum.
+    if (configurations.length > 1 || group.length < members.length) {
+      const identities = new Set(group.map(identityKey));
+      if (!configurations.every((configuration) => isQuorum(configuration, identities))) continue;
+    }
     const isReached = (clientMachine: NodeId): boolean =>
       group.every(({ id }) => id === clientMachine || cluster.areConnected(clientMachine, id));
     if (clientMachines.length > 0 && !clientMachines.some(isReached)) continue;

@@ -44,27 +44,23 @@ export class MemoryBounded implements Checker {
     this.#steps += 1;
     const pending = this.#steps % STEPS_PER_COUNT === 1 ? this.#bounds.pendingRequests(replica) : 0;
     const { state } = world.observation;
-    const findExcess = (): QueueUsage | undefined =>
-      [
-        ...queueUsage(state, this.#entryBytesMax),
-        { what: 'pending requests', holds: pending, atMost: this.#bounds.pendingRequestsMax },
-      ].find(({ holds, atMost }) => holds > atMost);
-    if (findExcess() === undefined) return null;
+    const findExcess = (): string | null =>
+      findLongQueue(state, this.#entryBytesMax) ??
+      excess('pending requests', pending, this.#bounds.pendingRequestsMax);
+    if (findExcess() === null) return null;
     for (const entry of state.log.cache)
       this.#entryBytesMax = Math.max(this.#entryBytesMax, entryMemoryBytes(entry));
     const found = findExcess();
-    if (found === undefined) return null;
-    return `${replica} holds ${found.holds} ${found.what}; at most ${found.atMost} were allowed`;
+    return found === null ? null : `${replica} holds ${found}`;
   }
 }
 
-interface QueueUsage {
-  readonly what: string;
-  readonly holds: number;
-  readonly atMost: number;
+function excess(what: string, holds: number, atMost: number): string | null {
+  return holds > atMost ? `${holds} ${what}; at most ${atMost} were allowed` : null;
 }
 
-function queueUsage(state: RaftState, entryBytesMax: number): QueueUsage[] {
+/** Describes the first queue that exceeds its limit, or returns null. */
+function findLongQueue(state: RaftState, entryBytesMax: number): string | null {
   const { options, receiving } = state;
   const slack = Math.max(options.messageBytesMax, entryBytesMax);
   // One batch is always accepted. Its size does not count the headers and the memory overhead of its entries.
@@ -82,28 +78,18 @@ function queueUsage(state: RaftState, entryBytesMax: number): QueueUsage[] {
   const applyMax = options.applyBytesMax + options.applyEntriesMax * MEMORY_OVERHEAD_BYTES;
   const pinnedMax = uncommittedMax + backlogMax + applyMax;
   const cacheMax = Math.max(options.cacheBytesMax, Math.ceil((pinnedMax * 4) / 3)) + slack;
-  return [
-    { what: 'uncommitted bytes', holds: uncommittedBytes(state), atMost: uncommittedMax },
-    { what: 'bytes waiting to be written to disk', holds: backlogBytes(state), atMost: backlogMax },
-    { what: 'bytes of cached entries', holds: cacheBytes(state.log), atMost: cacheMax },
-    {
-      what: 'queued snapshot chunks',
-      holds: receiving?.waiting.length ?? 0,
-      atMost: options.snapshotChunksInflightMax + 1,
-    },
-    ...state.progress.flatMap(({ member, inflight, inflightBytes }) => [
-      {
-        what: `appends in flight to ${member.id}`,
-        holds: inflight.length,
-        atMost: options.inflightMessagesMax,
-      },
-      {
-        what: `bytes in flight to ${member.id}`,
-        holds: inflightBytes,
-        // The bytes in flight to a follower also cover entries from an earlier leader that are still waiting
-        // for its disk. That backlog can exceed `inflightBytesMax`, so allow the larger of the two limits.
-        atMost: Math.max(options.inflightBytesMax, backlogMax) + slack,
-      },
-    ]),
-  ];
+  // The bytes in flight to a follower also cover entries from an earlier leader that are still waiting for its
+  // disk. That backlog can exceed `inflightBytesMax`, so allow the larger of the two limits.
+  const inflightMax = Math.max(options.inflightBytesMax, backlogMax) + slack;
+  let found =
+    excess('uncommitted bytes', uncommittedBytes(state), uncommittedMax) ??
+    excess('bytes waiting to be written to disk', backlogBytes(state), backlogMax) ??
+    excess('bytes of cached entries', cacheBytes(state.log), cacheMax) ??
+    excess('queued snapshot chunks', receiving?.waiting.length ?? 0, options.snapshotChunksInflightMax + 1);
+  for (const { member, inflight, inflightBytes } of state.progress) {
+    found ??=
+      excess(`appends in flight to ${member.id}`, inflight.length, options.inflightMessagesMax) ??
+      excess(`bytes in flight to ${member.id}`, inflightBytes, inflightMax);
+  }
+  return found;
 }

@@ -42,7 +42,8 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
     if (endsProcess(world)) this.#previous.delete(replica);
     if (world.kind !== 'replica') return null;
     const { observation } = world;
-    if (observation.kind === 'opened') {
+    const { kind } = observation;
+    if (kind === 'opened') {
       const { appliedIndex } = observation;
       this.#previous.set(replica, {
         ledTerm: null,
@@ -53,15 +54,15 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
       return null;
     }
     const previous = this.#previous.get(replica);
-    if (observation.kind === 'raft-event' && observation.event.kind === 'commit-advanced' && previous) {
+    if (kind === 'raft-event' && observation.event.kind === 'commit-advanced' && previous) {
       const { term, commitIndex } = observation.event;
       previous.emittedCommitIndex = commitIndex;
       if (term === previous.ledTerm) this.#announcedIndex = Math.max(this.#announcedIndex, commitIndex);
     }
-    if (observation.kind === 'stopped' && previous && previous.ledTerm !== null) {
+    if (kind === 'stopped' && previous && previous.ledTerm !== null) {
       this.#acceptAsCommitted(this.shadows.of(replica), previous.emittedCommitIndex);
     }
-    if (observation.kind !== 'step') return null;
+    if (kind !== 'step') return null;
     const { state } = observation;
     const shadow = this.shadows.of(replica);
     if (!previous || !shadow) return null;
@@ -99,25 +100,25 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
   ): string | null {
     const { commitIndex } = state;
     const term = shadow.issued.termAt(commitIndex);
-    const prefix = `${shadow.identity.id} marked entry ${commitIndex}`;
-    if (term === null) return `${prefix} as committed, but its log ends at ${shadow.issued.lastIndex}`;
+    const prefix = (): string => `${shadow.identity.id} marked entry ${commitIndex}`;
+    if (term === null) return `${prefix()} as committed, but its log ends at ${shadow.issued.lastIndex}`;
     const known = this.#committed.termAt(commitIndex);
     if (known !== null) {
       return known === term
         ? null
-        : `${prefix} of term ${term} as committed, but the committed entry at that index has term ${known}`;
+        : `${prefix()} of term ${term} as committed, but the committed entry at that index has term ${known}`;
     }
     if (ledTerm === null) {
       if (commitIndex <= this.#announcedIndex) return null;
-      return `${prefix} of term ${term} as committed, but no leader has committed beyond ${this.#committed.lastIndex}`;
+      return `${prefix()} of term ${term} as committed, but no leader has committed beyond ${this.#committed.lastIndex}`;
     }
     if (term !== ledTerm) {
-      return `${prefix} of term ${term} as committed while it led term ${ledTerm}, by counting the replicas of an entry from an older term`;
+      return `${prefix()} of term ${term} as committed while it led term ${ledTerm}, by counting the replicas of an entry from an older term`;
     }
     const shortfall =
       this.#checkJointQuorum(shadow, state, previous) ??
       this.#checkQuorum(state, previous.configurationIndex, commitIndex, term);
-    if (shortfall !== null) return `${prefix} of term ${term} as committed, but ${shortfall}`;
+    if (shortfall !== null) return `${prefix()} of term ${term} as committed, but ${shortfall}`;
     for (let index = this.#committed.lastIndex + 1; index <= commitIndex; index += 1) {
       this.#committed.append(shadow.issued.termAt(index) ?? term);
     }
@@ -157,12 +158,14 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
   }
 
   #missingMajorities({ voters, outgoing }: Configuration, index: Index, term: Term): string[] {
-    return [voters, outgoing].flatMap((voterSet) => {
+    const missing: string[] = [];
+    for (const voterSet of [voters, outgoing]) {
       const holders = voterSet.filter((voter) => this.#holds(voter, index, term));
-      if (voterSet.length === 0 || holders.length * 2 > voterSet.length) return [];
+      if (voterSet.length === 0 || holders.length * 2 > voterSet.length) continue;
       const names = holders.map((holder) => holder.id).join(', ');
-      return [`of ${voterSet.length} voters ${names === '' ? 'none' : `only ${names}`} held it durably`];
-    });
+      missing.push(`of ${voterSet.length} voters ${names === '' ? 'none' : `only ${names}`} held it durably`);
+    }
+    return missing;
   }
 
   #holds(voter: Member, index: Index, term: Term): boolean {

@@ -30,19 +30,23 @@ export class MessagesHandled implements Checker {
   observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica') return null;
     const { replica, observation } = world;
+    const { kind } = observation;
     const turn = this.#turns.get(replica);
-    if (observation.kind === 'opened') this.#turns.set(replica, newTurn(false));
-    else if (observation.kind === 'stopped') this.#turns.set(replica, null);
-    else if (turn === null && observation.kind === 'sent')
+    if (kind === 'opened') this.#turns.set(replica, newTurn(false));
+    else if (kind === 'stopped') this.#turns.set(replica, null);
+    else if (turn === null && kind === 'sent')
       return `${replica} sent a ${observation.envelope.message.kind} after it had stopped`;
     else if (turn == null) return null;
-    else if (observation.kind === 'received') turn.received.push(observation.envelope);
-    else if (observation.kind === 'sent') turn.sent.push(observation.envelope);
-    else if (observation.kind === 'raft-event' && observation.event.kind === 'message-dropped')
+    else if (kind === 'received') turn.received.push(observation.envelope);
+    else if (kind === 'sent') turn.sent.push(observation.envelope);
+    else if (kind === 'raft-event' && observation.event.kind === 'message-dropped')
       turn.droppedFrom.push(observation.event.from);
-    else if (observation.kind === 'step') {
+    else if (kind === 'step') {
       const { state } = observation;
-      this.#turns.set(replica, newTurn(state.clusterId !== null));
+      const hasClusterId = state.clusterId !== null;
+      const isEmpty = turn.received.length + turn.sent.length + turn.droppedFrom.length === 0;
+      if (isEmpty && turn.hadClusterId === hasClusterId) return null;
+      this.#turns.set(replica, newTurn(hasClusterId));
       for (const envelope of turn.hadClusterId ? turn.received : []) {
         const { from, message } = envelope;
         const omission = turn.droppedFrom.includes(from.id) ? null : findOmission(envelope, turn.sent, state);

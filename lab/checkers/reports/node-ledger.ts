@@ -96,24 +96,25 @@ export class NodeLedger {
 
   observe(observation: Observation): void {
     const observed = this.#observed;
-    if (observation.kind === 'raft-event') {
+    const { kind } = observation;
+    if (kind === 'raft-event') {
       const { event } = observation;
       count(observed, event.kind);
       if (event.kind === 'leader-changed' && event.leader !== null) count(observed, 'new leader');
       if (event.kind !== 'role-changed' || event.role !== 'leader') return;
       this.#term = event.term;
       this.#transfers.set(event.term, new Set());
-    } else if (observation.kind === 'applied') {
-      const { kind, term } = observation.entry;
+    } else if (kind === 'applied') {
+      const { entry } = observation;
       count(observed, 'applied');
-      if (kind === 'command' && !(observation.result instanceof Error)) count(observed, 'command');
-      if (kind === 'command' && this.#transfers.has(term)) count(observed, 'own command');
-    } else if (observation.kind === 'snapshot-stored' && observation.origin === 'taken')
+      if (entry.kind === 'command' && !(observation.result instanceof Error)) count(observed, 'command');
+      if (entry.kind === 'command' && this.#transfers.has(entry.term)) count(observed, 'own command');
+    } else if (kind === 'snapshot-stored' && observation.origin === 'taken')
       count(observed, 'snapshot-taken');
-    else if (observation.kind === 'write-failed') count(observed, 'storage-failed');
-    else if (observation.kind === 'persisted') count(observed, 'persisted');
-    else if (observation.kind === 'restored') this.#isContinuous = false;
-    else if (observation.kind === 'opened') {
+    else if (kind === 'write-failed') count(observed, 'storage-failed');
+    else if (kind === 'persisted') count(observed, 'persisted');
+    else if (kind === 'restored') this.#isContinuous = false;
+    else if (kind === 'opened') {
       count(observed, 'storage-reopened');
       this.#isContinuous = false;
       this.#beginBoot();

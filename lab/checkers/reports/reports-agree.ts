@@ -41,27 +41,28 @@ export class ReportsAgree implements Checker {
   observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica') return null;
     const { replica, observation } = world;
+    const { kind } = observation;
     const node = this.#nodeOf(replica);
     const ledger = this.#ledgers.get(replica);
     if (node === null) return null;
     if (ledger?.node !== node) {
-      if (observation.kind === 'step') this.#ledgers.set(replica, new NodeLedger(node, observation.state));
+      if (kind === 'step') this.#ledgers.set(replica, new NodeLedger(node, observation.state));
       return null;
     }
     ledger.observe(observation);
-    if (observation.kind === 'opened')
+    if (kind === 'opened')
       return findFalseClaim(replica, [
         ['the leader after a reopening, by its events,', ledger.toldLeader, null],
       ]);
-    if (observation.kind === 'stopped')
+    if (kind === 'stopped')
       return findFalseClaim(replica, [
         ['status().state', node.status().state, 'stopped'],
         ['raft_running', node.metrics().raft_running, 0],
       ]);
-    const isRaftMessage = observation.kind === 'received' && 'term' in observation.envelope.message;
-    if (isRaftMessage || observation.kind === 'persisted') this.#inputAtMs.set(replica, world.atMs);
+    const isRaftMessage = kind === 'received' && 'term' in observation.envelope.message;
+    if (isRaftMessage || kind === 'persisted') this.#inputAtMs.set(replica, world.atMs);
     // `status()` shows the core the time. Unless the core has just seen it, that could change the run.
-    if (observation.kind !== 'step' || this.#inputAtMs.get(replica) !== world.atMs) return null;
+    if (kind !== 'step' || this.#inputAtMs.get(replica) !== world.atMs) return null;
     this.#steps += 1;
     const isDue = ledger.hasNews || this.#steps % STEPS_PER_CHECK === 0;
     return isDue ? findFalseClaim(replica, ledger.claims(observation.state)) : null;

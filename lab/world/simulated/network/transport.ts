@@ -47,6 +47,12 @@ class SimulatedTransport implements Transport {
     droppedUnknownPeer: 0,
     bytesSent: 0,
     bytesReceived: 0,
+    // These stay 0. Adding them to a copy in `stats` would give each copy its own hidden class in V8.
+    droppedQueueFull: 0,
+    droppedDisconnected: 0,
+    badFrames: 0,
+    refusedHandshakes: 0,
+    queuedBytes: 0,
   };
 
   constructor(network: SimulatedNetwork, process: SimulatedProcess, machine: NodeId, address: string) {
@@ -127,14 +133,7 @@ class SimulatedTransport implements Transport {
   }
 
   stats(): TransportStats {
-    return {
-      ...this.#counters,
-      droppedQueueFull: 0,
-      droppedDisconnected: 0,
-      badFrames: 0,
-      refusedHandshakes: 0,
-      queuedBytes: 0,
-    };
+    return { ...this.#counters };
   }
 
   async close(): Promise<void> {
