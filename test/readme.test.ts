@@ -13,7 +13,7 @@ it.each([
   ['docs/clients.md', 3],
   ['docs/consistency.md', 1],
   ['docs/coordination.md', 1],
-  ['docs/groups.md', 1],
+  ['docs/groups.md', 2],
   ['docs/level.md', 1],
   ['docs/operations.md', 1],
   ['docs/metrics.md', 2],

@@ -34,7 +34,7 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
 
   /** The state on which later verdicts depend, for `kontiki explore`. */
   get memory(): unknown {
-    return [this.#committed, this.#previous];
+    return [this.#committed, this.#previous, this.#announcedIndex];
   }
 
   observe(world: WorldObservation): string | null {

@@ -195,10 +195,14 @@ describe('forwarding during a leader change', () => {
   it(
     'sends a command to the new leader as soon as one is elected',
     withCluster(async ({ cluster, leader, follower, others }) => {
-      const heal = cluster.partition([leader]);
+      const reconnect = cluster.partition([follower]);
       await cluster.until(() => follower.status().leader === null);
       expect(await codeOf(follower.propose(1, { whenNoLeader: 'fail' }))).toBe('KONTIKI_NOT_LEADER');
-      expect(await Promise.all([follower, ...others].map((node) => node.propose(5)))).toContain(10);
+      const waiting = follower.propose(5);
+      reconnect();
+      const heal = cluster.partition([leader]);
+      expect(await waiting).toBe(5);
+      expect(await Promise.all(others.map((node) => node.propose(5)))).toEqual([10]);
       heal();
     }),
   );
