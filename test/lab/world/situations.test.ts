@@ -125,7 +125,7 @@ it.each([
   expect(injections[0]?.what).toMatch(/^state machine: n\d /);
 });
 
-it('bit rot is not injected while one disk holds the only copy of the first log entry, and the run is undecided because the fault was skipped', async () => {
+it('a run is undecided, and not violated, if the first leader is cut off before it has replicated the first log entry, and then has bit rot', async () => {
   const { violation, operations } = await runScenario(
     scenario(`
 duration: 8s
@@ -136,7 +136,7 @@ timeline:
   - {at: 1s, disk: {on: n1, rot: blocks}}
   - {at: 2s, for: 500ms, crash: n1}
 `),
-    { seed: 4 },
+    { seed: 5 },
   );
   expect(violation).toMatchObject({ checker: 'shows-something', undecided: true });
   expect(operations.acknowledged).toBeGreaterThan(100);
