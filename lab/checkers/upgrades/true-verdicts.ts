@@ -43,10 +43,12 @@ export class TrueVerdicts implements Checker {
   readonly name = 'true-verdicts';
   readonly property =
     'Replicas report agreement only if they agree, and blame and isolate only a minority (docs/consistency.md).';
-  readonly watches = ['applied', 'restored', 'alarm', 'sent'] as const;
+  readonly watches = ['opened', 'applied', 'restored', 'alarm', 'sent'] as const;
   /** The machines whose state the lab has changed. */
   readonly corrupted = new Set<NodeId>();
   hasAnyRestored = false;
+  /** Whether a replica has opened its storage with entries already applied, as one with a persistent state does. */
+  hasAnyResumed = false;
   readonly #options: TrueVerdictsOptions;
   readonly #pasts = new Map<NodeId, Past>();
   /** The replicas that count as witnesses of a corruption, although they may only have copied it. */
@@ -66,7 +68,8 @@ export class TrueVerdicts implements Checker {
     if (world.kind !== 'replica') return null;
     const { replica, observation } = world;
     if (observation.kind === 'alarm') return this.#checkAlarm(replica, observation.reason);
-    if (observation.kind === 'restored') {
+    if (observation.kind === 'opened') this.hasAnyResumed ||= observation.appliedIndex > 0;
+    else if (observation.kind === 'restored') {
       this.hasAnyRestored = true;
       this.#record(replica, observation.meta.index);
     } else if (observation.kind === 'applied') {

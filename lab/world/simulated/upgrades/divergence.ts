@@ -138,12 +138,13 @@ export class Divergence {
 
   /** Whether the result says all that the replicas can know about their difference. */
   #isFound({ verdict, minority }: ConsistencyCheck, ids: readonly NodeId[], voters: number): boolean {
-    const { hooks } = this.#options.scenario.cluster;
+    const { hooks, persistence } = this.#options.scenario.cluster;
     const treatsProbesAlike = new Set(ids.map((id) => this.#corruptionOf(id).acceptsProbes)).size === 1;
     // Snapshot bytes alone prove nothing.
     if (hooks?.digest !== true && treatsProbesAlike) return true;
-    const { corrupted, hasAnyRestored } = this.checker;
-    const hasMajority = corrupted.size === 1 && !hasAnyRestored && voters >= 3;
+    const { corrupted, hasAnyRestored, hasAnyResumed } = this.checker;
+    const mayHaveCopied = hasAnyRestored || (hasAnyResumed && Boolean(persistence));
+    const hasMajority = corrupted.size === 1 && !mayHaveCopied && voters >= 3;
     return verdict === 'diverged' && (!hasMajority || minority.some((id) => corrupted.has(id)));
   }
 
