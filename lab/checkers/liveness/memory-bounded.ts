@@ -44,12 +44,16 @@ export class MemoryBounded implements Checker {
     this.#steps += 1;
     const pending = this.#steps % STEPS_PER_COUNT === 1 ? this.#bounds.pendingRequests(replica) : 0;
     const { state } = world.observation;
+    let unrefusedBytes = 0;
     const findExcess = (): string | null =>
-      findLongQueue(state, this.#entryBytesMax) ??
+      findLongQueue(state, this.#entryBytesMax, unrefusedBytes) ??
       excess('pending requests', pending, this.#bounds.pendingRequestsMax);
     if (findExcess() === null) return null;
-    for (const entry of state.log.cache)
+    for (const entry of state.log.cache) {
       this.#entryBytesMax = Math.max(this.#entryBytesMax, entryMemoryBytes(entry));
+      if (entry.kind === 'configuration' && entry.index > state.durable.index)
+        unrefusedBytes += entryMemoryBytes(entry);
+    }
     const found = findExcess();
     return found === null ? null : `${replica} holds ${found}`;
   }
@@ -59,8 +63,12 @@ function excess(what: string, holds: number, atMost: number): string | null {
   return holds > atMost ? `${holds} ${what}; at most ${atMost} were allowed` : null;
 }
 
-/** Describes the first queue that exceeds its limit, or returns null. */
-function findLongQueue(state: RaftState, entryBytesMax: number): string | null {
+/**
+ * Describes the first queue that exceeds its limit, or returns null.
+ *
+ * @param unrefusedBytes - The size of the configuration entries that are not durable yet.
+ */
+function findLongQueue(state: RaftState, entryBytesMax: number, unrefusedBytes: number): string | null {
   const { options, receiving } = state;
   const slack = Math.max(options.messageBytesMax, entryBytesMax);
   // One batch is always accepted. Its size does not count the headers and the memory overhead of its entries.
@@ -70,7 +78,7 @@ function findLongQueue(state: RaftState, entryBytesMax: number): string | null {
   const uncommittedMax = Math.max(options.uncommittedBytesMax + slack, batchMaxAfter(state.commitIndex));
   const isOneWrite = state.writes.length + (state.unissued === null ? 0 : 1) === 1;
   const backlogMax = Math.max(
-    options.diskBacklogBytesMax + slack,
+    options.diskBacklogBytesMax + slack + unrefusedBytes,
     isOneWrite ? batchMaxAfter(state.durable.index) : 0,
   );
   // The entry cache may exceed its configured size: it may hold all entries that cannot be evicted yet
