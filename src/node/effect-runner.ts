@@ -2,7 +2,7 @@ import type { Clock } from '../platform/clock.ts';
 import type { ApplyEffect, Effect, LoadEffect, LoadSnapshotEffect, WriteEffect } from '../raft/effect.ts';
 import { positionToSave } from '../raft/log/committed-position.ts';
 import type { Entry, Index } from '../raft/log/entry.ts';
-import type { SnapshotMeta } from '../raft/log/snapshot.ts';
+import { type SnapshotMeta, sameSnapshot } from '../raft/log/snapshot.ts';
 import type { WriteRequest } from '../storage/contract.ts';
 import { EntriesGone, SnapshotDamaged, SnapshotMismatch } from '../storage/errors.ts';
 import type { Applier } from './applier.ts';
@@ -229,7 +229,7 @@ export class EffectRunner {
    * three causes:
    *
    * - A newer snapshot has replaced this one. The core sends the newer one instead.
-   * - The snapshot is corrupt. It is not sent, and the state machine, which holds all of its data, takes a
+   * - The snapshot is corrupt or its file is gone. It is not sent, and the state machine, which holds all of its data, takes a
    *   new one.
    * - The entire storage has failed. The next write detects this.
    */
@@ -247,9 +247,19 @@ export class EffectRunner {
       (error: unknown) => {
         if (this.#actions.isOver()) return;
         if (error instanceof SnapshotDamaged) this.#onDamaged(snapshot, error);
+        // A storage that cannot even list its snapshots fails its next write.
+        else if (error instanceof SnapshotMismatch) this.#replaceIfLost(snapshot, error).catch(() => {});
         feed(null);
       },
     );
+  }
+
+  /** The storage no longer has `snapshot`. That is damage, unless another snapshot has taken its place. */
+  async #replaceIfLost(snapshot: SnapshotMeta, { message }: SnapshotMismatch): Promise<void> {
+    const latest = await this.#boot.snapshots.latest();
+    const isSuperseded = latest !== null && latest.index >= snapshot.index && !sameSnapshot(latest, snapshot);
+    if (isSuperseded || this.#actions.isOver()) return;
+    this.#onDamaged(snapshot, new SnapshotDamaged(`the latest snapshot is lost: ${message}`));
   }
 
   #onDamaged({ index, term }: SnapshotMeta, error: SnapshotDamaged): void {

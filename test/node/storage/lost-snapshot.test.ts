@@ -86,6 +86,10 @@ function rot(id: string): void {
   }
 }
 
+function deleteSnapshots(id: string): void {
+  for (const name of snapshotsOf(id)) rmSync(join(folderOf(id), name));
+}
+
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
 const waitForRepair = (watched: WatchedNode): Promise<true> =>
@@ -262,9 +266,10 @@ function rottingBeforeRestore(id: string, faults: { isRotten: boolean }): Storag
 
 describe('a leader whose snapshot is corrupted on disk while it runs', () => {
   it.each([
-    { what: 'of the last applied entry', more: 0 },
-    { what: 'of an earlier entry', more: 3 },
-  ])('reports the damaged snapshot $what once, and sends a new one instead', async ({ more }) => {
+    { what: 'of the last applied entry', more: 0, damage: rot },
+    { what: 'of an earlier entry', more: 3, damage: rot },
+    { what: 'whose file was deleted', more: 0, damage: deleteSnapshots },
+  ])('reports the damaged snapshot $what once, and sends a new one instead', async ({ more, damage }) => {
     await prepareDirectories(22, () => compacting);
     // The third replica stays down until the others have compacted past the end of its log.
     const two = await Promise.all(
@@ -278,7 +283,7 @@ describe('a leader whose snapshot is corrupted on disk while it runs', () => {
     for (let index = before; index < last; index += 1) await leader.node.propose(1);
     expect(leader.node.status().lastIndex).toBe(last);
     await eventually(() => truth(leader.node.status().floorIndex === last - more));
-    rot(leader.node.id);
+    damage(leader.node.id);
     const transferred: string[] = [];
     leader.node.on('snapshot-transfer', ({ phase }) => transferred.push(phase));
     const failed: unknown[] = [];
