@@ -181,8 +181,10 @@ export class AvailabilityMonitor {
       workload.operationsPerSecond < 1
         ? null
         : this.#obligations.longestWait(this.#operations, changedAtMs, untilMs);
+    // A lookup that began while a peer was down cannot be cancelled, and delays the connection after the peer is back.
+    const lookupMs = scenario.network.tcp?.dnsTimeoutMs ?? 0;
     return (
-      findUnserved(wait, { ...bounds, noticesWithinMs: areExternal ? noticesWithinMs : 0 }) ??
+      findUnserved(wait, { ...bounds, noticesWithinMs: (areExternal ? noticesWithinMs : 0) + lookupMs }) ??
       findUnstableLeadership(this.#obligations, leaderships, changedAtMs, { ...bounds, untilMs })
     );
   }

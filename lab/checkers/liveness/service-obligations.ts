@@ -11,7 +11,7 @@ export interface ServiceBounds {
   /** The time after which a client gives up on a replica and tries another one. */
   readonly clientTimeoutMs: number;
   /**
-   * The longest time that a client may need to detect that a machine has lost power. It is added to the time
+   * The longest time that a process may need to detect that a machine has lost power or is back. It is added to the time
    * that clients are allowed to wait for a response. Default: 0.
    */
   readonly noticesWithinMs?: number;
