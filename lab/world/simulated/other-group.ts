@@ -123,8 +123,9 @@ export class OtherGroup implements GroupUnderTest {
    * message of the old cluster while it bootstraps must assume that this cluster exists (docs/decisions/0015).
    */
   #afterLastMessage(callback: () => void, waitedMs = 0): void {
-    const { simulation, name } = this.#options;
-    if (waitedMs >= messageDelayMaxMs(this.scenario)) {
+    const { simulation, name, cluster } = this.#options;
+    // A retransmission can be lost as well, so a connection may still be stalled after the usual delay.
+    if (waitedMs >= messageDelayMaxMs(this.scenario) && !cluster.network.hasStall) {
       callback();
       return;
     }

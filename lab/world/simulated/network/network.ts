@@ -181,6 +181,11 @@ export class SimulatedNetwork {
     });
   }
 
+  /** Whether any TCP connection waits for a retransmission timeout. */
+  get hasStall(): boolean {
+    return [...this.#links.values()].some((from) => [...from.values()].some(({ stalls }) => stalls > 0));
+  }
+
   isCut(link: Link): boolean {
     return this.#link(link).cuts > 0;
   }
