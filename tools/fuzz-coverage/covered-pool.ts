@@ -7,11 +7,15 @@ import { WorkerThreads } from '../../lab/worker-threads.ts';
 export type BlockCoverage = ReadonlyMap<string, readonly Profiler.FunctionCoverage[]>;
 
 export interface CoveredPool extends WorkerPool {
+  /** Simulates random operations on whole hosts under faults, and returns the violations. */
+  runPlacement(seed: number): Promise<readonly string[]>;
   /** Returns each thread's coverage since the last call. No scenario may be running. */
   takeCoverage(): Promise<BlockCoverage[]>;
 }
 
-type Serve = (request: CandidateRequest | null) => Promise<CandidateOutcome | BlockCoverage>;
+type Serve = (
+  request: CandidateRequest | number | null,
+) => Promise<CandidateOutcome | readonly string[] | BlockCoverage>;
 
 /** Runs the fuzzer's scenarios on threads that record which code of `src` runs. */
 export function coveredPool(jobs: number): CoveredPool {
@@ -19,6 +23,7 @@ export function coveredPool(jobs: number): CoveredPool {
   const run = (request: CandidateRequest) => threads.run(request) as Promise<CandidateOutcome>;
   return {
     ...poolOf({ run, close: () => threads.close() }, jobs),
+    runPlacement: (seed) => threads.run(seed) as Promise<readonly string[]>,
     takeCoverage: () =>
       Promise.all(Array.from({ length: jobs }, () => threads.run(null) as Promise<BlockCoverage>)),
   };

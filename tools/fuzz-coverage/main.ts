@@ -31,6 +31,9 @@ Exit codes:
   130  interrupted`,
 } as const satisfies CommandDefinition;
 
+/** Scenarios cannot move groups between hosts, so this share of the runs are simulations of placement. */
+const PLACEMENT_SHARE = 0.01;
+
 await runTool(definition, measureCoverage);
 
 async function measureCoverage(args: ArgumentsOf<typeof definition>, env: CliEnvironment): Promise<ExitCode> {
@@ -57,10 +60,18 @@ async function measureCoverage(args: ArgumentsOf<typeof definition>, env: CliEnv
   return interruptible(env, async (signal) => {
     const progressLine = new ProgressLine(env);
     progressLine.begin(`measuring the coverage of ${formatCounted(runsMax, 'run')}, seed ${seed}`);
+    const seeds = Array.from({ length: Math.floor(runsMax * PLACEMENT_SHARE) }, (_, at) => seed + at);
+    const misplaced: string[] = [];
+    let placements = 0;
+    for (const one of seeds) {
+      if (signal.aborted) break;
+      for (const what of await pool.runPlacement(one)) misplaced.push(`placement, seed ${one}: ${what}`);
+      placements += 1;
+    }
     const { runs, findings } = await runCampaign({
       pool,
       seed,
-      runsMax,
+      runsMax: runsMax - seeds.length,
       shouldStop: () => signal.aborted,
       onRound: (now) => progressLine.update(() => `${formatCount(now.runs)} of ${formatCount(runsMax)} runs`),
     });
@@ -69,13 +80,14 @@ async function measureCoverage(args: ArgumentsOf<typeof definition>, env: CliEnv
     const files = built.map((file) => fileCoverage(file, threads));
     const { text, isMet } = folderTable(files);
     env.print(leastCoveredFiles(filesUnder(files, args.paths.length === 0 ? [''] : args.paths), listedMax));
-    env.print(`\nline coverage of ${formatCounted(runs, 'run')}, seed ${seed}\n${text}`);
+    env.print(`\nline coverage of ${formatCounted(runs + placements, 'run')}, seed ${seed}\n${text}`);
+    for (const what of misplaced) env.print(`VIOLATION ${what}\n`);
     for (const [kind, { afterRuns }] of findings) {
       env.print(
         `VIOLATION ${kind}\n  to shrink it: kontiki fuzz --seed ${seed} --runs ${afterRuns} --time 1440m\n`,
       );
     }
     if (signal.aborted) return exitCode.interrupted;
-    return isMet && findings.size === 0 ? exitCode.ok : exitCode.violation;
+    return isMet && findings.size + misplaced.length === 0 ? exitCode.ok : exitCode.violation;
   }).finally(() => pool.close());
 }

@@ -10,10 +10,14 @@ session.connect();
 await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 const { runCandidate } = await import('../../lab/fuzz/run-candidate.ts');
+const { runPlacement } = await import('../../lab/world/simulated/placement/run-placement.ts');
 const build = new URL('../../', import.meta.url).href;
 
-/** Runs a scenario. Without one, returns the coverage of `src` since the last such request. */
-export async function serve(request: CandidateRequest | null): Promise<CandidateOutcome | BlockCoverage> {
+/** Runs a scenario, or the placement simulation of a seed. For null, returns the coverage since the last null. */
+export async function serve(
+  request: CandidateRequest | number | null,
+): Promise<CandidateOutcome | readonly string[] | BlockCoverage> {
+  if (typeof request === 'number') return (await runPlacement(request)).violations;
   if (request !== null) return runCandidate(request);
   const { result } = await session.post('Profiler.takePreciseCoverage');
   return new Map(
