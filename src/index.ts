@@ -82,7 +82,7 @@ export type { QuorumStatus } from './node/observing/quorum-status.ts';
 export type { NewcomerStatus, NodeStatus, PeerStatus } from './node/observing/status.ts';
 export type { BootstrapMember, RaftNodeOptions } from './node/options.ts';
 export type { Persistence, StateCommit, StatePosition, StoredState } from './node/persistence/persistence.ts';
-export type { StateRebuilt } from './node/persistence/stored-state.ts';
+export type { StateOrphaned, StateRebuilt } from './node/persistence/stored-state.ts';
 export { RaftNode } from './node/raft-node.ts';
 export type { MembershipOptions } from './node/requests/membership-requests.ts';
 export type { RequestedChange, RequestedMember } from './node/requests/requested-change.ts';

@@ -419,13 +419,14 @@ export class StateMachineFailed extends ErrorWithReason<
   | 'unsupported-version'
   | 'persistence-failed'
   | 'state-mismatch'
+  | 'quarantine-full'
 > {
   readonly code = 'KONTIKI_STATE_MACHINE_FAILED';
   readonly outcomeKnown = false;
 }
 
 /**
- * Throw this error from a persistent state machine's `open` if its files are corrupt. Kontiki then discards the
+ * Throw this error from a persistent state machine's `open` if its files are corrupt. Kontiki then quarantines the
  * state, and rebuilds it from the latest snapshot and the log.
  */
 export class StateDamaged extends KontikiError {

@@ -35,6 +35,7 @@ const binary = Object.freeze({ keyEncoding: 'view', valueEncoding: 'view' } as c
 const synced = Object.freeze({ ...binary, sync: true });
 /** Limits the bytes that `classic-level` reads in one step of a scan. */
 const SCAN_BYTES = 256 * 1024;
+const COPY_ROWS = 256;
 
 /**
  * Reads and writes checksummed values. If a read finds corruption, it deletes the anchor, so that the state is
@@ -98,6 +99,26 @@ export class CheckedDatabase {
         : ({ type: 'put', key, value: seal(key, value) } as const),
     );
     await this.level.batch<Uint8Array, Uint8Array>(operations, binary);
+  }
+
+  /** Durably copies a range under a prefix. The checksums are not verified, because the values may be damaged. */
+  async copy(span: KeySpan, prefix: Buffer): Promise<void> {
+    const iterator = this.level.iterator<Uint8Array, Uint8Array>({ ...span, ...binary });
+    try {
+      for (
+        let rows = await iterator.nextv(COPY_ROWS);
+        rows.length > 0;
+        rows = await iterator.nextv(COPY_ROWS)
+      ) {
+        const puts = rows.map(
+          ([key, value]) => ({ type: 'put', key: Buffer.concat([prefix, key]), value }) as const,
+        );
+        await this.level.batch<Uint8Array, Uint8Array>(puts, binary);
+      }
+    } finally {
+      await iterator.close();
+    }
+    await this.sync();
   }
 
   clear(span: Partial<KeySpan>): Promise<void> {

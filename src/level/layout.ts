@@ -11,7 +11,7 @@
  * Every value starts with a checksum, because LevelDB does not verify its own when it reads a table.
  *
  * The anchor's first byte is `FORMAT`. A later format must keep the anchor's key and checksum, or this code would
- * take the database for a damaged one and discard it.
+ * take the database for a damaged one and quarantine it.
  */
 import type { StatePosition } from '../node/persistence/persistence.ts';
 import { bufferOf } from '../platform/buffer-of.ts';
@@ -46,6 +46,14 @@ export const unusedKey: Buffer = keyOf('z');
 export const heads: KeySpan = spanOf(keyOf('h'));
 export const generations: KeySpan = spanOf(keyOf('g'));
 export const ownKeys: KeySpan = spanOf(keyOf(''));
+
+/** The keys of all quarantined states. */
+export const quarantines: KeySpan = { gte: Buffer.from('!quarantined-'), lt: Buffer.from('!quarantined.') };
+
+/** Returns the keys of the sublevel `quarantined-<number>`. */
+export function quarantinedKeys(number: number): KeySpan {
+  return spanOf(Buffer.from(`!quarantined-${number}!`));
+}
 
 export function headKey(batches: number): Buffer {
   return keyOf('h', batches);
@@ -92,7 +100,7 @@ function keyOf(letter: string, number?: number): Buffer {
   return key;
 }
 
-/** Returns the keys that start with `prefix`, whose last byte must be a letter. */
+/** Returns the keys that start with `prefix`, whose last byte must be ASCII. */
 function spanOf(prefix: Buffer): KeySpan {
   const lt = Buffer.from(prefix);
   lt[lt.length - 1] = (prefix.at(-1) ?? 0) + 1;

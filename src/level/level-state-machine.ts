@@ -11,6 +11,7 @@ import type { Timer } from '../node/time/timed-hooks.ts';
 import { sha256 } from '../platform/digest.ts';
 import { CheckedDatabase, type LevelDatabase } from './checked-database.ts';
 import { LevelStore } from './level-store.ts';
+import { removalOf } from './removal.ts';
 import { decodeSnapshot, encodeSnapshot } from './snapshot-format.ts';
 import { type LevelReader, type LevelTransaction, Transaction } from './transaction.ts';
 
@@ -49,7 +50,7 @@ export function levelStateMachine<Key, Value, Command, Result, Query, Answer>(
   validate(options);
   const { versions, events, timedSince, timers } = options;
   const database = new CheckedDatabase(options.database as LevelDatabase<unknown, unknown>);
-  const store = new LevelStore(database, options.destroy?.bind(options) ?? destroyerOf(options.database));
+  const store = new LevelStore(database, removalOf(database, options.destroy?.bind(options)));
   const change = <T>(work: (db: LevelTransaction<Key, Value>) => T | Promise<T>): Promise<T> =>
     new Transaction<Key, Value>(store).run(work);
   const snapshot = (): AsyncIterable<Uint8Array> =>
@@ -90,14 +91,6 @@ async function digestOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
   const digest = sha256();
   for await (const chunk of chunks) digest.update(chunk);
   return digest.finish();
-}
-
-/** `classic-level` and `browser-level` delete a database with a static method that takes its location. */
-function destroyerOf(database: object): (() => Promise<void>) | null {
-  const { location } = database as { readonly location?: unknown };
-  const { destroy } = database.constructor as { readonly destroy?: unknown };
-  if (typeof destroy !== 'function' || typeof location !== 'string') return null;
-  return () => destroy.call(database.constructor, location);
 }
 
 const OPTIONAL_FUNCTIONS = ['migrate', 'clusterChanged', 'destroy'];

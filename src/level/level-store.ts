@@ -15,8 +15,10 @@ import {
   heads,
   type KeySpan,
   ownKeys,
+  quarantines,
   recordsOf,
 } from './layout.ts';
+import { type Removal, unopenable } from './removal.ts';
 
 /** Changes that are not in the database yet. Each key is a string with one character per byte. */
 export type Overlay = Map<string, Buffer | null>;
@@ -37,7 +39,9 @@ export class LevelStore implements Persistence {
   /** The changes of the commands since the last commit. */
   readonly uncommitted: Overlay = new Map();
   readonly database: CheckedDatabase;
-  readonly #destroy: (() => Promise<void>) | null;
+  /** Absent if the adapter knows of no place in which to keep the state. */
+  readonly quarantine?: () => Promise<string>;
+  readonly #destroy: Removal['destroy'];
   /** The queries that a commit must wait for, because the database has no explicit snapshots. */
   readonly #queries = new Set<Promise<unknown>>();
   #head: Head = emptyHead;
@@ -45,10 +49,16 @@ export class LevelStore implements Persistence {
   #syncs: Promise<unknown> = Promise.resolve();
   #hasFailedWrite = false;
 
-  /** @param destroy - Deletes the files of the closed database. */
-  constructor(database: CheckedDatabase, destroy: (() => Promise<void>) | null) {
+  constructor(database: CheckedDatabase, { destroy, keep }: Removal) {
     this.database = database;
     this.#destroy = destroy;
+    if (keep === null) return;
+    this.quarantine = async () => {
+      await this.#syncs;
+      const place = await keep();
+      await this.discard();
+      return place;
+    };
   }
 
   /** The stored keys of the user's data. */
@@ -117,7 +127,9 @@ export class LevelStore implements Persistence {
   async discard(): Promise<void> {
     const { database } = this;
     await this.#syncs;
-    if (this.#destroy !== null) {
+    // Another program may have added sublevels since the state was created.
+    const isShared = database.level.status === 'open' && (await this.#hasForeignKeys().catch(() => false));
+    if (this.#destroy !== null && !isShared) {
       await database.level.close();
       await this.#destroy();
       await database.open();
@@ -127,11 +139,7 @@ export class LevelStore implements Persistence {
       await database.clear(ownKeys);
       await database.sync();
       await database.open();
-    } else {
-      throw new Error(
-        'the Level database is corrupt and does not open. Delete its files, or pass the option `destroy`; the replica then rebuilds it.',
-      );
-    }
+    } else throw unopenable();
     this.uncommitted.clear();
     this.#adopt(emptyHead);
   }
@@ -183,7 +191,7 @@ export class LevelStore implements Persistence {
         throw new StateDamaged(
           'the Level database has lost its first batch, or an earlier run found it corrupt',
         );
-      if (await database.hasKeys({}))
+      if (await this.#hasForeignKeys())
         throw new Error(
           'the Level database holds keys that Kontiki did not write. Use an empty database or sublevel.',
         );
@@ -195,6 +203,12 @@ export class LevelStore implements Persistence {
     if (head === undefined || others.length > 0)
       throw new StateDamaged('the Level database has lost a batch from the middle of its history');
     return JSON.parse(head[1].toString()) as Head;
+  }
+
+  async #hasForeignKeys(): Promise<boolean> {
+    const gaps = [{ lt: ownKeys.gte }, { gte: ownKeys.lt, lt: quarantines.gte }, { gte: quarantines.lt }];
+    for (const gap of gaps) if (await this.database.hasKeys(gap)) return true;
+    return false;
   }
 
   async #readAll(span: KeySpan): Promise<Row[]> {

@@ -114,6 +114,8 @@ export class Applier<Command, Result> {
 
   /** Describes the replay after a restart, for errors and the status. Null once it has finished. */
   get unfinishedReplay(): string | null {
+    if (this.persistent?.isOrphaned === true)
+      return "the replica's storage is empty, so its stored state is not used, and no cluster has sent it entries yet";
     if (this.#appliedIndex >= this.#replayIndex) return null;
     return `the replica is replaying its log, and has applied only ${this.#appliedIndex} of the ${this.#replayIndex} entries that it knew to be committed`;
   }

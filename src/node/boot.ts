@@ -29,6 +29,7 @@ import { openRegistry, REGISTRY } from '../storage/log-records.ts';
 import type { Applier } from './applier.ts';
 import type { Emit } from './observing/events.ts';
 import type { Observation } from './observing/observation.ts';
+import type { StateOrphaned } from './persistence/stored-state.ts';
 import { SnapshotContent } from './snapshots/snapshot-content.ts';
 import { namesOthers, openStorage, type RejoinSettings } from './storage/lost-storage.ts';
 
@@ -49,6 +50,8 @@ export interface Boot {
   readonly restoredFrom: SnapshotMeta | null;
   /** The stored position from which a persistent state machine continues. Only the first boot can have one. */
   readonly resumedAt?: Position | null;
+  /** The state that a persistent state machine holds although the storage is empty. */
+  readonly orphan?: StateOrphaned | null;
 }
 
 /**
@@ -163,6 +166,8 @@ export async function openBoot(
     if (resumedAt !== null) applier.resumeAt?.(resumedAt);
     const isBehind = snapshot !== null && (applier.isTorn || applier.appliedIndex < snapshot.index);
     if (isBehind) {
+      // The storage may have failed after it stored the leader's snapshot.
+      if (persistent?.isOrphaned === true) await persistent.replaceOrphan();
       await applier.restore(
         snapshot,
         new SnapshotContent(snapshots, snapshot, settings.raft.snapshotChunkBytes),
@@ -182,7 +187,17 @@ export async function openBoot(
       settings.random,
     );
     persistent?.confirm(core.state);
-    return { self, instance, log, snapshots, core, restoredFrom: isBehind ? snapshot : null, resumedAt };
+    const restoredFrom = isBehind ? snapshot : null;
+    return {
+      self,
+      instance,
+      log,
+      snapshots,
+      core,
+      restoredFrom,
+      resumedAt,
+      orphan: persistent?.orphan ?? null,
+    };
   } catch (error) {
     await instance.close().catch(() => {});
     throw error;

@@ -272,6 +272,7 @@ export class EffectRunner {
 
   #apply({ from, to }: ApplyEffect): void {
     this.#applier.persistent?.confirm(this.#boot.core.state);
+    this.#replaceOrphan();
     const cached = this.#boot.core.cachedEntries(from, to);
     if (cached === null) {
       this.#applyFromStorage(from, to);
@@ -294,6 +295,12 @@ export class EffectRunner {
       },
       (error: unknown) => this.#actions.stop(error),
     );
+  }
+
+  #replaceOrphan(): void {
+    const { persistent } = this.#applier;
+    if (persistent?.isOrphaned === true)
+      this.#applier.holdUntil(persistent.replaceOrphan().catch(this.#actions.stop));
   }
 
   async #applyFromStorage(from: number, to: number): Promise<void> {
@@ -329,6 +336,7 @@ export class EffectRunner {
   async #restore(snapshot: SnapshotMeta): Promise<void> {
     const { core, snapshots } = this.#boot;
     const content = new SnapshotContent(snapshots, snapshot, core.state.options.snapshotChunkBytes);
+    this.#replaceOrphan();
     await this.#applier.idle();
     if (this.#actions.isOver()) return;
     try {

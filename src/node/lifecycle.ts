@@ -221,8 +221,15 @@ export class Lifecycle {
   }
 
   #closeStateMachine(): Promise<void> | undefined {
-    const { applier } = this.#parts;
-    return applier.persistent?.close(this.#settings.clock, () => applier.settled());
+    const { applier, emit } = this.#parts;
+    const { persistent } = applier;
+    return persistent
+      ?.close(this.#settings.clock, () => applier.settled())
+      .then(() => {
+        // The operator must learn of a replaced state even if the node ends before it has reported that.
+        const rebuilt = persistent.takeRebuilt();
+        if (rebuilt !== null) emit('state-rebuilt', rebuilt);
+      });
   }
 
   /** A persistent state machine counts as storage: the promise settles only when it has closed too. */

@@ -8,6 +8,7 @@ import { EffectRunner, type EffectRunnerParts } from './effect-runner.ts';
 import { Forwarding } from './forwarding/forwarding.ts';
 import { Negotiation } from './negotiation/negotiation.ts';
 import type { Instruments } from './observing/instruments.ts';
+import type { PersistentState } from './persistence/persistent-state.ts';
 import type { ProposalQueue } from './requests/proposal-queue.ts';
 import type { SessionStamps } from './sessions/session-stamps.ts';
 import { LogRepair } from './storage/log-repair.ts';
@@ -48,12 +49,14 @@ export class RunningBoot {
   readonly #clock: BootClock;
   readonly #consistency: Consistency;
   readonly #actions: BootActions;
+  readonly #orphaned: PersistentState | null;
 
   constructor(boot: Boot, parts: RunningBootParts, actions: BootActions) {
     const { queue, instruments } = parts;
     this.boot = boot;
     this.#consistency = parts.consistency;
     this.#actions = actions;
+    this.#orphaned = boot.orphan ? parts.applier.persistent : null;
     this.state = boot.core.state;
     this.#clock = new BootClock(parts.settings.clock);
     const settings = { ...parts.settings, clock: this.#clock };
@@ -100,6 +103,7 @@ export class RunningBoot {
   receive(envelope: Envelope): boolean {
     const { from, message } = envelope;
     if (message.kind === 'InstallSnapshot') this.#consistency.onIncoming(from, message.snapshot);
+    this.#orphaned?.observe(envelope);
     return (
       // Ignore a heartbeat between hosts (`HostWord`). Only a `RaftHost`, which runs many groups, has a use
       // for it.

@@ -1,4 +1,4 @@
-import { statSync, writeFileSync } from 'node:fs';
+import { readdirSync, statSync, writeFileSync } from 'node:fs';
 
 /**
  * Returns the size of a local file, or 0 if it is missing. Like `createMarkerFile`, it is synchronous, for code
@@ -6,6 +6,15 @@ import { statSync, writeFileSync } from 'node:fs';
  */
 export function fileSizeOf(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+}
+
+/** Returns the names in a local directory, or none if it cannot be read. */
+export function fileNamesIn(directory: string): string[] {
+  try {
+    return readdirSync(directory);
+  } catch {
+    return [];
+  }
 }
 
 /** Writes a small file if the disk allows it. The file is not synced. */

@@ -15,6 +15,7 @@ const VALUE_COST = 32;
 const PAUSE_MS = 2;
 const BACKLOG_BYTES = 16 * 1024 * 1024;
 const SLICES_PER_TURN_MAX = 8;
+const OWN_TABLES = `'kontiki_format', 'kontiki_position', 'kontiki_records'`;
 
 /**
  * Hashes the schema, every row with its rowid, and the number of entries in each index. The result does not depend on
@@ -51,6 +52,14 @@ export async function logicalDigest(
   return hash.finish();
 }
 
+/** Whether any of the user's tables has a row. */
+export function hasRows(connection: DriverConnection): boolean {
+  const tables = `SELECT name FROM main.sqlite_schema WHERE type = 'table' AND name NOT IN (${OWN_TABLES})`;
+  return prepare(connection, tables)
+    .all()
+    .some(({ name }) => prepare(connection, `SELECT 1 FROM main.${quoteName(name)}`).get() !== undefined);
+}
+
 /** Keeps statements alive. With some drivers, an iterator whose statement is garbage-collected crashes the process. */
 const iterated = new Set<DriverStatement>();
 
@@ -58,7 +67,7 @@ function* rowsOf(reader: DriverConnection): Generator<DriverRow> {
   const objects = prepare(
     reader,
     `SELECT type, name, tbl_name, hex(sql) AS sql FROM sqlite_schema
-     WHERE name NOT IN ('kontiki_format', 'kontiki_position', 'kontiki_records') ORDER BY type, name`,
+     WHERE name NOT IN (${OWN_TABLES}) ORDER BY type, name`,
   ).all();
   for (const { type, name, tbl_name: table, sql = null } of objects) {
     yield { sql };

@@ -1,8 +1,10 @@
 import { join } from 'node:path';
+import { quarantineFiles } from '../node/persistence/quarantine.ts';
 import { type DirectoryLock, type Disk, nullWhenMissing } from '../platform/disk.ts';
 import { createMarkerFile, fileSizeOf } from '../platform/node-file-probes.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { decodeSnapshot } from './snapshot-format.ts';
+import { APPLICATION_ID, foreignDatabase } from './wal-database.ts';
 
 /** The database in use. */
 const CURRENT = 'state.db';
@@ -12,6 +14,8 @@ const STAGED = 'staged.db';
 const READY = 'ready.db';
 /** Exists if SQLite has reported that the current database is corrupt. */
 const DAMAGED = 'damaged';
+/** The position of the application id in the header of an SQLite database. */
+const APPLICATION_ID_AT = 68;
 
 /** The locked directory of a database. It replaces the database's files atomically. */
 export class StateDirectory {
@@ -28,14 +32,22 @@ export class StateDirectory {
     this.stagedPath = this.#pathOf(STAGED);
   }
 
-  /** Locks the directory, and completes or undoes an interrupted restore. */
-  async open(): Promise<{ readonly isDamaged: boolean }> {
+  /**
+   * Locks the directory, and completes or undoes an interrupted restore.
+   *
+   * @returns The reason why the database must not be opened, or null.
+   */
+  async open(): Promise<string | null> {
     await this.#disk.makeDirectory(this.#directory);
     this.#lock = await this.#disk.lock(this.#directory);
-    await this.removeStaged();
     const names = await this.#disk.list(this.#directory);
+    for (const name of [STAGED, READY]) if (names.includes(name)) await this.#refuseForeign(name);
+    await this.removeStaged();
     if (names.includes(READY)) await this.#installReady();
-    return { isDamaged: names.includes(DAMAGED) && !names.includes(READY) };
+    else if (names.includes(DAMAGED)) return `an earlier run found ${this.currentPath} unusable`;
+    // SQLite would delete such a WAL.
+    const hasOnlyWal = fileSizeOf(this.currentPath) === 0 && fileSizeOf(`${this.currentPath}-wal`) > 0;
+    return hasOnlyWal ? `${this.currentPath} is missing or empty, but its write-ahead log is not` : null;
   }
 
   async close(): Promise<void> {
@@ -79,6 +91,23 @@ export class StateDirectory {
   async removeCurrent(): Promise<void> {
     await this.#remove(CURRENT);
     await this.#remove(...companionsOf(CURRENT), DAMAGED);
+  }
+
+  /** Moves the closed database into a folder beside it, and returns that folder. */
+  async quarantineCurrent(): Promise<string> {
+    const directory = this.#directory;
+    const present = await this.#disk.list(directory);
+    const names = [CURRENT, ...companionsOf(CURRENT), DAMAGED].filter((name) => present.includes(name));
+    return quarantineFiles(this.#disk, { directory, names, parent: directory, prefix: 'quarantined-' });
+  }
+
+  /** A crash can leave a staged database without its header, but never with that of another program. */
+  async #refuseForeign(name: string): Promise<void> {
+    const file = await this.#disk.open(this.#pathOf(name), { readOnly: true });
+    const header = Buffer.from(await file.read(0, APPLICATION_ID_AT + 4).finally(() => file.close()));
+    const isUnwritten = name === STAGED && (header.length <= APPLICATION_ID_AT + 3 || header[0] === 0);
+    const id = header.length > APPLICATION_ID_AT + 3 ? header.readUInt32BE(APPLICATION_ID_AT) : null;
+    if (!isUnwritten && id !== APPLICATION_ID) throw foreignDatabase(this.#pathOf(name));
   }
 
   /** The old WAL must be gone before the rename, or SQLite would apply it to the new file. */

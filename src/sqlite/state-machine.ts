@@ -16,7 +16,7 @@ import { messageOf } from '../platform/thrown-value.ts';
 import { connectionOf, type SqlConnection } from './connection.ts';
 import { classifyError, prepare } from './driver.ts';
 import { LibraryState } from './library-state.ts';
-import { logicalDigest } from './logical-digest.ts';
+import { hasRows, logicalDigest } from './logical-digest.ts';
 import { OpenState } from './open-state.ts';
 import { type SqliteOptions, type SqlMigration, validateOptions } from './options.ts';
 import { StateDirectory } from './state-directory.ts';
@@ -78,6 +78,7 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
         commit: (commit) => this.#state.commit(commit),
         sync: () => this.#inTurn(() => this.#state.database.sync()),
         discard: () => this.#inTurn(() => this.#createEmpty()),
+        quarantine: () => this.#inTurn(() => this.#quarantine()),
         close: () => this.#close(),
       },
       ...(timers && {
@@ -153,14 +154,19 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
 
   async #open(): Promise<StoredState | null> {
     const { currentPath } = this.#directory;
-    const { isDamaged } = await this.#directory.open();
-    if (isDamaged) throw new StateDamaged(`SQLite reported earlier that ${currentPath} is corrupt`);
+    const damage = await this.#directory.open();
+    if (damage !== null) throw new StateDamaged(damage);
     try {
       await this.#openCurrent();
       const stored = this.#state.library.read();
+      if (stored !== null) return stored;
+      if (await this.#holdsData())
+        throw new StateDamaged(
+          `${currentPath} holds data, but not the log position that the data belongs to`,
+        );
       // A database without a position may hold the schema of earlier code.
-      if (stored === null) await (this.#state.version === 0 ? this.#createSchema() : this.#createEmpty());
-      return stored;
+      await (this.#state.version === 0 ? this.#createSchema() : this.#createEmpty());
+      return null;
     } catch (cause) {
       if (classifyError(cause) !== 'damage') throw cause;
       throw new StateDamaged(`${currentPath} is corrupt: ${messageOf(cause)}`, { cause });
@@ -187,22 +193,43 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
     await this.#createSchema();
   }
 
+  async #quarantine(): Promise<string> {
+    await this.#closeCurrent();
+    const folder = await this.#directory.quarantineCurrent();
+    await this.#createEmpty();
+    return folder;
+  }
+
+  /** Whether the database has rows other than those that its migrations insert. */
+  async #holdsData(): Promise<boolean> {
+    const state = this.#state;
+    if (!hasRows(state.database.writer)) return false;
+    const database = await WalDatabase.open(this.#disk, this.#directory.stagedPath, this.#options.connect);
+    try {
+      const fresh = new OpenState(database, () => {});
+      this.#migrateTo(Math.min(state.version, this.#migrations.length), fresh);
+      await fresh.commit(null);
+      return (await this.#digest(fresh)) !== (await this.#digest());
+    } finally {
+      await database.close();
+      await this.#directory.removeStaged();
+    }
+  }
+
   async #createSchema(): Promise<void> {
     this.#migrateTo(this.#options.versionMin ?? 1);
     await this.#state.commit(null);
   }
 
-  #migrateTo(version: number): void {
-    const state = this.#state;
+  #migrateTo(version: number, state = this.#state): void {
     while (state.version < version) {
       const step = this.#migrations[state.version] as SqlMigration;
-      const db = this.#forCommands;
+      const db = state === this.#current ? this.#forCommands : connectionOf(() => state.commands);
       state.migrate(() => (typeof step === 'string' ? db.exec(step) : synchronous(step(db))));
     }
   }
 
-  async #digest(): Promise<string> {
-    const state = this.#state;
+  async #digest(state = this.#state): Promise<string> {
     try {
       return await state.committed().read((view) => logicalDigest(view, nodeClock()));
     } catch (error) {

@@ -9,7 +9,7 @@ const CHECKPOINT_BYTES = 4 * 1024 * 1024;
 /** A snapshot whose first chunk was not read while the WAL grew by this much counts as abandoned. */
 const ABANDONED_BYTES = 16 * CHECKPOINT_BYTES;
 /** Marks a database file as Kontiki's: "Knti". */
-const APPLICATION_ID = 0x4b6e7469;
+export const APPLICATION_ID = 0x4b6e7469;
 
 /** A connection with an open read transaction. */
 export interface ReadView {
@@ -186,9 +186,7 @@ export class WalDatabase {
     this.#writer = writer;
     const { application_id: id } = prepare(writer, 'PRAGMA application_id').get() ?? {};
     if (id !== BigInt(APPLICATION_ID) && prepare(writer, 'SELECT 1 FROM sqlite_schema').get() !== undefined)
-      throw new Error(
-        `${this.#path} was not created by kontiki/sqlite: move it away, or use another directory`,
-      );
+      throw foreignDatabase(this.#path);
     if (prepare(writer, 'PRAGMA journal_mode = WAL').get()?.journal_mode !== 'wal')
       throw new Error(
         `SQLite cannot use WAL mode for ${this.#path}: connect() must open that file on a local disk`,
@@ -260,6 +258,11 @@ export class WalDatabase {
   #assertOpen(): void {
     if (this.#isClosed) throw new Error('the SQLite database was closed or replaced');
   }
+}
+
+/** The file may be in use by its own program, so it is neither moved nor changed. */
+export function foreignDatabase(path: string): Error {
+  return new Error(`${path} was not created by kontiki/sqlite: move it away, or use another directory`);
 }
 
 /** Runs SQL that fails if no transaction is open, or whose work the next opening repeats. */

@@ -2,7 +2,7 @@ import { Removed, Retired } from '../../common/errors.ts';
 import type { Random } from '../../platform/random.ts';
 import { isRaftMessage } from '../../raft/admission.ts';
 import { envelopeOf } from '../../raft/context.ts';
-import { type ClusterId, sameMember } from '../../raft/identity.ts';
+import { type ClusterId, type NodeId, sameMember } from '../../raft/identity.ts';
 import { logIsEmpty } from '../../raft/membership/bootstrap.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
 import { members } from '../../raft/membership/configuration.ts';
@@ -64,7 +64,7 @@ export class ClusterStartup {
         address: () => settings.ownAddress.in(boot.core.state),
       },
       {
-        send: (to, message) => this.#send({ id: to, incarnation: null }, message),
+        send: (to, message) => this.#askToJoin(to, message),
         answered: (from, { answer, leader }) => {
           this.diagnostics.peers.onJoinAnswer(from, answer);
           actions.emit('joining', { from, answer, leader });
@@ -203,7 +203,7 @@ export class ClusterStartup {
 
   /**
    * Whether a bootstrap coordinator tells this replacement to give up its cluster id. The coordinator concludes
-   * from empty logs that the cluster never started, but this log is empty because it was quarantined. Unlike a
+   * from empty logs that the cluster never started, but this log is empty because it was lost. Unlike a
    * coordinator, a leader names itself in its answers.
    */
   #isFalseRelease({ answer, leader }: JoinAnswer): boolean {
@@ -245,13 +245,13 @@ export class ClusterStartup {
   }
 
   /**
-   * Whether this replica replaces a member whose durable state was lost. The entries that the member
-   * acknowledged are now only on other disks or in quarantine. A replacement must neither bootstrap a cluster
-   * nor count as an empty member in a bootstrap. Otherwise a cluster whose members were all damaged at once
-   * would come back up empty.
+   * Whether this replica replaces a member whose storage was quarantined, or was lost while its state machine's
+   * files survived. The entries that the member acknowledged are now only on other disks, in quarantine or in
+   * those files. A replacement must neither bootstrap a cluster nor count as an empty member in a bootstrap.
+   * Otherwise a cluster whose members all lost their storages at once would come back up empty.
    */
   #isReplacement(): boolean {
-    return this.#boot.instance.identity.putAside !== undefined;
+    return this.#boot.instance.identity.putAside !== undefined || Boolean(this.#boot.orphan);
   }
 
   /**
@@ -334,6 +334,19 @@ export class ClusterStartup {
 
   #send(to: Envelope['to'], message: Message): void {
     this.#actions.send(envelopeOf(this.#boot.core.state, to, message));
+  }
+
+  /**
+   * A replica with an orphaned state asks in the name of that state's cluster, so that the leader of any other
+   * refuses it. Without a `bootstrap` list, the operator has asked it to join whichever cluster admits it.
+   */
+  #askToJoin(id: NodeId, request: JoinRequest): void {
+    const { core, orphan } = this.#boot;
+    const envelope = envelopeOf(core.state, { id, incarnation: null }, request);
+    const wanted = this.#settings.bootstrap === null ? null : (orphan?.position?.cluster ?? null);
+    this.#actions.send(
+      wanted !== null && this.#hasNoCluster() ? { ...envelope, clusterId: wanted } : envelope,
+    );
   }
 
   #setHints(): void {

@@ -11,6 +11,8 @@ export interface Situation {
   /** How long the replica has had a cluster id but no entry. */
   readonly invitedForMs: number;
   readonly isQuarantined: boolean;
+  /** The report on a stored state that the replica has although its storage is empty. */
+  readonly orphanReport?: string | undefined;
   /** The first member of the `bootstrap` list. Null without that option. */
   readonly bootstrapNode: BootstrapMember | null;
   readonly waiting: BootstrapWaiting | null;
@@ -84,6 +86,10 @@ function whyNotInGroup(situation: Situation): string {
   const { clusterId, invitedForMs, isQuarantined, bootstrapNode, waiting, peers } = situation;
   const decision = peers.joinAnswer;
   const text = decision === null ? undefined : JOIN_ANSWER_TEXTS[decision.answer];
+  const { orphanReport } = situation;
+  const isOrphaned = orphanReport !== undefined && !isQuarantined && clusterId === null;
+  if (isOrphaned && decision?.answer === 'other-cluster')
+    return `${decision.from} belongs to another cluster, and ${orphanReport}`;
   if (decision !== null && text !== undefined) {
     const answered = `${decision.from} answered that it ${text}`;
     // This answer also comes from an unrelated cluster to which one member of the bootstrap list belongs.
@@ -98,6 +104,7 @@ function whyNotInGroup(situation: Situation): string {
       QUARANTINE_ADVICE
     );
   }
+  if (isOrphaned) return `${orphanReport}. It has asked to be readmitted${describeAsked(situation)}`;
   if (waiting !== null) return describeWaiting(waiting);
   if (clusterId !== null) {
     const advice = `${describeAsked(situation)}. If that cluster no longer exists, empty the storage of this replica and restart it`;
@@ -179,6 +186,11 @@ function bootstrapAdvice(id: NodeId, reason: ObstacleReason): string {
       return 'open the group there, or correct its name';
     case 'quarantined':
       return `such a replica takes no part in a bootstrap. ${QUARANTINE_ADVICE}`;
+    case 'orphaned-state':
+      return (
+        'that may be the only copy, so such a replica takes no part in a bootstrap. Check its storage directory, or use ' +
+        "`kontiki recover` or `kontiki restore`. To start without the old data instead, move the state machine's files away and restart it"
+      );
     case 'known-to-cluster':
       return `to create a new cluster, stop those servers, then restart ${id}`;
     case 'in-cluster':

@@ -26,6 +26,8 @@ const reasons = [
   'group-not-open',
   /** The replica lost its durable state, and waits to be readmitted. */
   'quarantined',
+  /** The replica's storage is empty, but its state machine holds a stored state. */
+  'orphaned-state',
   /** The replica has no data, but `ids` belong to an existing cluster and have contacted it. */
   'known-to-cluster',
   /** The replica has no data, and was opened with `join`. */

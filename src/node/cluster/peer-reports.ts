@@ -135,6 +135,8 @@ export class PeerReports {
         return `is a host that has not opened group ${this.#group}`;
       case 'quarantined':
         return 'lost its durable state, and has quarantined its files';
+      case 'orphaned-state':
+        return "has an empty storage, but its state machine holds an earlier cluster's state";
       case 'known-to-cluster':
         return `has no data, but is known to ${names} of an existing cluster`;
       case 'joining':

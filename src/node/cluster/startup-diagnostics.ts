@@ -41,7 +41,7 @@ export class StartupDiagnostics {
   readonly #parts: DiagnosticsParts;
   #lastWaitingJson = '';
   #invitedAt: number | null = null;
-  #quarantineReported = false;
+  #isLossReported = false;
 
   constructor(boot: Boot, settings: DiagnosticsSettings, parts: DiagnosticsParts) {
     this.#boot = boot;
@@ -71,6 +71,7 @@ export class StartupDiagnostics {
       clusterId: state.clusterId,
       invitedForMs: this.#invitedAt === null ? 0 : clock.now() - this.#invitedAt,
       isQuarantined: this.#isQuarantined(),
+      orphanReport: this.#boot.orphan?.report,
       bootstrapNode: bootstrap?.[0] ?? null,
       waiting: this.waiting,
       asked: this.#parts.joining.hints,
@@ -103,10 +104,11 @@ export class StartupDiagnostics {
   afterDrain(): void {
     const { state } = this.#boot.core;
     const { putAside } = this.#boot.instance.identity;
-    if (!this.#quarantineReported && putAside !== undefined && logIsEmpty(state)) {
-      this.#parts.emit('storage-put-aside', putAside);
+    if (!this.#isLossReported && logIsEmpty(state)) {
+      if (putAside !== undefined) this.#parts.emit('storage-put-aside', putAside);
+      else if (this.#boot.orphan) this.#parts.emit('state-orphaned', this.#boot.orphan);
     }
-    this.#quarantineReported = true;
+    this.#isLossReported = true;
     if (state.clusterId === null || !logIsEmpty(state)) this.#invitedAt = null;
     else this.#invitedAt ??= this.#settings.clock.now();
     const { waiting } = this;
@@ -123,6 +125,7 @@ export class StartupDiagnostics {
     const { waiting, isOverdue } = this.#parts.bootstrapping;
     if (group !== state.group) return { reason: 'other-group', ids: [] };
     if (this.#isQuarantined()) return { reason: 'quarantined', ids: [] };
+    if (this.#boot.orphan && logIsEmpty(state)) return { reason: 'orphaned-state', ids: [] };
     if (state.clusterId !== null || !logIsEmpty(state)) return null;
     if (join !== null) return { reason: 'joining', ids: [] };
     if (waiting?.knownBy !== undefined) {

@@ -10,7 +10,7 @@ import type { TransportEvent } from '../../transport/contract.ts';
 import type { AdminCallEvent, AdminRefusedEvent } from '../admin/admin-events.ts';
 import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
 import type { ConsistencyStatus, StateRepaired } from '../consistency/verdict.ts';
-import type { StateRebuilt } from '../persistence/stored-state.ts';
+import type { StateOrphaned, StateRebuilt } from '../persistence/stored-state.ts';
 
 /** The payload of a core event: the event without its `kind`. */
 type CoreEventPayload<Kind extends RaftEvent['kind']> = Omit<
@@ -66,7 +66,9 @@ export interface RaftNodeEvents {
   'snapshot-damaged': [
     { readonly index: Index; readonly term: Term; readonly error: unknown; readonly isReplaced: boolean },
   ];
-  /** A persistent state machine's stored state could not be used when the node opened, so it is rebuilt. */
+  /** The storage is empty, but the persistent state machine is not. The replica waits to be readmitted. */
+  'state-orphaned': [StateOrphaned];
+  /** A persistent state machine's stored state could not be used, so it is rebuilt. */
   'state-rebuilt': [StateRebuilt];
   /** A snapshot from the leader replaced the log up to `index`. */
   'snapshot-installed': [CoreEventPayload<'snapshot-installed'>];

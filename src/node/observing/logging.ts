@@ -8,6 +8,7 @@ import type { JoinOutcome } from '../../raft/message.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
 import { describeAdminCall, describeCaller } from '../admin/admin-events.ts';
 import { describeWaiting, needsAttention } from '../cluster/describe-waiting.ts';
+import { describeRebuild } from '../persistence/stored-state.ts';
 import type { RaftNodeEvents } from './events.ts';
 
 /**
@@ -76,8 +77,9 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
         : 'the latest snapshot is damaged, and the state machine has no snapshot(): followers that need one wait for another leader',
     ),
   );
+  node.on('state-orphaned', ({ report, ...event }) => logger.warn(event, report));
   node.on('state-rebuilt', ({ why, ...event }) =>
-    logger.warn(event, `rebuilding the state machine, because ${why}`),
+    logger.warn(event, `rebuilding the state machine, because ${describeRebuild({ why, ...event })}`),
   );
   node.on('snapshot-installed', (event) => logger.info(event, 'installed a snapshot from the leader'));
   node.on('snapshot-transfer', (event) =>

@@ -1,5 +1,6 @@
 import { Removed } from '../../common/errors.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
+import { describeRebuild } from '../persistence/stored-state.ts';
 import type { EventName, RaftNodeEvents } from './events.ts';
 
 /** An event together with its name. */
@@ -28,6 +29,10 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
       `failed to take a snapshot at entry ${event.index}, and will not compact its log until a snapshot succeeds`,
       event.error,
     );
+  } else if (name === 'state-orphaned') {
+    warn('waits to be readmitted', event.report);
+  } else if (name === 'state-rebuilt') {
+    warn('rebuilds its state machine', describeRebuild(event));
   } else if (name === 'consistency-changed' && event.verdict === 'diverged') {
     warn(event.isolated ? 'has stopped serving' : 'needs attention', event.reason);
   } else if (name === 'divergence-suspected') {

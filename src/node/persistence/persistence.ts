@@ -36,7 +36,7 @@ export interface Persistence {
    * Opens the state. It is called once, before any other method of the state machine.
    *
    * @returns null if nothing was ever committed.
-   * @throws StateDamaged if the files are corrupt. Kontiki then discards the state and rebuilds it.
+   * @throws StateDamaged if the files are corrupt. Kontiki then quarantines the state and rebuilds it.
    */
   open(): StoredState | null | Promise<StoredState | null>;
   /**
@@ -57,6 +57,11 @@ export interface Persistence {
    * `open` has thrown `StateDamaged`.
    */
   discard(): void | Promise<void>;
+  /**
+   * Like `discard`, but keeps the old files, and returns where they are. It is called instead of `discard` if the
+   * state may be the only copy of its data, because it is damaged or belongs to another cluster.
+   */
+  quarantine?(): string | Promise<string>;
   /**
    * Releases the state, and drops the changes that were not committed. It is called once, however the node ends,
    * and also if `open` failed.

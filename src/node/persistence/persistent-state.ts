@@ -4,6 +4,7 @@ import { isPromiseLike } from '../../platform/promise-like.ts';
 import { isInstance, messageOf } from '../../platform/thrown-value.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { Entry, Index, Position } from '../../raft/log/entry.ts';
+import type { Envelope } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { RecoveredLog, StorageInstance } from '../../storage/contract.ts';
 import { initialVersions } from '../../storage/library-format.ts';
@@ -16,9 +17,13 @@ import { RecordChanges } from './record-changes.ts';
 import { recordsOf } from './records.ts';
 import {
   contradictionOf,
+  describeOrphan,
   type FoundState,
   mismatch,
+  orphanOf,
+  type RebuildCause,
   readStoredState,
+  type StateOrphaned,
   type StateRebuilt,
   whyRebuild,
 } from './stored-state.ts';
@@ -38,12 +43,16 @@ const CALLS_END_WITHIN_MS = 5_000;
  * data has the command's effect. Any other state is replaced by the snapshot, or by the empty state if there is
  * none.
  *
+ * **Why no last copy is deleted.** A state beside an empty storage is *orphaned*: the whole cluster may have lost its
+ * storages, so it stays as it is until a leader sends this replica committed entries. It is discarded only if it
+ * is of that leader's cluster, and the leader has committed its position. Every other state is quarantined.
+ *
  * A caller may get a result before its commit: the entry is in the Raft log, and is applied again after a crash.
  * Safety does not depend on `sync` either. It keeps the state from falling behind the snapshot, which would cost
  * a restore, and makes the state a second copy of the entries that compaction removes.
  */
 export class PersistentState {
-  /** True while the state machine holds changes that are not committed. It must not be read then. */
+  /** True while the state machine holds uncommitted changes or an orphaned state. It must not be read then. */
   isUncommitted = false;
   readonly #hooks: Persistence;
   readonly #library: LibraryState;
@@ -55,12 +64,15 @@ export class PersistentState {
   #found: Promise<FoundState> | null = null;
   #hasResumed = false;
   #rebuilt: StateRebuilt | null = null;
+  #orphaned: RebuildCause | null = null;
+  /** The highest commit index that a leader of the orphaned state's cluster has sent. */
+  #leaderCommit: Index = 0;
   /** The position at which the state was resumed, until the log is known to be committed that far. */
   #unconfirmed: StatePosition | null = null;
-  /** Resolves when the latest call to `sync`, `restore` or `discard` has ended. */
-  #queue: Promise<void> = Promise.resolve();
+  /** Resolves when the latest call to `sync`, `restore`, `discard` or `quarantine` has ended. */
+  #queue: Promise<unknown> = Promise.resolve();
   /** The outcome of the latest `sync`. It stays rejected once one has failed. */
-  #synced: Promise<void> = Promise.resolve();
+  #synced: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
   /** @param isWanted - Called once for each entry. Returns true if a snapshot may be taken right after it. */
@@ -74,6 +86,15 @@ export class PersistentState {
   /** False until the first opening of the storage has decided what to do with the stored state. */
   get hasResumed(): boolean {
     return this.#hasResumed;
+  }
+
+  /** The stored state that waits for a cluster to admit this replica, if there is one. */
+  get orphan(): StateOrphaned | null {
+    return this.#orphaned === null ? null : orphanOf(this.#orphaned);
+  }
+
+  get isOrphaned(): boolean {
+    return this.#orphaned !== null;
   }
 
   /** Sets the storage whose cluster id later positions get. Called for each opening of the storage. */
@@ -101,18 +122,18 @@ export class PersistentState {
     const found = await this.#open();
     this.#found = null;
     this.#hasResumed = true;
-    this.#rebuilt = whyRebuild(
-      found,
-      isEmpty ? null : (this.#storage?.identity.clusterId ?? null),
-      snapshotIndex,
-    );
-    if (this.#rebuilt !== null) {
-      const { reason, why } = this.#rebuilt;
-      if (reason === 'empty-storage' && isAlone) throw mismatch(`${why}, and it knows of no other replica`);
-      // A restore replaces an intact state atomically, so that state stays until the snapshot is verified.
-      if (reason === 'damaged' || snapshotIndex === 0) await this.discard();
-      return null;
-    }
+    const cluster = this.#storage?.identity.clusterId ?? null;
+    const cause = whyRebuild(found, isEmpty ? null : cluster, snapshotIndex);
+    if (cause !== null && isEmpty) {
+      if (isAlone && cluster === null)
+        throw mismatch(`${describeOrphan(cause)}, and it knows of no other replica`);
+      this.#orphaned = cause;
+      this.isUncommitted = true;
+    } else if (cause?.reason === 'behind') {
+      // The snapshot is of a later entry of the same cluster, and its restore replaces the state atomically.
+      this.#rebuilt = { ...cause, quarantinedIn: null };
+    } else if (cause !== null) await this.#replace(cause, false);
+    if (cause !== null) return null;
     if (found.kind !== 'intact') return null;
     const { position, head } = found;
     const refusal = this.#library.versions.refusalOf(
@@ -127,7 +148,28 @@ export class PersistentState {
     return position;
   }
 
-  /** Returns the reason why `resume` did not keep the stored state, but only once. */
+  /** Inspects an incoming message for proof that the orphaned state can be rebuilt. */
+  observe({ clusterId, message }: Envelope): void {
+    if (message.kind === 'AppendEntries' && clusterId === this.#orphaned?.position?.cluster)
+      this.#leaderCommit = Math.max(this.#leaderCommit, message.leaderCommit);
+  }
+
+  /**
+   * Replaces the orphaned state with an empty one. Call it before the first entry or snapshot is applied.
+   *
+   * @throws StateMachineFailed
+   */
+  async replaceOrphan(): Promise<void> {
+    const cause = this.#orphaned;
+    if (cause === null) return;
+    this.#orphaned = null;
+    const { position } = cause;
+    const isOwn = position !== null && position.cluster === this.#storage?.identity.clusterId;
+    await this.#replace(cause, isOwn && position.index <= this.#leaderCommit);
+    this.isUncommitted = false;
+  }
+
+  /** Returns the reason why the stored state was replaced, but only once. */
   takeRebuilt(): StateRebuilt | null {
     const rebuilt = this.#rebuilt;
     this.#rebuilt = null;
@@ -207,7 +249,7 @@ export class PersistentState {
   sync(): Promise<void> {
     // After a failed sync, a later success would not prove that the earlier writes reached the disk.
     this.#synced = this.#synced.then(() => this.#call('sync'));
-    return this.#synced;
+    return this.#synced as Promise<void>;
   }
 
   /**
@@ -227,8 +269,8 @@ export class PersistentState {
     }
   }
 
-  discard(): Promise<void> {
-    return this.#call('discard');
+  async discard(): Promise<void> {
+    await this.#call('discard');
   }
 
   /**
@@ -252,14 +294,22 @@ export class PersistentState {
     return this.#found;
   }
 
-  #call(name: 'sync' | 'discard'): Promise<void> {
-    return this.#inTurn(() => this.#hooks[name]()).catch((cause: unknown) => {
-      throw hookFailed(name, cause);
+  async #replace(cause: RebuildCause, hasOtherCopy: boolean): Promise<void> {
+    const keeps = !hasOtherCopy && this.#hooks.quarantine !== undefined;
+    const place = await this.#call(keeps ? 'quarantine' : 'discard');
+    // A call is skipped once the node is closing.
+    if (this.#isClosed && place === undefined) return;
+    this.#rebuilt = { ...cause, quarantinedIn: keeps ? String(place) : null };
+  }
+
+  #call(name: 'sync' | 'discard' | 'quarantine'): Promise<unknown> {
+    return this.#inTurn<unknown>(() => this.#hooks[name]?.()).catch((cause: unknown) => {
+      throw isInstance(cause, StateMachineFailed) ? cause : hookFailed(name, cause);
     });
   }
 
   /** Runs one call at a time, because a restore or a discard may replace the files that a sync is using. */
-  #inTurn(call: () => void | Promise<void>): Promise<void> {
+  #inTurn<T>(call: () => T | Promise<T>): Promise<T | undefined> {
     const outcome = this.#queue.then(() => (this.#isClosed ? undefined : call()));
     this.#queue = outcome.catch(() => {});
     return outcome;

@@ -15,7 +15,7 @@ export type FoundState =
   | { readonly kind: 'damaged'; readonly why: string }
   | { readonly kind: 'intact'; readonly position: StatePosition; readonly head: SnapshotHead };
 
-/** Explains why a persistent state machine's stored state was replaced when the node opened. */
+/** Explains why a persistent state machine's stored state was replaced. */
 export interface StateRebuilt {
   /**
    * - `damaged`: `open` threw `StateDamaged`, or the position or one of Kontiki's records is corrupt.
@@ -27,6 +27,19 @@ export interface StateRebuilt {
   /** The position of the replaced state, or null if it had none or was damaged. */
   readonly position: StatePosition | null;
   readonly why: string;
+  /** Where the replaced state is kept, or null if it was not quarantined. */
+  readonly quarantinedIn: string | null;
+}
+
+/** The reason for a rebuild that has not happened yet. */
+export type RebuildCause = Omit<StateRebuilt, 'quarantinedIn'>;
+
+/** Reports a stored state beside an empty storage. The replica leaves it unchanged until a cluster admits it. */
+export interface StateOrphaned {
+  /** The position of the state, or null if it is damaged. */
+  readonly position: StatePosition | null;
+  /** What was found, and what the operator can do. */
+  readonly report: string;
 }
 
 /**
@@ -53,8 +66,8 @@ export async function readStoredState(persistence: Persistence): Promise<FoundSt
     throw error;
   }
   throw new StateMachineFailed(
-    "the state machine's stored state was written by a later release of Kontiki. Upgrade this replica, or delete " +
-      "the state machine's files so that the state is rebuilt.",
+    "the state machine's stored state was written by a later release of Kontiki. Upgrade this replica, or move " +
+      "the state machine's files away so that the state is rebuilt.",
     { reason: 'unsupported-version' },
   );
 }
@@ -77,7 +90,7 @@ export function whyRebuild(
   found: FoundState,
   cluster: ClusterId | null,
   snapshotIndex: Index,
-): StateRebuilt | null {
+): RebuildCause | null {
   if (found.kind === 'damaged')
     return { reason: 'damaged', position: null, why: `the stored state is damaged: ${found.why}` };
   const position = found.kind === 'intact' ? found.position : null;
@@ -111,10 +124,31 @@ export function contradictionOf({ index, term }: StatePosition, state: RaftState
   return null;
 }
 
+export function describeRebuild({ why, quarantinedIn }: StateRebuilt): string {
+  return quarantinedIn === null ? why : `${why}. The old state is kept in ${quarantinedIn}`;
+}
+
+export function describeOrphan({ position, why }: RebuildCause): string {
+  if (position === null) return `the replica's storage is empty, and ${why}`;
+  return `the replica's storage is empty, but its state machine holds the state of cluster ${position.cluster} up to entry ${position.index}`;
+}
+
+export function orphanOf(cause: RebuildCause): StateOrphaned {
+  return {
+    position: cause.position,
+    report:
+      `${describeOrphan(cause)}. That may be the only copy, so the replica leaves it unchanged, takes part in no new ` +
+      'cluster, and waits for its cluster to readmit it. If the storage directory is wrong or its volume is not mounted, ' +
+      'correct that and restart. Otherwise start the members that still have their storage; if they are not a majority, ' +
+      'use `kontiki recover` or `kontiki restore`. To join another cluster, restart with `join`. To start from nothing, ' +
+      "move the state machine's files away and restart",
+  };
+}
+
 export function mismatch(problem: string): StateMachineFailed {
   return new StateMachineFailed(
     `${problem}. The state was left unchanged, because it may hold writes that the log does not. Check that the ` +
-      "storage directory is the right one. If it is, delete the state machine's files and restart the replica.",
+      "storage directory is the right one. If it is, move the state machine's files away and restart the replica.",
     { reason: 'state-mismatch' },
   );
 }

@@ -40,6 +40,7 @@ describe.each([
       await cluster.start(server);
       await cluster.settle();
       expect([await server.node.read(''), server.rebuilt]).toEqual([15, [reason]]);
+      expect(server.disk.quarantined).toEqual(reason === 'empty-storage' ? [] : [stored]);
       await cluster.start(server);
       expect([await server.node.read(''), server.rebuilt]).toEqual([15, []]);
     }),

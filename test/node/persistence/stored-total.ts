@@ -21,6 +21,7 @@ export class StateDisk {
   /** Every state since the last durable one, which is the first. */
   states: (Stored | null)[] = [null];
   isDamaged = false;
+  readonly quarantined: (Stored | null)[] = [];
 
   get latest(): Stored | null {
     return this.states.at(-1) ?? null;
@@ -98,6 +99,11 @@ export class StoredTotal {
 
   #persistence(): Persistence {
     const { disk } = this;
+    const empty = (): void => {
+      disk.isDamaged = false;
+      disk.states = [null];
+      this.#load();
+    };
     return {
       open: () =>
         this.#call('open', () => {
@@ -119,11 +125,12 @@ export class StoredTotal {
         const synced = disk.latest;
         return this.#call('sync', () => void disk.states.splice(0, disk.states.lastIndexOf(synced)));
       },
-      discard: () =>
-        this.#call('discard', () => {
-          disk.isDamaged = false;
-          disk.states = [null];
-          this.#load();
+      discard: () => this.#call('discard', empty),
+      quarantine: () =>
+        this.#call('quarantine', () => {
+          disk.quarantined.push(disk.latest);
+          empty();
+          return `place ${disk.quarantined.length}`;
         }),
       close: () => this.#call('close', () => {}),
     };

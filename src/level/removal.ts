@@ -1,0 +1,75 @@
+import { basename, dirname, join, resolve } from 'node:path';
+import { QUARANTINED_MAX, quarantineFiles, tooManyQuarantined } from '../node/persistence/quarantine.ts';
+import { nodeDisk } from '../platform/node-disk.ts';
+import { createMarkerFile, fileNamesIn } from '../platform/node-file-probes.ts';
+import type { CheckedDatabase } from './checked-database.ts';
+import { ownKeys, quarantinedKeys } from './layout.ts';
+
+/** The ways to take a stored state out of use. They depend on the kind of database. */
+export interface Removal {
+  /** Deletes the files of the closed database. Null if the keys must be cleared instead. */
+  readonly destroy: (() => Promise<void>) | null;
+  /** Moves or copies the state to where discarding it does not reach, and returns that place. Null if none is known. */
+  readonly keep: (() => Promise<string>) | null;
+}
+
+/** LevelDB's files, in the order in which they are moved. It refuses to open while `CURRENT` names a missing manifest. */
+const FILES = [/^MANIFEST-\d+$/, /^\d+\.(log|ldb|sst)$/, /^CURRENT$/];
+
+/** @param destroy - The user's function that deletes the files. */
+export function removalOf(database: CheckedDatabase, destroy: (() => Promise<void>) | undefined): Removal {
+  const { level } = database;
+  const { location } = level as { readonly location?: unknown };
+  // `classic-level` deletes a database with a static method that takes its location.
+  const { destroy: destroyAt } = level.constructor as { readonly destroy?: unknown };
+  if (typeof location !== 'string' || typeof destroyAt !== 'function')
+    return destroy === undefined
+      ? { destroy: null, keep: () => copyKeys(database) }
+      : { destroy, keep: null };
+  const directory = resolve(location);
+  protectTables(directory);
+  // LevelDB deletes only its own files, but the user's function may delete the whole directory.
+  const place =
+    destroy === undefined
+      ? { parent: directory, prefix: 'quarantined-' }
+      : { parent: dirname(directory), prefix: `${basename(directory)}-quarantined-` };
+  return {
+    destroy: destroy ?? (() => destroyAt.call(level.constructor, location)),
+    async keep() {
+      await level.close();
+      const disk = nodeDisk();
+      const present = await disk.list(directory);
+      const names = FILES.flatMap((pattern) => present.filter((name) => pattern.test(name)));
+      return quarantineFiles(disk, { directory, names, ...place });
+    },
+  };
+}
+
+/**
+ * LevelDB takes a directory without `CURRENT` for a new database, and deletes the tables in it. A `CURRENT` that names
+ * no manifest makes it report damage instead. This must be synchronous, because a new `Level` opens by itself.
+ */
+function protectTables(directory: string): void {
+  const names = fileNamesIn(directory);
+  if (!names.includes('CURRENT') && names.some((name) => /^\d+\.(ldb|sst)$/.test(name)))
+    createMarkerFile(join(directory, 'CURRENT'), 'MANIFEST-000000\n');
+}
+
+/** Copies the stored keys into a sublevel, for a database that has no files of its own. */
+async function copyKeys(database: CheckedDatabase): Promise<string> {
+  if (database.level.status !== 'open') throw unopenable();
+  const taken: string[] = [];
+  for (let number = 1; number <= QUARANTINED_MAX; number += 1) {
+    const place = `the sublevel quarantined-${number}`;
+    const span = quarantinedKeys(number);
+    if (await database.hasKeys(span)) taken.push(place);
+    else return database.copy(ownKeys, span.gte).then(() => place);
+  }
+  throw tooManyQuarantined(taken);
+}
+
+export function unopenable(): Error {
+  return new Error(
+    'the Level database is corrupt and does not open. Move its files away, or pass the option `destroy`; the replica then rebuilds it.',
+  );
+}
