@@ -42,6 +42,7 @@ export type { ClientChannel, ClientWelcome, Dial, DialOwner } from '../transport
 export type { TlsOptions } from '../transport/tcp/tls-options.ts';
 export {
   type Admin,
+  type AdminActivationOptions,
   type AdminBackupOptions,
   type AdminMemberOptions,
   type AdminMembershipOptions,

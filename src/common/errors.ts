@@ -348,7 +348,7 @@ export class MembershipAborted extends ErrorWithReason<InterruptionReason | 'req
 
 /** `activateVersion` appended nothing to the log, so the call did not change the active version. */
 export class ActivationRefused extends ErrorWithReason<
-  InterruptionReason | 'unsupported-version' | 'older-version'
+  InterruptionReason | 'unsupported-version' | 'older-version' | 'migration-failed' | 'no-trial-hook'
 > {
   readonly code = 'KONTIKI_ACTIVATION_REFUSED';
   readonly outcomeKnown = true;

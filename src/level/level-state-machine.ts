@@ -24,7 +24,10 @@ export interface LevelStateMachineOptions<Key, Value, Command, Result, Query, An
   apply(db: LevelTransaction<Key, Value>, command: Command, meta: ApplyMeta): Result | Promise<Result>;
   /** Answers a query. Commands that are applied meanwhile are not visible to it. */
   query(db: LevelReader<Key, Value>, query: Query): Answer | Promise<Answer>;
-  /** Converts the data to the next version. Its changes are held in memory, and stored in one batch. */
+  /**
+   * Converts the data to the next version. Its changes are held in memory, and stored in one batch. The leader first
+   * calls it with `migration.isTrial`, and drops those changes.
+   */
   migrate?(db: LevelTransaction<Key, Value>, migration: Migration): void | Promise<void>;
   /** The hook `timers`, with a transaction as the first argument. */
   readonly timers?: {
@@ -76,7 +79,16 @@ export function levelStateMachine<Key, Value, Command, Result, Query, Answer>(
       digest: () => digestOf(snapshot()),
       digestIsConcurrent: true,
       ...(versions && { versions }),
-      ...(options.migrate && { migrate: (migration) => change((db) => options.migrate?.(db, migration)) }),
+      ...(options.migrate && {
+        migrate: (migration) => change((db) => options.migrate?.(db, migration)),
+        async tryMigrate(whole) {
+          const base = { database, data: store.data, uncommitted: new Map(store.uncommitted) };
+          for (let from = whole.from; from < whole.to; from += 1)
+            await new Transaction<Key, Value>(base).run((db) =>
+              options.migrate?.(db, { ...whole, from, to: from + 1 }),
+            );
+        },
+      }),
       ...(timers && { timers: { fire: (timer, meta) => change((db) => timers.fire(db, timer, meta)) } }),
       ...(events && { events }),
       ...(options.clusterChanged && {

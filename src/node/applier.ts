@@ -169,6 +169,22 @@ export class Applier<Command, Result> {
     this.#held = held;
   }
 
+  /** Whether no call to the state machine is pending, and applying is not paused. */
+  get isIdle(): boolean {
+    return this.#held === null && !this.midCommand && !this.#stopped;
+  }
+
+  /** Runs `work`, which may change the state for a while. No entry is applied and nothing is read until it settles. */
+  exclusively(work: () => void | Promise<void>): Promise<void> {
+    this.#midCommand = true;
+    const outcome = (async () => work())().finally(() => {
+      this.#midCommand = false;
+    });
+    this.#running = outcome.catch(() => {});
+    this.holdUntil(outcome);
+    return outcome;
+  }
+
   /** Stops applying. The entry in progress, if any, is the last one applied. */
   stop(): void {
     this.#stopped = true;

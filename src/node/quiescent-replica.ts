@@ -11,6 +11,11 @@ export function quiescentReplica(
   { heartbeatIntervalMs, electionTimeoutMinMs }: RaftOptions,
   replica: Replica,
 ): RestingReplica {
+  // Quiescence would stop the election timers that the trial of a migration has postponed.
+  const awaitsTrial = (): boolean => {
+    const agreement = replica.running?.agreement;
+    return agreement !== undefined && (agreement.isTrying || agreement.notices.isObeying);
+  };
   return {
     heartbeatIntervalMs,
     electionTimeoutMinMs,
@@ -22,13 +27,13 @@ export function quiescentReplica(
     },
     offer: () => {
       const state = replica.running?.state;
-      if (state?.role !== 'leader' || state.rests) return null;
+      if (state?.role !== 'leader' || state.rests || awaitsTrial()) return null;
       const still = idleStateOf(state);
       return still === null ? null : { still, members: peersInContact(state).map(({ member }) => member.id) };
     },
     rest: () => replica.input((now, raft) => raft.quiesce(now)),
     restUnder: (leader, still) =>
-      replica.withCore((now, raft) => raft.quiesceUnder(now, leader, still)) ?? false,
+      !awaitsTrial() && (replica.withCore((now, raft) => raft.quiesceUnder(now, leader, still)) ?? false),
     wake: (unheardMs) => replica.input((now, raft) => raft.wake(now, unheardMs)),
   };
 }

@@ -35,6 +35,7 @@ import type { ClientSession } from './sessions/client-session.ts';
 import type { SessionOptions } from './sessions/node-sessions.ts';
 import { streamBackup } from './snapshots/backup.ts';
 import { subscribeLocally } from './subscriptions/local-subscription.ts';
+import type { ActivationOptions } from './versions/activation-request.ts';
 import { validateVersion } from './versions/support.ts';
 
 /**
@@ -291,15 +292,19 @@ export class RaftNode<Command, Result, Query, Answer>
    * Switches the cluster to a later version of the state machine, and resolves once this replica has migrated.
    * Must be called on the leader. Every member, learners included, must report that it supports the version.
    * Afterwards, no replica can run code that lacks it. Resolves at once if the version is already active.
+   * If the state machine has a `tryMigrate` hook, the leader first tries the migration, and commands wait for that.
    *
    * @throws ActivationRefused, NotLeader, InvalidOptions or Closed if nothing was proposed.
    * @throws ProposalDropped if a later leader overwrote the entry.
    * @throws OutcomeUnknown if the version may still become active. It is safe to repeat the call.
    */
-  async activateVersion(version: number, options: RequestOptions = {}): Promise<void> {
+  async activateVersion(version: number, options: ActivationOptions = {}): Promise<void> {
     const { replica } = this.#parts;
     replica.refuseWhenStopped();
     const problems = validateVersion('version', version);
+    const { dryRun = false } = options;
+    if (typeof dryRun !== 'boolean')
+      problems.push(`dryRun: expected true or false, found ${formatValue(dryRun)}`);
     if (problems.length > 0) throw new InvalidOptions(problems);
     if (replica.running === null) throw new NotLeader(null);
     return replica.running.agreement.activate(version, this.#limitsOf(options));

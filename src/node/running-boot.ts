@@ -24,6 +24,7 @@ import { VersionAgreement, type VersionAgreementParts } from './versions/version
  */
 export interface RunningBootParts extends EffectRunnerParts, VersionAgreementParts, VersionAdmissionParts {
   readonly settings: ClusterStartupSettings & StallLimits & VersionAgreementParts['settings'];
+  readonly applier: EffectRunnerParts['applier'];
   readonly queue: ProposalQueue<unknown, unknown>;
   readonly instruments: Instruments;
   readonly consistency: Consistency;
@@ -104,6 +105,7 @@ export class RunningBoot {
     const { from, message } = envelope;
     if (message.kind === 'InstallSnapshot') this.#consistency.onIncoming(from, message.snapshot);
     this.#orphaned?.observe(envelope);
+    this.agreement.notices.observe(envelope);
     return (
       // Ignore a heartbeat between hosts (`HostWord`). Only a `RaftHost`, which runs many groups, has a use
       // for it.

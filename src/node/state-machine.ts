@@ -62,6 +62,11 @@ export interface StateMachineHooks extends TimedHooks<TimedMeta> {
    * Any error stops the replica.
    */
   migrate?(migration: Migration): void | Promise<void>;
+  /**
+   * Runs all steps from `from` to `to` as `migrate` would, and leaves the state unchanged, whether they succeed or
+   * not. The leader calls it before it proposes an activation, and proposes nothing if it throws.
+   */
+  tryMigrate?(migration: Migration): void | Promise<void>;
   /** If true, `query` receives a `QueryContext` as its second argument. Default: false. */
   readonly querySignal?: boolean;
   /** Declares that the state machine keeps its state on disk, so that a restart does not rebuild it. */
@@ -80,6 +85,8 @@ export interface Migration {
   readonly to: number;
   readonly index: Index;
   readonly term: Term;
+  /** Present in a trial, whose changes are dropped. Its position is that of an entry that may never be appended. */
+  readonly isTrial?: true;
 }
 
 /**

@@ -2,6 +2,7 @@ import type { Context } from './context.ts';
 import type { Effect } from './effect.ts';
 import { onQuorumTimeout } from './election/check-quorum.ts';
 import { onElectionTimeout } from './election/election.ts';
+import { armElectionTimer } from './election/election-timer.ts';
 import { onFailoverTimeout, onPeerLost } from './election/failover.ts';
 import type { StepDownResult, TransferResult } from './election/leadership-transfer.ts';
 import {
@@ -234,6 +235,17 @@ export class Raft {
   transferLeadership(now: number, to: NodeId | null): TransferResult {
     if (this.#beginAwake(now)) return transferLeadership(this.#context, to);
     return { accepted: false, reason: 'not-leader', why: 'this replica has stopped' };
+  }
+
+  /**
+   * Ends quiescence, and restarts a follower's election timer with `byMs` added. The next message from the leader
+   * restarts the timer as usual. The time at which an election starts cannot affect safety (paper 5.6).
+   */
+  postponeElection(now: number, byMs: number): void {
+    if (!this.#beginAwake(now)) return;
+    const { timers, role } = this.#context.state;
+    armElectionTimer(this.#context);
+    if (role === 'follower' && timers.election !== null) timers.election += byMs;
   }
 
   /** Steps down as leader, and delays this replica's next campaign so that another replica is elected. */

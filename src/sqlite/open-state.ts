@@ -106,6 +106,26 @@ export class OpenState {
     this.#version += 1;
   }
 
+  /**
+   * Runs `body` in a transaction of its own, and rolls that back. Nothing else is in the transaction, so even a full
+   * disk or a bug in a migration leaves the state sound. Only damage to the file outlasts the attempt.
+   */
+  attempt(body: () => void): void {
+    const { writer } = this.committed();
+    const version = this.#version;
+    try {
+      body();
+    } finally {
+      if (classifyError(this.#failure?.error) !== 'damage') this.#failure = null;
+      this.#version = version;
+      this.#isSchemaChanged = false;
+      this.#isInTransaction = false;
+      this.#commands.clearCache();
+      // After some errors SQLite has rolled back already. The savepoint then opens a transaction to roll back.
+      this.#own(() => writer.exec('SAVEPOINT kontiki; ROLLBACK'));
+    }
+  }
+
   /** Commits the shared transaction, with Kontiki's position and records unless `state` is null. */
   commit(state: StateCommit | null): void | Promise<void> {
     return this.#own(() => {

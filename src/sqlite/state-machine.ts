@@ -17,6 +17,7 @@ import { connectionOf, type SqlConnection } from './connection.ts';
 import { classifyError, prepare } from './driver.ts';
 import { LibraryState } from './library-state.ts';
 import { hasRows, logicalDigest } from './logical-digest.ts';
+import { checkSteps, runStep } from './migrations.ts';
 import { OpenState } from './open-state.ts';
 import { type SqliteOptions, type SqlMigration, validateOptions } from './options.ts';
 import { StateDirectory } from './state-directory.ts';
@@ -66,6 +67,7 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
     this[hooks] = {
       versions: { min: options.versionMin ?? 1, max: this.#migrations.length },
       migrate: ({ to }) => this.#migrateTo(to),
+      tryMigrate: ({ to }) => this.#state.attempt(() => this.#migrateTo(to)),
       digest: () => {
         const digest = this.#digest();
         this.#digests = Promise.allSettled([this.#digests, digest]).then(() => {});
@@ -159,6 +161,7 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
     try {
       await this.#openCurrent();
       const stored = this.#state.library.read();
+      checkSteps(this.#migrations, stored === null ? 0 : this.#state.version, this.#state.database.pin);
       if (stored !== null) return stored;
       if (await this.#holdsData())
         throw new StateDamaged(
@@ -225,7 +228,7 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
     while (state.version < version) {
       const step = this.#migrations[state.version] as SqlMigration;
       const db = state === this.#current ? this.#forCommands : connectionOf(() => state.commands);
-      state.migrate(() => (typeof step === 'string' ? db.exec(step) : synchronous(step(db))));
+      state.migrate(() => synchronous(runStep(step, state.version + 1, db)));
     }
   }
 

@@ -225,6 +225,29 @@ describe('commands', () => {
 });
 
 describe('persistence', () => {
+  test('a trial runs each step on the changes of the one before, and keeps none', async () => {
+    const seen: unknown[] = [];
+    const machine = levelStateMachine({
+      database: newLevel(),
+      apply: () => {},
+      query: (db) => db.get('a'),
+      versions: { min: 1, max: 3 },
+      async migrate(db, { to, isTrial }) {
+        seen.push([to, isTrial, await db.get('a')]);
+        db.put('a', `version ${to}`);
+      },
+    });
+    const persistence = machine[hooks].persistence as Persistence;
+    await persistence.open();
+    await machine[hooks].tryMigrate?.({ from: 1, to: 3, index: 1, term: 1, isTrial: true });
+    await persistence.commit({ position: positionAt(1), records: new Map() });
+    expect([...seen, await machine.query(null)]).toEqual([
+      [2, true, undefined],
+      [3, true, 'version 2'],
+      undefined,
+    ]);
+  });
+
   test('one batch stores data, migration, records and position, and closing drops the rest', async () => {
     const level = newLevel();
     const { machine, apply, commit } = await opened(level);

@@ -185,9 +185,16 @@ ${operationHelp}`,
 export const upgrade = {
   name: 'upgrade',
   description: 'Activate a version of the state machine that every member supports.',
-  parameters: { '<version>': 'the version to activate', ...connectionParameters },
+  parameters: {
+    '<version>': 'the version to activate',
+    '--dry-run': 'check the members and try the migration, but activate nothing',
+    ...connectionParameters,
+  },
   help: `
 Deploy the new code on every member first. An activation cannot be undone: code
 that lacks the active version can no longer run in the cluster.
+
+If the state machine can try its migration, the leader does so first, also with
+--dry-run. Writes wait meanwhile, and a migration that fails changes nothing.
 ${operationHelp}`,
 } as const satisfies CommandDefinition;

@@ -53,6 +53,10 @@ const UNAVAILABLE: ReadonlyMap<string | null, string> = new Map([
 const REFUSED: ReadonlyMap<string | null, string> = new Map([
   ['newcomer-not-heard', 'Start the new server first. `kontiki status` lists the servers that ask to join.'],
   ['change-in-progress', 'Wait for that change, or stop it with `kontiki member abort`.'],
+  [
+    'migration-failed',
+    'Correct the data or the migration, and check with --dry-run. The cluster still runs the old version.',
+  ],
   ['would-lose-quorum', '`kontiki status` shows who is down. --force starts the change anyway.'],
 ]);
 

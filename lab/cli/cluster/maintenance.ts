@@ -112,8 +112,12 @@ export function upgradeCommand(args: ArgumentsOf<typeof upgrade>, env: CliEnviro
     const problems: string[] = [];
     const version = integerOption('version', args.version, 1, VERSION_MAX, problems);
     if (problems.length > 0) throw new InvalidInput(...problems);
-    await admin.activateVersion(version, { signal });
-    output.result({ version }, [`Version ${version} is active.`]);
+    const { dryRun = false } = args;
+    output.step(`${dryRun ? 'trying' : 'activating'} version ${version}`);
+    await admin.activateVersion(version, { signal, dryRun });
+    if (dryRun)
+      output.result({ version, dryRun }, [`Version ${version} passed the dry run. Nothing was changed.`]);
+    else output.result({ version }, [`Version ${version} is active.`]);
     return exitCode.ok;
   });
 }

@@ -44,6 +44,11 @@ export interface AdminMembershipOptions extends Omit<MembershipOptions, 'onProgr
   readonly force?: boolean | undefined;
 }
 
+export interface AdminActivationOptions extends RequestOptions {
+  /** Polls the members and tries the migration, but activates nothing. Default: false. */
+  readonly dryRun?: boolean | undefined;
+}
+
 export interface AdminMemberOptions extends RequestOptions {
   /** The member on which the call runs. Default: the leader. */
   readonly member?: NodeId | undefined;
@@ -160,11 +165,19 @@ export class Admin implements AsyncDisposable {
     return resultOf(this.#caller.call(plan, options));
   }
 
-  /** Switches the cluster to a later version of the state machine. */
-  async activateVersion(version: number, options: RequestOptions = {}): Promise<void> {
-    assertOptions(options, []);
-    const plan = { operation: 'activateVersion', changes: true, arguments: () => ({ version }) };
-    return resultOf(this.#caller.call(plan, options));
+  /** Switches the cluster to a later version of the state machine. The timeout is doubled if the migration is tried. */
+  async activateVersion(version: number, options: AdminActivationOptions = {}): Promise<void> {
+    assertOptions(options, ['dryRun']);
+    // Earlier releases refuse these arguments, so they are sent only if they are needed.
+    const dryRun = (options.dryRun ?? false) === false ? {} : { dryRun: options.dryRun };
+    let retry = {};
+    const plan: CallPlan = {
+      operation: 'activateVersion',
+      changes: options.dryRun !== true,
+      doublesTimeout: true,
+      arguments: () => ({ version, ...dryRun, ...retry }),
+    };
+    for await (const retryOf of this.#caller.call(plan, options)) retry = { retryOf };
   }
 
   /** Makes a member take a snapshot. The timeout ends once the member has begun. */

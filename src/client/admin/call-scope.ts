@@ -13,8 +13,9 @@ export class CallScope {
   /** Why the scope has ended, or null while it is open. */
   failure: KontikiError | null = null;
   readonly #clock: Clock;
-  readonly #deadline: number;
-  readonly #timeoutMs: number;
+  #deadline: number;
+  #timeoutMs: number;
+  #isDoubled = false;
   #timer: TimerHandle | null = null;
   readonly #watchers: SignalWatchers | null;
   #watcher: ListNode<SignalWatcher> | undefined;
@@ -40,7 +41,13 @@ export class CallScope {
     return Math.max(1, Math.floor(remainingMs - Math.min(remainingMs / 10, 500)));
   }
 
-  liftTimeout(): void {
+  /** @param doubles - Whether the timeout is twice as long if it is restored. */
+  liftTimeout(doubles = false): void {
+    if (doubles && !this.#isDoubled) {
+      this.#isDoubled = true;
+      this.#deadline += this.#timeoutMs;
+      this.#timeoutMs *= 2;
+    }
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
     this.#timer = null;
   }

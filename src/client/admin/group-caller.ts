@@ -28,6 +28,8 @@ export interface CallPlan {
   readonly on?: NodeId | DialledReplica | undefined;
   /** Whether the call changes the cluster, so that a lost answer leaves its outcome unknown. */
   readonly changes: boolean;
+  /** Whether the deadline moves back by one timeout when the server reports that open-ended work has begun. */
+  readonly doublesTimeout?: boolean;
   /**
    * Returns the arguments of an attempt. The operation must be safe to repeat.
    *
@@ -125,7 +127,7 @@ export class GroupCaller {
           { ...request, clusterId: status?.clusterId },
           scope,
         );
-        const attempt = { hasBytes: false };
+        const attempt = { hasBytes: false, doublesTimeout: plan.doublesTimeout === true };
         try {
           return yield* relay(exchange, scope, attempt);
         } catch (error) {
@@ -232,14 +234,14 @@ const reasonOf = (error: KontikiError): unknown => ('reason' in error ? error.re
 async function* relay(
   exchange: Exchange,
   scope: CallScope,
-  attempt: { hasBytes: boolean },
+  attempt: { hasBytes: boolean; readonly doublesTimeout: boolean },
 ): AsyncGenerator<unknown, unknown> {
   const values = exchange.read();
   try {
     for (let next = await values.next(); ; next = await values.next()) {
       if (next.done) return next.value;
       attempt.hasBytes ||= next.value instanceof Uint8Array;
-      if (next.value === null) scope.liftTimeout();
+      if (next.value === null) scope.liftTimeout(attempt.doublesTimeout);
       else yield next.value;
     }
   } finally {
@@ -281,6 +283,8 @@ function interruption(operation: string, failure: KontikiError, why: string): Ko
 function afterUncertainAttempt(operation: string, error: unknown): unknown {
   if (!(error instanceof KontikiError && error.outcomeKnown)) return error;
   const reason = reasonOf(error);
+  // The leader tries a migration only once it has applied its whole log, so no earlier attempt can still commit.
+  if (reason === 'migration-failed') return error;
   return new OutcomeUnknown(`${operation} may or may not take effect: ${error.message}`, {
     reason: reason === 'timed-out' || reason === 'aborted' ? reason : 'retry-failed',
     cause: error,

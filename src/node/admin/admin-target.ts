@@ -11,6 +11,7 @@ import type { StateRepaired } from '../consistency/verdict.ts';
 import type { Replica, ReplicaParts } from '../replica.ts';
 import type { MembershipOptions } from '../requests/membership-requests.ts';
 import type { RequestedChange } from '../requests/requested-change.ts';
+import type { ActivationOptions } from '../versions/activation-request.ts';
 
 /** The replica that an admin call operates on. */
 export interface AdminTarget {
@@ -20,7 +21,7 @@ export interface AdminTarget {
     changeMembership(change: RequestedChange, options: MembershipOptions): Promise<Configuration>;
     abortMembershipChange(options: RequestOptions): Promise<Configuration>;
     transferLeadership(to: NodeId | null, options: RequestOptions): Promise<LeaderAddress>;
-    activateVersion(version: number, options: RequestOptions): Promise<void>;
+    activateVersion(version: number, options: ActivationOptions): Promise<void>;
     snapshot(): Promise<SnapshotMeta | null>;
     backup(): AsyncGenerator<Uint8Array>;
     checkConsistency(options: RequestOptions): Promise<ConsistencyCheck>;

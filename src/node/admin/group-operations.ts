@@ -3,6 +3,7 @@ import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import type { StateRepaired } from '../consistency/verdict.ts';
+import { activateVersion } from './activation-operation.ts';
 import type { AdminCall, AdminOperations } from './admin-call.ts';
 import type { AdminTarget } from './admin-target.ts';
 import { abortMembershipChange, changeMembership } from './membership-operations.ts';
@@ -34,8 +35,8 @@ export function groupOperations(targetOf: (call: AdminCall) => AdminTarget): Adm
     },
     activateVersion: {
       isAudited: true,
-      parameters: ['version'],
-      run: (call) => targetOf(call).node.activateVersion(call.arguments.version as number, call.limits),
+      parameters: ['version', 'dryRun', 'retryOf'],
+      run: (call) => activateVersion(targetOf(call), call),
     },
     snapshot: {
       isAudited: true,

@@ -77,6 +77,8 @@ export interface RaftNodeEvents {
   'log-compacted': [CoreEventPayload<'log-compacted'>];
   /** This replica applied an activation or restored a snapshot with other versions, also after a restart. */
   'version-activated': [{ readonly before: ActiveVersions; readonly active: ActiveVersions }];
+  /** The migration of an automatic activation failed its trial, so the active version stays as it is. */
+  'activation-failed': [{ readonly version: number; readonly error: Error }];
   /** This leader began to transfer leadership to `to`, and accepts no proposals in the meantime. */
   'leadership-transfer-begun': [CoreEventPayload<'leadership-transfer-begun'>];
   /**

@@ -92,6 +92,9 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
       `version ${event.active.stateMachine} of the state machine is active since entry ${event.active.index}`,
     ),
   );
+  node.on('activation-failed', ({ version, error }) =>
+    logError(logger, 'error', { err: error, version }, error.message),
+  );
   node.on('leadership-transfer-begun', (event) =>
     logger.info(event, `transferring leadership to ${event.to}: ${event.reason}`),
   );

@@ -33,6 +33,8 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
     warn('waits to be readmitted', event.report);
   } else if (name === 'state-rebuilt') {
     warn('rebuilds its state machine', describeRebuild(event));
+  } else if (name === 'activation-failed') {
+    warn('stops activating versions automatically', event.error);
   } else if (name === 'consistency-changed' && event.verdict === 'diverged') {
     warn(event.isolated ? 'has stopped serving' : 'needs attention', event.reason);
   } else if (name === 'divergence-suspected') {

@@ -28,7 +28,7 @@ export function whyReadsWait(running: WaitingBoot | null): string {
  */
 export function whyProposalsWait(running: WaitingBoot | null): string | null {
   const isDecided = running !== null && running.state.leader !== null && quorumOf(running.state).reachable;
-  return isDecided ? (running.agreement?.whyTimeIsAwaited ?? null) : whyReadsWait(running);
+  return isDecided ? (running.agreement?.whyProposalsAreHeld ?? null) : whyReadsWait(running);
 }
 
 /**
@@ -47,7 +47,7 @@ export function whyNotAnswered({ stall, log }: RaftState, index: Index): string 
 export interface WaitingBoot {
   readonly state: RaftState;
   readonly startup: Pick<ClusterStartup, 'diagnostics'>;
-  readonly agreement?: { readonly whyTimeIsAwaited: string | null };
+  readonly agreement?: { readonly whyProposalsAreHeld: string | null };
 }
 
 /**

@@ -41,7 +41,9 @@ interface NodeSessionsParts<Command, Result> {
   readonly clock: Clock;
   readonly settings: { readonly random: Random };
   readonly queue: ProposalQueue<Command, Result>;
-  readonly replica: ReplicaHandle;
+  readonly replica: ReplicaHandle & {
+    readonly running: { readonly agreement: { readonly isTrying: boolean } } | null;
+  };
   readonly emit: Emit;
 }
 
@@ -88,6 +90,8 @@ export class NodeSessions<Command, Result> {
       resultCodec === undefined ? packLossy : null,
     );
     const append = (stampsMs: readonly number[]): boolean => {
+      // Sessions must not expire while their commands are held back.
+      if (replica.running?.agreement.isTrying === true) return false;
       const entries = stampsMs.map(
         (stampMs) => ({ kind: 'session', payload: encodeSessionRecord({ kind: 'time' }, stampMs) }) as const,
       );

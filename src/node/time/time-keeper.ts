@@ -10,6 +10,11 @@ import type { BootActions } from '../boot.ts';
 import { WakeTimer } from '../wake-timer.ts';
 import type { TimedState } from './timed-state.ts';
 
+interface Agreement {
+  readonly recordsTime: boolean;
+  readonly isTrying: boolean;
+}
+
 /** The bounds on the interval between time records while timers are pending but not due. */
 const CHECKPOINT_MIN_MS = 250;
 const CHECKPOINT_MAX_MS = 60_000;
@@ -40,7 +45,7 @@ export class TimeKeeper {
   readonly #state: RaftState;
   readonly #clock: Clock;
   readonly #timed: TimedState;
-  readonly #agreement: { readonly recordsTime: boolean };
+  readonly #agreement: Agreement;
   readonly #actions: BootActions;
   readonly #timer: WakeTimer;
   /** The monotonic time from which the next record counts. */
@@ -55,13 +60,7 @@ export class TimeKeeper {
   #refusedAt = Number.NEGATIVE_INFINITY;
 
   /** @param clock - The clock of the boot. */
-  constructor(
-    state: RaftState,
-    clock: Clock,
-    timed: TimedState,
-    agreement: { readonly recordsTime: boolean },
-    actions: BootActions,
-  ) {
+  constructor(state: RaftState, clock: Clock, timed: TimedState, agreement: Agreement, actions: BootActions) {
     this.#state = state;
     this.#clock = clock;
     this.#timed = timed;
@@ -125,6 +124,7 @@ export class TimeKeeper {
   /** Returns when a record is needed even if no command arrives, or null if none is needed for now. */
   #nextRecordAt(now: number): number | null {
     const { appliedIndex, termStartIndex, hardState, clusterId } = this.#state;
+    if (this.#agreement.isTrying) return null;
     // The applied time corresponds to `#countsFrom` only once every record in the log is applied.
     if (!this.#agreement.recordsTime || appliedIndex < Math.max(termStartIndex, this.#ownRecordIndex))
       return null;

@@ -34,6 +34,8 @@ export interface Activated {
  */
 export class AppliedVersions {
   readonly support: Support;
+  /** The version whose migration has last failed its trial on this replica, or 0. */
+  failedTrial = 0;
   readonly #hooks: StateMachineHooks;
   readonly #isDeclared: boolean;
   #active = initialVersions;
@@ -102,6 +104,22 @@ export class AppliedVersions {
     return why === null ? null : unsupported(`cannot apply ${what} ${index}: this replica ${why}`);
   }
 
+  /** Returns whether an activation of `version` would call `migrate`, and whether that can be tried first. */
+  migrationTo(version: number): 'none' | 'triable' | 'untriable' {
+    if (version <= this.#stateVersion || this.#hooks.migrate === undefined) return 'none';
+    return this.#hooks.tryMigrate === undefined ? 'untriable' : 'triable';
+  }
+
+  /** @param position - Where the activation entry would be. */
+  tryMigration(to: number, position: Position): void | Promise<void> {
+    return this.#hooks.tryMigrate?.({ from: this.#stateVersion, to, ...position, isTrial: true });
+  }
+
+  /** A fresh state machine has the state of its lowest version, and has applied no command below that version. */
+  get #stateVersion(): number {
+    return Math.max(this.#active.stateMachine, this.support.stateMachine.min);
+  }
+
   /**
    * Applies a library record. Versions never decrease, so a repeated activation has no effect.
    *
@@ -118,17 +136,17 @@ export class AppliedVersions {
     if (format === before.format && stateMachine === before.stateMachine)
       return { kind: 'activated', versions: before };
     const versions = { format, stateMachine, index };
-    // A fresh state machine has the state of its lowest version, and has applied no command below that version.
     const { min } = this.support.stateMachine;
     const refusal = this.refusalOf('entry', index, {
       ...versions,
       stateMachine: Math.max(stateMachine, min),
     });
     if (refusal !== null) throw refusal;
-    for (let from = Math.max(before.stateMachine, min); from < stateMachine; from += 1) {
+    for (let from = this.#stateVersion; from < stateMachine; from += 1) {
       try {
         await this.#hooks.migrate?.({ from, to: from + 1, index, term });
       } catch (cause) {
+        // Not even `CommandRefused` is a refusal here. A replica that ran corrected code later would diverge.
         throw new StateMachineFailed(
           `the state machine failed to migrate from version ${from} to ${from + 1} at entry ${index}: ${messageOf(cause)}. ` +
             'This replica has stopped. Fix migrate() and restart the replica; the migration then runs again.',

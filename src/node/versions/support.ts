@@ -79,7 +79,7 @@ export function validateVersioning(options: {
 
 function validateHooks(at: string, given: unknown): string[] {
   if (!isOptions(given)) return [`${at}: expected an object, found ${formatValue(given)}`];
-  const problems = ['digest', 'migrate']
+  const problems = ['digest', 'migrate', 'tryMigrate']
     .filter((name) => given[name] !== undefined && typeof given[name] !== 'function')
     .map((name) => `${at}.${name}: expected a function, found ${formatValue(given[name])}`);
   if (given.persistence !== undefined)
@@ -94,6 +94,8 @@ function validateHooks(at: string, given: unknown): string[] {
     );
   if (given.versions !== undefined) problems.push(...validateRange(`${at}.versions`, given.versions));
   else if (given.migrate !== undefined) problems.push(`${at}.migrate: would never run without \`versions\``);
+  if (given.tryMigrate !== undefined && given.migrate === undefined)
+    problems.push(`${at}.tryMigrate: would never run without \`migrate\``);
   return [...problems, ...validateTimedHooks(at, given)];
 }
 

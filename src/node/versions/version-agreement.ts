@@ -1,8 +1,8 @@
-import { ActivationRefused, Closed, NotLeader } from '../../common/errors.ts';
+import { ActivationRefused, Closed, messageOf, NotLeader } from '../../common/errors.ts';
 import type { RequestLimits } from '../../common/requests/request.ts';
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import { type MemberId, sameMember } from '../../raft/identity.ts';
-import type { Position } from '../../raft/log/entry.ts';
+import type { Index, Position } from '../../raft/log/entry.ts';
 import { members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { RaftState } from '../../raft/state.ts';
@@ -11,12 +11,12 @@ import type { BootActions } from '../boot.ts';
 import { leaderOf } from '../leader.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
 import type { PendingRequests } from '../requests/pending-requests.ts';
-import { type ActivationRequest, newActivationRequest } from './activation-request.ts';
-import type { AppliedVersions } from './applied-versions.ts';
+import { type ActivationOptions, ActivationRequest } from './activation-request.ts';
+import { MigrationTrial, type TrialOutcome, type TrialParts } from './migration-trial.ts';
 import { offerSupport, supportIn, whyUnsupported } from './support.ts';
+import { TrialNotices } from './trial-notices.ts';
 
-export interface VersionAgreementParts {
-  readonly versions: AppliedVersions;
+export interface VersionAgreementParts extends TrialParts {
   readonly pending: PendingRequests;
   readonly settings: { readonly clock: Clock; readonly versionActivation: 'explicit' | 'automatic' };
   readonly replica: { readonly stopped: Error | null | undefined };
@@ -26,7 +26,7 @@ export interface VersionAgreementParts {
 interface Poll {
   readonly version: number;
   readonly round: number;
-  readonly beganAt: number;
+  beganAt: number;
   /** The poll is repeated if it takes longer than this, because its first reports may be out of date. */
   readonly limitMs: number;
   /** How often the silent members have been asked. */
@@ -35,6 +35,8 @@ interface Poll {
 
 /** The longest pause between two queries of an automatic activation, in heartbeat intervals. */
 const BACKOFF_MAX = 32;
+/** The least time that followers wait for a leader that is trying a migration, in election timeouts. */
+const TRIAL_TIMEOUTS_MIN = 60;
 
 /**
  * The leader's side of a version switch. It polls the members, and appends the activation entry once all of
@@ -56,9 +58,13 @@ const BACKOFF_MAX = 32;
  *   may never answer faster. No protocol can prevent a rollback just after a member has reported. That member
  *   stops at the entry (`AppliedVersions`), and runs again once it is upgraded.
  *
+ * Between the poll and the entry, the leader tries the migration (`MigrationTrial`). The result counts only while the
+ * log has not grown. The poll is not repeated after a slow trial, because commands would have to wait for that too.
+ *
  * Versions play no part in elections, so a switch cannot cost the cluster its leader.
  */
 export class VersionAgreement {
+  readonly notices: TrialNotices;
   readonly #state: RaftState;
   readonly #clock: Clock;
   readonly #negotiation: Negotiation;
@@ -71,6 +77,9 @@ export class VersionAgreement {
   /** True from the Raft core's refusal of the entry until the timer fires. Retrying in every drain would spin. */
   #isRefused = false;
   #term = 0;
+  #trial: MigrationTrial | null = null;
+  /** The version whose trial has succeeded in `#term`, and the end of the log at that time. */
+  #passed: { readonly version: number; readonly lastIndex: Index } | null = null;
   /** The latest activation entry that this replica appended in `#term`. */
   #appended: (Position & { readonly versions: Versions }) | null = null;
 
@@ -87,6 +96,7 @@ export class VersionAgreement {
     this.#negotiation = negotiation;
     this.#parts = parts;
     this.#actions = actions;
+    this.notices = new TrialNotices(state, clock, negotiation, actions);
     offerSupport(negotiation, parts.versions.support);
     negotiation.onReport(() => this.#advance());
   }
@@ -102,15 +112,20 @@ export class VersionAgreement {
    * Whether proposals must wait, because this leader's state machine lacks the version that they would have. The
    * leader of a new cluster then activates its lowest version. Any other such leader is about to stop.
    *
-   * Proposals also wait while they may need a time record, but the format does not allow one yet.
+   * Proposals also wait while they may need a time record, but the format does not allow one yet, and during a trial.
    */
   get holdsProposals(): boolean {
     const { versions } = this.#parts;
     if (this.#state.role !== 'leader') return false;
-    if (!versions.isSupported) return true;
+    if (!versions.isSupported || this.#trial !== null) return true;
     if (versions.support.format.max < TIME_FORMAT || this.recordsTime) return false;
     const { required } = this;
     return required === null || versions.lacksTime(required);
+  }
+
+  /** Whether the state must stay as it is, because a migration is being tried on it. */
+  get isTrying(): boolean {
+    return this.#trial !== null;
   }
 
   /** Whether this replica is the leader, and its log allows time records. */
@@ -120,9 +135,10 @@ export class VersionAgreement {
     return active.format >= TIME_FORMAT || (this.required?.format ?? 0) >= TIME_FORMAT;
   }
 
-  /** Explains, for error messages, that commands wait for the format with time. Null if they do not. */
-  get whyTimeIsAwaited(): string | null {
+  /** Explains, for error messages, that commands wait for a trial or for the format with time. Null if they do not. */
+  get whyProposalsAreHeld(): string | null {
     const { versions } = this.#parts;
+    if (this.#trial !== null) return `the leader is trying the migration to version ${this.#trial.version}`;
     if (!versions.lacksTime(versions.active)) return null;
     const lacking = this.#members().filter((member) => {
       const report = this.#negotiation.reportOf(member);
@@ -136,19 +152,20 @@ export class VersionAgreement {
   }
 
   /** See `RaftNode.activateVersion`. */
-  activate(version: number, limits: RequestLimits): Promise<void> {
+  activate(version: number, options: ActivationOptions & RequestLimits): Promise<void> {
     if (this.#state.role !== 'leader') throw new NotLeader(leaderOf(this.#state));
     const silent = (): string[] => this.#silentMembers().map(({ id }) => id);
-    const request = newActivationRequest(this.#parts.settings.clock, version, limits, silent);
+    const request = new ActivationRequest(this.#parts.settings.clock, version, options, silent);
     // The members may have been upgraded since an earlier poll, so the call gets a new one.
-    if (this.#requests.every(({ call }) => call.settled)) this.#endPoll();
+    if (this.#trial === null && this.#requests.every(({ settled }) => settled)) this.#endPoll();
     this.#requests.push(request);
     this.#advance();
-    return request.call.promise;
+    return request.promise;
   }
 
   /** Called after each batch of the Raft core's effects. */
   afterDrain(): void {
+    this.notices.afterDrain();
     this.#advance();
     const { versions } = this.#parts;
     const before = versions.takeChange();
@@ -168,6 +185,7 @@ export class VersionAgreement {
       this.#endPoll();
       this.#term = hardState.term;
       this.#appended = null;
+      this.#passed = null;
     }
     if (role !== 'leader') {
       if (this.#requests.length > 0) this.#failAll(new NotLeader(leaderOf(this.#state)));
@@ -175,26 +193,33 @@ export class VersionAgreement {
     }
     if (this.required === null || appliedIndex < (this.#appended?.index ?? 0)) return;
     this.#requests = this.#requests.filter((request) => !this.#settleIfDecided(request));
+    if (this.#trial?.isRunning === true) return;
     const version = this.#requests[0]?.version ?? this.#versionToActivateUnasked();
     if (version === null) this.#endPoll();
     else this.#pollFor(version);
   }
 
   #mayActivateUnasked(): boolean {
-    const { versions, settings } = this.#parts;
+    const { versions } = this.#parts;
     if (versions.lacksTime(versions.active)) return true;
     const hasLater = versions.support.stateMachine.max > versions.active.stateMachine;
-    return hasLater && (settings.versionActivation === 'automatic' || !versions.isSupported);
+    return hasLater && (this.#isAutomatic || !versions.isSupported);
+  }
+
+  /** Whether the leader raises the version by itself. It does not repeat a failed trial, but a caller may. */
+  get #isAutomatic(): boolean {
+    const { versions, settings } = this.#parts;
+    return settings.versionActivation === 'automatic' && versions.failedTrial <= versions.active.stateMachine;
   }
 
   /** Returns the highest version that is worth activating and that no member is known to lack, or null. */
   #versionToActivateUnasked(): number | null {
     if (!this.#mayActivateUnasked()) return null;
-    const { versions, settings } = this.#parts;
+    const { versions } = this.#parts;
     const { min, max } = versions.support.stateMachine;
     const reports = this.#members().flatMap((member) => this.#negotiation.reportOf(member) ?? []);
     const supports = reports.map(({ features }) => supportIn(features));
-    const limit = settings.versionActivation === 'automatic' ? max : min;
+    const limit = this.#isAutomatic ? max : min;
     const { active } = versions;
     const highest = Math.min(limit, ...supports.map(({ stateMachine }) => stateMachine.max));
     const version = Math.max(highest, active.stateMachine);
@@ -205,7 +230,8 @@ export class VersionAgreement {
   }
 
   /** @returns true if the call has ended. */
-  #settleIfDecided({ version, call }: ActivationRequest): boolean {
+  #settleIfDecided(call: ActivationRequest): boolean {
+    const { version } = call;
     const active = this.#parts.versions.active.stateMachine;
     if (version === active) call.succeed();
     else if (version < active) {
@@ -223,7 +249,7 @@ export class VersionAgreement {
   #pollFor(version: number): void {
     const poll = this.#poll;
     const isComplete = poll !== null && this.#silentMembers().length === 0;
-    const isOutdated = isComplete && this.#clock.now() - poll.beganAt > poll.limitMs;
+    const isOutdated = isComplete && this.#trial === null && this.#clock.now() - poll.beganAt > poll.limitMs;
     if (poll?.version !== version || isOutdated) {
       this.#endPoll();
       const limitMs = isOutdated ? 2 * poll.limitMs : this.#state.options.electionTimeoutMaxMs;
@@ -233,8 +259,85 @@ export class VersionAgreement {
       // This replica's own report is already there, and may decide the poll.
       this.#advance();
     } else if (isComplete && this.#membersLacking(poll).length === 0) {
-      this.#append(version);
+      this.#onAgreed(poll);
+    } else this.#endTrial();
+  }
+
+  /** Called for as long as every member supports the poll's version, until that is appended. */
+  #onAgreed(poll: Poll): void {
+    const { version } = poll;
+    const { versions } = this.#parts;
+    const hasPassed =
+      this.#passed?.version === version && this.#passed.lastIndex === this.#state.log.lastIndex;
+    const calls = this.#callsFor(version);
+    const migration = hasPassed ? 'none' : versions.migrationTo(version);
+    if (migration === 'triable') {
+      this.#trial ??= this.#newTrial(poll);
+      for (const call of calls) call.joinTrial();
+      this.#trial?.startIfReady();
+      return;
     }
+    const dryRuns = calls.filter(({ options }) => options.dryRun === true);
+    const why = `every member supports version ${version}, but the state machine has no tryMigrate() hook with which to try its migration`;
+    for (const call of dryRuns) {
+      if (migration === 'none') call.succeed();
+      else call.fail(new ActivationRefused(why, [], { reason: 'no-trial-hook' }));
+    }
+    if (dryRuns.length > 0) this.#advance();
+    else this.#append(version);
+  }
+
+  #newTrial(poll: Poll): MigrationTrial {
+    const { version } = poll;
+    const timeouts = this.#callsFor(version).map(({ options }) => options.timeoutMs);
+    const waitMs = Math.max(TRIAL_TIMEOUTS_MIN * this.#state.options.electionTimeoutMaxMs, ...timeouts);
+    // A quiescent leader would send no heartbeats to the followers that its notices wake.
+    this.#actions.input((now, core) => core.postponeElection(now, 0));
+    return new MigrationTrial(this.#state, this.#clock, this.notices, this.#parts, {
+      id: poll.round,
+      version,
+      waitMs,
+      members: () => this.#members(),
+      onEnded: (outcome) => this.#onTried(poll, outcome, waitMs),
+    });
+  }
+
+  #onTried(poll: Poll, { failure, tookMs }: TrialOutcome, waitMs: number): void {
+    const { version } = poll;
+    const isTooSlow = tookMs > waitMs && this.#members().length > 1;
+    this.#endTrial();
+    poll.beganAt = this.#clock.now();
+    if (failure === null && !isTooSlow) this.#passed = { version, lastIndex: this.#state.log.lastIndex };
+    else {
+      const why =
+        failure === null
+          ? `took ${Math.ceil(tookMs)} ms, but the followers wait only ${waitMs} ms for the leader. Activate it with a longer timeout`
+          : `failed, and nothing was changed: ${messageOf(failure.error)}`;
+      const error = new ActivationRefused(
+        `version ${version} was not activated: the trial of its migration ${why}`,
+        [],
+        {
+          reason: failure === null ? 'timed-out' : 'migration-failed',
+          cause: failure?.error,
+        },
+      );
+      const calls = this.#callsFor(version);
+      this.#parts.versions.failedTrial = version;
+      for (const call of calls) call.fail(error);
+      if (calls.length === 0) this.#actions.emit('activation-failed', { version, error });
+    }
+    if (!this.#actions.isOver()) this.#advance();
+  }
+
+  #callsFor(version: number): ActivationRequest[] {
+    return this.#requests.filter((call) => call.version === version && !call.settled);
+  }
+
+  #endTrial(): void {
+    if (this.#trial === null) return;
+    this.#trial.end();
+    this.#trial = null;
+    this.#actions.wake();
   }
 
   /** Asks until the poll ends. The timer also repeats an append that the Raft core refused. */
@@ -260,7 +363,7 @@ export class VersionAgreement {
       if (!result.accepted) return;
       this.#endPoll();
       this.#appended = { index: result.from, term: result.term, versions };
-      const calls = this.#requests.filter((one) => one.version === version).map(({ call }) => call);
+      const calls = this.#callsFor(version);
       this.#requests = this.#requests.filter((one) => one.version !== version);
       for (const call of calls) call.inLog = true;
       this.#parts.pending.register(result.from, result.term, {
@@ -299,6 +402,7 @@ export class VersionAgreement {
   }
 
   #endPoll(): void {
+    this.#endTrial();
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
     this.#timer = null;
     this.#poll = null;
@@ -306,6 +410,6 @@ export class VersionAgreement {
   }
 
   #failAll(error: Error): void {
-    for (const { call } of this.#requests.splice(0)) call.fail(error);
+    for (const call of this.#requests.splice(0)) call.fail(error);
   }
 }

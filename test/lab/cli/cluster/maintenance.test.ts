@@ -49,6 +49,27 @@ describe('the maintenance commands', () => {
       () => ({ stateMachine: new Versioned() }),
     ));
 
+  it("try a migration with --dry-run, and print a failed one's own error", () => {
+    let problem: string | null = 'duplicate email';
+    const tryMigrate = (): void => {
+      if (problem !== null) throw new Error(problem);
+    };
+    const migrating = { versions: { min: 1, max: 2 }, migrate: () => {}, tryMigrate };
+    return Operator.play(
+      async (operator) => {
+        for (const dryRun of [true, false]) {
+          const { code, err } = await operator.run(upgradeCommand, { version: '2', dryRun });
+          expect([code, err]).toEqual([1, expect.stringMatching(/duplicate email.*--dry-run/s)]);
+        }
+        problem = null;
+        const { code, out } = await operator.run(upgradeCommand, { version: '2', dryRun: true });
+        expect([code, out]).toEqual([0, expect.stringContaining('Nothing was changed')]);
+        expect(operator.cluster.leader.status().versions.active.stateMachine).toBe(1);
+      },
+      () => ({ stateMachine: Object.assign(new Total(), { [hooks]: migrating }) }),
+    );
+  });
+
   it('tell agreed, unknown and diverged states apart, and name the repair', () => {
     const states = { a: new Versioned(), b: new Versioned(), c: new Versioned() };
     return Operator.play(

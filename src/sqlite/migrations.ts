@@ -1,0 +1,65 @@
+import { CommandRefused, StateMachineFailed } from '../common/errors.ts';
+import { messageOf } from '../platform/thrown-value.ts';
+import type { SqlConnection } from './connection.ts';
+import { type DriverConnection, prepare } from './driver.ts';
+import type { SqlMigration } from './options.ts';
+import { parseSql } from './sql-text.ts';
+import { whyNotInCommand } from './statement-rules.ts';
+
+const SYNTAX_ERROR = /syntax error$|^unrecognized token|^incomplete input/;
+const QUOTED_LENGTH_MAX = 200;
+
+/**
+ * Refuses the steps after `version` if they can never succeed. Other errors are left to the trial, because a step may
+ * alter a table that an earlier step or a command creates.
+ *
+ * @throws StateMachineFailed
+ */
+export function checkSteps(
+  steps: readonly SqlMigration[],
+  version: number,
+  connection: DriverConnection,
+): void {
+  for (const [at, step] of steps.entries()) {
+    if (at < version || typeof step !== 'string') continue;
+    for (const { sql, tokens } of parseSql(step)) {
+      const why = whyNotInCommand(tokens) ?? syntaxErrorOf(sql, connection);
+      if (why !== null) throw stepFailed(at + 1, sql, new CommandRefused(why));
+    }
+  }
+}
+
+/**
+ * Runs the step that creates `version`. A refused statement must not escape as `CommandRefused`, because a step can
+ * also run at the start of a command, which would then count as refused.
+ *
+ * @throws StateMachineFailed, or the error of a failing disk.
+ */
+export function runStep(step: SqlMigration, version: number, db: SqlConnection): unknown {
+  let current: string | null = null;
+  try {
+    if (typeof step !== 'string') return step(db);
+    for ({ sql: current } of parseSql(step)) db.exec(current);
+    return undefined;
+  } catch (error) {
+    throw error instanceof CommandRefused ? stepFailed(version, current, error) : error;
+  }
+}
+
+function syntaxErrorOf(sql: string, connection: DriverConnection): string | null {
+  try {
+    prepare(connection, sql);
+    return null;
+  } catch (error) {
+    return SYNTAX_ERROR.test(messageOf(error)) ? messageOf(error) : null;
+  }
+}
+
+function stepFailed(version: number, sql: string | null, cause: unknown): StateMachineFailed {
+  const text = sql?.replace(/\s+/g, ' ').trim() ?? '';
+  const statement = text.length > QUOTED_LENGTH_MAX ? `${text.slice(0, QUOTED_LENGTH_MAX)}...` : text;
+  return new StateMachineFailed(
+    `step ${version} of \`migrations\` fails${sql === null ? '' : ` at "${statement}"`}: ${messageOf(cause)}`,
+    { reason: 'migrate-failed', cause },
+  );
+}

@@ -1,0 +1,73 @@
+import { CommandRefused, hooks } from 'kontiki';
+import type { SqlConnection, SqlMigration } from 'kontiki/sqlite';
+import { describe, expect, it } from 'vitest';
+import { DrivenMachine } from './driven-machine.ts';
+
+const TABLE = 'CREATE TABLE t (id INTEGER PRIMARY KEY, v)';
+const trialTo = (to: number) => ({ from: 1, to, index: 9, term: 1, isTrial: true }) as const;
+
+async function withDuplicates(...steps: SqlMigration[]): Promise<DrivenMachine> {
+  const driven = await DrivenMachine.open({ migrations: [TABLE, ...steps] });
+  await driven.exec('INSERT INTO t (v) VALUES (1), (1)');
+  return driven;
+}
+
+describe('opening', () => {
+  it.each([
+    ['CREATE TABLE u (a); PRAGMA foreign_keys=OFF', 'at "PRAGMA foreign_keys=OFF": PRAGMA is not allowed'],
+    ['CREATE TABEL u (a)', 'at "CREATE TABEL u (a)": near "TABEL": syntax error'],
+    ['CREATE TABLE u (\n  a', 'at "CREATE TABLE u ( a": incomplete input'],
+    ["INSERT INTO t VALUES (1, 'x)", 'unrecognized token'],
+  ])('refuses the pending step %j, and names it', async (step, message) => {
+    const { directory, persistence } = await withDuplicates();
+    await persistence.close();
+    await expect(DrivenMachine.open({ directory, migrations: [TABLE, '', step] })).rejects.toMatchObject({
+      reason: 'migrate-failed',
+      message: expect.stringMatching(/^step 3 of `migrations` fails at/),
+    });
+    await expect(DrivenMachine.open({ migrations: [TABLE, step] })).rejects.toThrow(message);
+  });
+
+  it('accepts a pending step for a table that does not exist yet, and names a first step that fails', async () => {
+    await DrivenMachine.open({ migrations: [TABLE, 'ALTER TABLE later ADD w'] });
+    await expect(DrivenMachine.open({ migrations: ['ALTER TABLE later ADD w'] })).rejects.toThrow(
+      'step 1 of `migrations` fails at "ALTER TABLE later ADD w": no such table: later',
+    );
+  });
+});
+
+describe('a trial', () => {
+  const bug = (db: SqlConnection): void => {
+    db.exec('DELETE FROM t');
+    throw new TypeError('a bug');
+  };
+
+  it.each<[string, SqlMigration, RegExp | null]>([
+    ['succeeds', 'DROP TABLE t; CREATE TABLE t (other)', null],
+    ['violates a constraint', 'CREATE UNIQUE INDEX i ON t (v)', /^step 3 .* UNIQUE constraint failed/],
+    ['has a bug', bug, /^a bug$/],
+  ])('whose last step %s leaves no trace, and commands continue', async (_outcome, step, error) => {
+    const driven = await withDuplicates(
+      'CREATE TABLE u (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO u VALUES (7)',
+      step,
+    );
+    const before = await driven.digest();
+    const trial = (): unknown => driven.machine[hooks].tryMigrate?.(trialTo(3));
+    if (error === null) trial();
+    else expect(trial).toThrow(error);
+    expect(await driven.digest()).toBe(before);
+    expect(() => driven.apply('SELECT * FROM u')).toThrow('no such table');
+    expect(() => driven.apply('INSERT INTO t VALUES (9223372036854775807, 1)')).toThrow('a rowid above');
+    await driven.exec('INSERT INTO t (v) VALUES (2)');
+    driven.machine[hooks].migrate?.({ from: 1, to: 2, index: 9, term: 1 });
+    await driven.commit();
+    expect([driven.values(), driven.rows('SELECT id FROM u')]).toEqual([[1, 1, 2], [{ id: 7 }]]);
+  });
+});
+
+it('a step that fails at the start of a command does not refuse that command', async () => {
+  const driven = await withDuplicates('CREATE UNIQUE INDEX i ON t (v)');
+  expect(() => driven.apply('SELECT 1', 2)).toThrow(
+    expect.toSatisfy((error) => !(error instanceof CommandRefused) && error.reason === 'migrate-failed'),
+  );
+});
