@@ -292,7 +292,7 @@ export interface JoinRequest {
   readonly kind: 'JoinRequest';
   readonly address: string;
   readonly metadata: Metadata;
-  /** The last index of the sender's log, or 0 if the log is empty. */
+  /** The last index of the sender's log, or 0 if the log is empty. A damaged log reports at least 1. */
   readonly lastLogIndex: Index;
 }
 

@@ -199,7 +199,7 @@ export class Joining {
       kind: 'JoinRequest',
       address,
       metadata: this.#settings.metadata,
-      lastLogIndex: this.#state.log.lastIndex,
+      lastLogIndex: reportedLastIndex(this.#state),
     };
     for (const id of this.#targets()) this.#actions.send(id, request);
     this.#timer = this.#settings.clock.setTimer(REQUEST_INTERVAL_MS, () => this.#sendRequests());
@@ -251,6 +251,15 @@ function leaderIsListed(state: RaftState): boolean {
 
 function hasEmptyLog({ log }: RaftState): boolean {
   return log.lastIndex === 0 && log.floorIndex === 0;
+}
+
+/**
+ * Returns the last log index for a join request, where 0 means that the replica has no data. A log that lost its
+ * first entries or its snapshot also ends at index 0, but the storage may hold the only copy of all later entries.
+ * A bootstrap coordinator would tell a replica that reports 0 to wipe that storage.
+ */
+function reportedLastIndex({ log, lostEntries }: RaftState): number {
+  return Math.max(log.lastIndex, lostEntries ? 1 : 0);
 }
 
 /**
