@@ -6,10 +6,12 @@ import { openDirectory, SEGMENT_BYTES } from '../storage/disk/file-storage.ts';
 import type { FileStorageInstance } from '../storage/disk/file-storage-instance.ts';
 import { noScrub } from '../storage/disk/log/scrub.ts';
 import { type IdentityRecord, readIdentity } from '../storage/disk/metadata/identity-file.ts';
+import { removeSnapshotFolder, removeSnapshotsAndMetadata } from '../storage/disk/own-files.ts';
 import { nodeStoragePlatform, type StoragePlatform } from '../storage/disk/storage-platform.ts';
 import { RecoveryRefused, StorageRefused } from '../storage/errors.ts';
 import { type LogRecord, newLogName, REGISTRY } from '../storage/log-records.ts';
-import { namesIn, removeAll, removeFolder } from '../storage/offline/folder-tree.ts';
+import { lastOf } from '../storage/offline/choose-survivor.ts';
+import { namesIn, removeFolder } from '../storage/offline/folder-tree.ts';
 import { initialStateOf, writeInitialState } from '../storage/offline/new-cluster.ts';
 import { withLocks } from '../storage/offline/recover-cluster.ts';
 import { identityIn, type OpenedCopy, withCopy } from '../storage/offline/survivor.ts';
@@ -24,7 +26,8 @@ const ADOPTED = 'adopted';
 export interface AdoptOptions {
   /**
    * The source directory: a member's directory that `restoreBackup` or `recoverCluster` created, and on which
-   * no replica has been started. It is deleted after the group has been moved.
+   * no replica has been started. It is deleted after the group has been moved, except for any files in it
+   * that do not belong to the storage.
    */
   readonly made: string;
   /**
@@ -79,15 +82,16 @@ export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
     );
   }
   const result = await withLocks(platform, [made], async () => {
-    const scratch = `${made}.partial`;
-    // If the scratch directory already exists, it is left over from an earlier `adoptGroup` call that was
-    // killed, so it is safe to delete.
+    // The name contains the member's random incarnation. So if the scratch directory already exists, it is left
+    // over from an earlier `adoptGroup` call that was killed, and is safe to delete.
+    const scratch = `${made}.${member.incarnation}.partial`;
     await removeFolder(platform.disk, scratch);
-    const adopted = await withCopy(made, member, { platform, scratch, signal, group: undefined }, (copy) =>
-      withHostStorage(into, hostIdentity, platform, (storage) =>
+    const adopted = await withCopy(made, member, { platform, scratch, signal, group: undefined }, (copy) => {
+      refuseIfUsed(made, copy);
+      return withHostStorage(into, hostIdentity, platform, (storage) =>
         adopt(copy, { storage, into, replace, signal, random: platform.random }),
-      ),
-    );
+      );
+    });
     await emptySource(platform.disk, made);
     return adopted;
   });
@@ -109,18 +113,24 @@ function normalize(path: string): string {
 async function emptySource(disk: Disk, made: string): Promise<void> {
   await disk.rename(`${made}/identity`, `${made}/${ADOPTED}`);
   await disk.syncDirectory(made);
-  await removeAllBut(disk, made, [ADOPTED, 'lock']);
+  await removeLogs(disk, made);
 }
 
 async function removeSource(disk: Disk, made: string): Promise<void> {
-  await removeAllBut(disk, made, [ADOPTED]);
+  await removeLogs(disk, made);
+  await removeFolder(disk, `${made}/lock`);
   await disk.syncDirectory(made);
-  await removeFolder(disk, made);
+  await disk.remove(`${made}/${ADOPTED}`);
+  if ((await disk.list(made)).length === 0) await disk.removeDirectory(made);
 }
 
-async function removeAllBut(disk: Disk, folder: string, kept: readonly string[]): Promise<void> {
-  for (const name of await disk.list(folder))
-    if (!kept.includes(name)) await removeAll(disk, `${folder}/${name}`);
+/** Deletes only the storage's own files, because nothing else in the directory was copied. */
+async function removeLogs(disk: Disk, made: string): Promise<void> {
+  for (const name of await disk.list(made)) {
+    if (/^shard-\d+$/.test(name)) await removeFolder(disk, `${made}/${name}`);
+    else if (name.startsWith('snapshots-')) await removeSnapshotFolder(disk, `${made}/${name}`);
+  }
+  await removeSnapshotsAndMetadata(disk, made);
 }
 
 /**
@@ -236,5 +246,21 @@ function refuseUnlessNew(directory: string, { boot }: IdentityRecord): void {
   throw new RecoveryRefused(
     'wrong-options',
     `${directory} has been opened since it was created, so a replica may have voted with it. Restore or recover the group again.`,
+  );
+}
+
+/**
+ * Refuses the directory of a replica that has run once, which has boot number 1 too. Adopting it would delete
+ * the replica's vote and its other logs. A restored or recovered member has no vote, and its term is later than
+ * that of its last entry (see `writeNewCluster`).
+ *
+ * @throws RecoveryRefused
+ */
+function refuseIfUsed(directory: string, { held }: OpenedCopy): void {
+  const { term, votedFor } = held.hardState;
+  if (votedFor === null && term > lastOf(held.log).term) return;
+  throw new RecoveryRefused(
+    'wrong-options',
+    `a replica has run on ${directory}, so it was left unchanged. The source must be a member's directory that a restore or a recovery has just created.`,
   );
 }

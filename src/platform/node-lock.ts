@@ -11,6 +11,9 @@ import { lockByMarker, refuseHolders, refuseMarkers, removeStaleMarkers } from '
 import { acquireSocketLock } from './socket-lock.ts';
 import { codeOf } from './thrown-value.ts';
 
+/** Matches the files of a LevelDB database, except `LOCK`. */
+const DATABASE_FILE = /^(CURRENT|LOG(\.old)?|MANIFEST-\d+|\d+\.(log|ldb|sst|dbtmp))$/;
+
 /** The real paths of the directories that this thread has locked. */
 const lockedHere = new Set<string>();
 
@@ -136,7 +139,7 @@ async function lockByDatabase(level: typeof Level, { directory, file }: LockRequ
     if (!isDamagedDatabase(first)) throw first;
     await refuseMarkers(directory);
     for (const name of await fs.promises.readdir(folder)) {
-      if (name !== 'LOCK') await fs.promises.unlink(join(folder, name));
+      if (DATABASE_FILE.test(name)) await fs.promises.unlink(join(folder, name));
     }
     await database.open();
   }

@@ -131,3 +131,6 @@ export class SnapshotMismatch extends Error {
     this.name = 'SnapshotMismatch';
   }
 }
+
+/** How many quarantined copies a replica keeps. If it is damaged again after that, it refuses to start. */
+export const QUARANTINES_MAX = 10;

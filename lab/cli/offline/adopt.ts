@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { adoptGroup } from '../../../src/host/adopt-group.ts';
 import { printableJson } from '../cluster/output.ts';
 import type { ArgumentsOf } from '../command.ts';
@@ -16,8 +17,11 @@ export function adoptCommand(args: ArgumentsOf<typeof adopt>, env: CliEnvironmen
     const adopted = await adoptGroup({ made, into, replace, signal });
     const { group, id, clusterId, hasReplaced } = adopted;
     const replaced = hasReplaced ? " The group's previous data in that directory was removed." : '';
+    const source = existsSync(made)
+      ? `The source directory ${made} now holds only files that were not part of the storage.`
+      : `The source directory ${made} was removed.`;
     const text =
-      `${into} now holds group ${group} of cluster ${clusterId}, as member ${id}.${replaced} The source directory ${made} was removed.\n` +
+      `${into} now holds group ${group} of cluster ${clusterId}, as member ${id}.${replaced} ${source}\n` +
       `Repeat this for the other members, then start the hosts and open the group: host.open('${group}', ...).\n`;
     env.print(args.json ? `${printableJson(adopted)}\n` : text);
     return exitCode.ok;

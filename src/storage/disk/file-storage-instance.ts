@@ -20,15 +20,17 @@ import type { FileStorageSettings } from './file-storage-settings.ts';
 import type { GroupLog } from './log/group-log.ts';
 import { Scrub } from './log/scrub.ts';
 import type { Commit, ShardHost } from './log/shard-host.ts';
-import { MetadataEraser, removeSnapshotFolder } from './log-deletion.ts';
+import { MetadataEraser } from './log-deletion.ts';
 import { LogFileNames } from './log-file-names.ts';
 import { type FloorRecord, writeFloor } from './metadata/floor-file.ts';
 import { HardStateFiles } from './metadata/hard-state-file.ts';
 import { type IdentityRecord, seedOf, writeIdentity } from './metadata/identity-file.ts';
 import { WatermarkFile } from './metadata/watermark-file.ts';
+import { removeSnapshotFolder } from './own-files.ts';
 import { FoundLogs } from './recovery/found-logs.ts';
 import { reopenGroupLog } from './recovery/open-log.ts';
 import { type OpenedShard, openShard, shardName } from './recovery/open-shard.ts';
+import { refuseTooManyQuarantines } from './recovery/quarantine.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
 import { SpaceWatch } from './space-watch.ts';
 
@@ -86,11 +88,15 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   ): Promise<FileStorageInstance> {
     const instance = new FileStorageInstance(settings, found, lock);
     try {
-      await instance.#openFiles({ isNew });
+      const names = await settings.platform.disk.list(settings.directory);
+      await instance.#openFiles({ isNew, names });
       const { logs, hardStates, marks } = instance.#files();
-      if (isNew) logs.refuseUnlessEmpty();
+      if (isNew) await logs.refuseUnlessEmpty(names);
       else await logs.refuseDamage();
       logs.refuseMissingCodec();
+      // Unreadable blocks are quarantined at the first write, when it would be too late to refuse the storage.
+      const [unreadable] = instance.#shards.flatMap(({ found }) => found.unreadable ?? []);
+      if (unreadable !== undefined) refuseTooManyQuarantines(settings.directory, names, unreadable);
       await hardStates.settle();
       await marks.freeUnusedSlots();
       for (const { shard } of instance.#shards) await shard.backend.settle();
@@ -359,11 +365,16 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     this.#identity = identity;
   }
 
-  async #openFiles({ isNew }: { readonly isNew: boolean }): Promise<void> {
+  async #openFiles({
+    isNew,
+    names,
+  }: {
+    readonly isNew: boolean;
+    readonly names: readonly string[];
+  }): Promise<void> {
     const settings = this.#settings;
     const { directory, platform, shards } = settings;
     const { disk, clock } = platform;
-    const names = await disk.list(directory);
     // The hard-state files are created before the identity file, so an existing storage without them has lost
     // them. Recreating them empty would wrongly claim that the replica never voted.
     const hasHardState = isNew || (await HardStateFiles.exist(disk, directory));

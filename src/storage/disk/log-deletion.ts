@@ -1,4 +1,3 @@
-import { type Disk, nullWhenMissing } from '../../platform/disk.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { LogHost } from './log/group-log.ts';
 import { removeFloor } from './metadata/floor-file.ts';
@@ -52,12 +51,4 @@ export class MetadataEraser {
     await hardStates.erase([...logs.keys()]);
     for (const onErased of logs.values()) onErased();
   }
-}
-
-/** Removes a log's snapshot folder, if there is one. `MetadataEraser` makes the removal durable. */
-export async function removeSnapshotFolder(disk: Disk, folder: string): Promise<void> {
-  const names = await disk.list(folder).catch(nullWhenMissing);
-  if (names === null) return;
-  for (const name of names) await disk.remove(`${folder}/${name}`);
-  await disk.removeDirectory(folder);
 }

@@ -84,7 +84,7 @@ export async function removeFolder(disk: Disk, folder: string): Promise<void> {
 }
 
 /** Removes a file, or a folder recursively. */
-export async function removeAll(disk: Disk, path: string): Promise<void> {
+async function removeAll(disk: Disk, path: string): Promise<void> {
   // A dangling link is reported as missing. A killed process without LevelDB leaves one in its `lock` folder.
   if (await isFolder(disk, path).catch(nullWhenMissing)) await removeFolder(disk, path);
   else await disk.remove(path);

@@ -5,6 +5,7 @@ import {
   checkSnapshot,
   contentOffset,
   isSnapshotName,
+  isTempSnapshotName,
   parseSnapshotName,
 } from '../disk/snapshots/snapshot-format.ts';
 import { type ActiveVersions, parseTablesPrefix, VERSIONS_PREFIX_BYTES } from '../library-format.ts';
@@ -45,7 +46,7 @@ export async function summarizeSnapshots(
     const file = `${folder}/${name}`;
     stopped.step({ doing: `checking snapshots of group ${group}`, done, all: names.length });
     if (!isSnapshotName(name)) {
-      const what = name.endsWith('.new')
+      const what = isTempSnapshotName(name)
         ? `${file} is left over from an unfinished snapshot`
         : `${file} was not written by a replica, and is left in place`;
       findings.push({ kind: 'note', group, file, what });

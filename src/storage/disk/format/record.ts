@@ -1,7 +1,8 @@
 import { Buffer } from 'node:buffer';
 import { bufferOf } from '../../../platform/buffer-of.ts';
 import { crc32 } from '../../../platform/checksum.ts';
-import type { Disk } from '../../../platform/disk.ts';
+import type { Disk, DiskFile } from '../../../platform/disk.ts';
+import { codeOf } from '../../../platform/thrown-value.ts';
 
 const MAGIC = 0x4b_52_45_43;
 export const RECORD_HEAD_BYTES = 12;
@@ -97,6 +98,21 @@ export async function readRecordFile(disk: Disk, path: string, seed: number): Pr
   const record = decodeRecord(bytes, seed);
   // The file is created atomically with its record, so blank content means damage.
   return record.kind === 'blank' ? { kind: 'invalid' } : record;
+}
+
+/** Whether a file begins like a record, whatever its checksum seed. False for a folder or a missing file. */
+export async function isRecordFile(disk: Disk, path: string): Promise<boolean> {
+  let file: DiskFile | undefined;
+  try {
+    file = await disk.open(path, { readOnly: true });
+    const head = bufferOf(await file.read(0, RECORD_HEAD_BYTES));
+    return head.length === RECORD_HEAD_BYTES && head.readUInt32LE(0) === MAGIC;
+  } catch (error) {
+    if (codeOf(error) === 'EISDIR' || codeOf(error) === 'ENOENT') return false;
+    throw error;
+  } finally {
+    await file?.close();
+  }
 }
 
 /** Reads all bytes of a file, or returns null if it does not exist. */

@@ -79,6 +79,8 @@ export class WatermarkFile {
   #needsSync = false;
   #timer: TimerHandle | null = null;
   #closed = false;
+  /** Whether the file held nothing but zeros when it was opened. */
+  wasBlank = true;
 
   private constructor(file: SlotFile, clock: Clock, onFailed: (error: unknown) => void) {
     this.#file = file;
@@ -96,6 +98,7 @@ export class WatermarkFile {
     const marks = new WatermarkFile(file, platform.clock, platform.onFailed);
     marks.#nextSlot = records.length + (records.length % 2);
     for (const [slot, record] of records.entries()) {
+      if (record.kind !== 'blank') marks.wasBlank = false;
       if (record.kind !== 'value') continue;
       const { group, durableNumber, lowestNumber, committed } = record.value as SlotRecord;
       const slots = marks.#slots.get(group) ?? marks.#add(group, 0);

@@ -5,6 +5,7 @@ import type { LostPromises, StorageRefused } from '../../errors.ts';
 import type { FileStorageSettings } from '../file-storage-settings.ts';
 import type { GroupLog } from '../log/group-log.ts';
 import type { FloorRecord } from '../metadata/floor-file.ts';
+import { findSnapshot } from '../own-files.ts';
 import { asRefusal, damagedLogError, lostIdentityError, refuseMissingCodec } from '../refusals.ts';
 import type { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 import { classifyLog, type LogClassification } from './classify-log.ts';
@@ -93,13 +94,18 @@ export class FoundLogs {
 
   /**
    * Refuses a directory that has data but no identity file. A new storage writes its identity before any
-   * data, so the file must have been lost.
+   * data, so the file must have been lost, or the data is another program's. A new storage would overwrite it.
+   *
+   * @param names - The listing of the directory.
    */
-  refuseUnlessEmpty(): void {
-    const { hardStates, marks } = this.#files;
+  async refuseUnlessEmpty(names: readonly string[]): Promise<void> {
+    const { disk, directory, hardStates, marks } = this.#files;
     const isEmpty = this.#shards.every(({ found }) => found.isEmpty);
-    if (isEmpty && hardStates.isEmpty && marks.groups.length === 0) return;
-    throw lostIdentityError(this.#settings.directory, 'the identity file is missing, but there is a log');
+    if (!isEmpty || !hardStates.isEmpty)
+      throw lostIdentityError(directory, 'the identity file is missing, but there is a log');
+    const file = marks.wasBlank ? await findSnapshot(disk, directory, names) : 'mark';
+    if (file !== null)
+      throw lostIdentityError(directory, `the identity file is missing, but the file ${file} holds data`);
   }
 
   async refuseDamage(): Promise<void> {

@@ -1,5 +1,5 @@
 import type { Disk } from '../../../platform/disk.ts';
-import { StorageRefused } from '../../errors.ts';
+import { QUARANTINES_MAX, StorageRefused } from '../../errors.ts';
 import type { FileStorageSettings } from '../file-storage-settings.ts';
 import { readWholeFile } from '../format/record.ts';
 import { type IdentityRecord, writeIdentity } from '../metadata/identity-file.ts';
@@ -7,6 +7,7 @@ import { type IdentityRecord, writeIdentity } from '../metadata/identity-file.ts
 /** Matches all files and folders of a storage except its identity file, including temporary names. */
 const PARTS = /^(hard-state-[12]|mark|floor-[^~]+~?|shard-\d+|snapshots-.+)$/;
 const IDENTITY = 'identity';
+const FOLDER = /^damaged-\d+$/;
 
 /**
  * Quarantines a storage whose identity, vote or compaction point is lost, leaving the directory as if newly
@@ -19,6 +20,7 @@ const IDENTITY = 'identity';
  * remainder might open as if it were complete.
  *
  * @param identity - The new identity, with boot number 0.
+ * @throws StorageRefused (`damaged`) if too many quarantine folders exist already.
  */
 export async function quarantineStorage(
   settings: FileStorageSettings,
@@ -27,6 +29,7 @@ export async function quarantineStorage(
 ): Promise<IdentityRecord> {
   const { directory, platform } = settings;
   const { disk } = platform;
+  refuseTooManyQuarantines(directory, await disk.list(directory), why);
   const folder = await freeQuarantineFolder(disk, directory);
   await disk.makeDirectory(`${directory}/${folder}`);
   await copyIdentity(disk, directory, folder);
@@ -63,8 +66,25 @@ export async function finishQuarantine(
 }
 
 /**
+ * Refuses to quarantine more data in a directory that keeps too much already. Only an operator can know which
+ * of it is still needed.
+ *
+ * @param names - The listing of the directory.
+ * @param why - Describes the new damage.
+ */
+export function refuseTooManyQuarantines(directory: string, names: readonly string[], why: string): void {
+  const { length } = names.filter((name) => FOLDER.test(name));
+  if (length < QUARANTINES_MAX) return;
+  throw new StorageRefused(
+    'damaged',
+    `${directory}: ${why}. The directory already has ${length} folders damaged-<number> with quarantined data, so it ` +
+      'was left unchanged. Check the disk, move those folders elsewhere or delete them, and start the replica again.',
+  );
+}
+
+/**
  * Returns a name for a new quarantine folder: the first `damaged-N` that is unused, or that holds at most the
- * identity file left by an interrupted quarantine.
+ * copy of the identity file that an interrupted quarantine left.
  */
 export async function freeQuarantineFolder(disk: Disk, directory: string): Promise<string> {
   const names = await disk.list(directory);
@@ -72,8 +92,19 @@ export async function freeQuarantineFolder(disk: Disk, directory: string): Promi
     const folder = `damaged-${number}`;
     if (!names.includes(folder)) return folder;
     const inside = await disk.list(`${directory}/${folder}`);
-    if (inside.every((name) => name === IDENTITY)) return folder;
+    if (inside.length === 0) return folder;
+    if (inside.join() === IDENTITY && (await isCopyOfIdentity(disk, directory, folder))) return folder;
   }
+}
+
+/**
+ * Whether a folder's identity file is a full or partly written copy of the current one. Otherwise it is all that
+ * an earlier quarantine had to keep, such as another program's file of that name.
+ */
+async function isCopyOfIdentity(disk: Disk, directory: string, folder: string): Promise<boolean> {
+  const current = await readWholeFile(disk, `${directory}/${IDENTITY}`);
+  const copy = await readWholeFile(disk, `${directory}/${folder}/${IDENTITY}`);
+  return copy?.every((byte, at) => byte === 0 || byte === current?.[at]) === true;
 }
 
 /** Copies the identity file into the quarantine folder byte for byte, even if it is damaged. */

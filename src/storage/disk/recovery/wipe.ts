@@ -1,12 +1,8 @@
-import type { Disk } from '../../../platform/disk.ts';
 import { makeBackend } from '../backends/make-backend.ts';
 import type { FileStorageSettings } from '../file-storage-settings.ts';
 import { type IdentityRecord, writeIdentity } from '../metadata/identity-file.ts';
+import { removeSnapshotsAndMetadata } from '../own-files.ts';
 import { eraseShard } from './scan-shard.ts';
-
-/** Matches the metadata files next to the shard and snapshot folders, including their temporary names. */
-const METADATA_FILES = /^(hard-state-[12]|mark|floor-[^~]+~?)$/;
-const SNAPSHOTS = /^snapshots-/;
 
 /**
  * Wipes a storage, leaving it as if newly created. The new identity is written first, with boot number 0. No
@@ -26,17 +22,5 @@ export async function wipeStorage(settings: FileStorageSettings, identity: Ident
     await disk.makeDirectory(folder);
     await eraseShard(makeBackend(settings, folder, 0), folder);
   }
-  for (const name of await disk.list(directory)) {
-    if (SNAPSHOTS.test(name)) await removeFiles(disk, `${directory}/${name}`, /./);
-  }
-  await removeFiles(disk, directory, METADATA_FILES);
-}
-
-/**
- * Deletes the files in a folder whose names match `names`. The folder itself stays, since the storage treats
- * an empty folder like a missing one.
- */
-async function removeFiles(disk: Disk, folder: string, names: RegExp): Promise<void> {
-  for (const name of await disk.list(folder)) if (names.test(name)) await disk.remove(`${folder}/${name}`);
-  await disk.syncDirectory(folder);
+  await removeSnapshotsAndMetadata(disk, directory);
 }

@@ -19,13 +19,13 @@ import {
   checkSnapshot,
   contentOffset,
   isSnapshotName,
+  isTempSnapshotName,
   parseSnapshotName,
   readSnapshotRecord,
   type SnapshotPosition,
   snapshotName,
 } from './snapshot-format.ts';
 
-const TEMP_SUFFIX = '.new';
 /**
  * A snapshot is synced each time this many bytes are written, because one sync of gigabytes would delay the
  * log's syncs.
@@ -276,7 +276,7 @@ export class SnapshotFiles implements SnapshotStorage {
   }
 
   async #removeLeftovers(): Promise<void> {
-    for (const name of (await this.#list()) ?? []) if (name.endsWith(TEMP_SUFFIX)) await this.#remove(name);
+    for (const name of (await this.#list()) ?? []) if (isTempSnapshotName(name)) await this.#remove(name);
   }
 
   async #syncNames(): Promise<void> {
@@ -289,7 +289,7 @@ export class SnapshotFiles implements SnapshotStorage {
     await this.#makeFolder();
     await this.#prepare();
     this.#tempCount += 1;
-    const tempName = `${name}.${this.#tempCount}${TEMP_SUFFIX}`;
+    const tempName = `${name}.${this.#tempCount}.new`;
     let meta: SnapshotMeta;
     try {
       const file = await this.#step(`opening ${tempName}`, () =>

@@ -93,6 +93,7 @@ export class ContentChecksums {
 }
 
 const NAME = /^\d{16}-\d{16}\.snapshot$/;
+const TEMP_NAME = /^\d{16}-\d{16}\.snapshot\.\d+\.new$/;
 const RECORD_SPACE_BYTES = 64 * 1024;
 /**
  * The maximum length of a snapshot's metadata record. A longer declared length must be corrupt, so it is not
@@ -117,6 +118,11 @@ export function parseSnapshotName(name: string): { readonly index: number; reado
 
 export function isSnapshotName(name: string): boolean {
   return NAME.test(name);
+}
+
+/** Whether this is the name of a snapshot that is still being written, or whose write was interrupted. */
+export function isTempSnapshotName(name: string): boolean {
+  return TEMP_NAME.test(name);
 }
 
 /**
