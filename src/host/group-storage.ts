@@ -1,7 +1,7 @@
 import type { Random } from '../platform/random.ts';
 import { type GroupId, incarnationIn } from '../raft/identity.ts';
 import type { LogStorage, Storage, StorageInstance, StorageOpenRequest } from '../storage/contract.ts';
-import { StorageFailed, StorageRefused } from '../storage/errors.ts';
+import { QUARANTINES_MAX, StorageFailed, StorageRefused } from '../storage/errors.ts';
 import { DEFAULT_GROUP, type LogRecord, newLogName } from '../storage/log-records.ts';
 import { GroupInstance } from './group-instance.ts';
 import type { SharedInstance } from './shared-instance.ts';
@@ -59,6 +59,7 @@ export class GroupStorage implements Storage {
         if (request.putAside !== true || !(error instanceof StorageRefused)) throw error;
         const { lostPromises } = error;
         if (lostPromises === null) throw error;
+        refuseTooManyQuarantines(this.#group, instance, error);
         // The replica lost its record of votes and acknowledgements, so it starts over as a new server. Keep
         // its cluster id, because it may rejoin only the cluster that it belonged to.
         const { log, clusterId } = known;
@@ -144,6 +145,17 @@ export class GroupStorage implements Storage {
       closed: () => this.#shared.removeSpaceListener(onSpace),
     });
   }
+}
+
+function refuseTooManyQuarantines(group: GroupId, { registry }: SharedInstance, cause: StorageRefused): void {
+  const { length } = registry.quarantinedOf(group);
+  if (length < QUARANTINES_MAX) return;
+  throw new StorageRefused(
+    'damaged',
+    `${cause.message} The storage already keeps ${length} quarantined logs of group ${group}, so this one was left ` +
+      'unchanged. Check the disk. If the other members have the data, delete the logs with `host.remove`, and open the group again.',
+    { cause },
+  );
 }
 
 function isEmpty({ recovered: { lastIndex, floor, hardState, damage } }: LogStorage): boolean {

@@ -1,7 +1,7 @@
 import { InvalidOptions } from '../common/errors.ts';
 import { type CopyDeletion, type CopyStatus, indexOfConfiguration } from '../common/placement.ts';
 import type { RaftNode } from '../node/raft-node.ts';
-import type { GroupId, NodeId } from '../raft/identity.ts';
+import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { type Member, membersWithId } from '../raft/membership/configuration.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import type { AnyGroupOptions, RaftHostOptions } from './host-options.ts';
@@ -16,7 +16,8 @@ export interface PlacementHost {
   storage(): Promise<SharedInstance>;
   /** Opens a group while no other call can open or remove it. Resolves with null if `options` does. */
   open(group: GroupId, options: () => Promise<AnyGroupOptions | null>): Promise<Node | null>;
-  remove(group: GroupId): Promise<void>;
+  /** Deletes a group's data, except for the quarantined logs of other clusters than the one that has moved. */
+  remove(group: GroupId, movedCluster: ClusterId): Promise<void>;
   /** Reports a group that could not be opened at the start. */
   reportFailure(group: GroupId, error: unknown): void;
 }
@@ -124,7 +125,7 @@ export class PlacedGroups {
     }
     const copy = node === null ? stored && { ...stored, replica: null } : statusOfCopy(node);
     const obstacle = copy && obstacleToDeletion(this.#options.id, copy, deletion);
-    if (obstacle === null) await this.#host.remove(group);
+    if (obstacle === null) await this.#host.remove(group, deletion.clusterId);
     return obstacle;
   }
 

@@ -13,7 +13,7 @@ import { unsettledAfter } from '../node/unsettled.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { nodeRandom } from '../platform/node-random.ts';
 import { asError } from '../platform/thrown-value.ts';
-import type { GroupId, NodeId } from '../raft/identity.ts';
+import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { platformKey } from '../raft/option-validation.ts';
 import type { TransportEvent } from '../transport/contract.ts';
 import { GroupStorage } from './group-storage.ts';
@@ -137,7 +137,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
           assertValidGroup(group, groupOptions);
           return (await this.#openUnlessClosing(group, groupOptions)) as unknown as HostedNode;
         }),
-      remove: (group) => this.remove(group),
+      remove: (group, movedCluster) => this.#remove(group, movedCluster),
       reportFailure: (group, error) => this.#reportFailure(group, error),
     });
     this.#admin = AdminService.serve(
@@ -185,11 +185,15 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
    * @throws StorageFailed if the disk fails. Call it again to finish the removal.
    */
   async remove(group: GroupId): Promise<void> {
+    await this.#remove(group);
+  }
+
+  async #remove(group: GroupId, movedCluster?: ClusterId): Promise<void> {
     assertValidGroup(group);
     await this.#exclusively(this.#removing, group, async () => {
       await this.#nodes.get(group)?.close();
       if (this.#placed.isInitial(group)) await this.#storage.rememberRemoval(group);
-      await this.#storage.remove(group);
+      await this.#storage.remove(group, movedCluster);
       await this.#options.onGroupRemoved?.(group);
     });
   }

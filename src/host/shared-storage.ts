@@ -1,6 +1,6 @@
 import type { Clock } from '../platform/clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
-import type { GroupId, NodeId } from '../raft/identity.ts';
+import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { emptyConfiguration } from '../raft/membership/configuration.ts';
 import type { Storage, StorageIdentity, StorageSpace } from '../storage/contract.ts';
 import { StorageFailed } from '../storage/errors.ts';
@@ -66,9 +66,11 @@ export class SharedStorage {
   /**
    * Deletes a group's data from this storage. The group's replica must not be open.
    *
+   * @param movedCluster - If given, only this cluster is known to have its data elsewhere, so the quarantined logs
+   *   of other clusters are kept.
    * @throws StorageFailed if some of the data could not be deleted. Another call then tries again.
    */
-  async remove(group: GroupId): Promise<void> {
+  async remove(group: GroupId, movedCluster?: ClusterId): Promise<void> {
     const instance = await this.open();
     const { registry, storage } = instance;
     // A group without a record may have a log that a standalone node left, or one that has not joined a cluster
@@ -80,7 +82,10 @@ export class SharedStorage {
     const live = registry.find(group) ?? (hasUnregisteredLog ? unregistered : null);
     const undeleted = (): LogRecord[] => [...instance.undeleted.keys()].filter((one) => one.group === group);
     const retried = undeleted();
-    await this.#retire(instance, [...(live === null ? [] : [live]), ...registry.quarantinedOf(group)]);
+    const quarantined = registry
+      .quarantinedOf(group)
+      .filter(({ clusterId }) => movedCluster === undefined || clusterId === movedCluster);
+    await this.#retire(instance, [...(live === null ? [] : [live]), ...quarantined]);
     if (retried.length > 0) await this.clear(instance, retried);
     const [left] = undeleted();
     if (left === undefined) return;
