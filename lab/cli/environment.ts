@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import type { ClientOptions } from '../../src/client/index.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 
@@ -55,6 +56,16 @@ export interface CliEnvironment {
    * function that removes the listener.
    */
   onInterrupt(callback: () => void): () => void;
+}
+
+/** Returns the text of the regular file that an output would replace, or null if there is no such text. */
+export function existingText(path: string, env: CliEnvironment): string | null {
+  try {
+    // Reading a pipe or a device could block.
+    return statSync(path).isFile() ? env.readText(path, 'text') : null;
+  } catch {
+    return null;
+  }
 }
 
 export interface PreparedFile {

@@ -1,11 +1,10 @@
-import { resolve } from 'node:path';
 import { sizeOf } from '../../fuzz/campaign.ts';
 import { counterexampleFile } from '../../fuzz/counterexample-file.ts';
 import { type Counterexample, parseShardResult, type ShardResult } from '../../fuzz/shard-result.ts';
 import { formatJunit, type JunitCase } from '../../report/junit.ts';
 import { formatCounted, formatMoment } from '../../report/quantities.ts';
 import type { ArgumentsOf } from '../command.ts';
-import { type CliEnvironment, FileRefused, refuse } from '../environment.ts';
+import { type CliEnvironment, existingText, FileRefused, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { expandFiles } from '../file-patterns.ts';
 import type { merge } from './commands.ts';
@@ -35,7 +34,9 @@ export function mergeCommand(args: ArgumentsOf<typeof merge>, env: CliEnvironmen
   const files = args.results.flatMap((argument) => expandFiles(argument, ['.json'], problems));
   const shards = files.flatMap((file) => readShard(file, env, problems) ?? []);
   problems.push(...conflictsOf(shards));
-  if (files.some((file) => args.junit !== undefined && resolve(file) === resolve(args.junit)))
+  // In `--junit shard-*.json`, the option takes the first result as its value, so `files` does not list it.
+  const replaced = args.junit === undefined ? null : existingText(args.junit, env);
+  if (replaced !== null && typeof parseShardResult(replaced) !== 'string')
     problems.push(
       `--junit ${args.junit}: this file is one of the results and would be overwritten; choose another file`,
     );

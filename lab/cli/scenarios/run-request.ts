@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { spellingHint } from '../../scenario/did-you-mean.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { ArgumentsOf } from '../command.ts';
-import type { CliEnvironment } from '../environment.ts';
+import { type CliEnvironment, existingText } from '../environment.ts';
 import { expandFiles } from '../file-patterns.ts';
 import { integerOption, JOBS_MAX, SEED_MAX } from '../option-values.ts';
 import { run } from './commands.ts';
@@ -110,7 +110,9 @@ export function readRunRequest(
     if (path === undefined) continue;
     const file = inputs.has(resolve(path))
       ? `${option} ${path}: this file is one of the scenarios to run and would be overwritten; choose another file`
-      : prepareResultFile(option, path, env);
+      : isScenarioFile(path, env)
+        ? `${option} ${path}: this file is a scenario and would be overwritten; put the name of the file to write after ${option}`
+        : prepareResultFile(option, path, env);
     if (typeof file === 'string') problems.push(file);
     else files.push(file);
   }
@@ -127,6 +129,15 @@ export function readRunRequest(
     reportMode: report === false ? null : report === undefined ? 'violations' : 'one',
     printsResults: printed !== undefined,
   };
+}
+
+/**
+ * Whether an output would replace a YAML file that is not an earlier result. In `--json scenarios/*.yaml`, the
+ * option takes the first scenario as its value.
+ */
+function isScenarioFile(path: string, env: CliEnvironment): boolean {
+  const text = /\.ya?ml$/i.test(path) ? existingText(path, env) : null;
+  return text !== null && !/^\s*(<|\{\s*"version"|$)/.test(text);
 }
 
 function isOption(argument: string): boolean {

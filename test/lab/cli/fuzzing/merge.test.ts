@@ -57,6 +57,18 @@ async function merge(...texts: string[]) {
 }
 
 describe('kontiki merge', () => {
+  it.each([
+    ['is merged too', ['a.json', 'b.json']],
+    ['is taken from the list, as in `--junit *.json`', ['b.json']],
+  ])('does not overwrite a result that --junit names and that %s', async (_, merged) => {
+    const folder = temporaryFolder();
+    writeFileSync(join(folder, 'a.json'), shard(1));
+    writeFileSync(join(folder, 'b.json'), shard(2));
+    const paths = ['a.json', ...merged].map((name) => join(folder, name));
+    expect(await runProgram(['merge', '--junit', ...paths], testMachine(), noRunner)).toBe(2);
+    expect(readFileSync(join(folder, 'a.json'), 'utf8')).toBe(shard(1));
+  });
+
   it('adds up the shards, in whatever order they are given', async () => {
     const { code, stdout, xml } = await merge(shard(3), shard(1), shard(2));
     expect(stdout).toBe(

@@ -248,6 +248,28 @@ describe('the scenarios of kontiki run', () => {
     expect(await runCommand(runArguments([folder], { json: one }), env, runnerWith().runner)).toBe(2);
     expect(stderrOf(env)).toContain('would be overwritten');
   });
+
+  it.each(['json', 'junit', 'report'])(
+    'are not overwritten when --%s takes one as its value',
+    async (option) => {
+      const { one } = files();
+      const [before, env] = [readFileSync(one, 'utf8'), testMachine()];
+      const args = runArguments(['partition-leader'], { [option]: one });
+      expect(await runCommand(args, env, runnerWith().runner)).toBe(2);
+      expect(stderrOf(env)).toContain(`put the name of the file to write after --${option}`);
+      expect(readFileSync(one, 'utf8')).toBe(before);
+    },
+  );
+
+  it.each(['json', 'junit'])(
+    'are told apart from an earlier result of --%s with a YAML name',
+    async (option) => {
+      const { folder, one } = files();
+      const args = runArguments([one], { [option]: join(folder, 'results.yaml') });
+      expect(await runCommand(args, testMachine(), runnerWith().runner)).toBe(0);
+      expect(await runCommand(args, testMachine(), runnerWith().runner)).toBe(0);
+    },
+  );
 });
 
 describe('kontiki run with invalid input', () => {
