@@ -4,6 +4,7 @@ import { formatValue } from '../../raft/option-validation.ts';
 import { hasCircularReference } from './circular-reference.ts';
 import { logMemory } from './log-memory.ts';
 import { checkPacked } from './packed-check.ts';
+import { appliedRegExpRefusal } from './regexp-refusal.ts';
 import { unpackedBytes, ValuePacker } from './value-packer.ts';
 
 /** Converts commands, or other values, to and from bytes. The default is `msgpackCodec`. */
@@ -46,6 +47,11 @@ export function logCodec<Command>(): CommandCodec<Command> {
   return codecWith(new ValuePacker(logMemory()));
 }
 
+/** Returns the codec for the events of `meta.emit`. Like `logCodec`, it places small values in shared buffers. */
+export function eventCodec(): CommandCodec<unknown> {
+  return codecWith(new ValuePacker(logMemory(), appliedRegExpRefusal));
+}
+
 /** A codec for the results that sessions store. */
 export interface ResultCodec<Result> extends CommandCodec<Result> {
   /** Returns whether the last encoded result contained a class instance, which decodes to plain data. */
@@ -54,7 +60,7 @@ export interface ResultCodec<Result> extends CommandCodec<Result> {
 
 /** Returns the default codec for the results that sessions store. */
 export function defaultResultCodec<Result>(): ResultCodec<Result> {
-  const packer = new ValuePacker();
+  const packer = new ValuePacker(undefined, appliedRegExpRefusal);
   return { ...codecWith<Result>(packer), lostClass: () => packer.lostClass };
 }
 

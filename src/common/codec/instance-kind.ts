@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 
 /** How the default codec encodes an instance. `opaque` means that part of its data would be lost. */
-export type InstanceKind = 'json' | 'fields' | 'date' | 'set' | 'regexp' | 'error' | 'opaque';
+type InstanceKind = 'json' | 'fields' | 'date' | 'set' | 'regexp' | 'error' | 'opaque';
 
 /**
  * Classifies an object that is not a plain object, an array or built-in binary data. Every kind but `opaque`

@@ -1,3 +1,5 @@
+import { DEPTH_MAX } from './value-packer.ts';
+
 /**
  * Validates untrusted bytes before the default codec decodes them, because msgpackr builds whatever the bytes
  * describe, including generated functions. Accepts exactly one complete value of the types that `ValuePacker`
@@ -48,8 +50,11 @@ class PackedReader {
   #extension(length: number, depth: number): void {
     const type = this.#uint(1);
     this.#skip(length);
-    if (PREFIX_EXTENSIONS.includes(type)) this.value(depth + 1);
-    else if (!SELF_CONTAINED_EXTENSIONS.includes(type))
+    if (PREFIX_EXTENSIONS.includes(type)) {
+      // A prefix and its array are one level, as they are for the encoder. Anything else after a prefix counts as
+      // another level, so that a chain of prefixes is bounded too.
+      this.value(isArrayTag(this.#bytes[this.#at] ?? 0) ? depth : depth + 1);
+    } else if (!SELF_CONTAINED_EXTENSIONS.includes(type))
       throw new RangeError(`the encoded value contains an unsupported extension of type ${type}`);
   }
 
@@ -75,7 +80,10 @@ class PackedReader {
   }
 }
 
-const DEPTH_MAX = 1000;
+function isArrayTag(tag: number): boolean {
+  return (tag >= 0x90 && tag < 0xa0) || tag === 0xdc || tag === 0xdd;
+}
+
 /**
  * The MessagePack extension types that msgpackr writes as a marker before an ordinary value, to say that the
  * value is to be decoded as a Set, RegExp or Error.

@@ -4,8 +4,8 @@ import { formatValue } from '../../raft/option-validation.ts';
 import { type Allocate, ByteWriter, type SizeTags } from '../../transport/wire/byte-writer.ts';
 import { ValueRefused } from '../errors.ts';
 import { hasCircularReference } from './circular-reference.ts';
-import { type InstanceKind, instanceKind, isBuiltIn, isThenable, kindWithoutJson } from './instance-kind.ts';
-import { regExpRefusal } from './regexp-refusal.ts';
+import { instanceKind, isBuiltIn, isThenable, kindWithoutJson } from './instance-kind.ts';
+import { type RegExpRule, regExpRefusal } from './regexp-refusal.ts';
 
 /**
  * Encodes a value as MessagePack with msgpackr's extensions, or refuses it. It accepts only values whose data
@@ -20,15 +20,20 @@ export class ValuePacker {
   /** Whether the last value contained an instance whose class decoding does not restore. */
   lostClass = false;
   readonly #writer: ByteWriter;
+  readonly #regExpRule: RegExpRule;
   /** The path from the root value to the part being encoded: one key per level, or null for a `toJSON` call. */
   readonly #keys: (string | number | null)[] = [];
   /** The objects on that path whose `toJSON` was called. */
   readonly #converting: object[] = [];
   #isPacking = false;
 
-  /** @param allocate - Allocates the output buffers. By default each value gets a separate buffer. */
-  constructor(allocate?: Allocate) {
+  /**
+   * @param allocate - Allocates the output buffers. By default each value gets a separate buffer.
+   * @param regExpRule - Decides which regular expressions are refused.
+   */
+  constructor(allocate?: Allocate, regExpRule: RegExpRule = regExpRefusal) {
     this.#writer = new ByteWriter(allocate);
+    this.#regExpRule = regExpRule;
   }
 
   /**
@@ -39,7 +44,7 @@ export class ValuePacker {
   pack(value: unknown): Buffer {
     // A getter of the value being encoded may call `pack` again. Use a new packer for that inner call, so
     // that it does not overwrite this one's state.
-    if (this.#isPacking) return new ValuePacker().pack(value);
+    if (this.#isPacking) return new ValuePacker(undefined, this.#regExpRule).pack(value);
     this.#isPacking = true;
     this.lostClass = false;
     try {
@@ -162,39 +167,40 @@ export class ValuePacker {
     }
   }
 
-  /** Encodes an object whose prototype is not that of a plain object, an array or bytes of this realm. */
+  /**
+   * Encodes an object whose prototype is not that of a plain object, an array or bytes of this realm. It calls
+   * `#properties` and `#array` itself, because with more frames per level `DEPTH_MAX` levels can overflow the stack.
+   */
   #instance(value: object, depth: number, prototype: object): void {
     const type: string = prototype.constructor?.name ?? '';
     const binary = BINARY_TYPES.get(type);
     this.lostClass ||= binary === undefined && !isBuiltIn(prototype, type);
     if (Array.isArray(value)) this.#array(value, depth);
-    else if (binary !== undefined && (ArrayBuffer.isView(value) || types.isArrayBuffer(value))) {
-      this.#binary(bytesOf(value), binary);
-    } else this.#instanceOfKind(value, depth, type, instanceKind(value, type));
-  }
-
-  #instanceOfKind(value: object, depth: number, type: string, kind: InstanceKind): void {
-    // A library's class can have the name of a built-in one, as `Map` has in Immutable.js.
-    this.lostClass ||= kind === 'json' || (kind === 'fields' && type !== 'Object');
-    if (kind === 'fields') this.#properties(value, depth);
-    else if (kind === 'json') this.#json(value, depth, type);
-    else if (kind === 'date') this.#date(value as Date);
-    else if (kind === 'set') this.#set([...(value as Set<unknown>)], depth);
-    else if (kind === 'regexp') this.#regExp(value as RegExp, depth);
-    else if (kind === 'error') this.#error(value as Error, depth);
-    else this.#refuseInstance(value, depth, type);
+    else if (binary !== undefined && isBinary(value, type)) this.#binary(bytesOf(value), binary);
+    else {
+      let kind = instanceKind(value, type);
+      // A library's class can have the name of a built-in one, as `Map` has in Immutable.js.
+      this.lostClass ||= kind === 'json' || (kind === 'fields' && type !== 'Object');
+      if (kind === 'json') {
+        if (this.#json(value, depth)) return;
+        kind = kindWithoutJson(value);
+      }
+      if (kind === 'fields') this.#properties(value, depth);
+      else if (kind === 'date') this.#date(value as Date);
+      else if (kind === 'set') this.#array(this.#beginSet(value as Set<unknown>, depth), depth);
+      else if (kind === 'regexp') this.#regExp(value as RegExp, depth);
+      else if (kind === 'error') this.#array(this.#beginError(value as Error), depth);
+      else this.#refuseInstance(value, depth, type);
+    }
   }
 
   /**
-   * Encodes the result of the value's `toJSON`. The call counts as a level of nesting, so that an endless
-   * chain of such calls is refused.
+   * Encodes the result of the value's `toJSON`, or returns false if that is the value itself. The call counts as a
+   * level of nesting, so that an endless chain of such calls is refused.
    */
-  #json(value: object, depth: number, type: string): void {
+  #json(value: object, depth: number): boolean {
     const json: unknown = (value as { toJSON(): unknown }).toJSON();
-    if (json === value) {
-      this.#instanceOfKind(value, depth, type, kindWithoutJson(value));
-      return;
-    }
+    if (json === value) return false;
     // The search in `#object` does not call `toJSON`, and so misses cycles through or within its result.
     if (this.#converting.includes(value) || (depth >= CYCLE_CHECK_DEPTH && hasCircularReference(json)))
       this.#refuse(depth, 'contains a circular reference', 'Remove the cycle');
@@ -205,14 +211,18 @@ export class ValuePacker {
     } finally {
       this.#converting.pop();
     }
+    return true;
   }
 
-  #error({ name, message, cause }: Error, depth: number): void {
+  /** Writes the prefix of an error, and returns the array that must follow it. */
+  #beginError({ name, message, cause }: Error): unknown[] {
     this.#typePrefix(0x65);
-    this.#array([name, message, cause], depth);
+    return [name, message, cause];
   }
 
-  #set(members: readonly unknown[], depth: number): void {
+  /** Writes the prefix of a set, and returns the array that must follow it. */
+  #beginSet(set: Set<unknown>, depth: number): unknown[] {
+    const members = [...set];
     if (!staysDistinct(members.filter((member) => typeof member === 'string'))) {
       this.#refuse(
         depth,
@@ -221,12 +231,12 @@ export class ValuePacker {
       );
     }
     this.#typePrefix(0x73);
-    this.#array(members, depth);
+    return members;
   }
 
   #regExp(value: RegExp, depth: number): void {
     const { source, flags } = value;
-    const refusal = regExpRefusal(value);
+    const refusal = this.#regExpRule(value);
     if (refusal !== null) this.#refuse(depth, `is a regular expression ${refusal.problem}`, refusal.advice);
     this.#typePrefix(0x78);
     this.#array([source, flags], depth);
@@ -331,6 +341,14 @@ function staysDistinct(keys: readonly string[]): boolean {
   return new Set(keys.map((key) => key.toWellFormed())).size === keys.length;
 }
 
+/** The name of a constructor is not enough: the decoder throws if the bytes do not fit the type that it names. */
+function isBinary(value: object, type: string): value is ArrayBufferView | ArrayBuffer {
+  return (
+    (ArrayBuffer.isView(value) || types.isArrayBuffer(value)) &&
+    Reflect.get(value, Symbol.toStringTag) === type
+  );
+}
+
 function bytesOf(value: ArrayBufferView | ArrayBuffer): Uint8Array {
   return ArrayBuffer.isView(value)
     ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
@@ -352,7 +370,7 @@ function formatPath(keys: readonly (string | number)[]): string {
 }
 
 /** The nesting limit. Encoding and decoding both use at least one stack frame per level. */
-const DEPTH_MAX = 1000;
+export const DEPTH_MAX = 1000;
 const CYCLE_CHECK_DEPTH = 16;
 const BYTES: SizeTags = { in8: 0xc4, in16: 0xc5, in32: 0xc6 };
 const EXTENSION: SizeTags = { in8: 0xc7, in16: 0xc8, in32: 0xc9 };

@@ -1,7 +1,7 @@
-import { msgpackCodec } from '../codec/command-codec.ts';
+import { defaultResultCodec } from '../codec/command-codec.ts';
 import { CommandRefused } from '../errors.ts';
 
-const codec = msgpackCodec<readonly [message: string, details: unknown]>();
+const codec = defaultResultCodec<readonly [message: string, details: unknown]>();
 
 /**
  * Encodes the `CommandRefused` that a state machine threw, so that the session can store it and return it if
