@@ -1,5 +1,8 @@
 import type { AbstractSnapshot } from 'abstract-level';
+import { blameValue, refuseIfBlamed } from '../common/apply-outcome.ts';
+import { ValueRefused } from '../common/errors.ts';
 import { bufferOf } from '../platform/buffer-of.ts';
+import { codeOf, isError } from '../platform/thrown-value.ts';
 import type { CheckedDatabase } from './checked-database.ts';
 import type { KeySpan } from './layout.ts';
 import type { Overlay } from './level-store.ts';
@@ -73,6 +76,7 @@ export class Transaction<Key, Value> implements LevelTransaction<Key, Value> {
       result = await work(this);
     } catch (error) {
       await this.#end();
+      refuseIfBlamed(error);
       throw error;
     }
     await this.#end();
@@ -91,6 +95,7 @@ export class Transaction<Key, Value> implements LevelTransaction<Key, Value> {
 
   iterator(range: LevelRange<Key> = {}): AsyncIterable<[Key, Value]> {
     this.#requireRunning();
+    if (range === null) throw blameValue(new TypeError('a range cannot be null'));
     const { reverse = false, limit = -1 } = range;
     const { from, to } = this.#boundsOf(range);
     const changed = new Map<string, Buffer | null>();
@@ -100,7 +105,7 @@ export class Transaction<Key, Value> implements LevelTransaction<Key, Value> {
     const sorted = [...changed].sort(([a], [b]) => (a < b !== reverse ? -1 : 1));
     return this.#decoded(
       merge(this.#stored(from, to, reverse), sorted, reverse),
-      limit < 0 ? Infinity : limit,
+      blaming(() => limit < 0) ? Infinity : limit,
     );
   }
 
@@ -133,7 +138,7 @@ export class Transaction<Key, Value> implements LevelTransaction<Key, Value> {
       if (value === null) continue;
       yield [decode(this.#keys, Buffer.from(name, 'latin1')), decode(this.#values, value)];
       this.#requireRunning();
-      left -= 1;
+      left = blaming(() => left - 1);
       if (left < 1) return;
     }
   }
@@ -207,9 +212,26 @@ async function* merge(
 }
 
 function encode<T>(encoding: Encoding<T>, value: T, what: string): Buffer {
-  if (value === undefined || value === null) throw new TypeError(`a ${what} cannot be ${value}`);
-  const encoded = encoding.encode(value);
-  return typeof encoded === 'string' ? Buffer.from(encoded) : bufferOf(encoded as Uint8Array);
+  return blaming(() => {
+    if (value === undefined || value === null) throw new TypeError(`a ${what} cannot be ${value}`);
+    const encoded = encoding.encode(value);
+    return typeof encoded === 'string' ? Buffer.from(encoded) : bufferOf(encoded as Uint8Array);
+  });
+}
+
+/**
+ * Converts an argument that may come from a command, and blames it for the errors that mean a wrong type or range.
+ * That excludes other `RangeError`s, with which JavaScript reports a lack of stack or memory.
+ */
+function blaming<T>(convert: () => T): T {
+  try {
+    return convert();
+  } catch (error) {
+    if (!isError(error)) throw error;
+    const isInvalid =
+      error.name === 'TypeError' || error instanceof ValueRefused || codeOf(error) === 'ERR_OUT_OF_RANGE';
+    throw isInvalid ? blameValue(error) : error;
+  }
 }
 
 /** Decodes a copy, so that the caller cannot change an uncommitted value through the result. */
