@@ -22,9 +22,13 @@ export interface DriverStatement {
   iterate(...values: DriverValue[]): IterableIterator<DriverRow>;
   /** In `better-sqlite3`, false if the statement returns no rows, in which case only `run` is allowed. */
   readonly reader?: boolean;
+  /** `node:sqlite` has it from Node 22.16. */
+  columns?(): readonly { readonly name: string }[];
   setReadBigInts?(enabled: boolean): unknown;
   safeIntegers?(enabled: boolean): unknown;
 }
+
+export type RunnableStatement = Pick<DriverStatement, 'run' | 'get' | 'all'>;
 
 /** Prepares a statement that returns every integer as a bigint. */
 export function prepare(connection: DriverConnection, sql: string): DriverStatement {
@@ -57,9 +61,11 @@ export function quoteName(name: DriverValue | undefined): string {
  * a lock or a lack of memory.
  */
 export function classifyError(error: unknown): 'statement' | 'damage' | 'local' {
+  // `node:sqlite` throws this for a large integer that it must pass to a function without `useBigIntArguments`.
+  if (codeOf(error) === 'ERR_OUT_OF_RANGE' && messageOf(error).startsWith(UNSAFE_INTEGER)) return 'statement';
   const name = resultCodeOf(error);
   if (name === 'CORRUPT' || name === 'NOTADB') return 'damage';
-  if (name === 'ERROR') return /^unsupported file format/.test(messageOf(error)) ? 'damage' : 'statement';
+  if (name === 'ERROR') return /^unsupported file format$/.test(messageOf(error)) ? 'damage' : 'statement';
   return name === 'TOOBIG' || name === 'CONSTRAINT' || name === 'MISMATCH' ? 'statement' : 'local';
 }
 
@@ -68,16 +74,21 @@ function resultCodeOf(error: unknown): string | undefined {
   // The low byte of an extended result code is its primary code.
   if (typeof errcode === 'number') return RESULT_CODES[errcode & 0xff];
   if (codeOf(error) !== 'ERR_SQLITE_ERROR') return /^SQLITE_([A-Z]+)/.exec(String(codeOf(error)))?.[1];
-  // `@photostructure/sqlite`, a port of `node:sqlite` to Node 20, omits the number from some errors.
+  // `@photostructure/sqlite`, a port of `node:sqlite` to Node 20, omits the number from some errors. The whole
+  // message must match, because a trigger can raise a message that begins with any text.
   const message = messageOf(error);
-  if (/^(database disk image is malformed|malformed database schema|file is not a database)/.test(message))
+  if (
+    /^(database disk image is malformed$|malformed database schema \(|file is not a database$)/.test(message)
+  )
     return 'CORRUPT';
   return LOCAL_MESSAGE.test(message) ? undefined : 'ERROR';
 }
 
 /** SQLite's fixed messages for the result codes that are local. */
 const LOCAL_MESSAGE =
-  /^(disk I\/O error|database or disk is full|out of memory|database (table |schema )?is locked|unable to open database file|attempt to write a readonly database|access permission denied|locking protocol|interrupted|std::bad_alloc)/;
+  /^(disk I\/O error|database or disk is full|out of memory|database is locked|database (table|schema) is locked(: .*)?|unable to open database file|attempt to write a readonly database|access permission denied|locking protocol|interrupted|std::bad_alloc)$/s;
+
+const UNSAFE_INTEGER = 'Value is too large to be represented as a JavaScript number';
 
 /** The primary result codes that `classifyError` distinguishes. `node:sqlite` reports only the number. */
 const RESULT_CODES: Readonly<Record<number, string>> = {
