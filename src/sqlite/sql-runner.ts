@@ -7,11 +7,12 @@ import {
   classifyError,
   type DriverConnection,
   type DriverRow,
-  type DriverStatement,
   type DriverValue,
   prepare,
+  type RunnableStatement,
 } from './driver.ts';
-import { type ParsedStatement, parseSql, type Token } from './sql-text.ts';
+import { ExactQueries } from './exact-queries.ts';
+import { type ParsedStatement, statementsOf, type Token } from './sql-text.ts';
 import { kindOf, outerWordsOf, type StatementKind } from './statement-rules.ts';
 
 /** The differences between the runner of commands and the runner of queries. */
@@ -22,10 +23,12 @@ export interface RunnerRole {
   changeSchema?(change: () => void): void;
   /** Called with an error that other replicas need not get, before it is thrown. */
   failed(error: unknown): void;
+  /** Whether to use `ExactQueries`. Commands may not, because their old entries must replay as they first did. */
+  readonly isExact?: boolean;
 }
 
 interface Compiled extends Pick<ParsedStatement, 'parameters'> {
-  readonly statement: DriverStatement;
+  readonly statement: RunnableStatement;
   readonly kind: StatementKind | null;
   readonly returnsRows: boolean;
 }
@@ -40,11 +43,13 @@ const CACHED_SQL_LENGTH_MAX = 10_000;
 export class SqlRunner {
   readonly #connection: DriverConnection;
   readonly #role: RunnerRole;
+  readonly #exact: ExactQueries | null;
   readonly #cache = new Map<string, Compiled>();
 
   constructor(connection: DriverConnection, role: RunnerRole) {
     this.#connection = connection;
     this.#role = role;
+    this.#exact = role.isExact === true ? new ExactQueries(connection) : null;
   }
 
   /** Forgets the prepared statements, which a driver may not describe correctly after a change of the schema. */
@@ -110,12 +115,15 @@ export class SqlRunner {
     return compiled;
   }
 
-  #compile({ sql, tokens, parameters }: ParsedStatement): Compiled {
+  #compile(parsed: ParsedStatement): Compiled {
+    const { sql, tokens, parameters } = parsed;
     const why = this.#role.whyNot(tokens);
     if (why !== null) throw new CommandRefused(why);
     const kind = kindOf(tokens);
     const returnsRows = kind === 'write' ? outerWordsOf(tokens).includes('returning') : kind !== 'schema';
-    return { statement: prepare(this.#connection, sql), kind, returnsRows, parameters };
+    const statement =
+      kind === 'read' && this.#exact !== null ? this.#exact.prepare(parsed) : prepare(this.#connection, sql);
+    return { statement, kind, returnsRows, parameters };
   }
 
   #guarded<T>(body: () => T): T {
@@ -132,10 +140,10 @@ export class SqlRunner {
 
 const COUNTS = 'SELECT changes() AS changes, last_insert_rowid() AS lastInsertRowid';
 
-function parse(sql: unknown): ParsedStatement[] {
+function parse(sql: unknown): Iterable<ParsedStatement> {
   if (typeof sql !== 'string') throw new CommandRefused(`SQL must be a string; found ${formatValue(sql)}`);
   if (sql.includes('\0')) throw new CommandRefused('SQL may not contain a zero character');
-  return parseSql(sql);
+  return statementsOf(sql);
 }
 
 function bind({ parameters }: Compiled, given: SqlParameters): DriverValue[] {
