@@ -1,3 +1,4 @@
+import { refuseIfBlamed } from '../common/apply-outcome.ts';
 import { CommandRefused } from '../common/errors.ts';
 import type { StateCommit } from '../node/persistence/persistence.ts';
 import { Determinism } from './determinism.ts';
@@ -71,12 +72,15 @@ export class OpenState {
     if (this.#queries === null) {
       const reader = this.database.openReader();
       const failed = (error: unknown): void => this.onReadError(error);
-      this.#queries = { reader, runner: new SqlRunner(reader, { whyNot: whyNotInQuery, failed }) };
+      this.#queries = {
+        reader,
+        runner: new SqlRunner(reader, { whyNot: whyNotInQuery, failed, isExact: true }),
+      };
     }
     return this.#queries.runner;
   }
 
-  /** Runs a command. If it throws `CommandRefused`, its changes are undone. */
+  /** Runs a command. If it is refused, its changes are undone. */
   change<T>(command: () => T): T {
     this.#own(() => {
       this.#begin();
@@ -88,7 +92,7 @@ export class OpenState {
     try {
       result = command();
     } catch (error) {
-      if (!(error instanceof CommandRefused)) this.#fail(error);
+      if (!(error instanceof CommandRefused || refuseIfBlamed(error))) this.#fail(error);
       this.#own(() => this.#undo());
       throw error;
     } finally {

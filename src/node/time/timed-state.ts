@@ -1,5 +1,6 @@
-import { logCodec } from '../../common/codec/command-codec.ts';
-import { messageOf, StateMachineFailed } from '../../common/errors.ts';
+import { blameValue } from '../../common/apply-outcome.ts';
+import { eventCodec } from '../../common/codec/command-codec.ts';
+import { messageOf, StateMachineFailed, ValueRefused } from '../../common/errors.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { Index, Position } from '../../raft/log/entry.ts';
@@ -53,7 +54,7 @@ export class TimedState {
   readonly counts = { fired: 0, emitted: 0 };
   readonly #hooks: StateMachineHooks;
   readonly #versions: Pick<AppliedVersions, 'active' | 'metaOf'>;
-  readonly #codec = logCodec<unknown>();
+  readonly #codec = eventCodec();
   /** The changes of the call in progress, or null between calls. */
   #changes: Change[] | null = null;
 
@@ -202,8 +203,8 @@ export class TimedState {
       if (this.#hooks.timers === undefined)
         throw new TypeError('meta.timers.set needs a `timers` hook in stateMachine[hooks]');
       if (typeof delayMs !== 'number' || !(Math.abs(delayMs) <= Number.MAX_SAFE_INTEGER / 2))
-        throw new RangeError(
-          `meta.timers.set: expected a delay in milliseconds, found ${formatValue(delayMs)}`,
+        throw blameValue(
+          new RangeError(`meta.timers.set: expected a delay in milliseconds, found ${formatValue(delayMs)}`),
         );
       changes.push({
         kind: 'set',
@@ -219,20 +220,31 @@ export class TimedState {
   readonly #emit = (stream: string, event: unknown, options?: EmitOptions): number => {
     const changes = this.#changesFor('meta.emit');
     const history = this.events.history(stream);
+    // The value is not blamed for this, because other replicas may run code that declares the stream.
     if (history === null)
       throw new TypeError(`meta.emit: stream ${formatValue(stream)} is not declared in the \`events\` hook`);
     const last = lastEmitted(changes, stream) ?? history.lastSequence;
     const { sequence = last + 1, keys: given } = options ?? {};
     if (!Number.isSafeInteger(sequence) || sequence <= last)
-      throw new RangeError(
-        `meta.emit: expected an integer sequence above ${last}, found ${formatValue(sequence)}`,
+      throw blameValue(
+        new RangeError(
+          `meta.emit: expected an integer sequence above ${last}, found ${formatValue(sequence)}`,
+        ),
       );
     if (given !== undefined && !Array.isArray(given))
-      throw new TypeError(`meta.emit: expected a list of keys, found ${formatValue(given)}`);
+      throw blameValue(new TypeError(`meta.emit: expected a list of keys, found ${formatValue(given)}`));
     const keys = given === undefined ? NO_KEYS : [...given].map(keyOf);
-    changes.push({ kind: 'emit', stream, event: { sequence, keys, bytes: this.#codec.encode(event) } });
+    changes.push({ kind: 'emit', stream, event: { sequence, keys, bytes: this.#encode(event) } });
     return sequence;
   };
+
+  #encode(event: unknown): Uint8Array {
+    try {
+      return this.#codec.encode(event);
+    } catch (error) {
+      throw error instanceof ValueRefused ? blameValue(error) : error;
+    }
+  }
 }
 
 /** Returns the last sequence that a call has emitted on a stream. All searches for one stream pass each change once. */
@@ -247,7 +259,7 @@ function lastEmitted(changes: readonly Change[], stream: string): number | undef
 /** Replaces lone surrogates as UTF-8 does, so that a replica that restored a snapshot holds the same string. */
 function textOf(what: string, value: unknown): string {
   if (typeof value === 'string') return value.toWellFormed();
-  throw new TypeError(`${what} must be a string, found ${formatValue(value)}`);
+  throw blameValue(new TypeError(`${what} must be a string, found ${formatValue(value)}`));
 }
 
 function keyOf(value: unknown): string {
