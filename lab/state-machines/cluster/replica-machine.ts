@@ -1,4 +1,4 @@
-import { CommandRefused } from '../../../src/common/errors.ts';
+import { asRefusal } from '../../../src/common/apply-outcome.ts';
 import type { Persistence } from '../../../src/node/persistence/persistence.ts';
 import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
 import { hooks, type StateMachine, type StateMachineHooks } from '../../../src/node/state-machine.ts';
@@ -165,10 +165,10 @@ export class ReplicaMachine {
     };
   }
 
-  /** Calls `apply`, and reports any error but `CommandRefused`, because such an error stops the replica. */
+  /** Calls `apply`, and reports any error but a refusal, because such an error stops the replica. */
   #reportThrow(command: unknown, apply: () => unknown): unknown {
     const onError = (error: unknown): never => {
-      if (!(error instanceof CommandRefused)) this.#around.onThrown(command, error);
+      if (asRefusal(error) === null) this.#around.onThrown(command, error);
       throw error;
     };
     try {

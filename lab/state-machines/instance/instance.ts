@@ -1,4 +1,4 @@
-import { CommandRefused } from '../../../src/common/errors.ts';
+import { asRefusal } from '../../../src/common/apply-outcome.ts';
 import { hooks, type RestoreMeta } from '../../../src/node/state-machine.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
@@ -288,8 +288,9 @@ export class Instance {
       );
       return { kind: 'result', text: textOf(value), value };
     } catch (error) {
-      if (!(error instanceof CommandRefused)) throw error;
-      return { kind: 'refusal', text: textOf(error), value: error.details };
+      const refusal = asRefusal(error);
+      if (refusal === null) throw error;
+      return { kind: 'refusal', text: textOf(refusal), value: refusal.details };
     } finally {
       this.#isApplying = false;
     }
