@@ -118,7 +118,7 @@ export type {
   Timer,
   Timers,
 } from './node/time/timed-hooks.ts';
-export type { TimerStatus } from './node/time/timed-state.ts';
+export type { TimerRefused, TimerStatus } from './node/time/timed-state.ts';
 export type { ActivationOptions } from './node/versions/activation-request.ts';
 export type { VersionStatus } from './node/versions/applied-versions.ts';
 export type { MissingEntries } from './raft/effect.ts';

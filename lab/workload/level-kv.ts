@@ -20,6 +20,8 @@ import { type Corruption, intact, VersionedKv } from './versioned-kv.ts';
 export interface KvDatabase {
   readonly level: LevelDatabase<Uint8Array, Uint8Array>;
   destroy(): Promise<void>;
+  /** Keeps the present content out of the reach of `destroy`, and returns its place. */
+  keep?(): Promise<string>;
   /** Called when the database has taken on the state at this index, by opening, committing or restoring. */
   onStored(index: Index): void;
 }
@@ -144,6 +146,12 @@ export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvRes
   }
 
   #observed(inner: Persistence): Persistence {
+    const { keep } = this.#database;
+    const discard = async (): Promise<void> => {
+      await inner.discard();
+      await this.#load(0);
+      if (this.#versioned !== null) this.#versioned.corruption = intact;
+    };
     return {
       open: async () => {
         const stored = await inner.open();
@@ -155,11 +163,14 @@ export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvRes
         this.#database.onStored(commit.position.index);
       },
       sync: () => inner.sync(),
-      discard: async () => {
-        await inner.discard();
-        await this.#load(0);
-        if (this.#versioned !== null) this.#versioned.corruption = intact;
-      },
+      discard,
+      ...(keep && {
+        quarantine: async () => {
+          const place = await keep();
+          await discard();
+          return place;
+        },
+      }),
       close: () => inner.close(),
     };
   }

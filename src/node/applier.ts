@@ -385,7 +385,10 @@ export class Applier<Command, Result> {
     this.#appliedIndex = entry.index;
     const refusal = outcome?.kind === 'refusal' ? outcome.error : null;
     const result = outcome?.kind === 'result' ? outcome.value : (refusal ?? outcome);
-    const isRefused = (outcome?.kind === 'executed' ? outcome.answer : outcome)?.kind === 'refusal';
+    const isRefused =
+      outcome?.kind === 'time-advanced'
+        ? outcome.isRefused === true
+        : (outcome?.kind === 'executed' ? outcome.answer : outcome)?.kind === 'refusal';
     this.#onApplied(entry, result, isRefused);
     this.#pending.onApplied(entry, result, refusal);
   }

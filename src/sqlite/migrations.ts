@@ -3,7 +3,7 @@ import { messageOf } from '../platform/thrown-value.ts';
 import type { SqlConnection } from './connection.ts';
 import { type DriverConnection, prepare } from './driver.ts';
 import type { SqlMigration } from './options.ts';
-import { parseSql } from './sql-text.ts';
+import { statementsOf } from './sql-text.ts';
 import { whyNotInCommand } from './statement-rules.ts';
 
 const SYNTAX_ERROR = /syntax error$|^unrecognized token|^incomplete input/;
@@ -22,7 +22,7 @@ export function checkSteps(
 ): void {
   for (const [at, step] of steps.entries()) {
     if (at < version || typeof step !== 'string') continue;
-    for (const { sql, tokens } of parseSql(step)) {
+    for (const { sql, tokens } of statementsOf(step)) {
       const why = whyNotInCommand(tokens) ?? syntaxErrorOf(sql, connection);
       if (why !== null) throw stepFailed(at + 1, sql, new CommandRefused(why));
     }
@@ -39,7 +39,7 @@ export function runStep(step: SqlMigration, version: number, db: SqlConnection):
   let current: string | null = null;
   try {
     if (typeof step !== 'string') return step(db);
-    for ({ sql: current } of parseSql(step)) db.exec(current);
+    for ({ sql: current } of statementsOf(step)) db.exec(current);
     return undefined;
   } catch (error) {
     throw error instanceof CommandRefused ? stepFailed(version, current, error) : error;

@@ -36,12 +36,7 @@ const TOKEN = new RegExp(
   'y',
 );
 
-/** Splits SQL text into its statements. It does not check their grammar. */
-export function parseSql(text: string): ParsedStatement[] {
-  return [...statementsOf(text)];
-}
-
-/** Like `parseSql`, but parses each statement on demand, so that a long script needs little memory. */
+/** Splits SQL text into its statements on demand, so that a long script needs little memory. It checks no grammar. */
 export function* statementsOf(
   text: string,
   placeholder: Placeholder = () => '?',

@@ -1,17 +1,17 @@
 import { CommandRefused } from 'kontiki';
 import { expect, it } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
-import { parseSql } from '../../src/sqlite/sql-text.ts';
+import { statementsOf } from '../../src/sqlite/sql-text.ts';
 import { DrivenMachine } from './driven-machine.ts';
 
 it('a literal with millions of escaped quotes does not overflow the stack', () => {
-  const [statement, next] = parseSql(`SELECT '${"''".repeat(7_000_000)};'; SELECT "a""b`);
+  const [statement, next] = statementsOf(`SELECT '${"''".repeat(7_000_000)};'; SELECT "a""b`);
   expect(statement?.tokens.map(({ kind }) => kind)).toEqual(['word', 'string']);
   expect(next?.sql).toBe('SELECT "a""b');
 });
 
 it('the punctuation of a large statement does not take an object each time', () => {
-  expect(new Set(parseSql(`VALUES ${'(1),'.repeat(1000)}(1)`)[0]?.tokens).size).toBe(5);
+  expect(new Set(statementsOf(`VALUES ${'(1),'.repeat(1000)}(1)`).next().value?.tokens).size).toBe(5);
 });
 
 it('a message of a trigger that begins like an error of the disk refuses the command', async () => {

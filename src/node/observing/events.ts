@@ -11,6 +11,7 @@ import type { AdminCallEvent, AdminRefusedEvent } from '../admin/admin-events.ts
 import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
 import type { ConsistencyStatus, StateRepaired } from '../consistency/verdict.ts';
 import type { StateOrphaned, StateRebuilt } from '../persistence/stored-state.ts';
+import type { TimerRefused } from '../time/timed-state.ts';
 
 /** The payload of a core event: the event without its `kind`. */
 type CoreEventPayload<Kind extends RaftEvent['kind']> = Omit<
@@ -77,6 +78,8 @@ export interface RaftNodeEvents {
   'log-compacted': [CoreEventPayload<'log-compacted'>];
   /** This replica applied an activation or restored a snapshot with other versions, also after a restart. */
   'version-activated': [{ readonly before: ActiveVersions; readonly active: ActiveVersions }];
+  /** `timers.fire` refused a timer, which is gone. Every replica emits it, also when it replays the entry. */
+  'timer-refused': [TimerRefused];
   /** The migration of an automatic activation failed its trial, so the active version stays as it is. */
   'activation-failed': [{ readonly version: number; readonly error: Error }];
   /** This leader began to transfer leadership to `to`, and accepts no proposals in the meantime. */

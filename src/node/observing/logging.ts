@@ -92,6 +92,14 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
       `version ${event.active.stateMachine} of the state machine is active since entry ${event.active.index}`,
     ),
   );
+  node.on('timer-refused', ({ error, name, ...event }) =>
+    logError(
+      logger,
+      'warn',
+      { err: error, timer: name, ...event },
+      'the state machine refused a timer, which does not fire again',
+    ),
+  );
   node.on('activation-failed', ({ version, error }) =>
     logError(logger, 'error', { err: error, version }, error.message),
   );

@@ -1,5 +1,6 @@
 import { Removed } from '../../common/errors.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
+import { formatValue } from '../../raft/option-validation.ts';
 import { describeRebuild } from '../persistence/stored-state.ts';
 import type { EventName, RaftNodeEvents } from './events.ts';
 
@@ -7,6 +8,9 @@ import type { EventName, RaftNodeEvents } from './events.ts';
 export type NamedEvent = {
   [Name in EventName]: { readonly name: Name; readonly event: RaftNodeEvents[Name][0] };
 }[EventName];
+
+/** Timers can be refused at any rate, so a process warns only of the first. */
+let hasWarnedOfTimer = false;
 
 /**
  * Handles an event for which the program has no listener. Important events are emitted as process warnings,
@@ -33,6 +37,12 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
     warn('waits to be readmitted', event.report);
   } else if (name === 'state-rebuilt') {
     warn('rebuilds its state machine', describeRebuild(event));
+  } else if (name === 'timer-refused' && !hasLogger && !hasWarnedOfTimer) {
+    hasWarnedOfTimer = true;
+    warn(
+      `refused the timer ${formatValue(event.name)} (listen to 'timer-refused' to see later ones)`,
+      event.error,
+    );
   } else if (name === 'activation-failed') {
     warn('stops activating versions automatically', event.error);
   } else if (name === 'consistency-changed' && event.verdict === 'diverged') {

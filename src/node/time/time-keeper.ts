@@ -101,6 +101,8 @@ export class TimeKeeper {
   /** Called after each batch of the Raft core's effects. */
   afterDrain(): void {
     if (!this.#timed.isDeclared) return;
+    const { refused } = this.#timed;
+    if (refused.length > 0) for (const event of refused.splice(0)) this.#actions.emit('timer-refused', event);
     const now = this.#clock.now();
     this.#followLog(now);
     this.#arm(this.#nextRecordAt(now));

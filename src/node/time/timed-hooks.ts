@@ -7,7 +7,9 @@ export interface TimedHooks<Meta> {
   readonly timers?: {
     /**
      * Called once for each timer that is due. Like `apply`, it runs at the same log index on every replica and
-     * must be deterministic. Any error stops the replica.
+     * must be deterministic.
+     *
+     * @throws CommandRefused to drop the timer; throw it before changing any state. Any other error stops the replica.
      */
     fire(timer: Timer, meta: Meta): void | Promise<void>;
   };

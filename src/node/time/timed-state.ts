@@ -1,6 +1,6 @@
-import { blameValue } from '../../common/apply-outcome.ts';
+import { asRefusal, blameValue } from '../../common/apply-outcome.ts';
 import { eventCodec } from '../../common/codec/command-codec.ts';
-import { messageOf, StateMachineFailed, ValueRefused } from '../../common/errors.ts';
+import { type CommandRefused, messageOf, StateMachineFailed, ValueRefused } from '../../common/errors.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { Index, Position } from '../../raft/log/entry.ts';
@@ -12,7 +12,7 @@ import { EventTable } from '../events/event-table.ts';
 import type { ApplyMeta, StateMachine, StateMachineHooks, TimedMeta } from '../state-machine.ts';
 import type { AppliedVersions } from '../versions/applied-versions.ts';
 import { hasTimedHooks } from './hook-validation.ts';
-import type { EmitOptions, Timers } from './timed-hooks.ts';
+import type { EmitOptions, Timer, Timers } from './timed-hooks.ts';
 import { TimerTable } from './timer-table.ts';
 
 /** The time and the timers of a replica at its applied index, as `status()` reports them. */
@@ -33,9 +33,19 @@ type Change =
 /** The result that the applier reports for a time record. */
 export interface TimeAdvanced {
   readonly kind: 'time-advanced';
+  /** Whether `timers.fire` refused a timer. Consistency checks then count the record as a refused entry. */
+  readonly isRefused?: true;
+}
+
+/** A timer for which `timers.fire` threw `CommandRefused`. The call was undone, and the timer does not fire again. */
+export interface TimerRefused extends Timer {
+  /** The entry at which the timer fired. */
+  readonly index: Index;
+  readonly error: CommandRefused;
 }
 
 const TIME_ADVANCED: TimeAdvanced = Object.freeze({ kind: 'time-advanced' });
+const TIMER_REFUSED: TimeAdvanced = Object.freeze({ kind: 'time-advanced', isRefused: true });
 const NO_KEYS: readonly string[] = [];
 
 /**
@@ -52,11 +62,15 @@ export class TimedState {
   readonly events: EventTable;
   /** Counts what this replica has applied since it was opened. */
   readonly counts = { fired: 0, emitted: 0 };
+  /** The refusals that have not been reported yet. No event listener may run between two entries of a batch. */
+  readonly refused: TimerRefused[] = [];
   readonly #hooks: StateMachineHooks;
   readonly #versions: Pick<AppliedVersions, 'active' | 'metaOf'>;
   readonly #codec = eventCodec();
   /** The changes of the call in progress, or null between calls. */
   #changes: Change[] | null = null;
+  /** The result of the time record that is being applied. */
+  #advanced = TIME_ADVANCED;
 
   constructor(hooks: StateMachineHooks | undefined, versions: Pick<AppliedVersions, 'active' | 'metaOf'>) {
     this.#hooks = hooks ?? {};
@@ -123,6 +137,7 @@ export class TimedState {
    */
   applyRecord(position: Position, { elapsedMs, settings }: TimeRecord): TimeAdvanced | Promise<TimeAdvanced> {
     const before = this.timers.cluster;
+    this.#advanced = TIME_ADVANCED;
     this.timers.advance(elapsedMs, settings?.cluster ?? before);
     if (settings !== null) this.events.setLimits(settings.streams);
     const changed =
@@ -141,21 +156,31 @@ export class TimedState {
       if (timer === undefined) break;
       const { name, dueAt } = timer;
       this.counts.fired += 1;
-      const fired = this.#runHook('timers.fire()', position, (meta) =>
-        this.#hooks.timers?.fire({ name, dueAt }, meta),
+      const fired = this.#runHook(
+        'timers.fire()',
+        position,
+        (meta) => this.#hooks.timers?.fire({ name, dueAt }, meta),
+        (error) => {
+          this.#advanced = TIMER_REFUSED;
+          this.refused.push({ name, dueAt, index: position.index, error });
+        },
       );
       if (fired !== undefined) return fired.then(() => this.#fireDue(position, left - 1));
     }
-    return TIME_ADVANCED;
+    return this.#advanced;
   }
 
+  /** @param onRefused - Handles a refusal. Without it, a refusal stops the replica like any other error. */
   #runHook(
     hook: string,
     position: Position,
     call: (meta: TimedMeta) => unknown,
+    onRefused?: (refusal: CommandRefused) => void,
   ): undefined | Promise<unknown> {
-    const fail = (cause: unknown): never => {
-      throw hookFailed(hook, position.index, cause);
+    const fail = (cause: unknown): undefined => {
+      const refusal = asRefusal(cause);
+      if (refusal === null || onRefused === undefined) throw hookFailed(hook, position.index, cause);
+      onRefused(refusal);
     };
     try {
       const result = this.#run(position, call);

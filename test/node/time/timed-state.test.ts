@@ -177,7 +177,7 @@ describe('`fire`', () => {
   it.each([
     () => Promise.reject(new Error('bug')),
     () => {
-      throw new CommandRefused('bug');
+      throw new Error('bug');
     },
   ])('stops the replica if it fails (%#)', async (fire) => {
     const { run, advance } = started({ timers: { fire } });
