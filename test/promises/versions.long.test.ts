@@ -6,13 +6,13 @@ import { eventually } from '../node/nodes.ts';
 import { Counter, DOUBLE } from '../node/versions/counter.ts';
 import { temporaryFolder } from './check-directories.ts';
 import { current, type Library } from './libraries.ts';
-import { builtRelease, noHistory, releaseNames } from './releases.ts';
+import { builtRelease, noHistory } from './releases.ts';
 
-// Declaring versions keeps a cluster compatible with both releases until a version is activated (docs/versions.md).
+// Declaring versions keeps a cluster compatible with the first two releases until a version is activated (docs/versions.md).
 
 type Node = RaftNode<number, number, string, number>;
 
-it.for(releaseNames)(
+it.for(['first', 'second'] as const)(
   'a replica of the %s release holds back an activation, and stops after one',
   async (name, context) => {
     const built = (await builtRelease(name)) ?? context.skip(noHistory);

@@ -2,10 +2,16 @@ import { readFile } from 'node:fs/promises';
 import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
 import type { Metrics } from 'kontiki';
 import * as opentelemetry from 'kontiki/opentelemetry';
-import { expect, it } from 'vitest';
-import { current, type Library, secondFolder, secondRelease } from './libraries.ts';
+import { expect, it, type TestContext } from 'vitest';
+import { current, type Library, releaseFolder } from './libraries.ts';
 
-// The exports, defaults and metrics of the second release are still there (docs/promises.md). Additions are fine.
+// The exports, defaults and metrics of the second and third releases are still there (docs/promises.md). Additions are
+// fine.
+
+const releases = ['second', 'third'] as const;
+
+const mainOf = async (name: (typeof releases)[number], context: TestContext): Promise<Library> =>
+  import(`${await releaseFolder(name, context)}/dist/src/index.js`);
 
 /** Lists the exports of a module with their types, and the members of its classes. */
 function surfaceOf(module: Record<string, unknown>): string[] {
@@ -16,8 +22,8 @@ function surfaceOf(module: Record<string, unknown>): string[] {
   });
 }
 
-it('every entry point exports what it did, and classes have their methods', async (context) => {
-  const folder = await secondFolder(context);
+it.for(releases)('%s: entry points have their exports and methods', async (name, context) => {
+  const folder = await releaseFolder(name, context);
   const entriesOf = async (root: string): Promise<Record<string, { default?: string }>> =>
     JSON.parse(await readFile(`${root}/package.json`, 'utf8')).exports;
   const root = `${import.meta.dirname}/../..`;
@@ -31,8 +37,8 @@ it('every entry point exports what it did, and classes have their methods', asyn
   }
 });
 
-it('the Raft options have their defaults, and every metric has its kind, unit and labels', async (context) => {
-  const { defaultRaftOptions, metricCatalogue } = await secondRelease(context);
+it.for(releases)('%s: Raft options have their defaults, and metrics their shapes', async (name, context) => {
+  const { defaultRaftOptions, metricCatalogue } = await mainOf(name, context);
   expect(current.defaultRaftOptions).toMatchObject(defaultRaftOptions);
   const definitions = Object.entries(metricCatalogue).map(([name, { help: _, ...rest }]) => [name, rest]);
   expect(current.metricCatalogue).toMatchObject(Object.fromEntries(definitions));
@@ -62,10 +68,25 @@ async function instrumentsOf({ metricCatalogue }: Library, adapter: typeof opent
   );
 }
 
-it('every OpenTelemetry instrument has its kind and unit', async (context) => {
-  const second = await secondRelease(context);
-  const adapter = await import(`${await secondFolder(context)}/dist/src/adapters/opentelemetry.js`);
-  const [before, now] = [await instrumentsOf(second, adapter), await instrumentsOf(current, opentelemetry)];
-  expect(before.length).toBeGreaterThan(2 * Object.keys(second.metricCatalogue).length);
+it.for(releases)('%s: every OpenTelemetry instrument has its kind and unit', async (name, context) => {
+  const release = await mainOf(name, context);
+  const adapter = await import(`${await releaseFolder(name, context)}/dist/src/adapters/opentelemetry.js`);
+  const [before, now] = [await instrumentsOf(release, adapter), await instrumentsOf(current, opentelemetry)];
+  expect(before.length).toBeGreaterThan(2 * Object.keys(release.metricCatalogue).length);
   expect(before.filter((instrument) => !now.includes(instrument))).toEqual([]);
+});
+
+it('the scaling snapshot policy chooses the same entries as in the third release', async (context) => {
+  const choices = ({ scalingSnapshotPolicy }: Library) => {
+    const { due, keepEntries } = scalingSnapshotPolicy();
+    const entry = { entriesSince: 1, bytesSince: 2 ** 20, entryBytes: 2 ** 20 };
+    const indexes = Array.from({ length: 1_000 }, (_, at) => at + 1);
+    const chosen = [0, 2 ** 26].map((snapshotBytes) =>
+      indexes.filter((index) => due({ ...entry, index, snapshotBytes })),
+    );
+    return { keepEntries, chosen };
+  };
+  const before = choices(await mainOf('third', context));
+  expect(before.chosen[1]).not.toEqual([]);
+  expect(choices(current)).toEqual(before);
 });
