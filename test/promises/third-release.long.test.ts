@@ -243,5 +243,6 @@ it('admin clients of each version operate hosts of the other', async (context) =
     expect(await admin.repairState({ member, from, save })).toMatchObject({ from });
   }
   await group.expectAgreement({ third: 'n2', current: 'n1' });
+  expectSameOutcomes(cluster);
   expect(cluster.problems).toEqual([]);
 });
