@@ -2,13 +2,20 @@ import { Closed } from '../common/errors.ts';
 import { SignalWatchers, validateSignal } from '../common/requests/abort-signal.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Term } from '../raft/log/entry.ts';
+import { currentConfiguration } from '../raft/membership/membership.ts';
+import { isQuorum } from '../raft/membership/quorum.ts';
 import { formatValue } from '../raft/option-validation.ts';
+import { isInContact } from '../raft/replication/presence.ts';
+import type { RaftState } from '../raft/state.ts';
 import type { Replica } from './replica.ts';
 import type { ReadQueue } from './requests/read-queue.ts';
 
 /** The argument of the function that `whileLeader` runs. */
 export interface Leadership {
-  /** Aborted when this replica learns that it no longer leads, begins to transfer leadership, or is closed. */
+  /**
+   * Aborted when this replica learns that it no longer leads, loses contact with its quorum, begins to transfer
+   * leadership, or is closed.
+   */
   readonly signal: AbortSignal;
   /** The term of this leadership. Every later leader of the cluster has a higher one, so it can fence writes. */
   readonly term: Term;
@@ -31,6 +38,8 @@ export class LeaderTasks {
   readonly #parts: LeaderTaskParts;
   /** For each call, a function that makes it check the replica's state again. */
   readonly #listeners = new Set<() => void>();
+  /** Whether this replica leads without `checkQuorum`, and has no recent contact with a quorum. */
+  #isCutOff = false;
 
   constructor(parts: LeaderTaskParts) {
     this.#parts = parts;
@@ -39,6 +48,18 @@ export class LeaderTasks {
   /** Must be called whenever the replica may have gained or lost leadership, or has begun to close. */
   update(): void {
     for (const listener of this.#listeners) listener();
+  }
+
+  /**
+   * Without `checkQuorum`, a leader that is cut off keeps its role, so no event reports the loss. An active leader
+   * drains at every heartbeat, so this check needs no timer. A quiescent one keeps its contact times, and its host
+   * wakes it when a follower's host falls silent.
+   */
+  afterDrain(state: RaftState): void {
+    const isCutOff = !state.options.checkQuorum && state.role === 'leader' && !hasQuorumContact(state);
+    if (isCutOff === this.#isCutOff) return;
+    this.#isCutOff = isCutOff;
+    this.update();
   }
 
   async run(work: (leadership: Leadership) => unknown, { signal }: WhileLeaderOptions): Promise<void> {
@@ -120,7 +141,7 @@ export class LeaderTasks {
   get #leadingTerm(): Term | null {
     const state = this.#parts.replica.running?.state;
     const leads = state?.role === 'leader' && state.leadershipTransfer === null && !state.stall.isolated;
-    return leads ? state.hardState.term : null;
+    return leads && !this.#isCutOff ? state.hardState.term : null;
   }
 
   #abortReason(signal: AbortSignal | undefined, term: Term): unknown {
@@ -129,6 +150,10 @@ export class LeaderTasks {
     if (stopped !== undefined || isClosing) return new Closed(stopped ?? null);
     return new DOMException(`this replica is no longer acting as the leader of term ${term}`, 'AbortError');
   }
+}
+
+function hasQuorumContact(state: RaftState): boolean {
+  return isQuorum(currentConfiguration(state), (member) => isInContact(state, member));
 }
 
 /** Resolves after the delay, or when the signal is aborted. */
