@@ -18,7 +18,6 @@ const CLOSE_WITHIN_MS = 10_000;
 interface LifecycleParts extends ReplicaParts {
   readonly replica: Replica;
   readonly pending: PendingRequests;
-  readonly leaderTasks: { update(): void };
   readonly subscriptions: { update(): void };
 }
 

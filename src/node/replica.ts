@@ -46,6 +46,7 @@ export interface ReplicaParts extends RunningBootParts {
   readonly membership: MembershipRequests;
   readonly leadership: LeadershipRequests;
   readonly disk: DiskSpace;
+  readonly leaderTasks: { update(): void; afterDrain(state: RaftState): void };
   readonly lifecycle: { stop(error: unknown): void };
   readonly emit: Emit;
 }
@@ -322,6 +323,7 @@ export class Replica implements ReplicaHandle {
       this.#parts.taker.afterDrain();
       running.afterDrain();
       this.#parts.disk.emitIfChanged();
+      this.#parts.leaderTasks.afterDrain(core.state);
       // An event listener may have closed the node in the meantime. Return before setting the timer for the
       // Raft core's next deadline, because nothing would clear it.
       if (running !== this.#running) return;
