@@ -1,6 +1,8 @@
 import { once } from 'node:events';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { Closed, type Leadership } from '../../src/index.ts';
+import { defaultRaftOptions } from '../../src/raft/options.ts';
+import { HostWorld } from '../host/world.ts';
 import { type Node, Total } from './nodes.ts';
 import { withStreams } from './subscriptions/streams.ts';
 
@@ -76,3 +78,51 @@ it('work that returns runs once per leadership, and work that throws rejects the
     await Promise.all([leader.close(), ended]);
     expect(runs).toBe(1);
   }));
+
+describe('with checkQuorum: false', () => {
+  const raft = { checkQuorum: false };
+
+  it('work is aborted on the loss of the quorum, and starts again when the same leader regains it', () =>
+    withStreams(
+      () => ({ ...plain(), raft }),
+      async ({ cluster, leader, follower, sleep }) => {
+        const runs: Run[] = [];
+        const ended = record(leader, runs);
+        const heal = cluster.partition([follower]);
+        await sleep(3000);
+        heal();
+        await sleep(500);
+        expect(runs).toMatchObject([{ signal: { aborted: false } }]);
+        // The followers still receive the heartbeats, so they elect no other leader.
+        cluster.fate = ({ kind }) => (kind === 'HeartbeatResponse' ? 0 : undefined);
+        await sleep(defaultRaftOptions.electionTimeoutMinMs + defaultRaftOptions.heartbeatIntervalMs);
+        expect(runs).toMatchObject([{ signal: { aborted: true } }]);
+        await sleep(3000);
+        expect([runs.length, leader.status().role]).toEqual([1, 'leader']);
+        cluster.fate = () => undefined;
+        await sleep(500);
+        expect(runs[1]).toMatchObject({ term: runs[0]?.term, signal: { aborted: false } });
+        await Promise.all([leader.close(), ended]);
+      },
+    ));
+
+  it('work continues while its group is quiescent or wakes, and is aborted if its host is cut off', async () => {
+    const world = new HostWorld();
+    const ids = ['a', 'b', 'c'];
+    const hosts = [];
+    for (const id of ids) hosts.push(await world.host(id));
+    const nodes = await world.bootstrap('group', hosts, { raft });
+    const leader = nodes.find((node) => node.status().role === 'leader') as Node;
+    const runs: Run[] = [];
+    void record(leader, runs);
+    for (const wakes of [true, false]) {
+      await world.advance(5000);
+      expect(leader.status().stalenessMs).toBeGreaterThan(2000);
+      if (wakes) await world.settle(leader.propose(1));
+    }
+    expect(runs).toMatchObject([{ signal: { aborted: false } }]);
+    world.network.cut(ids.map((from) => ({ from, to: leader.id })));
+    await world.advance(2 * defaultRaftOptions.electionTimeoutMaxMs);
+    expect(runs).toMatchObject([{ signal: { aborted: true } }]);
+  });
+});
