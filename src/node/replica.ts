@@ -1,4 +1,5 @@
 import { Closed, type LeaderAddress, NotLeader, Removed } from '../common/errors.ts';
+import { ClockWatch } from '../platform/clock-watch.ts';
 import type { Effect, ReadGrantedEffect } from '../raft/effect.ts';
 import type { RaftEvent } from '../raft/event.ts';
 import type { RequestId } from '../raft/identity.ts';
@@ -9,7 +10,6 @@ import type { RaftState } from '../raft/state.ts';
 import type { Storage } from '../storage/contract.ts';
 import type { Transport } from '../transport/contract.ts';
 import type { Boot, BootSettings } from './boot.ts';
-import { ClockWatch } from './clock-watch.ts';
 import { AddressBook } from './cluster/address-book.ts';
 import type { ClusterStartupSettings } from './cluster/cluster-startup.ts';
 import { leaderOf } from './leader.ts';

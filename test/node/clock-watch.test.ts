@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ClockWatch } from '../../src/node/clock-watch.ts';
+import { ClockWatch } from '../../src/platform/clock-watch.ts';
 import { nodeClock } from '../../src/platform/node-clock.ts';
 import { nodeRandom } from '../../src/platform/node-random.ts';
 import { Nodes } from './nodes.ts';

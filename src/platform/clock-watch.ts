@@ -1,4 +1,4 @@
-import type { Clock } from '../platform/clock.ts';
+import type { Clock } from './clock.ts';
 
 /**
  * The wall clock has a resolution of one millisecond, so two clocks that run at the same rate can appear to
