@@ -5,7 +5,7 @@ import { type Anything, type ReadOptions, validateReadConsistency } from '../com
 import type { ProposeOptions, RequestLimits, RequestOptions } from '../common/requests/request.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
 import type { Metrics } from '../metrics/catalogue.ts';
-import type { GroupId, NodeId } from '../raft/identity.ts';
+import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
 import { formatValue, isOptions, platformKey } from '../raft/option-validation.ts';
@@ -107,6 +107,11 @@ export class RaftNode<Command, Result, Query, Answer>
     this.#clients = clients;
     if (clients !== null) options.transport.serveClients?.(this.group, (channel) => clients.accept(channel));
     this.#admin = hosting?.admin ?? AdminService.serve(options, this.#parts.clock, this.#parts.emit);
+  }
+
+  /** The id of this replica's cluster, or null before it has one. It never changes once an entry is applied. */
+  get clusterId(): ClusterId | null {
+    return this.#parts.replica.lastState?.clusterId ?? null;
   }
 
   /**
