@@ -9,9 +9,10 @@ export class Compacted extends KontikiError {
   readonly outcomeKnown = true;
   /** The sequence of the newest discarded event, which is the lowest cursor that the replica could serve. */
   readonly compactedSequence: number;
-  constructor(sequence: number, compactedSequence: number) {
+  constructor(sequence: number, compactedSequence: number, message?: string) {
     super(
-      `cannot deliver the events after ${sequence}: those up to ${compactedSequence} have been discarded`,
+      message ??
+        `cannot deliver the events after ${sequence}: those up to ${compactedSequence} have been discarded`,
     );
     this.compactedSequence = compactedSequence;
   }
