@@ -11,11 +11,14 @@ import {
 } from '../common/errors.ts';
 import { AwaitingCaller } from '../common/requests/caller.ts';
 import { Request, type RequestLimits, type RequestOwner } from '../common/requests/request.ts';
+import type { ClusterPin, PinOptions } from './cluster-identity.ts';
 import type { DispatchedCall, Dispatcher, FailureOptions } from './dispatcher.ts';
 import type { Outcome } from './replica-link.ts';
 
 /** Any outcome that a replica can report for a request, except a failure. */
 export type DeliveredOutcome = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
+
+export type CallLimits = RequestLimits & PinOptions;
 
 /**
  * One client call, retried until an attempt gives a final result or the call times out. Use it only for
@@ -30,6 +33,7 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
   readonly request: Request<Value>;
   readonly timeoutMs: number;
   readonly begunAt: number;
+  readonly pin: ClusterPin | undefined;
   timesBehind = 0;
   /**
    * True if some attempt of this call failed in a way that leaves open whether the cluster executed it, for
@@ -42,10 +46,11 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
   #failures = 0;
   #lastFailure: KontikiError | null = null;
 
-  constructor(dispatcher: Dispatcher, limits: RequestLimits, onEnded: () => void) {
+  constructor(dispatcher: Dispatcher, limits: CallLimits, onEnded: () => void) {
     this.#dispatcher = dispatcher;
     this.timeoutMs = limits.timeoutMs;
     this.begunAt = dispatcher.clock.now();
+    this.pin = limits.pin;
     this.#onEnded = onEnded;
     this.request = new Request<Value>(dispatcher.timers, limits, this);
   }
@@ -67,7 +72,12 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
       if (outcome.kind === 'lost')
         this.#onAttemptFailed(new OutcomeUnknown(outcome.why, { reason: 'connection-lost' }));
       else if (outcome.kind === 'failed') this.#onAttemptFailed(errorOf(outcome.failure));
-      else this.onDelivered(outcome);
+      else {
+        // The client closes its connections to a cluster when it leaves it, so the answer is from the current one.
+        if (this.pin !== undefined && outcome.kind !== 'refused')
+          this.pin.clusterId ??= this.#dispatcher.cluster.clusterId;
+        this.onDelivered(outcome);
+      }
     } catch (error) {
       this.request.fail(error);
     }

@@ -5,15 +5,11 @@ import {
   validateConsistencyName,
   validateMaxStaleness,
 } from '../common/requests/read-options.ts';
-import {
-  type GiveUp,
-  giveUpProposal,
-  type RequestLimits,
-  type RequestOptions,
-  refusalOf,
-} from '../common/requests/request.ts';
+import { type GiveUp, giveUpProposal, type RequestOptions, refusalOf } from '../common/requests/request.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
 import type { ClusterId, NodeId } from '../raft/identity.ts';
+import type { CallLimits } from './client-call.ts';
+import type { PinOptions } from './cluster-identity.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { ManagedSession } from './managed-session.ts';
 import { type ClientOptions, type ClientSettings, type ConnectOptions, clientSettings } from './options.ts';
@@ -96,7 +92,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    * @throws SessionExpired if the client's session expired while an answer was outstanding, or the command
    *   was applied and its result is lost.
    */
-  propose(command: Command, options: RequestOptions = {}): Promise<Result> {
+  propose(command: Command, options: RequestOptions & PinOptions = {}): Promise<Result> {
     // `propose` and `read` are deliberately not `async` methods, because that would allocate two more
     // promises per call. This `try` turns synchronous errors into rejections instead.
     try {
@@ -120,7 +116,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    * @throws InvalidOptions for an unknown consistency level, or a lease read that the nodes do not allow.
    * @throws Overloaded if too many calls are pending, or Closed if the client is closed.
    */
-  read(query: Query, options: ReadOptions = {}): Promise<Answer> {
+  read(query: Query, options: ReadOptions & PinOptions = {}): Promise<Answer> {
     const { codecs, readConsistency } = this.#settings;
     try {
       const limits = this.#limitsOf(options, readNotStarted);
@@ -184,22 +180,25 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   }
 
   /**
-   * Returns the timeout and signal for a new call.
+   * Returns the timeout, signal and pin for a new call.
    *
    * @param notStartedError - Creates the error for a call whose signal is already aborted.
    * @throws if the client is closed or overloaded, the options are invalid, or the signal is already aborted.
    */
-  #limitsOf(options: RequestOptions, notStartedError: GiveUp): RequestLimits {
+  #limitsOf(options: RequestOptions & PinOptions, notStartedError: GiveUp): CallLimits {
     if (this.#closing !== null) throw new Closed(null, 'client');
     const refused = refusalOf(options, notStartedError);
     if (refused !== null) throw refused;
+    const { timeoutMs, signal, pin } = options;
+    if (pin !== undefined && pin?.clusterId !== null && typeof pin?.clusterId !== 'string')
+      throw new InvalidOptions(['pin: expected { clusterId }, with the id of a cluster or null']);
     if (this.#pendingCalls >= this.#settings.pendingRequestsMax) {
       throw new Overloaded(
         'pending-requests',
         `${this.#pendingCalls} calls are pending; wait for some to finish`,
       );
     }
-    return { timeoutMs: options.timeoutMs ?? this.#settings.requestTimeoutMs, signal: options.signal };
+    return { timeoutMs: timeoutMs ?? this.#settings.requestTimeoutMs, signal, pin };
   }
 
   readonly #onEnded = (): void => {

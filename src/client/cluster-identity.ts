@@ -11,6 +11,18 @@ export interface ClusterIdentity {
   readonly endpoint: ClusterId | null;
 }
 
+/** Ties calls to one cluster, so that a client that follows a new cluster does not take them along. */
+export interface ClusterPin {
+  /** The only cluster to which the calls are sent. If it is null, the first answer sets it to its cluster. */
+  clusterId: ClusterId | null;
+}
+
+/** The option of a client's `propose` and `read` that a node lacks, because a node stays in its cluster. */
+export interface PinOptions {
+  /** Fails the call with the reason `cluster-changed` instead of sending it to another cluster. */
+  readonly pin?: ClusterPin | undefined;
+}
+
 export function areDifferentClusters(a: ClusterIdentity, b: ClusterIdentity): boolean {
   if (a.group !== null && b.group !== null) return a.group !== b.group;
   return a.endpoint !== null && b.endpoint !== null && a.endpoint !== b.endpoint;

@@ -7,6 +7,7 @@ import { SharedTimer } from '../common/requests/shared-timer.ts';
 import type { Clock, TimerHandle } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
 import type { BootstrapMember } from '../raft/message.ts';
+import type { ClusterPin } from './cluster-identity.ts';
 import { ClusterView, type ViewSettings } from './cluster-view.ts';
 import { obstacleTexts } from './obstacle.ts';
 import type { ReplicaLink, ResponseHandler } from './replica-link.ts';
@@ -22,6 +23,7 @@ export interface DispatchedCall extends ResponseHandler {
   readonly request: Pick<Request<unknown>, 'settled' | 'inLog'>;
   readonly timeoutMs: number;
   readonly begunAt: number;
+  readonly pin?: ClusterPin | undefined;
   /** The number of attempts that a replica refused because it was behind what the client has seen. */
   readonly timesBehind: number;
   /** Returns null if the call is not to be sent after all, and has been failed or queued elsewhere. */
@@ -87,6 +89,13 @@ export class Dispatcher {
         this.#waiting.add(call);
         this.cluster.expectNews();
       }
+      return;
+    }
+    // Every attempt passes this check in the step that sends it, so no change of cluster can come between them.
+    const pinned = call.pin?.clusterId ?? null;
+    if (pinned !== null && pinned !== this.cluster.clusterId) {
+      const why = `it is for cluster ${pinned}, but this client uses cluster ${this.cluster.clusterId}`;
+      call.abandon(why, { reason: 'cluster-changed' });
       return;
     }
     this.cluster.isUsed = true;

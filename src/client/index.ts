@@ -52,6 +52,7 @@ export {
 } from './admin/admin.ts';
 export type { ClusterStatus, MemberStatus } from './admin/cluster-status.ts';
 export { type Client, connect } from './client.ts';
+export type { ClusterPin, PinOptions } from './cluster-identity.ts';
 export type { DrainOptions, HostListOptions, Hosts, PlacementOptions } from './hosts/hosts.ts';
 export type { PlacementProblem } from './hosts/layout.ts';
 export { PlacementIncomplete, type PlacementProgress, type PlacementResult } from './hosts/placement-run.ts';

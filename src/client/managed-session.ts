@@ -10,10 +10,10 @@ import {
   ReadFailed,
   SessionExpired,
 } from '../common/errors.ts';
-import { giveUpProposal, type RequestLimits } from '../common/requests/request.ts';
+import { giveUpProposal } from '../common/requests/request.ts';
 import { decodeRefusal } from '../common/sessions/kept-refusal.ts';
 import { refusalError } from '../common/sessions/session-outcome.ts';
-import { ClientCall, type DeliveredOutcome } from './client-call.ts';
+import { type CallLimits, ClientCall, type DeliveredOutcome } from './client-call.ts';
 import type { Dispatcher, FailureOptions } from './dispatcher.ts';
 import { isUnusableReason } from './obstacle.ts';
 import { ReadCall } from './read-call.ts';
@@ -50,7 +50,7 @@ export class ManagedSession<Result> {
   }
 
   /** Proposes an encoded command, and rejects with the same errors as `Client.propose`. */
-  propose(command: Uint8Array, limits: RequestLimits): Promise<Result> {
+  propose(command: Uint8Array, limits: CallLimits): Promise<Result> {
     const proposal = new Proposal(this, command, limits);
     this.assignSequence(proposal);
     return proposal.promise;
@@ -203,7 +203,7 @@ class Proposal<Result> extends ClientCall<Result> {
   #session: SessionWindow | null = null;
   #sequence = 0;
 
-  constructor(manager: ManagedSession<Result>, command: Uint8Array, limits: RequestLimits) {
+  constructor(manager: ManagedSession<Result>, command: Uint8Array, limits: CallLimits) {
     super(manager.dispatcher, limits, manager.onEnded);
     this.#manager = manager;
     this.#command = command;

@@ -1,7 +1,6 @@
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
 import { type KontikiError, OutcomeUnknown, ReadFailed } from '../common/errors.ts';
-import type { RequestLimits } from '../common/requests/request.ts';
-import { ClientCall, type DeliveredOutcome } from './client-call.ts';
+import { type CallLimits, ClientCall, type DeliveredOutcome } from './client-call.ts';
 import type { Dispatcher, FailureOptions } from './dispatcher.ts';
 import type { ReplicaLink } from './replica-link.ts';
 
@@ -23,7 +22,7 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
   #link: ReplicaLink | null = null;
   #id = 0;
 
-  constructor(context: ReadCallContext<Answer>, clientRequest: ClientRequest, limits: RequestLimits) {
+  constructor(context: ReadCallContext<Answer>, clientRequest: ClientRequest, limits: CallLimits) {
     super(context.dispatcher, limits, context.onEnded);
     this.#context = context;
     this.#clientRequest = clientRequest;

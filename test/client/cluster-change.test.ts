@@ -106,6 +106,26 @@ describe('when another cluster has replaced the one that a client used', () => {
         cluster.leader.status().clusterId,
       ]);
     }));
+
+  it('a following client does not send a call that is pinned to the former cluster', () =>
+    play(async (cluster) => {
+      await cluster.bootstrap(ids, served);
+      const remote = new VirtualClient(cluster, ids, { ...follow, requestTimeoutMs: 60_000 });
+      const { client } = remote;
+      const pin = { clusterId: null };
+      await client.propose(1, { pin });
+      expect(pin.clusterId).toBe(cluster.leader.clusterId);
+      remote.reachOnly([]);
+      const unsent = Promise.allSettled([client.propose(5, { pin }), client.read('total', { pin })]);
+      await replace(cluster);
+      remote.reachOnly(ids);
+      expect(await unsent).toMatchObject([
+        { reason: changed('KONTIKI_PROPOSAL_DROPPED') },
+        { reason: changed('KONTIKI_READ_FAILED') },
+      ]);
+      expect(await client.read('total')).toBe(0);
+      await expect(client.read('total', { pin: 'a' as never })).rejects.toThrow('pin: expected');
+    }));
 });
 
 describe('a stray replica of another cluster', () => {
