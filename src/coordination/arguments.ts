@@ -13,6 +13,14 @@ export interface KeySelector {
   readonly to?: string | undefined;
 }
 
+export interface OriginOptions {
+  /**
+   * The cluster that issued the revisions, lease ids and tokens in this call, as in `client.clusterId`. Default: for
+   * each number, the cluster that last gave it to this coordinator, and otherwise the current one.
+   */
+  readonly clusterId?: string | null | undefined;
+}
+
 export const SELECTOR_OPTIONS = ['key', 'prefix', 'from', 'to'] as const;
 export const REQUEST_OPTIONS = ['timeoutMs', 'signal'] as const;
 export const READ_OPTIONS = [...REQUEST_OPTIONS, 'consistency', 'maxStalenessMs'] as const;

@@ -1,12 +1,13 @@
 import {
   Closed,
   CommandRefused,
+  type Cursor,
   ForeignCursor,
   InvalidOptions,
   KontikiError,
-  type ProposalDropped,
+  ProposalDropped,
   type ProposeOptions,
-  type ReadFailed,
+  ReadFailed,
   type ReadOptions,
   type RequestOptions,
   type SubscribeOptions,
@@ -14,23 +15,51 @@ import {
   ValueRefused,
 } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
+import { invalid, type OriginOptions } from './arguments.ts';
 import { type CoordinationRefusal, CoordinationRefused } from './errors.ts';
+import { type OriginOf, Origins } from './origins.ts';
 import type { Commands, CoordinationCommand, CoordinationQuery, Queries } from './protocol.ts';
 
-/** A `RaftNode` that runs the coordination state machine, or a client of such nodes. */
+/**
+ * A `RaftNode` that runs the coordination state machine, or a client of such nodes. A wrapper around one must pass
+ * on all options, and should pass on `clusterId`.
+ */
 export interface CoordinationCluster {
-  propose(command: CoordinationCommand, options?: ProposeOptions): Promise<unknown>;
-  read(query: CoordinationQuery, options?: ReadOptions): Promise<unknown>;
+  readonly clusterId?: string | null | undefined;
+  propose(command: CoordinationCommand, options?: ProposeOptions & { readonly pin?: Pin }): Promise<unknown>;
+  read(query: CoordinationQuery, options?: ReadOptions & { readonly pin?: Pin }): Promise<unknown>;
   subscribe<Event>(stream: string, options?: SubscribeOptions): Subscription<Event>;
+}
+
+/** The only cluster that may receive a call. If it is null, the answer sets it to the cluster that it came from. */
+export interface Pin {
+  clusterId: string | null;
+}
+
+export const unpinned = (): Pin => ({ clusterId: null });
+
+/** Returns the position after which a subscription continues from an answer, in the cluster of that answer. */
+export function cursorOf({ clusterId }: Pin, sequence: number): Cursor | number {
+  return clusterId === null ? sequence : { cluster: clusterId, sequence };
 }
 
 /** The pause before an idempotent call is repeated. */
 export const RETRY_MS = 25;
 
-/** The typed access to the cluster that all parts of a `Coordinator` share. */
+/**
+ * The typed access to the cluster that all parts of a `Coordinator` share.
+ *
+ * Every cluster counts its lease ids, tokens and revisions from the same start, and the state machine cannot tell
+ * another cluster's from its own. Each call that names one therefore carries a pin. A client checks the pin whenever
+ * it sends an attempt. A node stays in its cluster, so one check here is enough.
+ */
 export class Connection {
   readonly cluster: CoordinationCluster;
   readonly clock: Clock;
+  readonly origins = new Origins();
+  /** Called with the id of a cluster that the node or client no longer reaches. */
+  onClusterGone = (_clusterId: string): void => {};
+  #clusterId: string | null = null;
   /** The open watches and observers. */
   readonly #watchers = new Set<AbortController>();
   readonly #watchersMax: number;
@@ -50,20 +79,72 @@ export class Connection {
     if (this.#isClosed) throw new Closed(null, 'coordinator');
   }
 
+  /** Returns the id of the cluster that calls go to now, or null if it is not known. Reports a change first. */
+  currentCluster(answeredBy: string | null = null): string | null {
+    const former = this.#clusterId;
+    this.#clusterId = this.cluster.clusterId ?? answeredBy ?? former;
+    if (former !== null && former !== this.#clusterId) this.onClusterGone(former);
+    return this.#clusterId;
+  }
+
+  /** Returns the function that finds the cluster of each bare number in a call with these options. */
+  originsIn({ clusterId = null }: OriginOptions = {}): OriginOf {
+    if (clusterId !== null && typeof clusterId !== 'string') invalid('clusterId: expected a string');
+    return (identifier) => clusterId ?? this.origins.of(identifier) ?? this.currentCluster();
+  }
+
+  isForeign(clusterId: string | null): boolean {
+    return clusterId !== null && clusterId !== (this.currentCluster() ?? clusterId);
+  }
+
+  /**
+   * Returns whether a call failed without any effect because its pin names another cluster than the current one. It
+   * is false for a client that does not follow the new cluster, whose own error the caller needs to see.
+   */
+  wasForeign(error: unknown, pin: Pin): boolean {
+    return isClusterChange(error) && error.outcomeKnown && this.isForeign(pin.clusterId);
+  }
+
   propose<Name extends keyof Commands>(
     command: readonly [Name, ...Parameters<Commands[Name]>],
     { timeoutMs, signal }: RequestOptions = {},
+    pin: Pin = unpinned(),
   ): Promise<ReturnType<Commands[Name]>> {
-    const result = this.cluster.propose(command as never, { timeoutMs, signal, forward: true });
-    return result.catch(translateRefusal) as Promise<ReturnType<Commands[Name]>>;
+    const options = { timeoutMs, signal, forward: true, pin };
+    return this.#call(options, ProposalDropped, () => this.cluster.propose(command as never, options));
   }
 
   read<Name extends keyof Queries>(
     query: readonly [Name, ...Parameters<Queries[Name]>],
     { timeoutMs, signal, consistency, maxStalenessMs }: ReadOptions = {},
+    pin: Pin = unpinned(),
   ): Promise<ReturnType<Queries[Name]>> {
-    const answer = this.cluster.read(query as never, { timeoutMs, signal, consistency, maxStalenessMs });
-    return answer as Promise<ReturnType<Queries[Name]>>;
+    const options = { timeoutMs, signal, consistency, maxStalenessMs, pin };
+    return this.#call(options, ReadFailed, () => this.cluster.read(query as never, options));
+  }
+
+  async #call<Answer>(
+    { timeoutMs, signal, pin }: RequestOptions & { readonly pin: Pin },
+    Failure: typeof ProposalDropped | typeof ReadFailed,
+    send: () => Promise<unknown>,
+  ): Promise<Answer> {
+    // A node that is still bootstrapping or joining has a cluster id once it can serve a read.
+    if (pin.clusterId !== null && this.cluster.clusterId === null)
+      await this.read(['revision'], { timeoutMs, signal, consistency: 'linearizable' });
+    if (this.cluster.clusterId !== undefined && this.isForeign(pin.clusterId)) {
+      const why = `the call is for cluster ${pin.clusterId}, but this is cluster ${this.#clusterId}`;
+      throw new Failure(why, { reason: 'cluster-changed' });
+    }
+    const intended = pin.clusterId ?? this.#clusterId;
+    try {
+      const answer = await send();
+      pin.clusterId ??= this.cluster.clusterId ?? null;
+      this.currentCluster(pin.clusterId);
+      return answer as Answer;
+    } catch (error) {
+      if (intended !== null && isClusterChange(error)) this.onClusterGone(intended);
+      throw translateRefusal(error);
+    }
   }
 
   /** Waits before a retry. Resolves early if the signal aborts. */
@@ -132,6 +213,10 @@ export function isTransient(error: unknown): boolean {
   return !('reason' in error && PERMANENT_REASONS.includes(error.reason));
 }
 
+export function isClusterChange(error: unknown): error is KontikiError {
+  return error instanceof KontikiError && 'reason' in error && error.reason === 'cluster-changed';
+}
+
 /**
  * Makes a generator's `return` and `throw` abort the controller first. They would otherwise wait behind a pending
  * `next`, so a stream that is destroyed would keep its watcher open until the next event.
@@ -150,10 +235,10 @@ export function abortingOnReturn<Item>(
   return generator;
 }
 
-function translateRefusal(error: unknown): never {
-  if (!(error instanceof CommandRefused)) throw error;
+function translateRefusal(error: unknown): unknown {
+  if (!(error instanceof CommandRefused)) return error;
   const reason = (error.details as { coordination?: CoordinationRefusal } | undefined)?.coordination;
-  throw reason === undefined ? error : new CoordinationRefused(reason, error.message);
+  return reason === undefined ? error : new CoordinationRefused(reason, error.message);
 }
 
 const listenersBySignal = new WeakMap<AbortSignal, Set<() => void>>();

@@ -1,8 +1,17 @@
 import type { ReadOptions } from '../index.ts';
 import { checkedText, checkOptions, READ_OPTIONS } from './arguments.ts';
-import { abortingOnReturn, type Connection, isTransient, onAbort } from './connection.ts';
+import {
+  abortingOnReturn,
+  type Connection,
+  cursorOf,
+  isTransient,
+  onAbort,
+  type Pin,
+  unpinned,
+} from './connection.ts';
 import { successor } from './key-order.ts';
 import type { HoldOptions, Lock, LockRunner } from './lock-runner.ts';
+import { identifiers } from './origins.ts';
 import { electionTopic, type LeaderRow, LOCK_STREAM, type LockEvent } from './protocol.ts';
 import type { Fence } from './transactions.ts';
 import { decodeValue, encodeValue } from './values.ts';
@@ -15,6 +24,7 @@ export interface Leader<Value> {
 
 /** This process's tenure as the leader. Disposing of it resigns. */
 export interface Leadership extends Fence, AsyncDisposable {
+  readonly clusterId: string | null;
   /** Aborts when the lease is lost, and on resignation. */
   readonly signal: AbortSignal;
   /** Aborts `signal`, and lets the next candidate lead. Idempotent. */
@@ -47,14 +57,14 @@ export class Elections {
         value: encodeValue(value),
       };
       const tenure: Promise<void> = this.#runner.run(request, options, (lock) => {
-        const { token, signal } = lock as Lock;
+        const { token, clusterId, signal } = lock as Lock;
         return new Promise<void>((end) => {
           const resign = (): Promise<void> => {
             end();
             return tenure;
           };
           onAbort(signal, end);
-          resolve({ name, token, signal, resign, [Symbol.asyncDispose]: resign });
+          resolve({ name, token, clusterId, signal, resign, [Symbol.asyncDispose]: resign });
         });
       });
       tenure.catch(reject);
@@ -65,7 +75,12 @@ export class Elections {
   async leader<Value = unknown>(name: string, options: ReadOptions = {}): Promise<Leader<Value> | null> {
     checkOptions(options, READ_OPTIONS);
     this.#connection.refuseWhenClosed();
-    return leaderOf((await this.#connection.read(['leader', checkedText('name', name)], options))[1]);
+    const [holds, pin] = [this.#runner.holds.of(name), unpinned()];
+    const [, leader] = await this.#connection.read(['leader', checkedText('name', name)], options, pin);
+    this.#runner.holds.lose(
+      holds.filter((hold) => (leader === null ? hold.isCandidacy : leader[1] !== hold.token)),
+    );
+    return this.#leaderOf(name, leader, pin);
   }
 
   /**
@@ -89,10 +104,16 @@ export class Elections {
     const open = this.#connection.openWatcher(options.signal);
     onAbort(returned, () => open.abort());
     try {
-      let lastToken: number | undefined;
-      for await (const leader of this.#leaders(checkedText('name', name), open.signal)) {
-        if (lastToken !== (leader?.[1] ?? 0)) yield leaderOf(leader);
-        lastToken = leader?.[1] ?? 0;
+      let last: { readonly token: number; readonly clusterId: string | null } | undefined;
+      for await (const [leader, pin] of this.#leaders(checkedText('name', name), open.signal)) {
+        const [token, { clusterId }] = [leader?.[1] ?? 0, pin];
+        const before = token === 0 || last?.clusterId === clusterId ? last?.token : undefined;
+        last = { token, clusterId };
+        if (token === before) continue;
+        // An observer can lag, so only the end of a tenure that it has seen, or a later token, shows a loss.
+        const holds = this.#runner.holds.of(name).filter(({ lease }) => lease.clusterId === clusterId);
+        this.#runner.holds.lose(holds.filter((hold) => hold.token === before || hold.token < token));
+        yield this.#leaderOf(name, leader, pin);
       }
     } finally {
       open.abort();
@@ -100,25 +121,27 @@ export class Elections {
     options.signal?.throwIfAborted();
   }
 
-  async *#leaders(name: string, signal: AbortSignal): AsyncGenerator<LeaderRow | null> {
+  async *#leaders(name: string, signal: AbortSignal): AsyncGenerator<readonly [LeaderRow | null, Pin]> {
     const keys = { from: electionTopic(name), to: successor(electionTopic(name)) };
     while (!signal.aborted) {
       try {
-        const [after, leader] = await this.#connection.read(['leader', name], {
-          signal,
-          consistency: 'linearizable',
-        });
-        yield leader;
+        const pin = unpinned();
+        const options = { signal, consistency: 'linearizable' } as const;
+        const [sequence, leader] = await this.#connection.read(['leader', name], options, pin);
+        yield [leader, pin];
+        const after = cursorOf(pin, sequence);
         const events = this.#connection.cluster.subscribe<LockEvent>(LOCK_STREAM, { after, keys, signal });
-        for await (const { event } of events) yield event[1];
+        for await (const { event } of events) yield [event[1], pin];
       } catch (error) {
         if (!signal.aborted && !isTransient(error)) throw error;
       }
       await this.#connection.pause(signal);
     }
   }
-}
 
-function leaderOf<Value>(row: LeaderRow | null): Leader<Value> | null {
-  return row === null ? null : { value: decodeValue(row[0]), token: row[1] };
+  #leaderOf<Value>(name: string, row: LeaderRow | null, { clusterId }: Pin): Leader<Value> | null {
+    if (row === null) return null;
+    this.#connection.origins.note(identifiers.token(name, row[1]), clusterId);
+    return { value: decodeValue(row[0]), token: row[1] };
+  }
 }

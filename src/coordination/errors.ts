@@ -30,6 +30,7 @@ export class CoordinationRefused extends KontikiError {
 const LOSSES = {
   'not-renewed': 'was not renewed in time',
   'not-found': 'no longer exists in the cluster',
+  'cluster-changed': 'ended because another cluster has replaced the one that granted it',
   revoked: 'was revoked',
   closed: 'ended because its coordinator, node or client was closed',
 } as const;
@@ -38,7 +39,7 @@ const LOSSES = {
 export class LeaseLost extends KontikiError {
   readonly code = 'KONTIKI_LEASE_LOST';
   readonly outcomeKnown = true;
-  readonly reason: 'not-renewed' | 'not-found' | 'revoked' | 'closed';
+  readonly reason: 'not-renewed' | 'not-found' | 'cluster-changed' | 'revoked' | 'closed';
   /** @param cause - The error of the latest failed renewal, if there was one. */
   constructor(lease: number, reason: LeaseLost['reason'], cause?: unknown) {
     super(`lease ${lease} ${LOSSES[reason]}`, cause === undefined ? undefined : { cause });

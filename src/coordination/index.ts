@@ -4,7 +4,7 @@
  * @module kontiki/coordination
  */
 
-export type { KeySelector } from './arguments.ts';
+export type { KeySelector, OriginOptions } from './arguments.ts';
 export type { CoordinationCluster } from './connection.ts';
 export { Coordinator, type CoordinatorOptions } from './coordinator.ts';
 export type { Elections, Leader, Leadership } from './elections.ts';

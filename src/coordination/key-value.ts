@@ -5,18 +5,27 @@ import {
   checkOptions,
   invalid,
   type KeySelector,
+  type OriginOptions,
   READ_OPTIONS,
   REQUEST_OPTIONS,
   SELECTOR_OPTIONS,
 } from './arguments.ts';
-import type { Connection } from './connection.ts';
+import { type Connection, type Pin, unpinned } from './connection.ts';
 import { CoordinationRefused } from './errors.ts';
+import type { HeldLocks } from './held-locks.ts';
 import { successor } from './key-order.ts';
-import { type Condition, LIMITS, type Step, type StepResult } from './protocol.ts';
+import type { LeaseKeeper } from './lease-keeper.ts';
+import { foreignRevision, identifiers } from './origins.ts';
+import { type Condition, LIMITS, type Row, type Step } from './protocol.ts';
 import {
+  type Comparison,
   conditionOf,
   type Fence,
   type LeaseReference,
+  type Operation,
+  type OperationResult,
+  originOfComparison,
+  originOfLease,
   stepOf,
   type Transaction,
   type TransactionResult,
@@ -24,7 +33,7 @@ import {
 import { type Entry, entryOf } from './values.ts';
 import { Watch, type WatchOptions } from './watch.ts';
 
-export interface GetOptions extends ReadOptions {
+export interface GetOptions extends ReadOptions, OriginOptions {
   /** Reads the store as it was at this revision, which must still be in the history. Default: the current one. */
   readonly revision?: number | undefined;
 }
@@ -43,12 +52,12 @@ export interface Listing<Value> {
 export interface Page<Value> extends Listing<Value> {
   /** The number of keys in the range, whatever the `limit`. */
   readonly count: number;
-  /** The options that read the next page at the same revision, or null if this is the last page. */
+  /** The options that read the next page at the same revision of the same cluster, or null if this is the last page. */
   readonly next: RangeOptions | null;
 }
 
 /** If a condition does not hold, the call fails with `CoordinationRefused` and the reason `condition-failed`. */
-export interface WriteOptions extends RequestOptions {
+export interface WriteOptions extends RequestOptions, OriginOptions {
   /** Requires the key's `modRevision` to equal this. 0 requires that the key does not exist. */
   readonly ifRevision?: number | undefined;
   /** Requires that this lock is still held with this token. */
@@ -62,18 +71,23 @@ export interface PutOptions extends WriteOptions {
   readonly lease?: LeaseReference | null | undefined;
 }
 
-const GET_OPTIONS = [...READ_OPTIONS, 'revision'];
+const GET_OPTIONS = [...READ_OPTIONS, 'revision', 'clusterId'];
 const LIST_OPTIONS = [...GET_OPTIONS, ...SELECTOR_OPTIONS];
 const RANGE_OPTIONS = [...LIST_OPTIONS, 'limit'];
-const WRITE_OPTIONS = [...REQUEST_OPTIONS, 'ifRevision', 'ifLock', 'previous'];
+const TRANSACTION_OPTIONS = [...REQUEST_OPTIONS, 'clusterId'];
+const WRITE_OPTIONS = [...TRANSACTION_OPTIONS, 'ifRevision', 'ifLock', 'previous'];
 const PUT_OPTIONS = [...WRITE_OPTIONS, 'lease'];
 
 /** An ordered key-value store with etcd's data model. Every write that changes a key makes one new revision. */
 export class KeyValueStore<Value> {
   readonly #connection: Connection;
+  readonly #keeper: LeaseKeeper;
+  readonly #holds: HeldLocks;
 
-  constructor(connection: Connection) {
-    this.#connection = connection;
+  constructor(keeper: LeaseKeeper, holds: HeldLocks) {
+    this.#connection = keeper.connection;
+    this.#keeper = keeper;
+    this.#holds = holds;
   }
 
   /** Resolves with the key's entry, or with null if it does not exist. */
@@ -81,52 +95,29 @@ export class KeyValueStore<Value> {
     checkOptions(options, GET_OPTIONS);
     if (options.revision !== undefined) return (await this.range({ ...options, key })).entries[0] ?? null;
     this.#connection.refuseWhenClosed();
-    const row = await this.#connection.read(['get', checkedText('key', key)], options);
-    return row === null ? null : entryOf(row);
+    const pin = unpinned();
+    const row = await this.#connection.read(['get', checkedText('key', key)], options, pin);
+    return row === null ? null : this.#entryOf(row, pin);
   }
 
   /**
    * Reads one page of entries, in key order.
    *
-   * @throws Compacted if `revision` is no longer in the history.
+   * @throws Compacted if `revision` is no longer in the history, or is from another cluster.
    */
   async range(options: RangeOptions = {}): Promise<Page<Value>> {
     checkOptions(options, RANGE_OPTIONS);
-    const [from, to] = boundsOf(options);
-    this.#connection.refuseWhenClosed();
-    const { limit = LIMITS.keys, revision: at = 0 } = options;
-    if (!Number.isInteger(limit) || limit < 0 || limit > LIMITS.keys)
-      invalid(`limit: expected an integer from 0 to ${LIMITS.keys}`);
-    if (!Number.isSafeInteger(at) || at < 0) invalid('revision: expected a non-negative integer');
-    const [current, oldest, page] = await this.#connection.read(['range', from, to, limit, at], options);
-    if (at > current)
-      throw new CoordinationRefused('future-revision', `revision ${at} is after the current one, ${current}`);
-    if (page === null) throw new Compacted(at, oldest);
-    const [count, rows] = page;
-    const revision = at || current;
-    const last = rows.at(-1);
-    const { key: _key, prefix: _prefix, ...rest } = options;
-    const hasMore = last !== undefined && rows.length < count;
-    const next = hasMore
-      ? { ...rest, from: successor(last[0]), ...(to === null ? {} : { to }), revision }
-      : null;
-    return { entries: rows.map(entryOf<Value>), revision, count, next };
+    return this.#range(options, unpinned());
   }
 
   /**
    * Reads all pages of a range at one revision.
    *
-   * @throws Compacted if that revision leaves the history before the last page is read.
+   * @throws Compacted if that revision leaves the history, or the cluster changes, before the last page is read.
    */
   async list(options: KeySelector & GetOptions = {}): Promise<Listing<Value>> {
     checkOptions(options, LIST_OPTIONS);
-    let page = await this.range(options);
-    const entries = [...page.entries];
-    while (page.next !== null) {
-      page = await this.range(page.next);
-      entries.push(...page.entries);
-    }
-    return { entries, revision: page.revision };
+    return this.#list(options, unpinned());
   }
 
   /** Sets a key. `previous` is null unless the option of that name is set and the key existed. */
@@ -136,16 +127,22 @@ export class KeyValueStore<Value> {
     options: PutOptions = {},
   ): Promise<{ readonly revision: number; readonly previous: Entry<Value> | null }> {
     checkOptions(options, PUT_OPTIONS);
-    const step = stepOf({ put: key, value, lease: options.lease, previous: options.previous });
-    if (step[0] === 'put' && !step[4] && options.ifRevision === undefined && options.ifLock === undefined) {
-      this.#connection.refuseWhenClosed();
-      return {
-        revision: await this.#connection.propose(['put', key, step[2], step[3]], options),
-        previous: null,
-      };
+    const { lease, previous, ifRevision, ifLock } = options;
+    const operation = { put: key, value, lease, previous };
+    if (previous === true || ifRevision !== undefined || ifLock !== undefined) {
+      const [revision, { entries }] = await this.#write(operation, key, options);
+      return { revision, previous: entries[0] ?? null };
     }
-    const [revision, [, [before]]] = await this.#write(step, key, options);
-    return { revision, previous: before === undefined ? null : entryOf(before) };
+    const [, , stored, leaseId] = stepOf(operation) as Extract<Step, { 0: 'put' }>;
+    this.#connection.refuseWhenClosed();
+    const pin = { clusterId: originOfLease(lease, this.#connection.originsIn(options)) };
+    try {
+      const revision = await this.#connection.propose(['put', key, stored, leaseId], options, pin);
+      this.#noteWrite(revision, [operation], pin);
+      return { revision, previous: null };
+    } catch (error) {
+      throw this.#connection.wasForeign(error, pin) ? foreignLease() : this.#onRefused(error, pin);
+    }
   }
 
   /** Deletes one key, or a range of at most 10,000 keys. Deleting nothing makes no revision. */
@@ -158,53 +155,165 @@ export class KeyValueStore<Value> {
     readonly previous: readonly Entry<Value>[];
   }> {
     checkOptions(options, WRITE_OPTIONS);
-    const step = stepOf({ delete: keys, previous: options.previous });
-    const key = typeof keys === 'string' ? keys : keys.key;
-    const [revision, [deleted, rows]] = await this.#write(step, key, options);
-    return { revision, deleted, previous: rows.map(entryOf<Value>) };
+    const key = typeof keys === 'string' ? keys : keys?.key;
+    const operation = { delete: keys, previous: options.previous };
+    const [revision, { count, entries }] = await this.#write(operation, key, options);
+    return { revision, deleted: count, previous: entries };
   }
 
-  /** Compares, and then runs one of two lists of operations, all atomically and in at most one revision. */
+  /**
+   * Compares, and then runs one of two lists of operations, all atomically and in at most one revision. A comparison
+   * with another cluster's revision, lease or lock does not hold.
+   */
   async transaction(
     transaction: Transaction<Value>,
-    options: RequestOptions = {},
+    options: RequestOptions & OriginOptions = {},
   ): Promise<TransactionResult<Value>> {
     checkOptions(transaction, ['compare', 'success', 'failure']);
-    checkOptions(options, REQUEST_OPTIONS);
-    this.#connection.refuseWhenClosed();
-    const { compare = [], success = [], failure = [] } = transaction;
-    const [revision, succeeded, results] = await this.#connection.propose(
-      ['transaction', compare.map(conditionOf), success.map(stepOf), failure.map(stepOf)],
-      options,
+    checkOptions(options, TRANSACTION_OPTIONS);
+    const result = await this.#transact(transaction, options);
+    return (
+      result ?? { ...(await this.transaction({ success: transaction.failure }, options)), succeeded: false }
     );
-    return {
-      revision,
-      succeeded,
-      results: results.map(([count, rows]) => ({ count, entries: rows.map(entryOf<Value>) })),
-    };
   }
 
   /** Follows the changes of the selected keys, in order and without gaps or duplicates. */
   watch(options: WatchOptions = {}): Watch<Value> {
-    return new Watch(this.#connection, options, (listOptions) => this.list(listOptions));
+    return new Watch(this.#connection, options, (listOptions, pin) => this.#list(listOptions, pin));
   }
 
-  async #write(step: Step, key: string | undefined, options: WriteOptions): Promise<[number, StepResult]> {
-    this.#connection.refuseWhenClosed();
+  /** @param pin - Is set to the cluster that the page comes from. */
+  async #range(options: RangeOptions, pin: Pin): Promise<Page<Value>> {
+    const connection = this.#connection;
+    const [from, to] = boundsOf(options);
+    connection.refuseWhenClosed();
+    const { limit = LIMITS.keys, revision: at = 0 } = options;
+    if (!Number.isInteger(limit) || limit < 0 || limit > LIMITS.keys)
+      invalid(`limit: expected an integer from 0 to ${LIMITS.keys}`);
+    if (!Number.isSafeInteger(at) || at < 0) invalid('revision: expected a non-negative integer');
+    if (at > 1) pin.clusterId = connection.originsIn(options)(at);
+    const [current, oldest, page] = await connection
+      .read(['range', from, to, limit, at], options, pin)
+      .catch((error: unknown) => {
+        throw connection.wasForeign(error, pin) ? foreignRevision(at, pin.clusterId) : error;
+      });
+    if (at > current)
+      throw new CoordinationRefused('future-revision', `revision ${at} is after the current one, ${current}`);
+    if (page === null) throw new Compacted(at, oldest);
+    const [count, rows] = page;
+    const revision = at || current;
+    const { clusterId } = pin;
+    const entries = rows.map((row) => this.#entryOf(row, pin));
+    connection.origins.note(revision, clusterId);
+    const last = rows.at(-1);
+    const { key: _key, prefix: _prefix, ...rest } = options;
+    const hasMore = last !== undefined && rows.length < count;
+    const next = hasMore
+      ? { ...rest, from: successor(last[0]), ...(to === null ? {} : { to }), revision, clusterId }
+      : null;
+    return { entries, revision, count, next };
+  }
+
+  async #list(options: KeySelector & GetOptions, pin: Pin): Promise<Listing<Value>> {
+    let page = await this.#range(options, pin);
+    const entries = [...page.entries];
+    while (page.next !== null) {
+      page = await this.#range(page.next, pin);
+      entries.push(...page.entries);
+    }
+    return { entries, revision: page.revision };
+  }
+
+  async #write(
+    operation: Operation<Value>,
+    key: string | undefined,
+    options: WriteOptions,
+  ): Promise<[revision: number, OperationResult<Value>]> {
     const { ifRevision, ifLock } = options;
-    const conditions: Condition[] = [];
+    const compare: Comparison<Value>[] = [];
     if (ifRevision !== undefined)
-      conditions.push(['modRevision', key ?? invalid('ifRevision: expected a single key'), '=', ifRevision]);
-    if (ifLock !== undefined) conditions.push(conditionOf({ lock: ifLock }));
-    const [revision, , [result]] = await this.#connection.propose(
-      ['transaction', conditions, [step], []],
-      options,
-    );
-    if (result !== undefined) return [revision, result];
+      compare.push({ key: key ?? invalid('ifRevision: expected a single key'), modRevision: ifRevision });
+    if (ifLock !== undefined) compare.push({ lock: ifLock });
+    const outcome = await this.#transact({ compare, success: [operation] }, options);
+    if (outcome?.succeeded) return [outcome.revision, outcome.results[0] as OperationResult<Value>];
+    const failure = outcome === null ? 'is from another cluster' : null;
     const causes = [
-      ifRevision !== undefined && `the modRevision of ${JSON.stringify(key)} is not ${ifRevision}`,
-      ifLock !== undefined && `lock ${JSON.stringify(ifLock.name)} is not held with token ${ifLock.token}`,
+      ifRevision !== undefined &&
+        (failure === null
+          ? `the modRevision of ${JSON.stringify(key)} is not ${ifRevision}`
+          : `revision ${ifRevision} of ${JSON.stringify(key)} ${failure}`),
+      ifLock !== undefined &&
+        `lock ${JSON.stringify(ifLock.name)} ${failure ?? `is not held with token ${ifLock.token}`}`,
     ];
     throw new CoordinationRefused('condition-failed', causes.filter(Boolean).join(', or '));
   }
+
+  /** Resolves with null, and changes nothing, if the operand of a comparison is from another cluster. */
+  async #transact(
+    { compare = [], success = [], failure = [] }: Transaction<Value>,
+    options: RequestOptions & OriginOptions,
+  ): Promise<TransactionResult<Value> | null> {
+    const connection = this.#connection;
+    const conditions = compare.map(conditionOf);
+    const command = ['transaction', conditions, success.map(stepOf), failure.map(stepOf)] as const;
+    connection.refuseWhenClosed();
+    const originOf = connection.originsIn(options);
+    const compared = compare.flatMap((comparison) => originOfComparison(comparison, originOf) ?? []);
+    const attached = [...success, ...failure].flatMap(
+      (operation) => ('put' in operation ? originOfLease(operation.lease, originOf) : null) ?? [],
+    );
+    const origins = new Set([...compared, ...attached]);
+    const pin = { clusterId: compared[0] ?? attached[0] ?? null };
+    const answer =
+      origins.size > 1
+        ? null
+        : await connection.propose(command, options, pin).catch((error: unknown) => {
+            if (connection.wasForeign(error, pin)) return null;
+            throw this.#onRefused(error, pin);
+          });
+    if (answer === null) {
+      if (compared.some((origin) => origin !== connection.currentCluster())) return null;
+      throw foreignLease();
+    }
+    const [revision, succeeded, steps] = answer;
+    if (!succeeded) this.#onComparisonFailed(conditions);
+    this.#noteWrite(revision, succeeded ? success : failure, pin);
+    const results = steps.map(([count, rows]) => ({
+      count,
+      entries: rows.map((row) => this.#entryOf(row, pin)),
+    }));
+    return { revision, succeeded, results };
+  }
+
+  /** The failure shows that a lock is lost if nothing else was compared. Otherwise a read finds out. */
+  #onComparisonFailed(conditions: readonly Condition[]): void {
+    const holds = conditions.flatMap(([target, name, token]) =>
+      target === 'lock' ? this.#holds.of(name).filter((hold) => hold.token === token) : [],
+    );
+    if (conditions.length === 1) this.#holds.lose(holds);
+    else for (const { lease } of holds) this.#keeper.get(lease.id, lease.pin).catch(() => {});
+  }
+
+  /** Ends the lease that a refusal names, and returns the error. Old entries replay, so the wording is fixed. */
+  #onRefused(error: unknown, pin: Pin): unknown {
+    if (error instanceof CoordinationRefused && error.reason === 'lease-not-found')
+      this.#keeper.find(Number(/\d+/.exec(error.message)), pin)?.end('not-found');
+    return error;
+  }
+
+  #noteWrite(revision: number, operations: readonly Operation<Value>[], { clusterId }: Pin): void {
+    const { origins } = this.#connection;
+    origins.note(revision, clusterId);
+    for (const operation of operations)
+      if ('put' in operation) origins.note(identifiers.keyRevision(operation.put, revision), clusterId);
+  }
+
+  #entryOf(row: Row, { clusterId }: Pin): Entry<Value> {
+    const entry = entryOf<Value>(row);
+    this.#connection.origins.noteEntry(entry, clusterId);
+    return entry;
+  }
 }
+
+const foreignLease = (): CoordinationRefused =>
+  new CoordinationRefused('lease-not-found', 'the lease of a put is from another cluster');

@@ -1,12 +1,23 @@
-import { Closed, NotLeader, OutcomeUnknown, ProposalDropped, type RequestOptions } from '../index.ts';
+import {
+  Closed,
+  NotLeader,
+  OutcomeUnknown,
+  ProposalDropped,
+  type ReadOptions,
+  type RequestOptions,
+} from '../index.ts';
 import type { TimerHandle } from '../platform/clock.ts';
-import { type Connection, RETRY_MS } from './connection.ts';
+import { ClockWatch } from '../platform/clock-watch.ts';
+import { type Connection, isClusterChange, type Pin, RETRY_MS, unpinned } from './connection.ts';
 import { LeaseLost } from './errors.ts';
-import { LIMITS } from './protocol.ts';
+import { identifiers } from './origins.ts';
+import { LIMITS, type Queries } from './protocol.ts';
 
 /** A lease that this process was granted. Disposing of it revokes it. */
 export interface Lease extends AsyncDisposable {
   readonly id: number;
+  /** The cluster that granted the lease. No other one is sent a call that names it. */
+  readonly clusterId: string | null;
   readonly ttlMs: number;
   /** Aborts with `LeaseLost` when the lease ends. If the process is running, that is before the cluster expires it. */
   readonly signal: AbortSignal;
@@ -30,6 +41,8 @@ interface RenewalGroup {
 
 /** How long `close` waits for the cluster to confirm a revocation. Without one, the lease expires by itself. */
 const REVOKE_WITHIN_MS = 1000;
+/** The interval at which a holder checks for a suspension and for a change of cluster, which no timer reports. */
+const CHECK_INTERVAL_MS = 100;
 
 /** Grants and renews the leases of one `Coordinator`. */
 export class LeaseKeeper {
@@ -39,55 +52,105 @@ export class LeaseKeeper {
    * the cluster waits at least ttl / (1 + r) of true time, and the holder at most its own delay / (1 - r).
    */
   readonly trustedShare: number;
+  /** All of these leases belong to the current cluster, so their ids are unique. */
   readonly #held = new Map<number, HeldLease>();
   readonly #groups = new Map<number, RenewalGroup>();
+  readonly #clocks: ClockWatch;
+  #suspendedMs = 0;
+  #checkTimer: TimerHandle | null = null;
 
   constructor(connection: Connection, clockDriftMaxRatio: number) {
     this.connection = connection;
     this.trustedShare = (1 - clockDriftMaxRatio) / (1 + clockDriftMaxRatio);
+    this.#clocks = new ClockWatch(connection.clock);
+    connection.onClusterGone = (clusterId) => {
+      for (const lease of [...this.#held.values()])
+        if (lease.clusterId === clusterId) lease.end('cluster-changed');
+    };
+  }
+
+  /**
+   * Returns the time on which deadlines are measured. The monotonic clock can stop while the machine is suspended, so
+   * every gain of the wall clock is added to it. A wall clock that was only set forward ends a lease early, which is safe.
+   */
+  now(): number {
+    const now = this.connection.clock.now();
+    this.#suspendedMs += Math.max(0, this.#clocks.divergenceMs(now));
+    return now + this.#suspendedMs;
   }
 
   async grant(ttlMs: number, keepAlive: boolean, options: RequestOptions): Promise<HeldLease> {
     const { connection } = this;
     for (let attempt = 1; ; attempt += 1) {
       connection.refuseWhenClosed();
+      const pin = unpinned();
       try {
-        let sentAt = connection.clock.now();
-        const id = await connection.propose(['grant', ttlMs], options);
+        let sentAt = this.now();
+        const id = await connection.propose(['grant', ttlMs], options, pin);
         // A grant that waited for an election has used up much of the time that the holder may trust it for.
-        if (connection.clock.now() - sentAt > ttlMs / 3) {
-          const renewedAt = connection.clock.now();
-          if ((await connection.propose(['renew', [id]], options)).length === 0) sentAt = renewedAt;
+        if (this.now() - sentAt > ttlMs / 3) {
+          const renewedAt = this.now();
+          if ((await connection.propose(['renew', [id]], options, pin)).length === 0) sentAt = renewedAt;
           else if (attempt < GRANT_ATTEMPTS) continue;
         }
-        if (!connection.isClosed) return this.#hold(new HeldLease(this, id, ttlMs, sentAt), keepAlive);
-        await this.revokeQuietly([id]);
+        if (connection.isForeign(pin.clusterId)) continue;
+        if (!connection.isClosed) return this.#hold(new HeldLease(this, id, pin, ttlMs, sentAt), keepAlive);
+        await this.revokeQuietly([id], pin);
       } catch (error) {
         // Repeating a grant is harmless: a duplicate lease is empty, and expires.
-        if (attempt >= GRANT_ATTEMPTS || !isLeaderChange(error)) throw error;
+        const isFollowed =
+          connection.wasForeign(error, pin) || (isClusterChange(error) && !error.outcomeKnown);
+        if (attempt >= GRANT_ATTEMPTS || !(isLeaderChange(error) || isFollowed)) throw error;
         await connection.pause(options.signal);
       }
     }
   }
 
-  /** Resolves with the store's revision, and the number of leases that existed. */
-  revoke(id: number, options?: RequestOptions): Promise<readonly [revision: number, revoked: number]> {
-    this.#held.get(id)?.end('revoked');
-    return this.connection.propose(['revoke', [id]], options);
+  /** Returns the lease if this coordinator holds it. */
+  find(id: number, { clusterId }: Pin): HeldLease | undefined {
+    const lease = this.#held.get(id);
+    return clusterId === null || lease?.clusterId === clusterId ? lease : undefined;
   }
 
-  async revokeQuietly(ids: readonly number[]): Promise<void> {
+  /** Reads a lease, and ends it here if the cluster no longer has it. */
+  async get(id: number, pin: Pin, options?: ReadOptions): Promise<ReturnType<Queries['lease']>> {
+    const held = this.find(id, pin);
+    const found = await this.connection.read(['lease', id], options, pin).catch((error: unknown) => {
+      if (this.connection.wasForeign(error, pin)) return null;
+      throw error;
+    });
+    if (found === null) held?.end('not-found');
+    return found;
+  }
+
+  /** Resolves with the store's revision, and the number of leases that existed. */
+  async revoke(
+    id: number,
+    pin: Pin,
+    options?: RequestOptions,
+  ): Promise<readonly [revision: number, revoked: number]> {
+    this.find(id, pin)?.end('revoked');
+    try {
+      return await this.connection.propose(['revoke', [id]], options, pin);
+    } catch (error) {
+      if (!this.connection.wasForeign(error, pin)) throw error;
+      return this.connection.propose(['revoke', []], options);
+    }
+  }
+
+  async revokeQuietly(ids: readonly number[], pin: Pin): Promise<void> {
     const options = { timeoutMs: REVOKE_WITHIN_MS };
     await Promise.allSettled(
-      batchesOf(ids).map((batch) => this.connection.propose(['revoke', batch], options)),
+      batchesOf(ids).map((batch) => this.connection.propose(['revoke', batch], options, pin)),
     );
   }
 
   async renew(leases: readonly HeldLease[], options: RequestOptions): Promise<void> {
     // The cluster counts from when it applies the renewal, which is later, so the holder gives up first.
-    const sentAt = this.connection.clock.now();
+    const sentAt = this.now();
+    const ids = leases.map(({ id }) => id);
     try {
-      const missing = new Set(await this.connection.propose(['renew', leases.map(({ id }) => id)], options));
+      const missing = new Set(await this.connection.propose(['renew', ids], options, leases[0]?.pin));
       for (const lease of leases) {
         if (missing.has(lease.id)) lease.end('not-found');
         else lease.onRenewed(sentAt);
@@ -103,6 +166,11 @@ export class LeaseKeeper {
 
   onEnded(lease: HeldLease): void {
     this.#held.delete(lease.id);
+    this.connection.origins.note(identifiers.lease(lease.id), lease.clusterId);
+    if (this.#held.size === 0 && this.#checkTimer !== null) {
+      this.connection.clock.clearTimer(this.#checkTimer);
+      this.#checkTimer = null;
+    }
     const group = this.#groups.get(lease.ttlMs);
     if (!group?.leases.delete(lease) || group.leases.size > 0) return;
     this.connection.clock.clearTimer(group.timer);
@@ -115,17 +183,43 @@ export class LeaseKeeper {
     const held = [...this.#held.values()];
     for (const lease of held) lease.end('closed');
     await Promise.all(held.map((lease) => lease.whenUnused()));
-    await this.revokeQuietly(keptAlive.map(({ id }) => id));
+    await this.revokeQuietly(
+      keptAlive.map(({ id }) => id),
+      held[0]?.pin ?? unpinned(),
+    );
   }
 
   #hold(lease: HeldLease, keepAlive: boolean): HeldLease {
     const { id, ttlMs } = lease;
     this.#held.set(id, lease);
+    this.connection.origins.note(identifiers.lease(id), lease.clusterId);
+    this.#checkTimer ??= this.#checkLater();
     if (!keepAlive) return lease;
     const group = this.#groups.get(ttlMs) ?? { leases: new Set(), timer: this.#renewAfter(ttlMs / 3, ttlMs) };
     this.#groups.set(ttlMs, group);
     group.leases.add(lease);
     return lease;
+  }
+
+  #checkLater(): TimerHandle {
+    const { clock } = this.connection;
+    const suspendedMs = this.#suspendedMs;
+    return clock.setTimer(CHECK_INTERVAL_MS, () => {
+      this.now();
+      this.#checkTimer = this.#checkLater();
+      this.connection.currentCluster();
+      if (this.#suspendedMs > suspendedMs) this.#onResumed(this.#suspendedMs - suspendedMs);
+    });
+  }
+
+  /** Timers run on the monotonic clock, so a suspension has made all of them late. */
+  #onResumed(lateMs: number): void {
+    for (const lease of [...this.#held.values()]) lease.checkDeadline();
+    for (const [ttlMs, group] of this.#groups) {
+      if (lateMs < ttlMs / 3) continue;
+      this.connection.clock.clearTimer(group.timer);
+      group.timer = this.#renewAfter(0, ttlMs);
+    }
   }
 
   /** A round of renewals does not wait for the previous one, which may be stuck on a replica that was cut off. */
@@ -149,6 +243,7 @@ export class LeaseKeeper {
 /** The holder's view of a lease. It ends on the holder's own clock, without any message from the cluster. */
 export class HeldLease implements Lease {
   readonly id: number;
+  readonly clusterId: string | null;
   readonly ttlMs: number;
   renewalError: unknown;
   readonly #keeper: LeaseKeeper;
@@ -159,12 +254,18 @@ export class HeldLease implements Lease {
   #users = 0;
   #onUnused: (() => void) | null = null;
 
-  constructor(keeper: LeaseKeeper, id: number, ttlMs: number, sentAt: number) {
+  constructor(keeper: LeaseKeeper, id: number, { clusterId }: Pin, ttlMs: number, sentAt: number) {
     this.#keeper = keeper;
     this.id = id;
+    this.clusterId = clusterId;
     this.ttlMs = ttlMs;
     this.onRenewed(sentAt);
     this.#timer = this.#watchDeadline();
+  }
+
+  /** The pin of every call that names this lease. */
+  get pin(): Pin {
+    return { clusterId: this.clusterId };
   }
 
   get signal(): AbortSignal {
@@ -172,22 +273,26 @@ export class HeldLease implements Lease {
   }
 
   get remainingMs(): number {
+    this.#keeper.connection.currentCluster();
     return this.signal.aborted ? 0 : this.#untilDeadline;
   }
 
   async renew(options: RequestOptions = {}): Promise<void> {
     this.signal.throwIfAborted();
-    await this.#keeper.renew([this], options);
+    await this.#keeper.renew([this], options).catch((error: unknown) => {
+      if (isClusterChange(error)) this.signal.throwIfAborted();
+      throw error;
+    });
     this.throwIfLost();
   }
 
   async revoke(options?: RequestOptions): Promise<void> {
-    await this.#keeper.revoke(this.id, options);
+    await this.#keeper.revoke(this.id, this.pin, options);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.end('revoked');
-    await this.#keeper.revokeQuietly([this.id]);
+    await this.#keeper.revokeQuietly([this.id], this.pin);
   }
 
   isKeptBy(keeper: LeaseKeeper): boolean {
@@ -196,8 +301,15 @@ export class HeldLease implements Lease {
 
   /** Reads the clock, because after a pause other callbacks can run before the overdue timer. */
   throwIfLost(): void {
-    if (this.#untilDeadline === 0) this.end('not-renewed');
+    if (this.remainingMs === 0) this.end('not-renewed');
     this.signal.throwIfAborted();
+  }
+
+  /** Ends the lease if its deadline has passed, and otherwise sets its timer again. */
+  checkDeadline(): void {
+    this.#keeper.connection.clock.clearTimer(this.#timer);
+    if (this.remainingMs === 0) this.end('not-renewed');
+    else this.#timer = this.#watchDeadline();
   }
 
   onRenewed(sentAt: number): void {
@@ -231,7 +343,7 @@ export class HeldLease implements Lease {
   }
 
   get #untilDeadline(): number {
-    return Math.max(0, this.#deadline - this.#keeper.connection.clock.now());
+    return Math.max(0, this.#deadline - this.#keeper.now());
   }
 
   #watchDeadline(): TimerHandle {

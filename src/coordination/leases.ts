@@ -1,7 +1,8 @@
 import type { ReadOptions, RequestOptions } from '../index.ts';
 import { checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
+import type { Pin } from './connection.ts';
 import type { Lease, LeaseKeeper } from './lease-keeper.ts';
-import type { LeaseReference } from './transactions.ts';
+import { type LeaseReference, originOfLease } from './transactions.ts';
 
 export interface GrantOptions extends RequestOptions {
   /** The time to live, from 100 ms to 30 days. Default: the coordinator's `ttlMs`. */
@@ -32,7 +33,7 @@ export class Leases {
   ): Promise<{ readonly ttlMs: number; readonly keys: readonly string[] } | null> {
     checkOptions(options, READ_OPTIONS);
     this.#keeper.connection.refuseWhenClosed();
-    const found = await this.#keeper.connection.read(['lease', checkedId(lease)], options);
+    const found = await this.#keeper.get(checkedId(lease), this.#pinOf(lease), options);
     return found === null ? null : { ttlMs: found[0], keys: found[1] };
   }
 
@@ -46,8 +47,12 @@ export class Leases {
   ): Promise<{ readonly revision: number; readonly revoked: boolean }> {
     checkOptions(options, REQUEST_OPTIONS);
     this.#keeper.connection.refuseWhenClosed();
-    const [revision, count] = await this.#keeper.revoke(checkedId(lease), options);
+    const [revision, count] = await this.#keeper.revoke(checkedId(lease), this.#pinOf(lease), options);
     return { revision, revoked: count > 0 };
+  }
+
+  #pinOf(lease: LeaseReference): Pin {
+    return { clusterId: originOfLease(lease, this.#keeper.connection.originsIn()) };
   }
 }
 

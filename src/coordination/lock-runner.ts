@@ -2,15 +2,22 @@ import type { TimerHandle } from '../platform/clock.ts';
 import { invalid } from './arguments.ts';
 import { isTransient, onAbort } from './connection.ts';
 import { LeaseLost } from './errors.ts';
+import { HeldLocks, type Hold } from './held-locks.ts';
 import { HeldLease, type Lease, type LeaseKeeper } from './lease-keeper.ts';
 import { type LockRequest, LockSession, type Ticket } from './lock-session.ts';
+import { identifiers } from './origins.ts';
+import { LIMITS } from './protocol.ts';
 import type { Fence } from './transactions.ts';
 
 /** A granted lock. */
 export interface Lock extends Fence {
   readonly mode: 'exclusive' | 'shared';
-  /** The fencing token. It is greater than every token that was granted before, for any name. */
+  /**
+   * The fencing token. It is greater than every token that the cluster granted before, for any name, and than those
+   * that this coordinator got from earlier clusters.
+   */
   readonly token: number;
+  readonly clusterId: string | null;
   /** Aborts when the lease is lost, when the request's own `signal` aborts, and when the lock is released. */
   readonly signal: AbortSignal;
   /** The id of the lease that holds the lock. */
@@ -39,10 +46,13 @@ const RELEASED = new DOMException('the lock was released', 'AbortError');
 
 /** Runs callbacks under locks, for `Locks` and `Elections`. */
 export class LockRunner {
+  readonly holds = new HeldLocks();
   readonly #keeper: LeaseKeeper;
   readonly #ttlMs: number;
   readonly #sessions = new WeakMap<HeldLease, LockSession>();
   readonly #shared = new Map<number, SharedLease>();
+  /** The highest token that each cluster has granted to this coordinator. */
+  readonly #highestTokens = new Map<string | null, number>();
 
   constructor(keeper: LeaseKeeper, ttlMs: number) {
     this.#keeper = keeper;
@@ -114,30 +124,65 @@ export class LockRunner {
     const held = new AbortController();
     const listeners = [signal, lease.signal].map((cause) => onAbort(cause, () => held.abort(cause?.reason)));
     const ticket = this.#sessionOf(lease).request(request);
-    let token: number | null = null;
+    let hold: Hold | null = null;
+    // The note of a lock that was held for a long time may have been forgotten when it is needed.
+    listeners.push(onAbort(lease.signal, () => hold !== null && this.#noteOrigin(hold)));
     try {
-      const granted = await unlessAborted(ticket.granted, held.signal);
+      const token = await unlessAborted(ticket.granted, held.signal);
       // A grant can arrive after the lease's deadline, when the lock may already have passed to the next waiter.
       lease.throwIfLost();
       held.signal.throwIfAborted();
-      token = granted;
       if (token === null) return await callback(null);
-      lease.countUser(1);
-      const mode = request.isShared ? 'shared' : 'exclusive';
-      return await callback({ name: request.name, mode, token, signal: held.signal, lease: lease.id });
+      const shortfall = this.#shortfallOf(token, lease);
+      if (shortfall === 0) {
+        const { name, isShared, value } = request;
+        const { id, clusterId } = lease;
+        hold = { name, token, isShared, isCandidacy: value !== null, lease };
+        this.#begin(hold);
+        const mode = isShared ? 'shared' : 'exclusive';
+        return await callback({ name, mode, token, clusterId, signal: held.signal, lease: id });
+      }
+      const jump = this.#keeper.connection.propose(['jump', shortfall], {}, lease.pin);
+      await unlessAborted(jump, held.signal);
     } finally {
       for (const stopListening of listeners) stopListening();
-      await this.#release(lease, ticket, token === null ? null : held);
+      await this.#release(ticket, hold, held);
     }
+    return this.#hold(lease, request, signal, callback);
+  }
+
+  /**
+   * Returns how far the cluster must jump before its tokens exceed those that earlier clusters granted to this
+   * coordinator. An empty cluster starts again from 1, and every restore of one backup from the same number. A
+   * resource would then refuse the new holders, and accept a paused old one.
+   */
+  #shortfallOf(token: number, { clusterId }: HeldLease): number {
+    let shortfall = 0;
+    for (const [other, highest] of this.#highestTokens)
+      if (other !== clusterId) shortfall = Math.max(shortfall, highest - token + 1);
+    return Math.min(shortfall, LIMITS.jump);
+  }
+
+  #begin(hold: Hold): void {
+    const { token, lease } = hold;
+    this.#highestTokens.set(lease.clusterId, Math.max(token, this.#highestTokens.get(lease.clusterId) ?? 0));
+    this.#noteOrigin(hold);
+    this.holds.add(hold);
+    lease.countUser(1);
+  }
+
+  #noteOrigin({ name, token, lease }: Hold): void {
+    this.#keeper.connection.origins.note(identifiers.token(name, token), lease.clusterId);
   }
 
   /** Waits for the release only if the lock was held, and only for as long as the lease lives. */
-  #release(lease: HeldLease, ticket: Ticket, held: AbortController | null): Promise<void> | undefined {
-    held?.abort(RELEASED);
+  #release(ticket: Ticket, hold: Hold | null, held: AbortController): Promise<void> | undefined {
+    if (hold === null) return void ticket.release();
+    this.holds.delete(hold);
+    held.abort(RELEASED);
     const released = ticket.release();
-    if (held === null) return undefined;
-    lease.countUser(-1);
-    return unlessAborted(released, lease.signal).catch(() => {});
+    hold.lease.countUser(-1);
+    return unlessAborted(released, hold.lease.signal).catch(() => {});
   }
 
   #sessionOf(lease: HeldLease): LockSession {
@@ -188,7 +233,7 @@ export class LockRunner {
 /** Returns whether the error comes from an outage, and not from a refusal, `close` or this coordinator's `revoke`. */
 function isOutage(error: unknown): boolean {
   return error instanceof LeaseLost
-    ? error.reason === 'not-renewed' || error.reason === 'not-found'
+    ? error.reason !== 'revoked' && error.reason !== 'closed'
     : isTransient(error);
 }
 

@@ -1,5 +1,5 @@
 import { Closed } from '../index.ts';
-import { type Connection, isTransient } from './connection.ts';
+import { type Connection, cursorOf, isTransient } from './connection.ts';
 import { CoordinationRefused } from './errors.ts';
 import { successor } from './key-order.ts';
 import type { HeldLease } from './lease-keeper.ts';
@@ -74,7 +74,7 @@ export class LockSession {
     while (this.#waiters.has(id) && !lease.signal.aborted) {
       try {
         const command = ['acquire', lease.id, this.#epoch, id, name, isShared, ifAvailable, value] as const;
-        const answer = await this.#connection.propose(command);
+        const answer = await this.#connection.propose(command, {}, lease.pin);
         if (answer !== 'stale-epoch') return answer;
       } catch (error) {
         this.#epoch += 1;
@@ -90,7 +90,7 @@ export class LockSession {
   async #release(id: number): Promise<void> {
     for (;;) {
       try {
-        await this.#connection.propose(['release', this.lease.id, this.#epoch, id]);
+        await this.#connection.propose(['release', this.lease.id, this.#epoch, id], {}, this.lease.pin);
         return;
       } catch (error) {
         if (await this.#mayRetry(error)) continue;
@@ -105,14 +105,19 @@ export class LockSession {
   async #followGrants(): Promise<void> {
     if (this.#followsGrants) return;
     this.#followsGrants = true;
-    const { id, signal } = this.lease;
+    const { id, signal, pin } = this.lease;
     const keys = { from: leaseTopic(id), to: successor(leaseTopic(id)) };
     while (!signal.aborted) {
       try {
-        const current = await this.#connection.read(['grants', id], { signal, consistency: 'linearizable' });
+        const current = await this.#connection.read(
+          ['grants', id],
+          { signal, consistency: 'linearizable' },
+          pin,
+        );
         if (current === null) return this.lease.end('not-found');
-        const [after, grants] = current;
+        const [sequence, grants] = current;
         this.#deliver(grants);
+        const after = cursorOf(pin, sequence);
         const events = this.#connection.cluster.subscribe<LockEvent>(LOCK_STREAM, { after, keys, signal });
         for await (const { event } of events) this.#deliver(event[0]);
       } catch (error) {

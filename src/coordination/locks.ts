@@ -8,9 +8,11 @@ import {
   READ_OPTIONS,
   SELECTOR_OPTIONS,
 } from './arguments.ts';
-import type { Connection } from './connection.ts';
-import { successor } from './key-order.ts';
+import { type Connection, type Pin, unpinned } from './connection.ts';
+import type { Hold } from './held-locks.ts';
+import { contains, successor } from './key-order.ts';
 import type { HoldOptions, Lock, LockRunner } from './lock-runner.ts';
+import { identifiers } from './origins.ts';
 import type { QueueRow } from './protocol.ts';
 
 export interface LockOptions extends HoldOptions {
@@ -80,7 +82,10 @@ export class Locks {
   async query(name: string, options: ReadOptions = {}): Promise<LockQueue> {
     checkOptions(options, READ_OPTIONS);
     this.#connection.refuseWhenClosed();
-    return queueOf(await this.#connection.read(['lock', checkedText('name', name)], options));
+    const [holds, pin] = [this.#runner.holds.of(name), unpinned()];
+    const rows = await this.#connection.read(['lock', checkedText('name', name)], options, pin);
+    this.#onQueues([[name, rows]], holds, pin);
+    return queueOf(rows);
   }
 
   /**
@@ -91,12 +96,37 @@ export class Locks {
     checkOptions(options, [...SELECTOR_OPTIONS, ...READ_OPTIONS]);
     const [first, to] = boundsOf(options);
     const locks: (LockQueue & { readonly name: string })[] = [];
+    const [holds, pin] = [this.#runner.holds.all(), unpinned()];
     for (let from = first; ; from = successor(locks.at(-1)?.name ?? from)) {
       this.#connection.refuseWhenClosed();
-      const [page, hasMore] = await this.#connection.read(['locks', from, to], options);
+      const [page, hasMore] = await this.#connection.read(['locks', from, to], options, pin);
+      const end = hasMore ? successor(page.at(-1)?.[0] ?? from) : to;
+      this.#onQueues(
+        page,
+        holds.filter(({ name }) => contains([from, end], name)),
+        pin,
+      );
       for (const [name, queue] of page) locks.push({ name, ...queueOf(queue) });
       if (!hasMore) return locks;
     }
+  }
+
+  /** @param expected - The holds of this coordinator that the queues must show. */
+  #onQueues(
+    queues: readonly (readonly [name: string, readonly QueueRow[]])[],
+    expected: readonly Hold[],
+    { clusterId }: Pin,
+  ): void {
+    const { origins } = this.#connection;
+    const tokens = new Set<number>();
+    for (const [name, rows] of queues) {
+      for (const [lease, , token] of rows) {
+        tokens.add(token);
+        origins.note(identifiers.lease(lease), clusterId);
+        if (token !== 0) origins.note(identifiers.token(name, token), clusterId);
+      }
+    }
+    this.#runner.holds.lose(expected.filter(({ token }) => !tokens.has(token)));
   }
 }
 

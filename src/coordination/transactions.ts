@@ -7,16 +7,19 @@ import {
   type KeySelector,
   SELECTOR_OPTIONS,
 } from './arguments.ts';
+import { identifiers, type OriginOf } from './origins.ts';
 import { type Bounds, type Condition, LIMITS, type Operator, type Step, TARGETS } from './protocol.ts';
 import { type Entry, encodeValue } from './values.ts';
 
 /** A lease, or its id. */
-export type LeaseReference = number | { readonly id: number };
+export type LeaseReference = number | { readonly id: number; readonly clusterId?: string | null | undefined };
 
 /** Identifies one grant of a lock, or one leader's tenure. A `Lock` and a `Leadership` are fences. */
 export interface Fence {
   readonly name: string;
   readonly token: number;
+  /** The cluster that granted the lock. The fence holds in no other one. */
+  readonly clusterId?: string | null | undefined;
 }
 
 /**
@@ -68,6 +71,29 @@ export interface OperationResult<Value> {
 
 export function leaseIdOf(lease: LeaseReference | null | undefined): number {
   return typeof lease === 'object' && lease !== null ? lease.id : (lease ?? 0);
+}
+
+/** Returns the cluster that granted the lease. Null if that is not known, or there is no lease. */
+export function originOfLease(lease: LeaseReference | null | undefined, originOf: OriginOf): string | null {
+  const id = leaseIdOf(lease);
+  const own = typeof lease === 'object' ? lease?.clusterId : null;
+  return id === 0 ? null : (own ?? originOf(identifiers.lease(id)));
+}
+
+/** Returns the cluster that issued a valid comparison's operand. Null if that is not known, or any cluster will do. */
+export function originOfComparison<Value>(comparison: Comparison<Value>, originOf: OriginOf): string | null {
+  if ('lock' in comparison) {
+    const { name, token, clusterId } = comparison.lock;
+    return clusterId ?? originOf(identifiers.token(name, token));
+  }
+  if ('lease' in comparison) return originOfLease(comparison.lease, originOf);
+  const { key, modRevision, createRevision } = comparison as {
+    key: string;
+    modRevision?: number;
+    createRevision?: number;
+  };
+  const revision = modRevision ?? createRevision;
+  return revision ? originOf(identifiers.keyRevision(key, revision)) : null;
 }
 
 export function conditionOf<Value>(comparison: Comparison<Value>): Condition {

@@ -1,12 +1,20 @@
 import { Compacted, type Delivery, type ReadOptions, type Subscription } from '../index.ts';
-import { boundsOf, checkOptions, invalid, type KeySelector, SELECTOR_OPTIONS } from './arguments.ts';
-import { type Connection, isTransient, onAbort } from './connection.ts';
+import {
+  boundsOf,
+  checkOptions,
+  invalid,
+  type KeySelector,
+  type OriginOptions,
+  SELECTOR_OPTIONS,
+} from './arguments.ts';
+import { type Connection, cursorOf, isTransient, onAbort, type Pin, unpinned } from './connection.ts';
 import { contains } from './key-order.ts';
+import { foreignRevision } from './origins.ts';
 import { type Bounds, KEY_STREAM, type KeyEvent, type Stored } from './protocol.ts';
 import { decodeValue, type Entry } from './values.ts';
 import { WatchIterator } from './watch-iterator.ts';
 
-export interface WatchOptions extends KeySelector {
+export interface WatchOptions extends KeySelector, OriginOptions {
   /** The first revision to deliver, which may lie in the future. Default: the one after the current revision. */
   readonly fromRevision?: number | undefined;
   /** First delivers the existing entries as puts, and then the changes that follow them. Default: false. */
@@ -28,6 +36,7 @@ export interface WatchedRevision<Value> {
 
 type List<Value> = (
   options: KeySelector & ReadOptions,
+  pin: Pin,
 ) => Promise<{ readonly entries: readonly Entry<Value>[]; readonly revision: number }>;
 
 /**
@@ -49,22 +58,29 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
   #isClosed = false;
   /** The revision after which the watch starts, unless it starts at the current one. */
   #after: number | undefined;
+  /** The cluster that `#after` is from. */
+  #pin = unpinned();
   #listing: WatchedRevision<Value> | null = null;
 
   constructor(connection: Connection, options: WatchOptions, list: List<Value>) {
-    checkOptions(options, [...SELECTOR_OPTIONS, 'fromRevision', 'initial', 'signal']);
-    const { fromRevision, initial, signal, ...selector } = options;
+    checkOptions(options, [...SELECTOR_OPTIONS, 'fromRevision', 'initial', 'signal', 'clusterId']);
+    const { fromRevision, initial, signal, clusterId, ...selector } = options;
     if (fromRevision !== undefined && (!Number.isSafeInteger(fromRevision) || fromRevision < 1 || initial))
       invalid('fromRevision: expected a positive integer, and not together with `initial`');
     this.#connection = connection;
     this.#bounds = boundsOf(selector);
     this.#signal = signal;
     this.#after = fromRevision === undefined ? undefined : fromRevision - 1;
+    // Every cluster starts empty at revision 1.
+    if (this.#after !== undefined && this.#after > 1)
+      this.#pin.clusterId = connection.originsIn({ clusterId })(this.#after);
     this.#open = connection.openWatcher(signal);
     onAbort(this.#open.signal, () => {
       this.#isClosed = true;
     });
-    this.#started = this.#start(initial ? (readOptions) => list({ ...selector, ...readOptions }) : null);
+    this.#started = this.#start(
+      initial ? (readOptions, pin) => list({ ...selector, ...readOptions }, pin) : null,
+    );
     this.#started.catch((error) => this.#open.abort({ error }));
   }
 
@@ -116,7 +132,10 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     const { signal } = this.#open;
     const options = { signal, consistency: 'linearizable' } as const;
     if (list !== null) {
-      const { entries, revision } = await this.#throughOutages(() => list(options));
+      const { entries, revision } = await this.#throughOutages(() => {
+        this.#pin = unpinned();
+        return list(options, this.#pin);
+      });
       this.#listing = { revision, changes: entries.map((entry) => ({ type: 'put', revision, ...entry })) };
       this.#after = revision;
     } else if (this.#after !== undefined) {
@@ -126,7 +145,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     const [from, to] = this.#bounds;
     const keys = { from, to: to ?? undefined };
     const subscription = this.#connection.cluster.subscribe<KeyEvent>(KEY_STREAM, {
-      after: this.#after,
+      after: this.#after === undefined ? undefined : cursorOf(this.#pin, this.#after),
       keys,
       signal,
     });
@@ -141,6 +160,8 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
       try {
         return await step();
       } catch (error) {
+        if (this.#connection.wasForeign(error, this.#pin))
+          throw foreignRevision(this.#after ?? 0, this.#pin.clusterId);
         if (signal.aborted || error instanceof Compacted || !isTransient(error)) throw error;
       }
       await this.#connection.pause(signal);
@@ -148,12 +169,12 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
   }
 
   async #checkStart(after: number, options: ReadOptions): Promise<void> {
-    const [revision, jumpedTo] = await this.#connection.read(['revision'], options);
+    const [revision, jumpedTo] = await this.#connection.read(['revision'], options, this.#pin);
     this.#refuseIfBefore(jumpedTo);
     if (after <= revision) return;
     // In a restored cluster, a read can precede the jump, but a command cannot.
-    await this.#connection.propose(['transaction', [], [], []], options);
-    this.#refuseIfBefore((await this.#connection.read(['revision'], options))[1]);
+    await this.#connection.propose(['transaction', [], [], []], options, this.#pin);
+    this.#refuseIfBefore((await this.#connection.read(['revision'], options, this.#pin))[1]);
   }
 
   /** A revision from before a jump may come from the former cluster, whose later changes a restore has undone. */
@@ -164,11 +185,17 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
   #revisionOf({ event, cursor }: Delivery<KeyEvent>): WatchedRevision<Value> {
     this.#refuseIfBefore(event[0]);
     const revision = cursor.sequence;
-    // The replica sends an event only if one of its keys is watched.
-    if (event.length === 1 + widthAt(event, 1)) return { revision, changes: [changeAt(event, 1, revision)] };
     const changes: Change<Value>[] = [];
+    // The replica sends an event only if one of its keys is watched.
+    const isSingle = event.length === 1 + widthAt(event, 1);
     for (let at = 1; at < event.length; at += widthAt(event, at))
-      if (contains(this.#bounds, event[at] as string)) changes.push(changeAt(event, at, revision));
+      if (isSingle || contains(this.#bounds, event[at] as string))
+        changes.push(changeAt(event, at, revision));
+    const { origins } = this.#connection;
+    for (const change of changes) {
+      if (change.type === 'put') origins.noteEntry(change, cursor.cluster);
+      else origins.note(revision, cursor.cluster);
+    }
     return { revision, changes };
   }
 }

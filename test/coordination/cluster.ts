@@ -12,7 +12,9 @@ import type {
   LockOptions,
 } from '../../src/coordination/index.ts';
 import { Coordinator, coordination } from '../../src/coordination/index.ts';
-import type { RaftNode } from '../../src/index.ts';
+import { adoptGroup } from '../../src/host/adopt-group.ts';
+import type { RaftHost, RaftNode } from '../../src/index.ts';
+import { restoreBackup } from '../../src/storage/index.ts';
 import { HostWorld } from '../host/world.ts';
 
 type Node = RaftNode<CoordinationCommand, unknown, CoordinationQuery, unknown>;
@@ -25,6 +27,10 @@ export interface User {
   readonly clock: SimulatedClock;
   /** The commands that the coordinator has proposed. */
   readonly proposed: CoordinationCommand[];
+  /** Makes the node or client look like a wrapper that does not pass on `clusterId`. */
+  hidesClusterId: boolean;
+  /** If it is set when a read begins, the answer is held back until it resolves. */
+  afterRead: Promise<void> | null;
   /** Replaces the proposing of commands. `send` does what would otherwise happen. */
   intercept: (command: CoordinationCommand, send: () => Promise<unknown>) => Promise<unknown>;
 }
@@ -42,6 +48,9 @@ export interface Holding {
 /** A coordination group on simulated hosts. All times are simulated, so bounds on them are exact. */
 export class Cluster extends HostWorld {
   readonly nodes = new Map<string, Node>();
+  /** The commands that the latest replica has applied since it was opened. */
+  applied: CoordinationCommand[] = [];
+  readonly #hosts = new Map<string, RaftHost>();
   ids: readonly string[] = [];
   options: CoordinationOptions = {};
 
@@ -62,10 +71,48 @@ export class Cluster extends HostWorld {
   }
 
   async start(id: string): Promise<void> {
-    const host = await this.host(id);
+    this.#hosts.set(id, await this.host(id));
+    await this.#open(id);
+  }
+
+  async #open(id: string): Promise<void> {
     const bootstrap = { members: this.ids.map((id) => ({ id, address: id })) };
-    const node = host.open('coordination', { ...coordination(this.options), bootstrap, serveClients: true });
-    this.nodes.set(id, await this.settle(node));
+    const { stateMachine, snapshots } = coordination(this.options);
+    const apply = stateMachine.apply.bind(stateMachine);
+    const applied: CoordinationCommand[] = [];
+    this.applied = applied;
+    stateMachine.apply = (command, meta) => {
+      applied.push(command);
+      return apply(command, meta);
+    };
+    const options = { stateMachine, snapshots, bootstrap, serveClients: true };
+    this.nodes.set(id, await this.settle((this.#hosts.get(id) as RaftHost).open('coordination', options)));
+  }
+
+  /** Removes the group of a cluster of one, and creates an empty one in its place. */
+  async recreate(): Promise<void> {
+    await this.settle((this.#hosts.get('n1') as RaftHost).remove('coordination'));
+    await this.#open('n1');
+  }
+
+  async backup(): Promise<Uint8Array> {
+    const { items, ended } = collect(this.leader.backup());
+    await this.settle(ended);
+    return Buffer.concat(items);
+  }
+
+  /** Replaces a cluster of one with one that is restored from the backup. */
+  async restore(backup: Uint8Array): Promise<void> {
+    this.kill('n1');
+    const machine = this.machine('n1');
+    const content = machine.disk.copy();
+    const [path, out] = [`/backup-${this.nowMs}`, `/new-${this.nowMs}`];
+    machine.disk.replace({ ...content, files: [...content.files, [path, backup]] });
+    const platform = machine.platform();
+    await this.settle(restoreBackup({ backup: path, out, members: [{ id: 'n1', address: 'n1' }], platform }));
+    await this.settle(adoptGroup({ made: `${out}/n1`, into: '/data', replace: true, platform }));
+    machine.kill();
+    await this.start('n1');
   }
 
   kill(id: string): void {
@@ -97,7 +144,11 @@ export class Cluster extends HostWorld {
   }
 
   /** Returns a user with a client of its own or, if `name` is a member, with that member's node. */
-  user(name: string, options: CoordinatorOptions = {}): User {
+  user(
+    name: string,
+    options: CoordinatorOptions = {},
+    whenClusterChanges: 'follow' | 'fail' = 'follow',
+  ): User {
     const process = new SimulatedProcess(this.simulation, `user on ${name}`);
     const platform = this.clientPlatform(name, process);
     const { clock } = platform;
@@ -107,15 +158,21 @@ export class Cluster extends HostWorld {
       connect({
         members,
         group: 'coordination',
-        whenClusterChanges: 'follow',
+        whenClusterChanges,
         platform,
       });
     const observed: CoordinationCluster = {
+      get clusterId() {
+        return user.hidesClusterId ? undefined : target.clusterId;
+      },
       propose: (command, limits) => {
         user.proposed.push(command);
         return user.intercept(command, () => target.propose(command, limits));
       },
-      read: (query, limits) => target.read(query, limits),
+      read: (query, limits) => {
+        const { afterRead } = user;
+        return target.read(query, limits).finally(() => afterRead);
+      },
       subscribe: (stream, limits) => target.subscribe(stream, limits),
     };
     const user: User = {
@@ -124,6 +181,8 @@ export class Cluster extends HostWorld {
       process,
       clock: this.machine(name).clock,
       proposed: [],
+      hidesClusterId: false,
+      afterRead: null,
       intercept: (_command, send) => send(),
     };
     return user;

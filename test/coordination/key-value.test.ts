@@ -1,9 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
 import { type CoordinationQuery, Coordinator, coordination } from '../../src/coordination/index.ts';
-import { adoptGroup } from '../../src/host/adopt-group.ts';
 import { Compacted, ForeignCursor, InvalidOptions, ReadFailed } from '../../src/index.ts';
-import { restoreBackup } from '../../src/storage/index.ts';
 import { Cluster, collect } from './cluster.ts';
 import { Machine } from './machine.ts';
 
@@ -233,23 +231,11 @@ it('a restore voids leases, never reuses a revision or a token, and fails the wa
   const { kv, locks } = user.coordinator;
   const holding = await cluster.hold(user);
   await cluster.settle(kv.put('leased', 1, { lease: holding.lock?.lease }));
-  const backup = collect(cluster.leader.backup());
-  await cluster.settle(backup.ended);
+  const backup = await cluster.backup();
   const { revision } = await cluster.settle(kv.put('undone', 1));
   const running = collect(kv.watch());
   await cluster.advance(100);
-
-  cluster.kill('n1');
-  const machine = cluster.machine('n1');
-  const content = machine.disk.copy();
-  machine.disk.replace({ ...content, files: [...content.files, ['/backup', Buffer.concat(backup.items)]] });
-  const platform = machine.platform();
-  await cluster.settle(
-    restoreBackup({ backup: '/backup', out: '/new', members: [{ id: 'n1', address: 'n1' }], platform }),
-  );
-  await cluster.settle(adoptGroup({ made: '/new/n1', into: '/data', replace: true, platform }));
-  machine.kill();
-  await cluster.start('n1');
+  await cluster.restore(backup);
 
   const resumed = collect(
     cluster.user('n1').coordinator.kv.watch({ key: 'undone', fromRevision: revision + 1 }),

@@ -29,7 +29,8 @@ export class PausableThread {
     this.#base = base;
     this.clock = {
       now: () => base.now() * rate,
-      wall: () => base.wall(),
+      // A wall clock that gained on the slow clock would look like a suspension, and make up for the drift.
+      wall: () => base.wall() + base.now() * (rate - 1),
       endOfTurn: (callback) => base.endOfTurn(() => this.#run(false, callback)),
       setTimer: (delayMs, callback) => {
         const timer: TimerHandle = base.setTimer(delayMs / rate, () =>
@@ -78,6 +79,9 @@ export class PausableThread {
   /** Returns this thread's view of a node or client. It marks each command with the true time. */
   connect(cluster: CoordinationCluster, trueNowMs: () => number): CoordinationCluster {
     return {
+      get clusterId() {
+        return cluster.clusterId;
+      },
       propose: (coordination, options) => {
         const command: SentCommand = { coordination, sentAtMs: trueNowMs() };
         return this.#deliver(cluster.propose(command as never, withTimeout(options)));

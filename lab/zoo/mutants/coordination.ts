@@ -49,9 +49,8 @@ export const coordinationMutants: readonly Mutant[] = [
     file: 'src/coordination/lease-keeper.js',
     edits: [
       {
-        find: 'const sentAt = this.connection.clock.now();',
-        plant:
-          'const sentAt = this.connection.clock.now(); for (const lease of leases) lease.onRenewed(sentAt);',
+        find: 'const sentAt = this.now();',
+        plant: 'const sentAt = this.now(); for (const lease of leases) lease.onRenewed(sentAt);',
       },
     ],
   },
@@ -148,9 +147,8 @@ export const coordinationMutants: readonly Mutant[] = [
     file: 'src/coordination/watch.js',
     edits: [
       {
-        find: 'after: this.#after,',
-        plant:
-          "after: this.#after === undefined ? undefined : Math.min(this.#after, (await this.#connection.read(['revision'], options))[0]),",
+        find: 'cursorOf(this.#pin, this.#after)',
+        plant: "Math.min(this.#after, (await this.#connection.read(['revision'], options))[0])",
       },
     ],
   },

@@ -1,0 +1,52 @@
+import { Compacted } from '../index.ts';
+import type { Entry } from './values.ts';
+
+/** The least number of identifiers that are remembered. At most twice as many are. */
+const REMEMBERED = 10_000;
+
+/** The names of the identifiers. A number alone is a revision of the whole store. */
+export const identifiers = {
+  keyRevision: (key: string, revision: number): string => `${revision} ${key}`,
+  lease: (id: number): string => `lease ${id}`,
+  token: (lock: string, token: number): string => `token ${token} ${lock}`,
+} as const;
+
+/** Returns the cluster that a bare number came from, or null if that is not known. */
+export type OriginOf = (identifier: string | number) => string | null;
+
+/**
+ * Remembers which cluster last gave this coordinator each of its latest revisions, lease ids and tokens. A program
+ * passes them back as bare numbers, which a later cluster may have issued again with another meaning.
+ *
+ * Only an exact match counts, such as this revision of this key. Any other number may have come from the current
+ * cluster through another process, and refusing it would break a correct program.
+ */
+export class Origins {
+  #newer = new Map<string | number, string>();
+  #older = new Map<string | number, string>();
+
+  of(identifier: string | number): string | undefined {
+    return this.#newer.get(identifier) ?? this.#older.get(identifier);
+  }
+
+  note(identifier: string | number, clusterId: string | null): void {
+    if (clusterId === null) return;
+    this.#newer.set(identifier, clusterId);
+    if (this.#newer.size < REMEMBERED) return;
+    this.#older = this.#newer;
+    this.#newer = new Map();
+  }
+
+  noteEntry({ key, createRevision, modRevision, lease }: Entry<unknown>, clusterId: string | null): void {
+    this.note(modRevision, clusterId);
+    this.note(identifiers.keyRevision(key, modRevision), clusterId);
+    if (createRevision !== modRevision) this.note(identifiers.keyRevision(key, createRevision), clusterId);
+    if (lease !== null) this.note(identifiers.lease(lease), clusterId);
+  }
+}
+
+/** Returns the error for a read or watch from another cluster's revision. It is the same as after a restore's jump. */
+export function foreignRevision(revision: number, clusterId: string | null): Compacted {
+  const message = `revision ${revision} is from cluster ${clusterId}, which is not this one: read the current state again`;
+  return new Compacted(revision, revision, message);
+}
