@@ -67,5 +67,5 @@ export type ReadFailedReason =
   | 'disk-nearly-full'
   /** The replica's state has diverged from the majority's. */
   | 'isolated'
-  /** The client lost its connection to the replica while the client was closing. */
+  /** The client lost its connection to the replica while it was closing, or while a long query may have run. */
   | 'connection-lost';

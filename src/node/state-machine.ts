@@ -69,6 +69,12 @@ export interface StateMachineHooks extends TimedHooks<TimedMeta> {
   tryMigrate?(migration: Migration): void | Promise<void>;
   /** If true, `query` receives a `QueryContext` as its second argument. Default: false. */
   readonly querySignal?: boolean;
+  /**
+   * Declares that queries may run for long: all of them, or those for which the function returns true. A client does
+   * not resend such a query while a replica may be running it, so that it cannot block a quorum. Default: false.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: the hooks do not know the type of the queries.
+  readonly longQueries?: boolean | ((query: any) => boolean);
   /** Declares that the state machine keeps its state on disk, so that a restart does not rebuild it. */
   readonly persistence?: Persistence;
 }

@@ -74,6 +74,7 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
         return digest;
       },
       digestIsConcurrent: true,
+      longQueries: true,
       querySignal: options.querySignal === true,
       persistence: {
         open: () => this.#inTurn(() => this.#open()),

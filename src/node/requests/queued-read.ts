@@ -43,7 +43,9 @@ export interface ReadOwner<Query, Answer> {
 export interface ReadRecipient {
   /** While this is true, the query is not run. The recipient calls `ReadQueue.resumeHeld` afterwards. */
   readonly isBusy: boolean;
-  /** Called with the read's request if the query takes a signal, so that the recipient can abort it. */
+  /** Whether the recipient may withdraw the read before its query starts. */
+  readonly mayWithdraw: boolean;
+  /** Called with the read's request if the query takes a signal or `mayWithdraw` is set, so that the recipient can abort it. */
   onAbortable(request: SignalWatcher): void;
   /** Called when the query has returned a promise. */
   onPending(): void;

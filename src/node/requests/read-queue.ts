@@ -185,7 +185,7 @@ export class ReadQueue<Query, Answer> {
         signal: options.signal,
       },
     );
-    if (this.#passesContext) options.recipient?.onAbortable(read.request);
+    if (this.#passesContext || options.recipient?.mayWithdraw) options.recipient?.onAbortable(read.request);
     if (consistency === 'local') this.#local.add(read);
     else this.#queued[consistency].push(read);
     return caller.promise;

@@ -82,6 +82,10 @@ function validateHooks(at: string, given: unknown): string[] {
   const problems = ['digest', 'migrate', 'tryMigrate']
     .filter((name) => given[name] !== undefined && typeof given[name] !== 'function')
     .map((name) => `${at}.${name}: expected a function, found ${formatValue(given[name])}`);
+  if (!['undefined', 'boolean', 'function'].includes(typeof given.longQueries))
+    problems.push(
+      `${at}.longQueries: expected true, false or a function, found ${formatValue(given.longQueries)}`,
+    );
   if (given.persistence !== undefined)
     problems.push(
       ...validateMethods(`${at}.persistence`, given.persistence, [
