@@ -1,4 +1,5 @@
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import { codeOf } from '../../platform/thrown-value.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
 import type {
@@ -65,6 +66,8 @@ abstract class DialledConnection {
   readonly #clock: Clock;
   readonly #keepAlive: KeepAlive;
   #timer: TimerHandle;
+  /** Whether the handshake timed out, or the network failed without a sign from the replica's machine. */
+  #isUnanswered = false;
 
   constructor(
     { id, address, settings, credentials, activity, timeoutsInARow }: DialTarget,
@@ -78,6 +81,8 @@ abstract class DialledConnection {
     // Before the socket connects, a system that lacks this option would fail the connection, as Wine 8 does.
     socket.once('connect', () => socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS));
     socket.once('error', (error) => {
+      const code = codeOf(error);
+      if (code && !HANG_UP_CODES.includes(code)) this.#isUnanswered = true;
       if (error instanceof CertificateRefused) this.onRefused(error.refusal);
       else if (!this.isWelcomed && isPlaintextPeer(error)) this.onRefused('not-trusted');
     });
@@ -89,7 +94,7 @@ abstract class DialledConnection {
       onClosed: (reason) => {
         clock.clearTimer(this.#timer);
         this.#keepAlive.stop();
-        this.onClosed(explain(reason));
+        this.onClosed(explain(reason), this.#isUnanswered || this.#keepAlive.hasExpired);
       },
     });
     this.#keepAlive = new KeepAlive(this.socket, settings, activity);
@@ -98,6 +103,7 @@ abstract class DialledConnection {
     // accept only abandoned connections for ever. So each timeout doubles the wait for an established connection.
     const establishedMs = handshakeTimeoutMs * 2 ** Math.min(timeoutsInARow, DOUBLINGS_MAX);
     const giveUp = (afterMs: number): void => {
+      this.#isUnanswered = true;
       this.timeoutsInARow = timeoutsInARow + (socket.connecting ? 0 : 1);
       this.socket.destroy(`no response within ${afterMs} ms`);
     };
@@ -110,7 +116,7 @@ abstract class DialledConnection {
   protected abstract onWelcome(welcome: ClientWelcome): void;
   protected abstract onBody(body: Uint8Array): void;
   protected abstract onRefused(refusal: ClientRefusal): void;
-  protected abstract onClosed(reason: string): void;
+  protected abstract onClosed(reason: string, isSilent: boolean): void;
   protected onDrain(): void {}
 
   /** Any received byte shows that the replica is alive, even if its reply to a ping is behind a large frame. */
@@ -204,8 +210,9 @@ export class SharedConnection extends DialledConnection {
     for (const owner of this.#owners.values()) owner.refused?.(refusal);
   }
 
-  protected onClosed(reason: string): void {
+  protected onClosed(reason: string, isSilent: boolean): void {
     this.#onClosed();
+    if (isSilent) for (const owner of this.#owners.values()) owner.silent?.();
     this.#multiplexer.end(reason);
   }
 
@@ -265,6 +272,8 @@ export class SoleConnection extends DialledConnection {
 }
 
 const progressFrame = encodeRecords([{ kind: recordKinds.progress, channel: 0, payload: new Uint8Array(0) }]);
+/** The errors with which the other machine ends or refuses a connection. */
+const HANG_UP_CODES = ['ECONNREFUSED', 'ECONNRESET', 'EPIPE'];
 const DOUBLINGS_MAX = 3;
 const CHANNEL_ID_MAX = 2 ** 32 - 1;
 /**

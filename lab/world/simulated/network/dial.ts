@@ -77,14 +77,14 @@ class SimulatedConnection implements DialledChannel {
         queuedBytes: 0,
         flushedBytes: 0,
         write: (frame) => this.#sendKeepAlive(frame),
-        destroy: (reason) => this.close(reason),
+        destroy: (reason) => this.#giveUp(reason),
       },
       { clock, keepAliveMs: dialTiming.keepAliveMs },
       use,
     );
     const { handshakeTimeoutMs } = dialTiming;
     this.#timer = clock.setTimer(handshakeTimeoutMs, () =>
-      this.close(`no answer within ${handshakeTimeoutMs} ms`),
+      this.#giveUp(`no answer within ${handshakeTimeoutMs} ms`),
     );
     this.#channel = connectPair(
       this.#watched(call.owner),
@@ -111,6 +111,11 @@ class SimulatedConnection implements DialledChannel {
 
   close(reason: string): void {
     this.#channel.close(reason);
+  }
+
+  #giveUp(reason: string): void {
+    this.#call.owner.silent?.();
+    this.close(reason);
   }
 
   #watched(owner: DialOwner): DialOwner {
