@@ -28,6 +28,8 @@ export interface DispatchedCall extends ResponseHandler {
   readonly timesBehind: number;
   /** Returns null if the call is not to be sent after all, and has been failed or queued elsewhere. */
   nextRequest(): ClientRequest | null;
+  /** Returns the form of the request that suits this replica, if it has several. */
+  adaptTo?(link: ReplicaLink, request: ClientRequest): ClientRequest;
   /** Fails the call while none of its attempts is in flight. */
   abandon(why: string, options: FailureOptions): void;
   end(error: KontikiError): void;
@@ -100,13 +102,17 @@ export class Dispatcher {
     }
     this.cluster.isUsed = true;
     call.request.inLog = true;
-    const tooLarge = link.send(request, Math.min(Math.ceil(timeoutMs), Number.MAX_SAFE_INTEGER), call);
+    const tooLarge = link.send(
+      call.adaptTo?.(link, request) ?? request,
+      Math.min(Math.ceil(timeoutMs), Number.MAX_SAFE_INTEGER),
+      call,
+    );
     if (tooLarge !== null)
       call.end(new ProposalDropped(`the request was not sent: ${tooLarge}`, { reason: 'too-large' }));
   }
 
   /**
-   * Sends a proposal that was queued on the client until its session was open and had room for another
+   * Sends a call that had to wait, such as a proposal whose session was not open or had no room for another
    * command. After a long wait, the request tells the replica how much of the timeout is left. After a wait
    * of under a tenth of the timeout, which is common, it carries the full timeout instead, because requests
    * with equal timeouts can share one timer on the replica.
@@ -203,7 +209,7 @@ export class Dispatcher {
    * Switches requests for the leader from the connection `former` to `next`, and gives `former` a short grace
    * period to answer its outstanding requests. A leader that transferred leadership soon answers the requests
    * in its log. A partitioned one may never answer, so after the grace period its requests are retried on
-   * `next`.
+   * `next`, except for long queries.
    */
   #onDeposed(former: ReplicaLink | null, next: ReplicaLink): void {
     this.#leader = next;

@@ -21,6 +21,9 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
   /** The connection and the request id of the latest attempt. */
   #link: ReplicaLink | null = null;
   #id = 0;
+  /** Whether a replica has answered that the query may be long. */
+  #isDeclaredLong = false;
+  isLong = false;
 
   constructor(context: ReadCallContext<Answer>, clientRequest: ClientRequest, limits: CallLimits) {
     super(context.dispatcher, limits, context.onEnded);
@@ -32,6 +35,17 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
     return this.#clientRequest;
   }
 
+  /**
+   * A long query stays with its replica, so it goes only to one that has just shown that it is responsive. Any other
+   * replica first gets a `short-read`, which it answers at once, and which fails over like every read.
+   */
+  adaptTo(link: ReplicaLink, request: ClientRequest): ClientRequest {
+    this.isLong = false;
+    if (request.kind !== 'read' || link.longQueries === 'none') return request;
+    this.isLong = (this.#isDeclaredLong || link.longQueries === 'all') && link.hasJustAnswered;
+    return this.isLong ? request : { ...request, kind: 'short-read' };
+  }
+
   onSent(link: ReplicaLink, id: number): void {
     this.#link = link;
     this.#id = id;
@@ -40,7 +54,11 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
   /** Reports an abort to the replica, which notices a timeout by itself. */
   override giveUp(isSent: boolean, why: string, options: FailureOptions): KontikiError {
     if (options.reason === 'aborted') this.#link?.cancel(this.#id);
-    return super.giveUp(isSent, why, options);
+    const note =
+      isSent && this.isLong
+        ? `; the query may be long, so it is not resent while ${this.#link?.id} may still be running it`
+        : '';
+    return super.giveUp(isSent, `${why}${note}`, options);
   }
 
   end(error: KontikiError): void {
@@ -55,7 +73,10 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
   }
 
   protected onDelivered(outcome: DeliveredOutcome): void {
-    this.request.succeed(this.#context.answerOf(outcome));
+    if (outcome.kind === 'long') {
+      this.#isDeclaredLong = true;
+      this.#context.dispatcher.dispatchAfterWait(this);
+    } else this.request.succeed(this.#context.answerOf(outcome));
   }
 
   protected unfinishedError(isSent: boolean, why: string, options: FailureOptions): KontikiError {

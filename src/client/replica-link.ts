@@ -1,5 +1,6 @@
 import {
   decodeClientAnswer,
+  failed,
   isExtendedVersion,
   type RequestOutcome,
   type TopologyUpdate,
@@ -10,7 +11,9 @@ import {
   type StreamRequest,
 } from '../common/client-protocol/client-request.ts';
 import type { AddressedShipment } from '../common/client-protocol/event-message.ts';
+import { decodeNotice, type LongQueries, NOTICE_ID } from '../common/client-protocol/long-queries.ts';
 import { RenewedMap } from '../common/collections/renewed-map.ts';
+import { ReadFailed } from '../common/errors.ts';
 import type { Clock, TimerHandle } from '../platform/clock.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { Index } from '../raft/log/entry.ts';
@@ -49,11 +52,22 @@ export interface LinkOwner {
 export type Outcome = RequestOutcome | { readonly kind: 'lost'; readonly why: string };
 
 export interface ResponseHandler {
+  /** Whether the request is a long query, which is not reported as lost while the replica may be running it. */
+  readonly isLong?: boolean;
   onOutcome(outcome: Outcome): void;
   /** Present if the request can be cancelled. */
   onSent?(link: ReplicaLink, id: number): void;
   /** Present for a subscription. */
   onShipment?(shipment: AddressedShipment): void;
+}
+
+/** A long query whose connection has ended. */
+interface Orphan {
+  readonly handler: ResponseHandler;
+  readonly address: string;
+  readonly why: string;
+  /** Whether the client gave up the connection because the replica was silent. */
+  readonly wasSilent: boolean;
 }
 
 /**
@@ -65,6 +79,8 @@ export class ReplicaLink {
   readonly id: NodeId;
   /** Set by the owner once it has accepted the connected replica as one of the client's cluster. */
   isAdmitted = false;
+  /** The queries that the connected replica has declared as possibly long. */
+  longQueries: LongQueries = 'none';
   readonly #settings: LinkSettings;
   readonly #owner: LinkOwner;
   readonly #history = new AddressHistory();
@@ -85,6 +101,9 @@ export class ReplicaLink {
   #closed = false;
   #lastRequest = 0;
   readonly #handlers = new RenewedMap<number, ResponseHandler>();
+  #orphans: Orphan[] = [];
+  /** When the latest message arrived. It is kept only if the replica has long queries. */
+  #receivedAt = 0;
 
   constructor(id: NodeId, settings: LinkSettings, owner: LinkOwner) {
     this.id = id;
@@ -117,6 +136,10 @@ export class ReplicaLink {
   /** True until the first connection attempt has failed or the replica has sent a report. */
   get isUnheard(): boolean {
     return this.#report === null && !this.#hasFailed;
+  }
+
+  get hasJustAnswered(): boolean {
+    return this.#settings.clock.now() - this.#receivedAt <= JUST_ANSWERED_MS;
   }
 
   /** Describes why the replica is unreachable, for error messages. */
@@ -205,12 +228,19 @@ export class ReplicaLink {
     this.#channel?.expectNews?.();
   }
 
-  /** Stops waiting for all outstanding requests, and reports each of them as lost. */
+  /**
+   * Stops waiting for all outstanding requests, and reports each of them as lost. A long query is only withdrawn,
+   * and the replica's answer then shows whether it had started.
+   */
   abandonRequests(why: string): void {
-    const waiting = [...this.#handlers.values()];
-    for (const [id, handler] of this.#handlers) if (handler.onSent) this.#notify(id, { kind: 'cancel' });
-    this.#handlers.clear();
-    for (const handler of waiting) handler.onOutcome({ kind: 'lost', why });
+    const lost: ResponseHandler[] = [];
+    for (const [id, handler] of [...this.#handlers]) {
+      if (handler.onSent) this.#notify(id, { kind: handler.isLong ? 'withdraw' : 'cancel' });
+      if (handler.isLong) continue;
+      this.#handlers.delete(id);
+      lost.push(handler);
+    }
+    for (const handler of lost) handler.onOutcome({ kind: 'lost', why });
   }
 
   /**
@@ -221,6 +251,8 @@ export class ReplicaLink {
     this.#closed = true;
     this.#clearTimer();
     this.#channel?.close('closed by the client');
+    // The client is closing, or the replica is no longer a member.
+    this.#releaseOrphans(() => true);
   }
 
   #dial(): void {
@@ -231,19 +263,24 @@ export class ReplicaLink {
     this.#dialledAt = this.#settings.clock.now();
     const { dial, group } = this.#settings;
     let refusal: ClientRefusal | null = null;
+    let isSilent = false;
     this.#channel = dial(
       { id: this.id, address },
       { group },
       {
         opened: (welcome) => {
           this.#welcome = welcome;
+          this.#onResponsive();
           this.#owner.onWelcome?.(welcome.id);
         },
         receive: (message) => this.#onMessage(message),
         refused: (reason) => {
           refusal = reason;
         },
-        closed: (reason) => this.#onClosed(reason, refusal),
+        silent: () => {
+          isSilent = true;
+        },
+        closed: (reason) => this.#onClosed(reason, refusal, isSilent),
       },
     );
   }
@@ -251,6 +288,9 @@ export class ReplicaLink {
   #onMessage(message: Uint8Array): void {
     if (this.#rejected !== null) return;
     const answer = decodeClientAnswer(message);
+    if (answer.kind === 'answered' && answer.id === NOTICE_ID)
+      this.longQueries = decodeNotice(answer.payload);
+    if (this.longQueries !== 'none') this.#receivedAt = this.#settings.clock.now();
     if (answer.kind === 'news') {
       this.#report = answer;
       this.#owner.onTopologyUpdate();
@@ -274,7 +314,10 @@ export class ReplicaLink {
     handler.onOutcome(answer);
   }
 
-  #onClosed(reason: string, refusal: ClientRefusal | null): void {
+  #onClosed(reason: string, refusal: ClientRefusal | null, isSilent: boolean): void {
+    const why = `the connection to ${this.id} ended: ${reason}`;
+    this.#keepLongQueries(why, isSilent || refusal === 'other-receiver');
+    this.longQueries = 'none';
     this.#channel = null;
     this.#welcome = null;
     this.#report = null;
@@ -283,12 +326,43 @@ export class ReplicaLink {
     this.#disconnectReason = reason;
     this.#history.onFailed(this.#address, reason, this.#refusalOf(refusal));
     this.#rejected = null;
-    this.abandonRequests(`the connection to ${this.id} ended: ${reason}`);
+    this.abandonRequests(why);
     if (this.#closed) return;
     this.#dialAfter(backoffMs(this.#settings, this.#failures));
     // Backing off would make it take too long to tell a load balancer from a wrong address.
     if (refusal !== 'other-receiver' || !this.#history.mayBeBalanced) this.#failures += 1;
     this.#owner.onTopologyUpdate();
+  }
+
+  /**
+   * The end of a connection does not show that the replica is gone: a proxy may have cut it, or the client may have
+   * given up on a replica that its own query has blocked. Only a new connection that is refused does.
+   */
+  #keepLongQueries(why: string, isSilent: boolean): void {
+    if (!isSilent) this.#releaseOrphans(({ address }) => address === this.#address);
+    for (const [id, handler] of [...this.#handlers]) {
+      if (!handler.isLong) continue;
+      this.#handlers.delete(id);
+      this.#orphans.push({ handler, address: this.#address, why, wasSilent: isSilent });
+    }
+  }
+
+  /**
+   * The replica has accepted a new connection, so no query is blocking it. One that may have kept it silent for so
+   * long would do that again, and lose its answer again.
+   */
+  #onResponsive(): void {
+    this.#releaseOrphans(({ wasSilent }) => !wasSilent);
+    for (const { handler, why } of this.#orphans.splice(0)) {
+      const message = `the query was not resent, because it may be what kept its replica silent: ${why}`;
+      handler.onOutcome(failed(new ReadFailed(message, { reason: 'connection-lost' })));
+    }
+  }
+
+  #releaseOrphans(mayResend: (orphan: Orphan) => boolean): void {
+    const released = this.#orphans.filter(mayResend);
+    this.#orphans = this.#orphans.filter((orphan) => !mayResend(orphan));
+    for (const { handler, why } of released) handler.onOutcome({ kind: 'lost', why });
   }
 
   #refusalOf(reason: ClientRefusal | null): Refusal | null {
@@ -312,3 +386,5 @@ export class ReplicaLink {
 
 /** The shortest interval at which waiting calls make a link dial a replica that refuses the client. */
 const RECHECK_INTERVAL_MS = 500;
+/** A busy client hears from its replica more often than this, and so needs no extra round trip for a long query. */
+const JUST_ANSWERED_MS = 10;

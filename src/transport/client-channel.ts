@@ -92,6 +92,11 @@ export type ClientRefusal = 'not-trusted' | 'not-served' | 'other-version' | 'ot
 export interface DialOwner extends ChannelOwner {
   /** Called before `closed`, if the attempt has failed for a reason that only an operator can remove. */
   refused?(refusal: ClientRefusal): void;
+  /**
+   * Called before `closed`, if the connection timed out or the network could not reach the replica. Its process may
+   * then still be running. Any other failed attempt to connect counts as proof that it is not.
+   */
+  silent?(): void;
   /** Called when the replica has accepted the client. The client must not send anything before this call. */
   opened(welcome: ClientWelcome): void;
 }

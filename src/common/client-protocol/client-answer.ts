@@ -61,6 +61,8 @@ export type RequestOutcome =
   | { readonly kind: 'refused'; readonly reason: SessionRefusal; readonly why: string }
   /** The encoded result of a query. */
   | { readonly kind: 'answered'; readonly payload: Uint8Array }
+  /** The query of a `short-read` may be long, so it was not run. */
+  | { readonly kind: 'long' }
   /** The subscription has ended, because the events up to `sequence` were discarded. */
   | { readonly kind: 'compacted'; readonly sequence: number }
   | { readonly kind: 'failed'; readonly failure: Failure };
@@ -98,6 +100,7 @@ export function encodeOutcome(id: number, answer: RequestOutcome, appliedIndex?:
       writer.integer('session', answer.session.index, 1).hexId('salt', answer.session.salt);
       return writer.integer('window', answer.window, 1).pack();
     case 'session-closed':
+    case 'long':
       return writer.pack();
     case 'applied':
       return writer.flag(answer.isRefusal).pack([answer.payload]);
@@ -145,6 +148,7 @@ const FIELD_COUNTS: Readonly<Record<Reply['kind'], number>> = {
   applied: 3,
   refused: 4,
   answered: 2,
+  long: 2,
   compacted: 3,
   failed: 6,
 };
@@ -174,6 +178,7 @@ function readOutcome(reader: HeaderReader, kind: string, message: Uint8Array, ha
       return { kind, id, appliedIndex, session, window: reader.integer('window', 1) };
     }
     case 'session-closed':
+    case 'long':
       return { kind, id, appliedIndex };
     case 'applied': {
       const isRefusal = reader.flag('isRefusal');

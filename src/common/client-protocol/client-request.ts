@@ -20,7 +20,8 @@ export type ClientRequest =
       readonly command: Uint8Array;
     }
   | {
-      readonly kind: 'read';
+      /** A `short-read` is not run if its query may be long (see long-queries.ts). */
+      readonly kind: 'read' | 'short-read';
       /**
        * The consistency level of the read, or null to use the `readConsistency` option of the node that
        * serves it.
@@ -34,13 +35,15 @@ export type ClientRequest =
 
 /**
  * The requests that version 1002 adds. They have no timeout. A subscription is answered with event messages, and with
- * an outcome only if the replica ends it. `credit` and `cancel` carry the id of an earlier request, and get no answer.
+ * an outcome only if the replica ends it. The others carry the id of an earlier request, and get no answer.
  */
 export type StreamRequest =
   | ({ readonly kind: 'subscribe' } & SubscriptionRequest)
   | { readonly kind: 'credit'; readonly credit: number }
   /** Ends a subscription, or aborts the signal of a query. */
-  | { readonly kind: 'cancel' };
+  | { readonly kind: 'cancel' }
+  /** Fails a read with `NotLeader`, unless its query has started. */
+  | { readonly kind: 'withdraw' };
 
 export interface RequestHead {
   /** The request id. The client chooses it, and the answer repeats it. */
@@ -68,6 +71,7 @@ export function encodeClientRequest(
     .checkedText(request.kind);
   switch (request.kind) {
     case 'open-session':
+    case 'withdraw':
     case 'cancel':
       return writer.pack();
     case 'credit':
@@ -81,6 +85,7 @@ export function encodeClientRequest(
         .integer('sequence', request.sequence, 1)
         .integer('lowestUnanswered', request.lowestUnanswered, 1)
         .pack([request.command]);
+    case 'short-read':
     case 'read': {
       const { consistency, maxStalenessMs, query } = request;
       if (appliedIndexMin !== undefined) writer.integer('appliedIndexMin', appliedIndexMin);
@@ -104,14 +109,13 @@ export function decodeClientRequest(message: Uint8Array): { head: RequestHead; r
   const id = reader.integer('id');
   const timeoutMs = reader.integer('timeoutMs', 1);
   const kind = reader.text('kind');
-  const hasIndex = kind === 'read' && count - 1 === FIELD_COUNTS.get(kind);
+  const hasIndex = (kind === 'read' || kind === 'short-read') && count - 1 === FIELD_COUNTS.get(kind);
   if (!hasIndex && count !== FIELD_COUNTS.get(kind)) {
     throw new MalformedFrame(`invalid request: kind ${JSON.stringify(kind)} with ${count} fields`);
   }
   const head = { id, timeoutMs, appliedIndexMin: hasIndex ? reader.integer('appliedIndexMin') : undefined };
   const request = readRequest(reader, kind, message);
-  const isComplete =
-    request.kind === 'command' || request.kind === 'read' || reader.position === message.length;
+  const isComplete = request.kind === 'command' || 'query' in request || reader.position === message.length;
   if (!isComplete)
     throw new MalformedFrame(`${message.length - reader.position} unexpected bytes follow the request`);
   return { head, request };
@@ -120,6 +124,7 @@ export function decodeClientRequest(message: Uint8Array): { head: RequestHead; r
 function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): ClientRequest {
   switch (kind) {
     case 'open-session':
+    case 'withdraw':
     case 'cancel':
       return { kind };
     case 'credit':
@@ -142,7 +147,8 @@ function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): C
     default: {
       const consistency = reader.skipNull() ? null : readConsistency(reader);
       const maxStalenessMs = reader.skipNull() ? null : reader.duration('maxStalenessMs');
-      return { kind: 'read', consistency, maxStalenessMs, query: message.subarray(reader.position) };
+      const query = message.subarray(reader.position);
+      return { kind: kind as 'read' | 'short-read', consistency, maxStalenessMs, query };
     }
   }
 }
@@ -156,9 +162,11 @@ const FIELD_COUNTS: ReadonlyMap<string, number> = new Map([
   ['close-session', 5],
   ['command', 7],
   ['read', 5],
+  ['short-read', 5],
   ['subscribe', 8],
   ['credit', 4],
   ['cancel', 3],
+  ['withdraw', 3],
 ]);
 
 function writeSubscription(

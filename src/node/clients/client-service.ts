@@ -3,6 +3,7 @@ import {
   isExtendedVersion,
   type TopologyUpdate,
 } from '../../common/client-protocol/client-answer.ts';
+import { encodeNotice } from '../../common/client-protocol/long-queries.ts';
 import type { ClusterId, MemberId } from '../../raft/identity.ts';
 import { type Configuration, emptyConfiguration, members } from '../../raft/membership/configuration.ts';
 import type { ConfigurationAt } from '../../raft/membership/state.ts';
@@ -29,6 +30,9 @@ export class ClientService {
 
   accept(channel: ClientChannel): ChannelOwner {
     this.#node.channels.add(channel);
+    const { longQueries } = this.#node;
+    // A client sends no request before the first topology update, so it has the notice by then.
+    if (longQueries !== 'none' && isExtendedVersion(channel.version)) channel.send(encodeNotice(longQueries));
     // An isolated replica sends no topology, because that would reset the client's backoff at every attempt.
     if (this.#isolation === null) channel.send(this.#encodeTopology(channel));
     else channel.close(this.#isolation);

@@ -10,7 +10,14 @@ import {
   type StreamRequest,
 } from '../../common/client-protocol/client-request.ts';
 import { RenewedMap } from '../../common/collections/renewed-map.ts';
-import { InvalidOptions, Overloaded, ProposalDropped, ReadFailed, TooStale } from '../../common/errors.ts';
+import {
+  InvalidOptions,
+  NotLeader,
+  Overloaded,
+  ProposalDropped,
+  ReadFailed,
+  TooStale,
+} from '../../common/errors.ts';
 import { type SignalWatcher, SignalWatchers } from '../../common/requests/abort-signal.ts';
 import { AwaitingCaller } from '../../common/requests/caller.ts';
 import type { ProposeOptions } from '../../common/requests/request.ts';
@@ -51,8 +58,8 @@ type RequestOf<Kind extends ClientRequest['kind']> = Extract<ClientRequest, { re
  */
 export class ServedClient implements ChannelOwner {
   readonly pacer: QueryPacer;
-  /** The in-flight reads whose query takes a signal, by request id. */
-  readonly abortableReads = new RenewedMap<number, SignalWatcher>();
+  /** The in-flight reads whose query takes a signal or that may be withdrawn, by request id. */
+  readonly abortableReads = new RenewedMap<number, ServedRead>();
   readonly #node: ServingNode;
   readonly #channel: ClientChannel;
   /** Aborted when the connection closes, which ends the client's pending requests. */
@@ -91,7 +98,12 @@ export class ServedClient implements ChannelOwner {
 
   receive(message: Uint8Array): void {
     const { head, request } = decodeClientRequest(message);
-    if (request.kind === 'subscribe' || request.kind === 'credit' || request.kind === 'cancel') {
+    if (
+      request.kind === 'subscribe' ||
+      request.kind === 'credit' ||
+      request.kind === 'cancel' ||
+      request.kind === 'withdraw'
+    ) {
       this.#onStreamRequest(head.id, request);
       return;
     }
@@ -111,7 +123,7 @@ export class ServedClient implements ChannelOwner {
       appliedIndexMin: head.appliedIndexMin,
     };
     const accepted = { id: head.id, bytes: message.length };
-    if (request.kind === 'read') this.#read(request, options, accepted);
+    if ('query' in request) this.#read(request, options, accepted);
     else if (request.kind !== 'command') {
       const outcome =
         request.kind === 'open-session'
@@ -165,9 +177,10 @@ export class ServedClient implements ChannelOwner {
       );
       this.#subscriptions.subscribe(id, request);
     } else if (request.kind === 'credit') this.#subscriptions?.grant(id, request.credit);
+    else if (request.kind === 'withdraw') this.abortableReads.get(id)?.withdraw();
     else {
       this.#subscriptions?.cancel(id);
-      this.abortableReads.get(id)?.onAborted('cancelled by the client');
+      this.abortableReads.get(id)?.cancel();
     }
   }
 
@@ -227,12 +240,12 @@ export class ServedClient implements ChannelOwner {
   }
 
   #read(
-    request: RequestOf<'read'>,
+    request: RequestOf<'read' | 'short-read'>,
     { timeoutMs, signal, appliedIndexMin }: ServedReadOptions,
     accepted: AcceptedRequest,
   ): void {
     const { consistency, maxStalenessMs, query } = request;
-    const recipient = new ServedRead(this, accepted);
+    const recipient = new ServedRead(this, accepted, this.#node.longQueries !== 'none');
     const options = {
       timeoutMs,
       signal,
@@ -243,7 +256,10 @@ export class ServedClient implements ChannelOwner {
     };
     try {
       const { api, queries } = this.#node;
-      api.read(queries.decode(query), options).catch((error: unknown) => recipient.onFailed(error));
+      const decoded = queries.decode(query);
+      if (request.kind === 'short-read' && this.#node.isLong(decoded))
+        this.finish(accepted, { kind: 'long' });
+      else api.read(decoded, options).catch((error: unknown) => recipient.onFailed(error));
     } catch (error) {
       this.finish(accepted, queryFailure(error));
     }
@@ -300,34 +316,50 @@ interface DeferredCommand {
 
 /** Sends the answer of a query at once, so that its size is known before the client's next query runs. */
 class ServedRead implements ReadRecipient {
+  readonly mayWithdraw: boolean;
   readonly #client: ServedClient;
   readonly #accepted: AcceptedRequest;
-  #hasQueryThrown = false;
+  #request: SignalWatcher | null = null;
+  #state: 'waiting' | 'withdrawn' | 'running' | 'thrown' = 'waiting';
 
-  constructor(client: ServedClient, accepted: AcceptedRequest) {
+  constructor(client: ServedClient, accepted: AcceptedRequest, mayWithdraw: boolean) {
     this.#client = client;
     this.#accepted = accepted;
+    this.mayWithdraw = mayWithdraw;
   }
 
   get isBusy(): boolean {
     return this.#client.holdsQueries;
   }
 
+  cancel(): void {
+    this.#request?.onAborted('cancelled by the client');
+  }
+
+  withdraw(): void {
+    if (this.#state !== 'waiting') return;
+    this.#state = 'withdrawn';
+    this.cancel();
+  }
+
   onAbortable(request: SignalWatcher): void {
-    this.#client.abortableReads.set(this.#accepted.id, request);
+    this.#request = request;
+    this.#client.abortableReads.set(this.#accepted.id, this);
   }
 
   onPending(): void {
+    this.#state = 'running';
     this.#client.pacer.onStarted();
   }
 
   onQueryThrew(): void {
-    this.#hasQueryThrown = true;
+    this.#state = 'thrown';
   }
 
   onFailed(error: unknown): void {
-    const isReplicaError = !this.#hasQueryThrown && isSerializableError(error);
-    this.#client.finish(this.#accepted, isReplicaError ? failed(error) : queryFailure(error));
+    const cause = this.#state === 'withdrawn' ? new NotLeader(null) : error;
+    const isReplicaError = this.#state !== 'thrown' && isSerializableError(cause);
+    this.#client.finish(this.#accepted, isReplicaError ? failed(cause) : queryFailure(cause));
   }
 
   onAnswer(answer: unknown): void {

@@ -1,3 +1,4 @@
+import type { LongQueries } from '../../common/client-protocol/long-queries.ts';
 import { type CommandCodec, remoteCodec } from '../../common/codec/command-codec.ts';
 import { isPackedBytes } from '../../common/codec/value-packer.ts';
 import type { Index } from '../../raft/log/entry.ts';
@@ -5,6 +6,7 @@ import type { ClientChannel } from '../../transport/client-channel.ts';
 import type { AnyNodeParts } from '../assembly.ts';
 import type { RaftNodeOptions } from '../options.ts';
 import type { ServedReadOptions } from '../requests/read-queue.ts';
+import { hooks } from '../state-machine.ts';
 
 /** The public methods of `RaftNode` that serve clients. Importing the class would form a cycle. */
 interface NodeApi extends Pick<AnyNodeParts['sessions'], 'session'> {
@@ -20,6 +22,8 @@ export class ServingNode {
   readonly subscriptions: AnyNodeParts['subscriptions'];
   readonly queries: CommandCodec<unknown>;
   readonly answers: CommandCodec<unknown>;
+  readonly longQueries: LongQueries;
+  readonly isLong: (query: unknown) => boolean;
   readonly channels = new Set<ClientChannel>();
   /** The total size of the in-flight requests of all clients, except those whose answers are waiting. */
   requestBytes = 0;
@@ -39,6 +43,10 @@ export class ServingNode {
     this.subscriptions = parts.subscriptions;
     this.queries = remoteCodec('queryCodec', options.queryCodec);
     this.answers = remoteCodec('answerCodec', options.answerCodec);
+    const given = options.stateMachine[hooks];
+    const declared = given?.longQueries ?? false;
+    this.longQueries = typeof declared === 'function' ? 'some' : declared ? 'all' : 'none';
+    this.isLong = typeof declared === 'function' ? declared.bind(given) : () => declared;
     this.#parts = parts;
     this.#commands = remoteCodec('codec', options.codec);
     this.#usesDefaultCodec = options.codec === undefined;
