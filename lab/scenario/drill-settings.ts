@@ -7,9 +7,9 @@ const groupExpected = 'the name of a group after the first, such as g2';
 /** The schema of a recovery drill. */
 export const drill = section({
   on: selector.describe('The replicas whose directories are copied, or the replica that takes the backup.'),
-  do: keyword(['verify', 'recover', 'restore']).describe(
+  do: keyword(['verify', 'recover', 'restore', 'empty']).describe(
     '`verify` checks the copies with `kontiki verify`. `recover` also replaces the cluster with one that `kontiki recover` creates from them. ' +
-      '`restore` replaces it with one that `kontiki restore` creates from the backup.',
+      '`restore` replaces it with one that `kontiki restore` creates from the backup. `empty` erases all disks instead, and needs `workload.coordination` and a single group.',
   ),
   group: z
     .string({ error: groupExpected })
@@ -27,7 +27,7 @@ export const drill = section({
 })
   .refine(
     (fault) => fault.do !== 'verify' || (fault.client === undefined && !fault.interrupted),
-    expecting('`recover` or `restore` together with `client` or `interrupted`', 'do'),
+    expecting('`recover`, `restore` or `empty` together with `client` or `interrupted`', 'do'),
   )
   .transform(
     ({ on, do: action, group = null, interrupted, client = null }): Fault => ({
@@ -41,5 +41,5 @@ export const drill = section({
   )
   .describe(
     'Copies data directories as a crash would leave them, or takes a backup. After the run, an operator uses the offline tools on that data. ' +
-      'Only the last `recover` or `restore` replaces the cluster. This step takes no `for`.',
+      'Only the last `recover`, `restore` or `empty` replaces the cluster. This step takes no `for`.',
   );

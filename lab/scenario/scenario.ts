@@ -166,6 +166,8 @@ export interface WorkloadSpec {
   readonly outside?: 'none' | 'half' | 'all';
   /** Whether half of the reads of the `outside` clients have `local` consistency. Default: false. */
   readonly localReads?: boolean;
+  /** Which queries the state machine declares as possibly long: all, or every second one. Default: none. */
+  readonly longQueries?: 'some' | 'all';
   /** The periods in which clients only read. Null or undefined means that there are none. */
   readonly quiet?: QuietSpec | null;
   /** The additional calls that cover the rest of the public API. Default: none. */
@@ -386,7 +388,7 @@ export interface HooksSpec {
 
 /** A recovery drill: what an operator does with copied data directories or with a backup. */
 export interface Drill {
-  readonly action: 'verify' | 'recover' | 'restore';
+  readonly action: 'verify' | 'recover' | 'restore' | 'empty';
   /** Null for the first group. */
   readonly group: string | null;
   readonly interrupted: boolean;

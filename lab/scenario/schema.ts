@@ -296,6 +296,11 @@ export const sections = {
       .describe(
         'Half of the reads of the `outside` clients have `local` consistency. These reads need not be linearizable, but must never go backwards for one client.',
       ),
+    'long-queries': keyword(['none', 'some', 'all'])
+      .default('none')
+      .describe(
+        'Which queries the simulated state machine declares with the hook `longQueries`. An `outside` client must not resend them while their replica is running.',
+      ),
     quiet: workloadSettings.quiet,
     timeout: duration({ positive: true })
       .prefault('2s')
@@ -324,6 +329,7 @@ export const sections = {
         'reads-at': readsAt,
         'writes-at': writesAt,
         'local-reads': localReads,
+        'long-queries': longQueries,
         ...rest
       }) => {
         const {
@@ -341,6 +347,7 @@ export const sections = {
           readsAt,
           writesAt,
           ...(localReads ? { localReads } : {}),
+          ...(longQueries === 'none' ? {} : { longQueries }),
         };
       },
     )
