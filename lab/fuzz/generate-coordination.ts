@@ -1,6 +1,7 @@
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { ScenarioDocument } from './candidate.ts';
 import { pick } from './families.ts';
+import { withReplacedCluster } from './generate-drills.ts';
 
 /** The share, in thousandths, of the scenarios whose state machine has no other hooks. It is a tenth of all. */
 const COORDINATION_PER_MILLE = 150;
@@ -27,10 +28,11 @@ export function withCoordination(parent: SimulatedRandom, document: ScenarioDocu
   const options = Object(cluster.options);
   const node = { ...options.node, subscriptionsMax: pick(random, [1, 2, 4]) };
   const rate = Math.min(Number(workload['operations-per-second']), 10);
-  return {
+  const coordinated = {
     ...document,
     cluster: random.chance(200) ? { ...cluster, options: { ...options, node } } : cluster,
     // The participants take the place of some of the key-value load.
     workload: { ...workload, 'operations-per-second': rate, coordination },
   };
+  return withReplacedCluster(random, coordinated);
 }

@@ -1,7 +1,22 @@
 import type { Contradiction, PartialScenario } from './partial-scenario.ts';
 
-/** Rejects the settings and steps that need another state machine than that of the coordination workload. */
+/** Rejects the settings and steps that conflict with the coordination workload, or need it. */
 export function checkCoordination(scenario: PartialScenario): Contradiction[] {
+  return [...checkStateMachine(scenario), ...checkEmptyDrills(scenario)];
+}
+
+/** Erasing the disks would also end a host's other groups, and would leave a persistent state behind. */
+function checkEmptyDrills({ hasCoordination, groups, timeline }: PartialScenario): Contradiction[] {
+  if (hasCoordination && (groups ?? 1) === 1) return [];
+  return timeline
+    .filter(({ step: { fault } }) => fault.kind === 'drill' && fault.action === 'empty')
+    .map(({ faultPath }) => ({
+      path: [...faultPath, 'do'],
+      expected: '`empty` only with `workload.coordination` and a single group',
+    }));
+}
+
+function checkStateMachine(scenario: PartialScenario): Contradiction[] {
   if (!scenario.hasCoordination) return [];
   const steps = scenario.timeline.filter(({ step }) => ['upgrade', 'consistency'].includes(step.fault.kind));
   const paths = [

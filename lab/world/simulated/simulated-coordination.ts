@@ -4,6 +4,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import { CoordinationHistory } from '../../checkers/coordination/coordination-history.ts';
 import type { CoordinationSpec } from '../../scenario/coordination-spec.ts';
 import { CoordinatedKv } from '../../workload/coordination/coordinated-kv.ts';
+import { type DrillHolder, takeLock } from '../../workload/coordination/drill-holder.ts';
 import { Participants } from '../../workload/coordination/participants.ts';
 import { checkRebuiltCluster } from '../../workload/coordination/rebuilt-cluster.ts';
 import type { Recorder } from '../../workload/coordination/records.ts';
@@ -61,6 +62,10 @@ export class SimulatedCoordination {
     const former = this.history.transitions;
     if (!former.some(({ index }) => index <= lastIndex)) return undefined;
     return (client, timeoutMs) => checkRebuiltCluster(former, client, this.#clock, timeoutMs);
+  }
+
+  takeLock(client: ExternalClient, timeoutMs: number): Promise<DrillHolder> {
+    return takeLock(client, this.#clock, timeoutMs);
   }
 
   readonly #trueNowMs = (): number => this.#options.simulation.nowUs / 1000;

@@ -192,4 +192,18 @@ export const coordinationMutants: readonly Mutant[] = [
     file: 'src/coordination/machine/coordination-machine.js',
     edits: [{ find: 'this.#jump(settings.restoreJump);', plant: '' }],
   },
+  {
+    name: 'lease-outlives-its-cluster',
+    description: "A client that follows a new cluster renews the lease that has its own lease's id there.",
+    source: 'release a821399 of Kontiki',
+    file: 'src/coordination/lease-keeper.js',
+    edits: [{ find: 'this.clusterId = clusterId;', plant: 'this.clusterId = null;' }],
+  },
+  {
+    name: 'revision-outlives-its-cluster',
+    description: 'A new cluster accepts a write whose condition names a revision or token of the former one.',
+    source: 'release a821399 of Kontiki',
+    file: 'src/coordination/connection.js',
+    edits: [{ find: 'this.origins.of(identifier) ?? ', plant: '' }],
+  },
 ];

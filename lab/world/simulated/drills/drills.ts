@@ -13,6 +13,11 @@ import { ElectionSafety } from '../../../checkers/raft/election-safety.ts';
 import { ReplicaEquality } from '../../../checkers/raft/replica-equality.ts';
 import { StateMachineSafety } from '../../../checkers/raft/state-machine-safety.ts';
 import type { Drill, Scenario } from '../../../scenario/scenario.ts';
+import {
+  checkSuccession,
+  closeHolder,
+  type DrillHolder,
+} from '../../../workload/coordination/drill-holder.ts';
 import { allAgree, describeMembers } from '../../agreement.ts';
 import type { ServingCluster } from '../../client-target.ts';
 import type { ObservedReplicas } from '../../stage.ts';
@@ -23,7 +28,7 @@ import { firstGroup } from '../program.ts';
 import { expectClusterChanged, useFormerCluster, useNewCluster } from './new-cluster-calls.ts';
 import { type NewDirectories, OfflineOperator } from './offline-operator.ts';
 import { findFalseDamage, findFalseVerdict, type Salvaged } from './verify-directory.ts';
-import { folderOf, hasFiles } from './workbench.ts';
+import { combine, folderOf, hasFiles } from './workbench.ts';
 
 type Group = CheckedGroup<ObservedReplicas & ServingCluster>;
 
@@ -49,6 +54,12 @@ interface Rebuild {
 /** The numbers of the drill's external clients, which are above those of any workload. */
 const OLD_CLIENT = 1_000_000;
 const NEW_CLIENT = 1_000_001;
+const FIRST_HOLDER = 1_000_010;
+/** The most clients that a drill with lock holders has at once. */
+const CONNECTIONS = 5;
+/** How long the members stay down before they bootstrap again. A late message of the former cluster would prevent that. */
+const DOWNTIME_MS = 5000;
+const NO_DATA = { last: { index: 0, term: 0 }, required: [], diskOf: () => combine([]) };
 /** The number of writes after the start of a drill for which each directory is also copied with that write torn. */
 const TORN_COPIES = 3;
 
@@ -73,6 +84,10 @@ export class Drills {
     const group = this.#options.group(drill.group ?? firstGroup);
     const { former, name, replicas } = group;
     if (former === null) return;
+    if (drill.action === 'empty') {
+      this.#rebuild = { drill, former, create: async () => (this.#hasMovedMember ? null : NO_DATA) };
+      return;
+    }
     if (drill.action === 'restore') {
       this.#takeBackup(drill, former, on);
       return;
@@ -117,6 +132,11 @@ export class Drills {
   get #members(): { id: NodeId; address: string }[] {
     const { cluster } = this.#options;
     return cluster.members.map((id) => ({ id, address: cluster.machine(id).address }));
+  }
+
+  /** A bootstrap list has the members' first addresses. */
+  get #hasMovedMember(): boolean {
+    return this.#members.some(({ id, address }) => address.startsWith(`${id}.`));
   }
 
   #salvage(id: NodeId, group: GroupId, former: FormerCluster): Salvaged {
@@ -164,10 +184,11 @@ export class Drills {
     }
   }
 
-  async #replaceCluster({ drill, former, create }: Rebuild, operator: OfflineOperator): Promise<void> {
-    const { scenario, cluster } = this.#options;
+  async #replaceCluster(rebuild: Rebuild, operator: OfflineOperator): Promise<void> {
+    const { scenario } = this.#options;
+    const { drill } = rebuild;
     const timeoutMs = scenario.expect.recoveryWithinMs;
-    const created = await create(operator);
+    let created = await rebuild.create(operator);
     if (created === null) return;
     const group = this.#options.group(drill.group ?? firstGroup);
     const members = this.#members;
@@ -177,28 +198,64 @@ export class Drills {
     const mode = (scenario.network.tcp?.oldClientsPerMille ?? 0) > 0 ? null : drill.client;
     const client = mode && group.connect(OLD_CLIENT, { members, whenClusterChanges: mode });
     if (client !== null) await this.#await(useFormerCluster(client, timeoutMs).catch(() => {}));
+    const hasRoom = (scenario.network.tcp?.transport.clientConnectionsMax ?? CONNECTIONS) >= CONNECTIONS;
+    const takeLock = async (round: number): Promise<DrillHolder | null> => {
+      if (mode === null || !hasRoom || group.coordination === undefined) return null;
+      const own = group.connect(FIRST_HOLDER + round, { members, whenClusterChanges: mode });
+      return this.#await(group.coordination.takeLock(own, timeoutMs));
+    };
+    let holder = await takeLock(0);
+    // Two clusters that are created from the same data issue the same lease ids, tokens and revisions.
+    const rounds = holder === null ? 1 : 2;
+    for (let round = 1; round <= rounds; round += 1) {
+      if (round > 1) created = await rebuild.create(operator);
+      if (created === null || !(await this.#startNewCluster(rebuild, created, operator))) return;
+      if (client !== null && mode === 'fail') await this.#await(expectClusterChanged(client, timeoutMs));
+      const user =
+        client !== null && mode === 'follow' ? client : group.connect(NEW_CLIENT + round - 1, { members });
+      await this.#await(useNewCluster(user, timeoutMs));
+      if (checkCoordination !== undefined) await this.#await(checkCoordination(user, timeoutMs));
+      const next = await takeLock(round);
+      if (holder !== null && next !== null) await this.#await(checkSuccession(holder, next, timeoutMs));
+      holder = next;
+    }
+    if (holder !== null) await this.#await(closeHolder(holder));
+    await this.#awaitAgreement(group);
+  }
+
+  /** Kills all replicas, and starts the members on new directories. Returns false if a host cannot use its own. */
+  async #startNewCluster(
+    { drill, former }: Rebuild,
+    created: NewDirectories & RebuiltLog,
+    operator: OfflineOperator,
+  ): Promise<boolean> {
+    const { cluster, runUntil } = this.#options;
+    const group = this.#options.group(drill.group ?? firstGroup);
+    const members = this.#members.map(({ id }) => id);
+    group.replaceCheckers([]);
     const releases = new Map(cluster.machineIds.map((id) => [id, cluster.keepDown(id)]));
     for (const id of cluster.machineIds) cluster.crash(id, { power: false });
-    for (const { id } of members) {
+    for (const id of members) {
       const disk = await this.#newDiskOf(id, created.diskOf(id), operator);
-      if (disk === null) return;
+      if (disk === null) return false;
       cluster.machine(id).replaceDisk(disk);
+    }
+    const isEmpty = drill.action === 'empty';
+    if (isEmpty) {
+      for (const id of members) cluster.machine(id).setStartupFlags(() => ({ members }));
+      await runUntil(cluster.nowMs + DOWNTIME_MS, () => false);
     }
     const digestOf = (id: NodeId): ReturnType<Group['stateMachineOf']> => group.stateMachineOf(id);
     group.replaceCheckers([
-      new RebuiltCluster(former, created, digestOf),
+      ...(isEmpty ? [] : [new RebuiltCluster(former, created, digestOf)]),
       new CoreInvariants(),
       new ElectionSafety(),
       new StateMachineSafety(),
       new ReplicaEquality(digestOf),
     ]);
-    for (const { id } of members) releases.get(id)?.();
+    for (const id of members) releases.get(id)?.();
     await this.#awaitAgreement(group);
-    if (client !== null && mode === 'fail') await this.#await(expectClusterChanged(client, timeoutMs));
-    const user = client !== null && mode === 'follow' ? client : group.connect(NEW_CLIENT, { members });
-    await this.#await(useNewCluster(user, timeoutMs));
-    if (checkCoordination !== undefined) await this.#await(checkCoordination(user, timeoutMs));
-    await this.#awaitAgreement(group);
+    return true;
   }
 
   /** Returns null if bit rot has made a host's directory unusable. */
@@ -220,7 +277,7 @@ export class Drills {
   }
 
   /** Runs the simulation until calls that have timeouts of their own have ended. */
-  async #await(calls: Promise<void>): Promise<void> {
+  async #await<Result>(calls: Promise<Result>): Promise<Result> {
     const { scenario, cluster, runUntil } = this.#options;
     let hasEnded = false;
     void Promise.allSettled([calls]).then(() => {
@@ -228,6 +285,6 @@ export class Drills {
     });
     await runUntil(cluster.nowMs + 10 * scenario.expect.recoveryWithinMs, () => hasEnded);
     if (!hasEnded) throw new Error('a call of a client did not end');
-    await calls;
+    return calls;
   }
 }
