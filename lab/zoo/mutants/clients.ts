@@ -10,4 +10,11 @@ export const clientMutants: readonly Mutant[] = [
     file: 'src/node/requests/read-queue.js',
     edits: [{ find: 'if (appliedIndex < appliedIndexMin) {', plant: 'if (false) {' }],
   },
+  {
+    name: 'long-query-is-resent',
+    description: 'A client resends a long query to the next leader while the former one may be running it.',
+    source: 'release a821399 of Kontiki',
+    file: 'src/client/read-call.js',
+    edits: [{ find: "link.longQueries === 'none'", plant: 'true' }],
+  },
 ];
