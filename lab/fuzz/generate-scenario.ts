@@ -10,6 +10,7 @@ import { withDrills } from './generate-drills.ts';
 import { withFailover } from './generate-failover.ts';
 import { withHosts } from './generate-hosts.ts';
 import { withSmallLimits } from './generate-limits.ts';
+import { withLongQueries } from './generate-long-queries.ts';
 import { withPersistence } from './generate-persistence.ts';
 import { generateStep, generateSteps, type StepLimits } from './generate-steps.ts';
 import { withTcp } from './generate-tcp.ts';
@@ -66,7 +67,8 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
   const all = withPersistence(random, upgraded);
   const bounded = 'limits' in all.cluster ? { 'memory-bounded': true } : {};
   const coordinated = withCoordination(random, { ...all, expect: { ...all.expect, ...bounded } });
-  return withAdminCalls(random, restrictToFaultModel(withFailover(random, coordinated)));
+  const tolerated = restrictToFaultModel(withFailover(random, coordinated));
+  return withLongQueries(random, withAdminCalls(random, tolerated));
 }
 
 /**

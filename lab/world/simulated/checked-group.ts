@@ -7,6 +7,7 @@ import { coordinationCheckers } from '../../checkers/coordination/coordination-c
 import { PersistentState } from '../../checkers/durability/persistent-state.ts';
 import { FormerCluster } from '../../checkers/durability/rebuild.ts';
 import { RestartReplay } from '../../checkers/durability/restart-replay.ts';
+import { LongQueriesStay } from '../../checkers/long-queries-stay.ts';
 import { clusterCheckers, replicaCheckers } from '../../checkers/scenario-checkers.ts';
 import { hasDrills } from '../../scenario/fault-traits.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
@@ -69,6 +70,7 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
   readonly scenarioCheckers: CheckerSet;
   readonly trace = new StepTrace(TRACE_LINES);
   readonly #options: CheckedGroupOptions<Replicas>;
+  readonly #longQueries: LongQueriesStay | undefined;
   /** The most recently created state machine on each machine. */
   readonly #stateMachines = new Map<NodeId, KvStateMachine>();
 
@@ -78,6 +80,9 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
     this.name = name;
     this.scenario = scenario;
     this.replicas = replicas;
+    this.#longQueries =
+      scenario.workload.longQueries &&
+      new LongQueriesStay(scenario, (id) => cluster.machine(id).nodeOf(name)?.status().state === 'running');
     const clients = this.#withGroupPrefix('clients');
     const process = new SimulatedProcess(simulation, clients);
     // Start the clients' clock at the simulation's virtual time, because operation times are compared with
@@ -140,6 +145,7 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
       ),
       ...(this.former === null ? [] : [this.former]),
       ...(this.coordination === undefined ? [] : coordinationCheckers(scenario, this.coordination.history)),
+      ...(this.#longQueries === undefined ? [] : [this.#longQueries]),
       ...checkers,
       ...conductCheckers(scenario, (machine) => cluster.machine(machine).nodeOf(name)),
     ]);
@@ -161,7 +167,9 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
     kv = new KvStateMachine(),
   ): StateMachine<KvCommand, KvResult, KvQuery, KvResult> {
     this.#stateMachines.set(machine, kv);
-    return this.#options.stateDisks?.of(machine, this.name).newStateMachine(kv, process) ?? kv;
+    const stateMachine = this.#options.stateDisks?.of(machine, this.name).newStateMachine(kv, process) ?? kv;
+    this.#longQueries?.declareOn(stateMachine, machine);
+    return stateMachine;
   }
 
   found(violation: Violation): void {
@@ -183,7 +191,9 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
     // Every third client is given only the members' addresses, and has to learn their ids.
     const settings = { group: this.name, knowsIds: client % 3 !== 2, ...overrides };
     const addressOf = cluster.tcp === undefined ? (member: NodeId): string => member : tcpAddress;
-    return externalClient(scenario, addressOf, this.#platformOf(client), settings);
+    const connected = externalClient(scenario, addressOf, this.#platformOf(client), settings);
+    this.#longQueries?.numberReadsOf(connected);
+    return connected;
   }
 
   /** Creates the simulated process, clock and random stream of an external client. */

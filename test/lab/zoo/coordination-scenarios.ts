@@ -26,6 +26,8 @@ const shortHistory = scenario(
 const brokenConnections = scenario('clients: 3, members: 0', '', '', ', lost-answers: 10%');
 const largeValues = scenario('clients: 4, members: 0, value-size: 256KiB', '', '', ', lost-answers: 5%');
 const restore = scenario('clients: 1, members: 0', '{at: 3s, drill: {on: leader, do: restore}}');
+const replaced = (action: string): string =>
+  scenario('clients: 1, members: 0', `{at: 3s, drill: {on: leader, do: ${action}, client: follow}}`);
 
 /** Each mutant of the coordination workload, with a scenario that exposes it and the checker that reports it. */
 export const coordinationCases: readonly (readonly [mutant: string, checker: string, scenario: string])[] = [
@@ -50,6 +52,8 @@ export const coordinationCases: readonly (readonly [mutant: string, checker: str
   ['compaction-loses-an-event', 'watches-equal-log', shortHistory],
   ['watch-loses-deletions', 'watches-equal-log', shortHistory],
   ['snapshot-skips-events', 'watches-equal-log', shortHistory],
+  ['lease-outlives-its-cluster', 'recovery-drill', replaced('empty')],
+  ['revision-outlives-its-cluster', 'recovery-drill', replaced('restore')],
   ['restore-rewinds-revisions', 'recovery-drill', restore],
   ['deposed-leader-keeps-working', 'leader-work', deposedLeaders],
   ['leader-works-on-old-state', 'leader-work', deposedLeaders],

@@ -173,6 +173,13 @@ const scenarioCases: readonly ScenarioCase[] = [
     message: /which misses entry \d+/,
   },
   {
+    mutant: 'long-query-is-resent',
+    scenario: scenarios.longQueriesLoseAnswers,
+    seeds: 5,
+    checker: 'long-queries-stay',
+    message: /had run it and was still running$/,
+  },
+  {
     mutant: 'session-lost-with-the-log',
     scenario: scenarios.retriedWrites,
     seeds: 3,

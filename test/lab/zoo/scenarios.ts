@@ -128,6 +128,16 @@ timeline:
   - {at: 1s, for: 1s, crash: n1}
 `;
 
+/** Leaders are cut off from their external clients while the answers to long queries are on their way. */
+export const longQueriesLoseAnswers = `
+name: planted
+duration: 3s
+network: {latency: 5ms..20ms}
+workload: {clients: 6, operations-per-second: 100, mix: {read: 1}, outside: all, long-queries: all}
+timeline:
+  - {at: 500ms, for: 2s, partition: leader}
+`;
+
 /**
  * A deposed leader's uncommitted entries are overwritten. Bit rot may then destroy the overwriting block, so
  * that the old entries come back at the restart.
