@@ -1,7 +1,7 @@
 import type { Message, RepairAnswer } from '../../raft/message.ts';
 
 /**
- * A kind of message that was added after the releases, identified by its topic. A replica ignores a topic that
+ * A kind of message that was added after the first two releases, identified by its topic. A replica ignores a topic that
  * it does not know.
  *
  * An earlier release closes the connection on an unknown wire code, and a transport that was written for such a

@@ -1,7 +1,7 @@
 import { hooks, type QueryContext, type StateMachine } from '../state-machine.ts';
 
 /**
- * Returns whether `query` is called with a `QueryContext`. A state machine must ask for it, because the releases pass
+ * Returns whether `query` is called with a `QueryContext`. A state machine must ask for it, because the first two releases pass
  * one argument, and a program may use a second parameter for its own purposes, as in `query(prefix, limit = 10)`.
  */
 export function takesQueryContext(
