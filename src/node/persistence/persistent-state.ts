@@ -123,14 +123,13 @@ export class PersistentState {
     this.#found = null;
     this.#hasResumed = true;
     const cluster = this.#storage?.identity.clusterId ?? null;
-    const cause = whyRebuild(found, isEmpty ? null : cluster, snapshotIndex);
-    if (cause !== null && isEmpty) {
+    const cause = whyRebuild(found, isEmpty ? null : cluster, snapshotIndex, log.committed?.index ?? 0);
+    if (cause !== null && isEmpty && found.kind !== 'empty') {
       if (isAlone && cluster === null)
         throw mismatch(`${describeOrphan(cause)}, and it knows of no other replica`);
       this.#orphaned = cause;
       this.isUncommitted = true;
-    } else if (cause?.reason === 'behind') {
-      // The snapshot is of a later entry of the same cluster, and its restore replaces the state atomically.
+    } else if (cause !== null && this.#isLeftToRestore(cause, snapshotIndex)) {
       this.#rebuilt = { ...cause, quarantinedIn: null };
     } else if (cause !== null) await this.#replace(cause, false);
     if (cause !== null) return null;
@@ -292,6 +291,12 @@ export class PersistentState {
       throw isInstance(cause, StateMachineFailed) ? cause : hookFailed('open', cause);
     });
     return this.#found;
+  }
+
+  /** A restore replaces a state atomically, so one that is not quarantined stays until the snapshot is verified. */
+  #isLeftToRestore({ reason }: RebuildCause, snapshotIndex: Index): boolean {
+    if (reason === 'behind') return true;
+    return reason === 'other-cluster' && snapshotIndex > 0 && this.#hooks.quarantine === undefined;
   }
 
   async #replace(cause: RebuildCause, hasOtherCopy: boolean): Promise<void> {

@@ -90,6 +90,7 @@ export function whyRebuild(
   found: FoundState,
   cluster: ClusterId | null,
   snapshotIndex: Index,
+  committedIndex: Index,
 ): RebuildCause | null {
   if (found.kind === 'damaged')
     return { reason: 'damaged', position: null, why: `the stored state is damaged: ${found.why}` };
@@ -99,6 +100,12 @@ export function whyRebuild(
     const why = `the stored state belongs to cluster ${position.cluster}, but ${own}`;
     return { reason: cluster === null ? 'empty-storage' : 'other-cluster', position, why };
   }
+  if (position === null && snapshotIndex === 0 && committedIndex > 0)
+    return {
+      reason: 'behind',
+      position,
+      why: `no state is stored, but the log is committed up to entry ${committedIndex}`,
+    };
   if ((position?.index ?? 0) >= snapshotIndex) return null;
   const why = `the stored state ends at entry ${position?.index ?? 0}, before the snapshot of entry ${snapshotIndex}`;
   return { reason: 'behind', position, why };

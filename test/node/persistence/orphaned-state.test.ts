@@ -154,3 +154,26 @@ it('a state machine without `quarantine` is discarded, as in earlier releases', 
     await cluster.start(server, {}, { stateMachine });
     expect([await server.node.read(''), stateMachine.count('discard')]).toEqual([3, 1]);
   }));
+
+it("without `quarantine`, another cluster's state stays until a snapshot has replaced it", () =>
+  run({ size: 1, node: compacting }, async (cluster, server) => {
+    await cluster.add(15);
+    await server.node.snapshot();
+    await server.node.close();
+    const foreign = server.disk.latest as NonNullable<StateDisk['latest']>;
+    foreign.position = { ...foreign.position, cluster: '00000000000000aa' };
+    const before = (call: string) => (call === 'restore' ? Promise.reject(new Error('EIO')) : undefined);
+    const stateMachine = new StoredTotal(server.disk, { before });
+    delete stateMachine[hooks].persistence?.quarantine;
+    await expect(cluster.start(server, {}, { stateMachine })).rejects.toThrow('EIO');
+    expect(server.disk.latest).toBe(foreign);
+  }));
+
+it('a missing state that is rebuilt from the log alone is reported', () =>
+  run({ size: 1 }, async (cluster, server) => {
+    await cluster.add(3);
+    await server.node.close();
+    server.disk = new StateDisk();
+    await cluster.start(server);
+    expect([await server.node.read(''), server.rebuilt]).toEqual([3, ['behind']]);
+  }));
