@@ -105,11 +105,11 @@ export class RunningBoot {
     const { from, message } = envelope;
     if (message.kind === 'InstallSnapshot') this.#consistency.onIncoming(from, message.snapshot);
     this.#orphaned?.observe(envelope);
-    this.agreement.notices.observe(envelope);
     return (
       // Ignore a heartbeat between hosts (`HostWord`). Only a `RaftHost`, which runs many groups, has a use
       // for it.
       message.kind === 'HostWord' ||
+      this.agreement.notices.receive(envelope) ||
       this.startup.receive(envelope) ||
       this.negotiation.receive(envelope) ||
       this.admission.receive(envelope) ||

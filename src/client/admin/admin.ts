@@ -1,6 +1,7 @@
 import { AdminFailed } from '../../common/admin/errors.ts';
 import type { AdminProgress } from '../../common/admin/progress.ts';
 import {
+  ActivationRefused,
   BackupFailed,
   InvalidOptions,
   KontikiError,
@@ -170,14 +171,24 @@ export class Admin implements AsyncDisposable {
     assertOptions(options, ['dryRun']);
     // Earlier releases refuse these arguments, so they are sent only if they are needed.
     const dryRun = (options.dryRun ?? false) === false ? {} : { dryRun: options.dryRun };
-    let retry = {};
+    let latest: NodeId = '';
+    const trials = new Map<NodeId, { readonly retryOf: unknown }>();
     const plan: CallPlan = {
       operation: 'activateVersion',
       changes: options.dryRun !== true,
       doublesTimeout: true,
-      arguments: () => ({ version, ...dryRun, ...retry }),
+      arguments: (_before, on) => {
+        latest = on;
+        return { version, ...dryRun, ...trials.get(on) };
+      },
     };
-    for await (const retryOf of this.#caller.call(plan, options)) retry = { retryOf };
+    try {
+      for await (const retryOf of this.#caller.call(plan, options)) trials.set(latest, { retryOf });
+    } catch (error) {
+      if (!(error instanceof InvalidOptions && error.message.includes('dryRun: no such option'))) throw error;
+      const why = `the leader, ${latest}, runs a release of Kontiki that has no dry run: upgrade it first`;
+      throw new ActivationRefused(why, [latest], { reason: 'no-trial-hook' });
+    }
   }
 
   /** Makes a member take a snapshot. The timeout ends once the member has begun. */

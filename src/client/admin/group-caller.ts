@@ -34,8 +34,9 @@ export interface CallPlan {
    * Returns the arguments of an attempt. The operation must be safe to repeat.
    *
    * @param before - Null unless an earlier attempt may have taken effect, and then its replica's status before it.
+   * @param on - The replica that gets the attempt.
    */
-  arguments?(before: NodeStatus | null): object;
+  arguments?(before: NodeStatus | null, on: NodeId): object;
   /** Returns the call's result if the leader's status shows that an earlier attempt has succeeded. */
   recover?(before: NodeStatus, leader: NodeStatus): unknown;
 }
@@ -121,7 +122,11 @@ export class GroupCaller {
         const recovered = before && route.status ? plan.recover?.(before, route.status) : undefined;
         if (recovered !== undefined) return recovered;
         const { id, address, status } = route;
-        const request = { operation: plan.operation, group: this.group, arguments: plan.arguments?.(before) };
+        const request = {
+          operation: plan.operation,
+          group: this.group,
+          arguments: plan.arguments?.(before, id),
+        };
         const exchange = this.servers.start(
           { id, address },
           { ...request, clusterId: status?.clusterId },

@@ -22,7 +22,7 @@ const NOTICE_BYTES = 24;
  * Keeps the followers from deposing a leader whose event loop is blocked by the trial of a migration. A trial that
  * cost its leader the term would be repeated by every successor, and a slow migration could never be activated.
  *
- * A follower only delays its own campaign. It votes as always, so safety is unaffected (paper 5.6). The delay covers
+ * A follower only delays its own campaign and drops pre-vote requests, so safety is unaffected (paper 5.6). The delay covers
  * only the silence that directly follows a notice: any later heartbeat restarts the usual election timer. It also
  * ends if the transport reports that the leader's process is gone, or if the leader shows that it no longer leads.
  */
@@ -58,9 +58,13 @@ export class TrialNotices {
     return peers.map(({ id }) => id);
   }
 
-  observe({ from, message: { kind } }: Envelope): void {
-    if (from.id !== this.#obeyed?.leader) return;
+  /** @returns true if the envelope is to be dropped. A member of an earlier release gets no notice, and so campaigns. */
+  receive({ from, message: { kind } }: Envelope): boolean {
+    if (this.#obeyed === null) return false;
+    if (from.id !== this.#obeyed.leader)
+      return kind === 'RequestPreVote' && this.#clock.now() < this.#obeyed.at + this.#obeyed.waitMs;
     if (kind === 'RequestPreVote' || kind === 'RequestVote' || kind === 'JoinRequest') this.#obey(null);
+    return false;
   }
 
   /** Called after each batch of the Raft core's effects. */

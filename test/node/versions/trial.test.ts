@@ -154,6 +154,23 @@ describe.each([
   });
 });
 
+it('a member that gets no notice, like one of an earlier release, cannot depose a blocked leader', async () => {
+  let heal = (): void => {};
+  const { cluster, active } = await withTrials((cluster, id) => {
+    heal();
+    const resume = cluster.machine(id).pause();
+    return cluster.simulation.sleep(5_000_000).then(resume);
+  });
+  const { leader, follower } = cluster;
+  const { term } = leader.status();
+  const onTrial = (): void => {
+    heal = cluster.network.cut([{ from: leader.id, to: follower.id }]);
+  };
+  await cluster.settle(leader.activateVersion(2, { onTrial }));
+  await cluster.advance(2000);
+  expect([leader.status().term, active()]).toEqual([term, [2, 2, 2]]);
+});
+
 describe('the followers elect a leader in the usual time', () => {
   const successorWithin = async (cluster: AlarmCluster, ms: number): Promise<boolean> => {
     await cluster.advance(ms);
