@@ -6,7 +6,7 @@ import {
   prepare,
   type RunnableStatement,
 } from './driver.ts';
-import { type ParsedStatement, type Placeholder, statementsOf } from './sql-text.ts';
+import { isWord, type ParsedStatement, type Placeholder, statementsOf } from './sql-text.ts';
 
 /**
  * Prepares `SELECT` and `VALUES` statements so that their rows are those that SQLite computes for the user's text:
@@ -29,11 +29,12 @@ export class ExactQueries {
     this.#cutsParameters = probe?.bound !== '00';
   }
 
-  prepare({ text }: ParsedStatement): RunnableStatement {
+  prepare({ text, tokens }: ParsedStatement): RunnableStatement {
     const sql = rewrite(text, labelled);
     const plain = prepare(this.#connection, sql);
     const names = this.#cutsColumns ? plain.columns?.().map(({ name }) => unlabelled(name)) : undefined;
-    if (names === undefined) return sql.includes(LABEL) ? converting(() => plain, withoutLabels) : plain;
+    const unwrapped = sql.includes(LABEL) ? converting(() => plain, withoutLabels) : plain;
+    if (names === undefined) return unwrapped;
     const encoding = (inner: string): DriverStatement =>
       prepare(this.#connection, encodingText(inner, names));
     const usual = encoding(sql);
@@ -48,9 +49,10 @@ export class ExactQueries {
       for (const [at, value] of values.entries()) if (hasZero(value)) values[at] = Buffer.from(value);
       return statement;
     };
-    return converting(statementFor, (row) =>
+    const wrapped = converting(statementFor, (row) =>
       Object.fromEntries(names.map((name, at) => [name, decodeText(row[`c${at}`] ?? null)])),
     );
+    return tokens.some((token) => isWord(token, 'union')) ? unlessRounded(wrapped, unwrapped) : wrapped;
   }
 }
 
@@ -68,6 +70,26 @@ function converting(
     get(...values) {
       const row = statementFor(values).get(...values);
       return row && convert(row);
+    },
+  };
+}
+
+/**
+ * Inside another statement, a union's column that is REAL in one part converts the integers of the others. If that may
+ * have rounded one, the query is run again as it was written.
+ */
+function unlessRounded(wrapped: RunnableStatement, plain: RunnableStatement): RunnableStatement {
+  const isLarge = (value: DriverValue): boolean => typeof value === 'number' && Math.abs(value) >= 2 ** 53;
+  const mayBeRounded = (row: DriverRow = {}): boolean => Object.values(row).some(isLarge);
+  return {
+    run: wrapped.run,
+    all(...values) {
+      const rows = wrapped.all(...values);
+      return rows.some((row) => mayBeRounded(row)) ? plain.all(...values) : rows;
+    },
+    get(...values) {
+      const row = wrapped.get(...values);
+      return mayBeRounded(row) ? plain.get(...values) : row;
     },
   };
 }

@@ -1,7 +1,7 @@
 import { CommandRefused, StateMachineFailed } from '../common/errors.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import type { SqlConnection } from './connection.ts';
-import { type DriverConnection, prepare } from './driver.ts';
+import { type Connect, type DriverConnection, quoteName } from './driver.ts';
 import type { SqlMigration } from './options.ts';
 import { statementsOf } from './sql-text.ts';
 import { whyNotInCommand } from './statement-rules.ts';
@@ -15,17 +15,19 @@ const QUOTED_LENGTH_MAX = 200;
  *
  * @throws StateMachineFailed
  */
-export function checkSteps(
-  steps: readonly SqlMigration[],
-  version: number,
-  connection: DriverConnection,
-): void {
-  for (const [at, step] of steps.entries()) {
-    if (at < version || typeof step !== 'string') continue;
-    for (const { sql, tokens } of statementsOf(step)) {
-      const why = whyNotInCommand(tokens) ?? syntaxErrorOf(sql, connection);
-      if (why !== null) throw stepFailed(at + 1, sql, new CommandRefused(why));
+export function checkSteps(steps: readonly SqlMigration[], version: number, connect: Connect): void {
+  if (version >= steps.length) return;
+  const empty = connect(':memory:');
+  try {
+    for (const [at, step] of steps.entries()) {
+      if (at < version || typeof step !== 'string') continue;
+      for (const { sql, tokens } of statementsOf(step)) {
+        const why = whyNotInCommand(tokens) ?? syntaxErrorOf(sql, empty);
+        if (why !== null) throw stepFailed(at + 1, sql, new CommandRefused(why));
+      }
     }
+  } finally {
+    empty.close();
   }
 }
 
@@ -46,12 +48,28 @@ export function runStep(step: SqlMigration, version: number, db: SqlConnection):
   }
 }
 
-function syntaxErrorOf(sql: string, connection: DriverConnection): string | null {
+/**
+ * SQLite stops parsing at a table that exists already, or that is missing. The statement is therefore compiled in an
+ * empty database, and again with a stand-in for the table that it lacks.
+ */
+function syntaxErrorOf(sql: string, empty: DriverConnection): string | null {
+  let message = errorOf(() => empty.prepare(sql));
+  const missing = /^no such table: (?:main\.)?(.+)$/s.exec(message)?.[1];
+  if (missing !== undefined) {
+    empty.exec('BEGIN');
+    errorOf(() => empty.exec(`CREATE TABLE ${quoteName(missing)} (kontiki_stand_in)`));
+    message = errorOf(() => empty.prepare(sql));
+    empty.exec('ROLLBACK');
+  }
+  return SYNTAX_ERROR.test(message) ? message : null;
+}
+
+function errorOf(call: () => unknown): string {
   try {
-    prepare(connection, sql);
-    return null;
+    call();
+    return '';
   } catch (error) {
-    return SYNTAX_ERROR.test(messageOf(error)) ? messageOf(error) : null;
+    return messageOf(error);
   }
 }
 

@@ -13,8 +13,8 @@ export interface SqliteOptions<Command, Result, Query, Answer>
   /** The directory for the database's files. Every replica needs its own, apart from that of its storage. */
   readonly directory: string;
   /**
-   * Opens a new connection, for example `(path) => new DatabaseSync(path)`. It is called several times. Define your
-   * own SQL functions here; they must be deterministic.
+   * Opens a new connection, for example `(path) => new DatabaseSync(path)`. It is called several times, also with
+   * `:memory:`. Define your own SQL functions here; they must be deterministic.
    */
   readonly connect: Connect;
   /**

@@ -10,6 +10,8 @@ import { APPLICATION_ID, foreignDatabase } from './wal-database.ts';
 const CURRENT = 'state.db';
 /** A database that is being restored. It is deleted after a crash. */
 const STAGED = 'staged.db';
+/** A database that is built only for a comparison. It is deleted after a crash too. */
+const SCRATCH = 'kontiki-scratch.db';
 /** A restored database that is complete and durable. It replaces the current one, also after a crash. */
 const READY = 'ready.db';
 /** Exists if SQLite has reported that the current database is corrupt. */
@@ -21,6 +23,7 @@ const APPLICATION_ID_AT = 68;
 export class StateDirectory {
   readonly currentPath: string;
   readonly stagedPath: string;
+  readonly scratchPath: string;
   readonly #disk: Disk;
   readonly #directory: string;
   #lock: DirectoryLock | null = null;
@@ -30,6 +33,7 @@ export class StateDirectory {
     this.#directory = directory;
     this.currentPath = this.#pathOf(CURRENT);
     this.stagedPath = this.#pathOf(STAGED);
+    this.scratchPath = this.#pathOf(SCRATCH);
   }
 
   /**
@@ -84,7 +88,7 @@ export class StateDirectory {
   }
 
   removeStaged(): Promise<void> {
-    return this.#remove(STAGED, ...companionsOf(STAGED));
+    return this.#remove(STAGED, ...companionsOf(STAGED), SCRATCH, ...companionsOf(SCRATCH));
   }
 
   /** The database file goes first, because without its WAL it could be a mixture of two states. */

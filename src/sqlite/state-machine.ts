@@ -162,7 +162,9 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
     try {
       await this.#openCurrent();
       const stored = this.#state.library.read();
-      checkSteps(this.#migrations, stored === null ? 0 : this.#state.version, this.#state.database.pin);
+      // The steps up to `versionMin` run at once in a new database, and report their own errors.
+      const done = stored === null ? (this.#options.versionMin ?? 1) : this.#state.version;
+      checkSteps(this.#migrations, done, this.#options.connect);
       if (stored !== null) return stored;
       if (await this.#holdsData())
         throw new StateDamaged(
@@ -208,7 +210,7 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
   async #holdsData(): Promise<boolean> {
     const state = this.#state;
     if (!hasRows(state.database.writer)) return false;
-    const database = await WalDatabase.open(this.#disk, this.#directory.stagedPath, this.#options.connect);
+    const database = await WalDatabase.open(this.#disk, this.#directory.scratchPath, this.#options.connect);
     try {
       const fresh = new OpenState(database, () => {});
       this.#migrateTo(Math.min(state.version, this.#migrations.length), fresh);

@@ -76,3 +76,12 @@ it('a query evaluates each expression once, and `get` computes only the first ro
   expect(driven.rows(sql)).toEqual([{ n: '1' }, { n: '2' }, { n: '3' }]);
   expect([driven.machine.query((db) => db.prepare(sql).get()), calls]).toEqual([{ n: '4' }, 4]);
 });
+
+it('a union with a REAL column rounds no integer', async () => {
+  const driven = await DrivenMachine.open();
+  await driven.exec('CREATE TABLE u (r REAL, i); INSERT INTO u VALUES (0.5, 9007199254740993)');
+  expect(all(driven, 'SELECT r FROM u UNION ALL SELECT i FROM u')).toEqual([
+    { r: 0.5 },
+    { r: 9007199254740993n },
+  ]);
+});

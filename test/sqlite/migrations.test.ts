@@ -18,6 +18,12 @@ describe('opening', () => {
     ['CREATE TABEL u (a)', 'at "CREATE TABEL u (a)": near "TABEL": syntax error'],
     ['CREATE TABLE u (\n  a', 'at "CREATE TABLE u ( a": incomplete input'],
     ["INSERT INTO t VALUES (1, 'x)", 'unrecognized token'],
+    ['CREATE TABLE u (a); ALTER TABLE u ADD b INT DEFAULT,', 'near ",": syntax error'],
+    [
+      'CREATE TABLE u (a); CREATE TRIGGER g AFTER INSERT ON u BEGIN SELEC 1; END',
+      'near "SELEC": syntax error',
+    ],
+    ['DROP TABLE t; CREATE TABLE t (a,, b)', 'near ",": syntax error'],
   ])('refuses the pending step %j, and names it', async (step, message) => {
     const { directory, persistence } = await withDuplicates();
     await persistence.close();
