@@ -51,6 +51,7 @@ export class SimulatedSocket extends EventEmitter {
   /** A socket is `lost` if the kernel has forgotten it, so that it answers the next segment with a reset. */
   #state: 'connecting' | 'open' | 'lost' | 'closed' = 'connecting';
   #isDestroyed = false;
+  #isRefused = false;
   #isCorked = false;
   #hasKeepAlive = false;
   #ending: 'no' | 'asked' | 'sent' = 'no';
@@ -197,6 +198,7 @@ export class SimulatedSocket extends EventEmitter {
 
   #fail(): void {
     const isKnown = this.owner?.sockets.has(this) === true;
+    this.#isRefused = this.connecting;
     this.#state = 'closed';
     this.#options.out.clear();
     if (isKnown) this.#notify(['reset']);
@@ -227,7 +229,9 @@ export class SimulatedSocket extends EventEmitter {
       if (this.owner?.aroundRead === undefined) read();
       else this.owner.aroundRead(this, chunk, read);
     }
-    if (inbox.includes('reset')) this.destroy(new Error('the connection was refused or reset'));
+    const code = this.#isRefused ? 'ECONNREFUSED' : undefined;
+    if (inbox.includes('reset'))
+      this.destroy(Object.assign(new Error('the connection was refused or reset'), { code }));
     else if (inbox.includes('fin')) this.destroySoon();
     else if (inbox.includes('window')) this.#flush();
   }
