@@ -66,8 +66,6 @@ interface Orphan {
   readonly handler: ResponseHandler;
   readonly address: string;
   readonly why: string;
-  /** Whether the client gave up the connection because the replica was silent. */
-  readonly wasSilent: boolean;
 }
 
 /**
@@ -263,7 +261,7 @@ export class ReplicaLink {
     this.#dialledAt = this.#settings.clock.now();
     const { dial, group } = this.#settings;
     let refusal: ClientRefusal | null = null;
-    let isSilent = false;
+    let isAbsent = false;
     this.#channel = dial(
       { id: this.id, address },
       { group },
@@ -277,10 +275,10 @@ export class ReplicaLink {
         refused: (reason) => {
           refusal = reason;
         },
-        silent: () => {
-          isSilent = true;
+        absent: () => {
+          isAbsent = true;
         },
-        closed: (reason) => this.#onClosed(reason, refusal, isSilent),
+        closed: (reason) => this.#onClosed(reason, refusal, isAbsent),
       },
     );
   }
@@ -314,9 +312,9 @@ export class ReplicaLink {
     handler.onOutcome(answer);
   }
 
-  #onClosed(reason: string, refusal: ClientRefusal | null, isSilent: boolean): void {
+  #onClosed(reason: string, refusal: ClientRefusal | null, isAbsent: boolean): void {
     const why = `the connection to ${this.id} ended: ${reason}`;
-    this.#keepLongQueries(why, isSilent || refusal === 'other-receiver');
+    this.#keepLongQueries(why, isAbsent);
     this.longQueries = 'none';
     this.#channel = null;
     this.#welcome = null;
@@ -336,23 +334,23 @@ export class ReplicaLink {
 
   /**
    * The end of a connection does not show that the replica is gone: a proxy may have cut it, or the client may have
-   * given up on a replica that its own query has blocked. Only a new connection that is refused does.
+   * given up on a replica that its own query has blocked. A proxy also accepts and cuts the connections that follow.
    */
-  #keepLongQueries(why: string, isSilent: boolean): void {
-    if (!isSilent) this.#releaseOrphans(({ address }) => address === this.#address);
+  #keepLongQueries(why: string, isAbsent: boolean): void {
+    if (isAbsent) this.#releaseOrphans(({ address }) => address === this.#address);
     for (const [id, handler] of [...this.#handlers]) {
       if (!handler.isLong) continue;
       this.#handlers.delete(id);
-      this.#orphans.push({ handler, address: this.#address, why, wasSilent: isSilent });
+      this.#orphans.push({ handler, address: this.#address, why });
     }
   }
 
   /**
-   * The replica has accepted a new connection, so no query is blocking it. One that may have kept it silent for so
-   * long would do that again, and lose its answer again.
+   * The replica has accepted a new connection, so no query is blocking it. A query that may have kept it silent
+   * would do that to the next replica, and would lose its connection and its answer again.
    */
   #onResponsive(): void {
-    this.#releaseOrphans(({ wasSilent }) => !wasSilent);
+    this.#releaseOrphans(() => this.#settings.clock.now() - this.#receivedAt < SILENCE_MS);
     for (const { handler, why } of this.#orphans.splice(0)) {
       const message = `the query was not resent, because it may be what kept its replica silent: ${why}`;
       handler.onOutcome(failed(new ReadFailed(message, { reason: 'connection-lost' })));
@@ -388,3 +386,5 @@ export class ReplicaLink {
 const RECHECK_INTERVAL_MS = 500;
 /** A busy client hears from its replica more often than this, and so needs no extra round trip for a long query. */
 const JUST_ANSWERED_MS = 10;
+/** A replica that has sent nothing for this long may have been blocked by a long query. */
+const SILENCE_MS = 1000;

@@ -39,7 +39,10 @@ export function connectPair(
   schedule.toReplica(() => {
     const reached = reach();
     if (typeof reached === 'string') {
-      schedule.toClient(() => client.end(reached));
+      schedule.toClient(() => {
+        if (!client.isClosed) owner.absent?.();
+        client.end(reached);
+      });
       return;
     }
     schedule.toClient(() => {

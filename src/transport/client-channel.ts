@@ -93,10 +93,10 @@ export interface DialOwner extends ChannelOwner {
   /** Called before `closed`, if the attempt has failed for a reason that only an operator can remove. */
   refused?(refusal: ClientRefusal): void;
   /**
-   * Called before `closed`, if the connection timed out or the network could not reach the replica. Its process may
-   * then still be running. Any other failed attempt to connect counts as proof that it is not.
+   * Called before `closed`, if nothing listens at the address, or the replica's process has declined the channel.
+   * A connection that times out, or is closed without an answer, does not count: the replica may be blocked.
    */
-  silent?(): void;
+  absent?(): void;
   /** Called when the replica has accepted the client. The client must not send anything before this call. */
   opened(welcome: ClientWelcome): void;
 }

@@ -1,12 +1,13 @@
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
+import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
 import { simulatedDial } from '../../lab/world/simulated/network/dial.ts';
 import { connect, type Dial } from '../../src/client/index.ts';
-import { hooks, type RaftHost, type StateMachineHooks } from '../../src/index.ts';
+import { hooks, RaftHost, type StateMachineHooks } from '../../src/index.ts';
 import { nodeClock } from '../../src/platform/node-clock.ts';
-import { clientProtocolVersion, encodeClientWelcome } from '../../src/transport/client-handshake.ts';
-import { encodeFrame } from '../../src/transport/frame.ts';
+import { memoryStorage } from '../../src/storage/index.ts';
+import { memoryNetwork, tcpTransport } from '../../src/transport/index.ts';
 import { tcpDial } from '../../src/transport/tcp/dial.ts';
 import { HostWorld, type Node } from '../host/world.ts';
 
@@ -49,8 +50,15 @@ async function start(longQueries: StateMachineHooks['longQueries'] = true) {
   });
   const channels = new Map<string, ReturnType<Dial>>();
   const sent = { messages: 0 };
+  /** A proxy, which cuts a new connection that the replica has not accepted after this time. */
+  const proxy = { timeoutMs: 60_000 };
   const dial: Dial = (to, hello, owner) => {
-    const channel = inner(to, hello, owner);
+    const timer = clock.setTimer(proxy.timeoutMs, () => channel.close('cut by a proxy'));
+    const opened: typeof owner.opened = (welcome) => {
+      clock.clearTimer(timer);
+      owner.opened(welcome);
+    };
+    const channel = inner(to, hello, { ...owner, opened });
     const send = channel.send.bind(channel);
     channel.send = (message) => {
       sent.messages += 1;
@@ -80,7 +88,7 @@ async function start(longQueries: StateMachineHooks['longQueries'] = true) {
         { from: leader.id, to: id },
       ]),
     );
-  return { world, client, leader, hosts, runs, channels, sent, begin, cutOff };
+  return { world, client, leader, hosts, runs, channels, sent, proxy, begin, cutOff };
 }
 
 describe('a long query that blocks its replica', () => {
@@ -106,14 +114,16 @@ describe('a long query that blocks its replica', () => {
     expect([await read.outcome(), runs]).toMatchObject([{ reason: 'connection-lost' }, [leader.id]]);
   });
 
-  it('is not resent after its connection was cut, until the replica responds again', async () => {
-    const { world, leader, runs, channels, begin } = await start();
-    const read = await begin('block 5000');
-    channels.get(leader.id)?.close('reset by a proxy');
-    await world.advance(4000);
-    expect(runs).toEqual([leader.id]);
-    expect(await read.outcome()).toBe(0);
-  });
+  it.each([300, 60_000])(
+    'is not resent behind a proxy that cuts it, and new connections after %i ms',
+    async (timeoutMs) => {
+      const { leader, runs, channels, proxy, begin } = await start();
+      const read = await begin('block 4000');
+      proxy.timeoutMs = timeoutMs;
+      channels.get(leader.id)?.close('cut by a proxy');
+      expect([await read.outcome(), runs]).toMatchObject([{ reason: 'connection-lost' }, [leader.id]]);
+    },
+  );
 
   it.each([100, 12_000])('is resent if the process is killed after %i ms', async (afterMs) => {
     const { world, leader, runs, begin } = await start();
@@ -166,6 +176,13 @@ describe('a long query fails over', () => {
     expect([await read.outcome(), runs]).toEqual([3000, [leader.id]]);
   });
 
+  it('if its connection is reset, and the replica accepts a new one at once', async () => {
+    const { leader, channels, begin } = await start();
+    const read = await begin('wait 20000');
+    channels.get(leader.id)?.close('reset');
+    expect(await read.outcome()).toBe(0);
+  });
+
   it('if its group is removed from a host that keeps running', async () => {
     const { world, leader, hosts, begin } = await start();
     const read = await begin('wait 20000');
@@ -186,35 +203,45 @@ it('`open` refuses an invalid declaration', async () => {
 });
 
 const ignore = (): void => {};
-const welcome = { id: 'a', clusterId: null, messageBytesMax: 1000, version: clientProtocolVersion };
+
+function isAbsent(dial: Dial, address: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const owner = {
+      opened: ignore,
+      receive: ignore,
+      absent: () => resolve(true),
+      closed: () => resolve(false),
+    };
+    dial({ id: 'a', address }, { group: 'g' }, owner);
+  });
+}
 
 it.each([
-  ['does not answer the handshake', true, ignore],
-  [
-    'answers no keep-alive',
-    true,
-    (socket: Socket) => socket.write(encodeFrame(encodeClientWelcome(welcome))),
-  ],
+  ['does not answer the handshake', false, ignore],
   ['closes the connection', false, (socket: Socket) => socket.end()],
   ['resets the connection', false, (socket: Socket) => socket.once('data', () => socket.resetAndDestroy())],
-  ['has stopped listening', false, null],
-])('over TCP, a replica that %s counts as silent: %s', async (_, isSilent, serve) => {
+  ['has stopped listening', true, null],
+])('over TCP, a replica that %s counts as absent: %s', async (_, expected, serve) => {
   const server = createServer((socket) => serve?.(socket.on('error', () => {}).resume()));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   if (serve === null) server.close();
   const handshakeTimeoutMs = serve === ignore ? 20 : 60_000;
   const dial = tcpDial({ clock: nodeClock(), tls: null, handshakeTimeoutMs, keepAliveMs: 10 });
-  let wasSilent = false;
-  await new Promise((closed) => {
-    const silent = (): void => {
-      wasSilent = true;
-    };
-    const owner = { opened: () => {}, receive: () => {}, silent, closed };
-    const channel = dial({ id: 'a', address }, { group: 'g' }, owner);
-    const timer = setInterval(() => channel.expectNews?.(), 5);
-    server.once('close', () => clearInterval(timer));
-  });
+  expect(await isAbsent(dial, address)).toBe(expected);
   server.close();
-  expect(wasSilent).toBe(isSilent);
+});
+
+it('a replica that has no such group, or no endpoint, counts as absent', async () => {
+  const network = memoryNetwork();
+  expect(await isAbsent(network.dial, 'a')).toBe(true);
+  const [port] = await freePorts(1);
+  const listen = `127.0.0.1:${port}`;
+  await using _ = await RaftHost.open({
+    id: 'a',
+    storage: memoryStorage(),
+    transport: tcpTransport({ listen }),
+  });
+  const dial = tcpDial({ clock: nodeClock(), tls: null, handshakeTimeoutMs: 60_000, keepAliveMs: 60_000 });
+  expect(await isAbsent(dial, listen)).toBe(true);
 });

@@ -162,7 +162,7 @@ class PooledChannel implements DialledChannel {
       opened: (welcome) => owner.opened(welcome),
       receive: (message) => owner.receive(message),
       refused: (refusal) => owner.refused?.(refusal),
-      silent: () => owner.silent?.(),
+      absent: () => owner.absent?.(),
       closed: (reason) => {
         noteTimeouts(connection.timeoutsInARow);
         if (connection.needsFirstVersion && !this.#isClosed) this.#channel = this.#openSole(true);

@@ -66,8 +66,6 @@ abstract class DialledConnection {
   readonly #clock: Clock;
   readonly #keepAlive: KeepAlive;
   #timer: TimerHandle;
-  /** Whether the handshake timed out, or the network failed without a sign from the replica's machine. */
-  #isUnanswered = false;
 
   constructor(
     { id, address, settings, credentials, activity, timeoutsInARow }: DialTarget,
@@ -81,10 +79,9 @@ abstract class DialledConnection {
     // Before the socket connects, a system that lacks this option would fail the connection, as Wine 8 does.
     socket.once('connect', () => socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS));
     socket.once('error', (error) => {
-      const code = codeOf(error);
-      if (code && !HANG_UP_CODES.includes(code)) this.#isUnanswered = true;
       if (error instanceof CertificateRefused) this.onRefused(error.refusal);
       else if (!this.isWelcomed && isPlaintextPeer(error)) this.onRefused('not-trusted');
+      else if (codeOf(error) === 'ECONNREFUSED') this.onAbsent();
     });
     this.socket = new FramedSocket(socket, newCounters(), {
       onFrame: (body) => this.#onFrame(body),
@@ -94,7 +91,7 @@ abstract class DialledConnection {
       onClosed: (reason) => {
         clock.clearTimer(this.#timer);
         this.#keepAlive.stop();
-        this.onClosed(explain(reason), this.#isUnanswered || this.#keepAlive.hasExpired);
+        this.onClosed(explain(reason));
       },
     });
     this.#keepAlive = new KeepAlive(this.socket, settings, activity);
@@ -103,7 +100,6 @@ abstract class DialledConnection {
     // accept only abandoned connections for ever. So each timeout doubles the wait for an established connection.
     const establishedMs = handshakeTimeoutMs * 2 ** Math.min(timeoutsInARow, DOUBLINGS_MAX);
     const giveUp = (afterMs: number): void => {
-      this.#isUnanswered = true;
       this.timeoutsInARow = timeoutsInARow + (socket.connecting ? 0 : 1);
       this.socket.destroy(`no response within ${afterMs} ms`);
     };
@@ -116,8 +112,9 @@ abstract class DialledConnection {
   protected abstract onWelcome(welcome: ClientWelcome): void;
   protected abstract onBody(body: Uint8Array): void;
   protected abstract onRefused(refusal: ClientRefusal): void;
-  protected abstract onClosed(reason: string, isSilent: boolean): void;
+  protected abstract onClosed(reason: string): void;
   protected onDrain(): void {}
+  protected onAbsent(): void {}
 
   /** Any received byte shows that the replica is alive, even if its reply to a ping is behind a large frame. */
   protected onBytes(): void {
@@ -210,9 +207,12 @@ export class SharedConnection extends DialledConnection {
     for (const owner of this.#owners.values()) owner.refused?.(refusal);
   }
 
-  protected onClosed(reason: string, isSilent: boolean): void {
+  protected override onAbsent(): void {
+    for (const owner of this.#owners.values()) owner.absent?.();
+  }
+
+  protected onClosed(reason: string): void {
     this.#onClosed();
-    if (isSilent) for (const owner of this.#owners.values()) owner.silent?.();
     this.#multiplexer.end(reason);
   }
 
@@ -223,6 +223,7 @@ export class SharedConnection extends DialledConnection {
     if (channel === undefined) return;
     if ('refused' in answer) {
       if (answer.refusal !== null) this.#owners.get(channel)?.refused?.(answer.refusal);
+      this.#owners.get(channel)?.absent?.();
       isolate(() => this.#multiplexer.drop(channel, answer.refused));
     } else {
       channel.receiveBytesMax = Math.max(answer.messageBytesMax, defaultFrameBytesMax);
@@ -272,8 +273,6 @@ export class SoleConnection extends DialledConnection {
 }
 
 const progressFrame = encodeRecords([{ kind: recordKinds.progress, channel: 0, payload: new Uint8Array(0) }]);
-/** The errors with which the other machine ends or refuses a connection. */
-const HANG_UP_CODES = ['ECONNREFUSED', 'ECONNRESET', 'EPIPE'];
 const DOUBLINGS_MAX = 3;
 const CHANNEL_ID_MAX = 2 ** 32 - 1;
 /**

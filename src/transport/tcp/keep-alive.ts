@@ -19,8 +19,6 @@ export interface Activity {
  * for minutes.
  */
 export class KeepAlive {
-  /** Whether this check has closed the connection. */
-  hasExpired = false;
   readonly #socket: WatchedSocket;
   readonly #settings: { readonly clock: Clock; readonly keepAliveMs: number };
   readonly #activity: Activity;
@@ -97,7 +95,6 @@ export class KeepAlive {
     const moved = socket.queuedBytes > 0 && socket.flushedBytes > this.#flushedBytes;
     if (moved) this.#unanswered = 0;
     if (this.#unanswered >= SILENT_TICKS_MAX) {
-      this.hasExpired = true;
       socket.destroy(`no keep-alive reply for ${SILENT_TICKS_MAX * this.#settings.keepAliveMs} ms`);
       return;
     }

@@ -77,14 +77,14 @@ class SimulatedConnection implements DialledChannel {
         queuedBytes: 0,
         flushedBytes: 0,
         write: (frame) => this.#sendKeepAlive(frame),
-        destroy: (reason) => this.#giveUp(reason),
+        destroy: (reason) => this.close(reason),
       },
       { clock, keepAliveMs: dialTiming.keepAliveMs },
       use,
     );
     const { handshakeTimeoutMs } = dialTiming;
     this.#timer = clock.setTimer(handshakeTimeoutMs, () =>
-      this.#giveUp(`no answer within ${handshakeTimeoutMs} ms`),
+      this.close(`no answer within ${handshakeTimeoutMs} ms`),
     );
     this.#channel = connectPair(
       this.#watched(call.owner),
@@ -113,11 +113,6 @@ class SimulatedConnection implements DialledChannel {
     this.#channel.close(reason);
   }
 
-  #giveUp(reason: string): void {
-    this.#call.owner.silent?.();
-    this.close(reason);
-  }
-
   #watched(owner: DialOwner): DialOwner {
     const { clock, random, breaksPerMille } = this.#client;
     return {
@@ -131,6 +126,7 @@ class SimulatedConnection implements DialledChannel {
         if (random.chance(breaksPerMille)) this.close('the connection broke');
         else owner.receive(message);
       },
+      absent: () => owner.absent?.(),
       closed: (reason) => {
         clock.clearTimer(this.#timer);
         this.#keepAlive.stop();
