@@ -16,7 +16,7 @@ export interface KeySelector {
 export interface OriginOptions {
   /**
    * The cluster that issued the revisions, lease ids and tokens in this call, as in `client.clusterId`. Default: for
-   * each number, the cluster that last gave it to this coordinator, and otherwise the current one.
+   * each number, the cluster that granted it or else last showed it to this coordinator, and otherwise the current one.
    */
   readonly clusterId?: string | null | undefined;
 }

@@ -17,7 +17,7 @@ import {
 import type { Clock } from '../platform/clock.ts';
 import { invalid, type OriginOptions } from './arguments.ts';
 import { type CoordinationRefusal, CoordinationRefused } from './errors.ts';
-import { type OriginOf, Origins } from './origins.ts';
+import { ASSUMED, type OriginOf, Origins } from './origins.ts';
 import type { Commands, CoordinationCommand, CoordinationQuery, Queries } from './protocol.ts';
 
 /**
@@ -56,10 +56,18 @@ export const RETRY_MS = 25;
 export class Connection {
   readonly cluster: CoordinationCluster;
   readonly clock: Clock;
+  /** The numbers that this coordinator has seen in answers. */
   readonly origins = new Origins();
+  /**
+   * The lease ids and tokens that were granted to this coordinator. They take precedence, because a program that has
+   * only seen another holder with the same number still means its own.
+   */
+  readonly grants = new Origins();
   /** Called with the id of a cluster that the node or client no longer reaches. */
   onClusterGone = (_clusterId: string): void => {};
   #clusterId: string | null = null;
+  /** The latest value of `cluster.clusterId`. A wrapper may have copied it once, so only a change is news. */
+  #reportedId: string | null = null;
   /** The open watches and observers. */
   readonly #watchers = new Set<AbortController>();
   readonly #watchersMax: number;
@@ -79,30 +87,60 @@ export class Connection {
     if (this.#isClosed) throw new Closed(null, 'coordinator');
   }
 
-  /** Returns the id of the cluster that calls go to now, or null if it is not known. Reports a change first. */
-  currentCluster(answeredBy: string | null = null): string | null {
-    const former = this.#clusterId;
-    this.#clusterId = this.cluster.clusterId ?? answeredBy ?? former;
-    if (former !== null && former !== this.#clusterId) this.onClusterGone(former);
+  /**
+   * Returns the id of the cluster that was reached last, or null if it is not known. Reports a change first. The id is
+   * outdated until a client has reconnected, so it cannot prove that another id is foreign.
+   */
+  currentCluster(): string | null {
+    const reported = this.cluster.clusterId ?? null;
+    if (reported !== null && reported !== this.#reportedId) {
+      this.#reportedId = reported;
+      this.#moveTo(reported);
+    }
     return this.#clusterId;
+  }
+
+  /** Asks which cluster calls go to now. It waits until a client has reconnected, or a node has joined. */
+  async findCluster({ timeoutMs, signal }: RequestOptions): Promise<string | null> {
+    const pin = unpinned();
+    await this.read(['revision'], { timeoutMs, signal, consistency: 'linearizable' }, pin);
+    return pin.clusterId;
   }
 
   /** Returns the function that finds the cluster of each bare number in a call with these options. */
   originsIn({ clusterId = null }: OriginOptions = {}): OriginOf {
     if (clusterId !== null && typeof clusterId !== 'string') invalid('clusterId: expected a string');
-    return (identifier) => clusterId ?? this.origins.of(identifier) ?? this.currentCluster();
-  }
-
-  isForeign(clusterId: string | null): boolean {
-    return clusterId !== null && clusterId !== (this.currentCluster() ?? clusterId);
+    return (identifier) => clusterId ?? this.grants.of(identifier) ?? this.origins.of(identifier) ?? ASSUMED;
   }
 
   /**
-   * Returns whether a call failed without any effect because its pin names another cluster than the current one. It
-   * is false for a client that does not follow the new cluster, whose own error the caller needs to see.
+   * Returns the cluster of a revision of the whole store. If it may stand for several, one from the current cluster
+   * decides. A wrong assumption is harmless here, because the caller only reads the current state again.
    */
-  wasForeign(error: unknown, pin: Pin): boolean {
-    return isClusterChange(error) && error.outcomeKnown && this.isForeign(pin.clusterId);
+  originOfRevision(options: OriginOptions, ...revisions: number[]): string | null {
+    const current = this.currentCluster();
+    const origins = revisions.map(this.originsIn(options)).filter((origin) => origin !== ASSUMED);
+    return origins.find((origin) => origin === current) ?? origins[0] ?? current;
+  }
+
+  /** Throws an error for which `wasForeign` is true, if a new answer comes from another cluster than the pin's. */
+  async refuseIfForeign(
+    pin: Pin,
+    options: RequestOptions,
+    Failure: Failure = ProposalDropped,
+  ): Promise<void> {
+    if (!this.#isInDoubt(pin)) return;
+    const found = await this.findCluster(options).catch((cause: unknown) => {
+      const reason = cause instanceof ReadFailed && SHARED_REASONS.find((shared) => shared === cause.reason);
+      throw reason
+        ? new Failure(`the call was not sent: ${(cause as Error).message}`, { reason, cause })
+        : cause;
+    });
+    if (found === null || found === pin.clusterId) return;
+    const why = `the call is for cluster ${pin.clusterId}, but this is cluster ${found}`;
+    const error = new Failure(why, { reason: 'cluster-changed' });
+    foreignErrors.add(error);
+    throw error;
   }
 
   propose<Name extends keyof Commands>(
@@ -124,27 +162,39 @@ export class Connection {
   }
 
   async #call<Answer>(
-    { timeoutMs, signal, pin }: RequestOptions & { readonly pin: Pin },
-    Failure: typeof ProposalDropped | typeof ReadFailed,
+    options: RequestOptions & { readonly pin: Pin },
+    Failure: Failure,
     send: () => Promise<unknown>,
   ): Promise<Answer> {
-    // A node that is still bootstrapping or joining has a cluster id once it can serve a read.
-    if (pin.clusterId !== null && this.cluster.clusterId === null)
-      await this.read(['revision'], { timeoutMs, signal, consistency: 'linearizable' });
-    if (this.cluster.clusterId !== undefined && this.isForeign(pin.clusterId)) {
-      const why = `the call is for cluster ${pin.clusterId}, but this is cluster ${this.#clusterId}`;
-      throw new Failure(why, { reason: 'cluster-changed' });
-    }
-    const intended = pin.clusterId ?? this.#clusterId;
+    const { pin } = options;
+    const isAssumed = pin.clusterId === ASSUMED;
+    if (isAssumed) pin.clusterId = this.currentCluster();
+    else if (this.#isInDoubt(pin)) await this.refuseIfForeign(pin, options, Failure);
+    // An outcome may be late, so it says which cluster is current only if no change was found during its call.
+    const before = this.currentCluster();
     try {
       const answer = await send();
       pin.clusterId ??= this.cluster.clusterId ?? null;
-      this.currentCluster(pin.clusterId);
+      if (pin.clusterId === null) warnOfWrapper(this.cluster);
+      else if (this.currentCluster() === before) this.#moveTo(pin.clusterId);
       return answer as Answer;
     } catch (error) {
-      if (intended !== null && isClusterChange(error)) this.onClusterGone(intended);
-      throw translateRefusal(error);
+      if (!isClusterChange(error)) throw translateRefusal(error);
+      if (this.currentCluster() === before) this.#moveTo(null);
+      // A number that was only assumed to be from the former cluster may be from the new one.
+      if (error.outcomeKnown && !isAssumed) await this.refuseIfForeign(pin, options, Failure);
+      throw error;
     }
+  }
+
+  #isInDoubt({ clusterId }: Pin): boolean {
+    return clusterId !== null && clusterId !== this.currentCluster();
+  }
+
+  #moveTo(clusterId: string | null): void {
+    const former = this.#clusterId;
+    this.#clusterId = clusterId;
+    if (former !== null && former !== clusterId) this.onClusterGone(former);
   }
 
   /** Waits before a retry. Resolves early if the signal aborts. */
@@ -183,6 +233,34 @@ export class Connection {
     this.#isClosed = true;
     for (const watcher of this.#watchers) watcher.abort();
   }
+}
+
+type Failure = typeof ProposalDropped | typeof ReadFailed;
+
+/** The reasons for which the read before a command fails as the command itself would have. */
+const SHARED_REASONS = ['timed-out', 'aborted', 'cluster-changed'] as const;
+const foreignErrors = new WeakSet<Error>();
+
+/**
+ * Returns whether a call had no effect because its pin names another cluster than the one that answers. It is false
+ * for a client that does not follow the new cluster, whose own error the caller needs to see.
+ */
+export function wasForeign(error: unknown): boolean {
+  return foreignErrors.has(error as Error);
+}
+
+const reportedWrappers = new WeakSet<CoordinationCluster>();
+
+/** The coordinator cannot make up for a dropped pin, because only the client knows where it sends each attempt. */
+function warnOfWrapper(wrapper: CoordinationCluster): void {
+  if (reportedWrappers.has(wrapper)) return;
+  reportedWrappers.add(wrapper);
+  process.emitWarning(
+    'a Coordinator cannot tell which cluster answers it, so a lock can have two holders if the cluster is replaced: ' +
+      'make the wrapper around its node or client pass on all options of propose and read, including the `pin` ' +
+      'object itself, and give it a `clusterId` getter',
+    { type: 'KontikiWarning' },
+  );
 }
 
 const PERMANENT_ERRORS = [

@@ -2,7 +2,7 @@ import type { ReadOptions, RequestOptions } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
-import { Connection, type CoordinationCluster } from './connection.ts';
+import { Connection, type CoordinationCluster, unpinned } from './connection.ts';
 import { Elections } from './elections.ts';
 import { KeyValueStore } from './key-value.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
@@ -67,7 +67,10 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
   async status(options: ReadOptions = {}): Promise<CoordinationStatus> {
     checkOptions(options, READ_OPTIONS);
     this.#connection.refuseWhenClosed();
-    return this.#connection.read(['status'], options);
+    const pin = unpinned();
+    const status = await this.#connection.read(['status'], options, pin);
+    this.#connection.origins.note(status.revision, pin.clusterId);
+    return status;
   }
 
   /** Changes settings for the whole cluster. They pass through the log, so all replicas refuse the same commands. */
@@ -84,7 +87,10 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
   async jump(by: number, options: RequestOptions = {}): Promise<number> {
     checkOptions(options, REQUEST_OPTIONS);
     this.#connection.refuseWhenClosed();
-    return this.#connection.propose(['jump', by], options);
+    const pin = unpinned();
+    const revision = await this.#connection.propose(['jump', by], options, pin);
+    this.#connection.origins.note(revision, pin.clusterId);
+    return revision;
   }
 
   /**

@@ -40,9 +40,12 @@ export class LeaseLost extends KontikiError {
   readonly code = 'KONTIKI_LEASE_LOST';
   readonly outcomeKnown = true;
   readonly reason: 'not-renewed' | 'not-found' | 'cluster-changed' | 'revoked' | 'closed';
-  /** @param cause - The error of the latest failed renewal, if there was one. */
-  constructor(lease: number, reason: LeaseLost['reason'], cause?: unknown) {
-    super(`lease ${lease} ${LOSSES[reason]}`, cause === undefined ? undefined : { cause });
+  /**
+   * @param cause - The error of the latest failed renewal, if there was one.
+   * @param detail - Continues the message.
+   */
+  constructor(lease: number, reason: LeaseLost['reason'], cause?: unknown, detail = '') {
+    super(`lease ${lease} ${LOSSES[reason]}${detail}`, cause === undefined ? undefined : { cause });
     this.reason = reason;
   }
 }

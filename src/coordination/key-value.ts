@@ -10,12 +10,12 @@ import {
   REQUEST_OPTIONS,
   SELECTOR_OPTIONS,
 } from './arguments.ts';
-import { type Connection, type Pin, unpinned } from './connection.ts';
+import { type Connection, type Pin, unpinned, wasForeign } from './connection.ts';
 import { CoordinationRefused } from './errors.ts';
 import type { HeldLocks } from './held-locks.ts';
 import { successor } from './key-order.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
-import { foreignRevision, identifiers } from './origins.ts';
+import { ASSUMED, foreignRevision, identifiers } from './origins.ts';
 import { type Condition, LIMITS, type Row, type Step } from './protocol.ts';
 import {
   type Comparison,
@@ -141,7 +141,7 @@ export class KeyValueStore<Value> {
       this.#noteWrite(revision, [operation], pin);
       return { revision, previous: null };
     } catch (error) {
-      throw this.#connection.wasForeign(error, pin) ? foreignLease() : this.#onRefused(error, pin);
+      throw wasForeign(error) ? foreignLease() : this.#onRefused(error, pin);
     }
   }
 
@@ -191,11 +191,11 @@ export class KeyValueStore<Value> {
     if (!Number.isInteger(limit) || limit < 0 || limit > LIMITS.keys)
       invalid(`limit: expected an integer from 0 to ${LIMITS.keys}`);
     if (!Number.isSafeInteger(at) || at < 0) invalid('revision: expected a non-negative integer');
-    if (at > 1) pin.clusterId = connection.originsIn(options)(at);
+    if (at > 1) pin.clusterId = connection.originOfRevision(options, at);
     const [current, oldest, page] = await connection
       .read(['range', from, to, limit, at], options, pin)
       .catch((error: unknown) => {
-        throw connection.wasForeign(error, pin) ? foreignRevision(at, pin.clusterId) : error;
+        throw wasForeign(error) ? foreignRevision(at, pin.clusterId) : error;
       });
     if (at > current)
       throw new CoordinationRefused('future-revision', `revision ${at} is after the current one, ${current}`);
@@ -262,17 +262,19 @@ export class KeyValueStore<Value> {
     const attached = [...success, ...failure].flatMap(
       (operation) => ('put' in operation ? originOfLease(operation.lease, originOf) : null) ?? [],
     );
-    const origins = new Set([...compared, ...attached]);
-    const pin = { clusterId: compared[0] ?? attached[0] ?? null };
+    const origins = [...compared, ...attached];
+    const known = new Set(origins.filter((origin) => origin !== ASSUMED));
+    const pin = { clusterId: [...known, ...origins][0] ?? null };
     const answer =
-      origins.size > 1
+      known.size > 1
         ? null
         : await connection.propose(command, options, pin).catch((error: unknown) => {
-            if (connection.wasForeign(error, pin)) return null;
+            if (wasForeign(error)) return null;
             throw this.#onRefused(error, pin);
           });
     if (answer === null) {
-      if (compared.some((origin) => origin !== connection.currentCluster())) return null;
+      const current = known.size > 1 ? await connection.findCluster(options) : null;
+      if (compared.some((origin) => origin !== current && origin !== ASSUMED)) return null;
       throw foreignLease();
     }
     const [revision, succeeded, steps] = answer;

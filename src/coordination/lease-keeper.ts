@@ -7,10 +7,10 @@ import {
   type RequestOptions,
 } from '../index.ts';
 import type { TimerHandle } from '../platform/clock.ts';
-import { ClockWatch } from '../platform/clock-watch.ts';
-import { type Connection, isClusterChange, type Pin, RETRY_MS, unpinned } from './connection.ts';
+import { ClockWatch, Stopwatch } from '../platform/clock-watch.ts';
+import { type Connection, isClusterChange, type Pin, RETRY_MS, unpinned, wasForeign } from './connection.ts';
 import { LeaseLost } from './errors.ts';
-import { identifiers } from './origins.ts';
+import { ASSUMED, identifiers } from './origins.ts';
 import { LIMITS, type Queries } from './protocol.ts';
 
 /** A lease that this process was granted. Disposing of it revokes it. */
@@ -56,7 +56,6 @@ export class LeaseKeeper {
   readonly #held = new Map<number, HeldLease>();
   readonly #groups = new Map<number, RenewalGroup>();
   readonly #clocks: ClockWatch;
-  #suspendedMs = 0;
   #checkTimer: TimerHandle | null = null;
 
   constructor(connection: Connection, clockDriftMaxRatio: number) {
@@ -69,37 +68,26 @@ export class LeaseKeeper {
     };
   }
 
-  /**
-   * Returns the time on which deadlines are measured. The monotonic clock can stop while the machine is suspended, so
-   * every gain of the wall clock is added to it. A wall clock that was only set forward ends a lease early, which is safe.
-   */
-  now(): number {
-    const now = this.connection.clock.now();
-    this.#suspendedMs += Math.max(0, this.#clocks.divergenceMs(now));
-    return now + this.#suspendedMs;
-  }
-
   async grant(ttlMs: number, keepAlive: boolean, options: RequestOptions): Promise<HeldLease> {
     const { connection } = this;
     for (let attempt = 1; ; attempt += 1) {
       connection.refuseWhenClosed();
       const pin = unpinned();
       try {
-        let sentAt = this.now();
+        let sent = new Stopwatch(connection.clock);
         const id = await connection.propose(['grant', ttlMs], options, pin);
         // A grant that waited for an election has used up much of the time that the holder may trust it for.
-        if (this.now() - sentAt > ttlMs / 3) {
-          const renewedAt = this.now();
-          if ((await connection.propose(['renew', [id]], options, pin)).length === 0) sentAt = renewedAt;
+        if (sent.elapsedMs > ttlMs / 3) {
+          const renewed = new Stopwatch(connection.clock);
+          if ((await connection.propose(['renew', [id]], options, pin)).length === 0) sent = renewed;
           else if (attempt < GRANT_ATTEMPTS) continue;
         }
-        if (connection.isForeign(pin.clusterId)) continue;
-        if (!connection.isClosed) return this.#hold(new HeldLease(this, id, pin, ttlMs, sentAt), keepAlive);
+        await connection.refuseIfForeign(pin, options);
+        if (!connection.isClosed) return this.#hold(new HeldLease(this, id, pin, ttlMs, sent), keepAlive);
         await this.revokeQuietly([id], pin);
       } catch (error) {
         // Repeating a grant is harmless: a duplicate lease is empty, and expires.
-        const isFollowed =
-          connection.wasForeign(error, pin) || (isClusterChange(error) && !error.outcomeKnown);
+        const isFollowed = wasForeign(error) || (isClusterChange(error) && !error.outcomeKnown);
         if (attempt >= GRANT_ATTEMPTS || !(isLeaderChange(error) || isFollowed)) throw error;
         await connection.pause(options.signal);
       }
@@ -109,14 +97,14 @@ export class LeaseKeeper {
   /** Returns the lease if this coordinator holds it. */
   find(id: number, { clusterId }: Pin): HeldLease | undefined {
     const lease = this.#held.get(id);
-    return clusterId === null || lease?.clusterId === clusterId ? lease : undefined;
+    return clusterId === null || clusterId === ASSUMED || lease?.clusterId === clusterId ? lease : undefined;
   }
 
   /** Reads a lease, and ends it here if the cluster no longer has it. */
   async get(id: number, pin: Pin, options?: ReadOptions): Promise<ReturnType<Queries['lease']>> {
     const held = this.find(id, pin);
     const found = await this.connection.read(['lease', id], options, pin).catch((error: unknown) => {
-      if (this.connection.wasForeign(error, pin)) return null;
+      if (wasForeign(error)) return null;
       throw error;
     });
     if (found === null) held?.end('not-found');
@@ -130,12 +118,13 @@ export class LeaseKeeper {
     options?: RequestOptions,
   ): Promise<readonly [revision: number, revoked: number]> {
     this.find(id, pin)?.end('revoked');
-    try {
-      return await this.connection.propose(['revoke', [id]], options, pin);
-    } catch (error) {
-      if (!this.connection.wasForeign(error, pin)) throw error;
-      return this.connection.propose(['revoke', []], options);
-    }
+    const answer = await this.connection.propose(['revoke', [id]], options, pin).catch((error: unknown) => {
+      if (!wasForeign(error)) throw error;
+      pin.clusterId = null;
+      return this.connection.propose(['revoke', []], options, pin);
+    });
+    this.connection.origins.note(answer[0], pin.clusterId);
+    return answer;
   }
 
   async revokeQuietly(ids: readonly number[], pin: Pin): Promise<void> {
@@ -147,13 +136,13 @@ export class LeaseKeeper {
 
   async renew(leases: readonly HeldLease[], options: RequestOptions): Promise<void> {
     // The cluster counts from when it applies the renewal, which is later, so the holder gives up first.
-    const sentAt = this.now();
+    const sent = new Stopwatch(this.connection.clock);
     const ids = leases.map(({ id }) => id);
     try {
       const missing = new Set(await this.connection.propose(['renew', ids], options, leases[0]?.pin));
       for (const lease of leases) {
         if (missing.has(lease.id)) lease.end('not-found');
-        else lease.onRenewed(sentAt);
+        else lease.onRenewed(sent);
       }
     } catch (error) {
       for (const lease of leases) {
@@ -166,7 +155,7 @@ export class LeaseKeeper {
 
   onEnded(lease: HeldLease): void {
     this.#held.delete(lease.id);
-    this.connection.origins.note(identifiers.lease(lease.id), lease.clusterId);
+    this.connection.grants.note(identifiers.lease(lease.id), lease.clusterId);
     if (this.#held.size === 0 && this.#checkTimer !== null) {
       this.connection.clock.clearTimer(this.#checkTimer);
       this.#checkTimer = null;
@@ -192,7 +181,7 @@ export class LeaseKeeper {
   #hold(lease: HeldLease, keepAlive: boolean): HeldLease {
     const { id, ttlMs } = lease;
     this.#held.set(id, lease);
-    this.connection.origins.note(identifiers.lease(id), lease.clusterId);
+    this.connection.grants.note(identifiers.lease(id), lease.clusterId);
     this.#checkTimer ??= this.#checkLater();
     if (!keepAlive) return lease;
     const group = this.#groups.get(ttlMs) ?? { leases: new Set(), timer: this.#renewAfter(ttlMs / 3, ttlMs) };
@@ -203,12 +192,11 @@ export class LeaseKeeper {
 
   #checkLater(): TimerHandle {
     const { clock } = this.connection;
-    const suspendedMs = this.#suspendedMs;
     return clock.setTimer(CHECK_INTERVAL_MS, () => {
-      this.now();
+      const gainMs = this.#clocks.divergenceMs(clock.now());
       this.#checkTimer = this.#checkLater();
       this.connection.currentCluster();
-      if (this.#suspendedMs > suspendedMs) this.#onResumed(this.#suspendedMs - suspendedMs);
+      if (gainMs > 0) this.#onResumed(gainMs);
     });
   }
 
@@ -248,18 +236,19 @@ export class HeldLease implements Lease {
   renewalError: unknown;
   readonly #keeper: LeaseKeeper;
   readonly #ended = new AbortController();
-  #deadline = Number.NEGATIVE_INFINITY;
+  /** Started when the latest acknowledged renewal, or the grant, was sent. */
+  #renewed: Stopwatch;
   #timer: TimerHandle;
   /** The number of lock callbacks that are running under this lease. */
   #users = 0;
   #onUnused: (() => void) | null = null;
 
-  constructor(keeper: LeaseKeeper, id: number, { clusterId }: Pin, ttlMs: number, sentAt: number) {
+  constructor(keeper: LeaseKeeper, id: number, { clusterId }: Pin, ttlMs: number, sent: Stopwatch) {
     this.#keeper = keeper;
     this.id = id;
     this.clusterId = clusterId;
     this.ttlMs = ttlMs;
-    this.onRenewed(sentAt);
+    this.#renewed = sent;
     this.#timer = this.#watchDeadline();
   }
 
@@ -312,8 +301,8 @@ export class HeldLease implements Lease {
     else this.#timer = this.#watchDeadline();
   }
 
-  onRenewed(sentAt: number): void {
-    this.#deadline = Math.max(this.#deadline, sentAt + this.ttlMs * this.#keeper.trustedShare);
+  onRenewed(sent: Stopwatch): void {
+    if (sent.startedAt >= this.#renewed.startedAt) this.#renewed = sent;
     this.renewalError = undefined;
   }
 
@@ -321,7 +310,12 @@ export class HeldLease implements Lease {
     if (this.signal.aborted) return;
     this.#keeper.connection.clock.clearTimer(this.#timer);
     this.#keeper.onEnded(this);
-    this.#ended.abort(new LeaseLost(this.id, reason, this.renewalError));
+    const suspendedMs = reason === 'not-renewed' ? Math.round(this.#renewed.suspendedMs) : 0;
+    const detail =
+      suspendedMs >= CHECK_INTERVAL_MS
+        ? `: since its last renewal, the machine was suspended or its wall clock was set forward by ${suspendedMs} ms`
+        : '';
+    this.#ended.abort(new LeaseLost(this.id, reason, this.renewalError, detail));
   }
 
   countUser(change: 1 | -1): void {
@@ -343,15 +337,11 @@ export class HeldLease implements Lease {
   }
 
   get #untilDeadline(): number {
-    return Math.max(0, this.#deadline - this.#keeper.now());
+    return Math.max(0, this.ttlMs * this.#keeper.trustedShare - this.#renewed.elapsedMs);
   }
 
   #watchDeadline(): TimerHandle {
-    const deadline = this.#deadline;
-    return this.#keeper.connection.clock.setTimer(this.#untilDeadline, () => {
-      if (this.#deadline === deadline) this.end('not-renewed');
-      else this.#timer = this.#watchDeadline();
-    });
+    return this.#keeper.connection.clock.setTimer(this.#untilDeadline, () => this.checkDeadline());
   }
 }
 

@@ -44,6 +44,8 @@ interface SharedLease {
 /** The reason of a released lock's signal. Creating an error for each release would cost more than the release. */
 const RELEASED = new DOMException('the lock was released', 'AbortError');
 
+const JUMP_LOCK: LockRequest = { name: 'kontiki:jump', isShared: false, ifAvailable: false, value: null };
+
 /** Runs callbacks under locks, for `Locks` and `Elections`. */
 export class LockRunner {
   readonly holds = new HeldLocks();
@@ -133,8 +135,7 @@ export class LockRunner {
       lease.throwIfLost();
       held.signal.throwIfAborted();
       if (token === null) return await callback(null);
-      const shortfall = this.#shortfallOf(token, lease);
-      if (shortfall === 0) {
+      if (this.#shortfallOf(token, lease) === 0) {
         const { name, isShared, value } = request;
         const { id, clusterId } = lease;
         hold = { name, token, isShared, isCandidacy: value !== null, lease };
@@ -142,8 +143,7 @@ export class LockRunner {
         const mode = isShared ? 'shared' : 'exclusive';
         return await callback({ name, mode, token, clusterId, signal: held.signal, lease: id });
       }
-      const jump = this.#keeper.connection.propose(['jump', shortfall], {}, lease.pin);
-      await unlessAborted(jump, held.signal);
+      await unlessAborted(this.#jump(lease), held.signal);
     } finally {
       for (const stopListening of listeners) stopListening();
       await this.#release(ticket, hold, held);
@@ -160,7 +160,31 @@ export class LockRunner {
     let shortfall = 0;
     for (const [other, highest] of this.#highestTokens)
       if (other !== clusterId) shortfall = Math.max(shortfall, highest - token + 1);
-    return Math.min(shortfall, LIMITS.jump);
+    return shortfall;
+  }
+
+  /**
+   * A jump ends every watch, so one must serve all coordinators. They take turns under a lock, whose token shows
+   * whether another one has jumped already. As in a restore, the margin covers the tokens that only the others got.
+   */
+  async #jump(lease: HeldLease): Promise<void> {
+    const { connection } = this.#keeper;
+    const ticket = this.#sessionOf(lease).request(JUMP_LOCK);
+    try {
+      const shortfall = this.#shortfallOf(
+        (await unlessAborted(ticket.granted, lease.signal)) as number,
+        lease,
+      );
+      if (shortfall === 0) return;
+      const { settings } = await connection.read(['status'], {}, lease.pin);
+      await connection.propose(
+        ['jump', Math.min(shortfall + settings.restoreJump, LIMITS.jump)],
+        {},
+        lease.pin,
+      );
+    } finally {
+      void ticket.release();
+    }
   }
 
   #begin(hold: Hold): void {
@@ -172,7 +196,7 @@ export class LockRunner {
   }
 
   #noteOrigin({ name, token, lease }: Hold): void {
-    this.#keeper.connection.origins.note(identifiers.token(name, token), lease.clusterId);
+    this.#keeper.connection.grants.note(identifiers.token(name, token), lease.clusterId);
   }
 
   /** Waits for the release only if the lock was held, and only for as long as the lease lives. */

@@ -11,8 +11,11 @@ export const identifiers = {
   token: (lock: string, token: number): string => `token ${token} ${lock}`,
 } as const;
 
-/** Returns the cluster that a bare number came from, or null if that is not known. */
-export type OriginOf = (identifier: string | number) => string | null;
+/** The origin of a number that the coordinator does not know. Its call is pinned to the current cluster. */
+export const ASSUMED = 'assumed';
+
+/** Returns the cluster that a bare number came from, or `ASSUMED`. */
+export type OriginOf = (identifier: string | number) => string;
 
 /**
  * Remembers which cluster last gave this coordinator each of its latest revisions, lease ids and tokens. A program
@@ -37,10 +40,14 @@ export class Origins {
     this.#newer = new Map();
   }
 
+  noteKeyRevision(key: string, revision: number, clusterId: string | null): void {
+    this.note(revision, clusterId);
+    this.note(identifiers.keyRevision(key, revision), clusterId);
+  }
+
   noteEntry({ key, createRevision, modRevision, lease }: Entry<unknown>, clusterId: string | null): void {
-    this.note(modRevision, clusterId);
-    this.note(identifiers.keyRevision(key, modRevision), clusterId);
-    if (createRevision !== modRevision) this.note(identifiers.keyRevision(key, createRevision), clusterId);
+    this.noteKeyRevision(key, modRevision, clusterId);
+    if (createRevision !== modRevision) this.noteKeyRevision(key, createRevision, clusterId);
     if (lease !== null) this.note(identifiers.lease(lease), clusterId);
   }
 }

@@ -73,14 +73,14 @@ export function leaseIdOf(lease: LeaseReference | null | undefined): number {
   return typeof lease === 'object' && lease !== null ? lease.id : (lease ?? 0);
 }
 
-/** Returns the cluster that granted the lease. Null if that is not known, or there is no lease. */
+/** Returns the cluster that granted the lease. Null if there is no lease. */
 export function originOfLease(lease: LeaseReference | null | undefined, originOf: OriginOf): string | null {
   const id = leaseIdOf(lease);
   const own = typeof lease === 'object' ? lease?.clusterId : null;
   return id === 0 ? null : (own ?? originOf(identifiers.lease(id)));
 }
 
-/** Returns the cluster that issued a valid comparison's operand. Null if that is not known, or any cluster will do. */
+/** Returns the cluster that issued a valid comparison's operand. Null if any cluster will do. */
 export function originOfComparison<Value>(comparison: Comparison<Value>, originOf: OriginOf): string | null {
   if ('lock' in comparison) {
     const { name, token, clusterId } = comparison.lock;

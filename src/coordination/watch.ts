@@ -7,7 +7,15 @@ import {
   type OriginOptions,
   SELECTOR_OPTIONS,
 } from './arguments.ts';
-import { type Connection, cursorOf, isTransient, onAbort, type Pin, unpinned } from './connection.ts';
+import {
+  type Connection,
+  cursorOf,
+  isTransient,
+  onAbort,
+  type Pin,
+  unpinned,
+  wasForeign,
+} from './connection.ts';
 import { contains } from './key-order.ts';
 import { foreignRevision } from './origins.ts';
 import { type Bounds, KEY_STREAM, type KeyEvent, type Stored } from './protocol.ts';
@@ -71,9 +79,9 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     this.#bounds = boundsOf(selector);
     this.#signal = signal;
     this.#after = fromRevision === undefined ? undefined : fromRevision - 1;
-    // Every cluster starts empty at revision 1.
-    if (this.#after !== undefined && this.#after > 1)
-      this.#pin.clusterId = connection.originsIn({ clusterId })(this.#after);
+    // Every cluster starts empty at revision 1. A watch starts at a revision that the program was given, or after one.
+    if (fromRevision !== undefined && fromRevision > 2)
+      this.#pin.clusterId = connection.originOfRevision({ clusterId }, fromRevision - 1, fromRevision);
     this.#open = connection.openWatcher(signal);
     onAbort(this.#open.signal, () => {
       this.#isClosed = true;
@@ -160,8 +168,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
       try {
         return await step();
       } catch (error) {
-        if (this.#connection.wasForeign(error, this.#pin))
-          throw foreignRevision(this.#after ?? 0, this.#pin.clusterId);
+        if (wasForeign(error)) throw foreignRevision(this.#after ?? 0, this.#pin.clusterId);
         if (signal.aborted || error instanceof Compacted || !isTransient(error)) throw error;
       }
       await this.#connection.pause(signal);

@@ -38,3 +38,30 @@ export class ClockWatch {
     return byMs;
   }
 }
+
+/**
+ * Measures the time since its creation, including suspensions of the machine, during which the monotonic clock can
+ * stop. A wall clock that is set forward looks like a suspension. One that is set back and then corrected adds nothing.
+ */
+export class Stopwatch {
+  /** The time of the monotonic clock at the start. */
+  readonly startedAt: number;
+  readonly #clock: Clock;
+  readonly #wallAhead: number;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.startedAt = clock.now();
+    this.#wallAhead = clock.wall() - this.startedAt;
+  }
+
+  get elapsedMs(): number {
+    return this.#clock.now() - this.startedAt + this.suspendedMs;
+  }
+
+  /** The net gain of the wall clock on the monotonic clock, or 0 if it has not gained. */
+  get suspendedMs(): number {
+    const gainMs = this.#clock.wall() - this.#clock.now() - this.#wallAhead;
+    return gainMs > ROUNDING_MS ? gainMs : 0;
+  }
+}

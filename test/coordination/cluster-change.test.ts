@@ -1,5 +1,12 @@
-import { describe, expect, it } from 'vitest';
-import type { Entry, Lock, RangeOptions } from '../../src/coordination/index.ts';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { connect } from '../../src/client/index.ts';
+import {
+  type CoordinationCluster,
+  Coordinator,
+  type Entry,
+  type Lock,
+  type RangeOptions,
+} from '../../src/coordination/index.ts';
 import { Compacted, ForeignCursor } from '../../src/index.ts';
 import { Cluster, collect, type User } from './cluster.ts';
 
@@ -22,7 +29,7 @@ async function replace(
 }
 
 const follow = (cluster: Cluster, { coordinator }: User): Promise<unknown> =>
-  cluster.settle(coordinator.status({ timeoutMs: 30_000 }));
+  cluster.settle(coordinator.kv.get('none', { timeoutMs: 30_000 }));
 
 async function held(cluster: Cluster, user: User) {
   const holding = await cluster.hold(user);
@@ -39,7 +46,8 @@ describe('when another cluster has issued the same lease id and token', () => {
     'the lock ends, and its renewal and release never get there, on %s',
     async (_, mode, isWrapped) => {
       const cluster = await Cluster.ready(['n1']);
-      const user = Object.assign(cluster.user('a', { ttlMs }, mode), { hidesClusterId: isWrapped });
+      const user = cluster.user('a', { ttlMs }, mode);
+      if (isWrapped) user.clusterId = () => undefined;
       const first = await held(cluster, user);
       let second = first;
       await replace(cluster, user, async (other) => (second = await held(cluster, other)));
@@ -85,7 +93,7 @@ describe('when another cluster has issued the same lease id and token', () => {
     await cluster.start('n1');
     expect(await cluster.settle(calls)).toMatchObject([
       { reason: failed },
-      { reason: failed },
+      { reason: changed },
       { reason: { reason: 'lease-not-found' } },
       { reason: { code: 'KONTIKI_LEASE_LOST' } },
       { status: 'fulfilled' },
@@ -135,6 +143,22 @@ describe('when another cluster has issued the same lease id and token', () => {
     await cluster.settle(play());
   });
 
+  it('its own old lease id and token stay foreign after it has seen them there', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const user = cluster.user('a', { ttlMs });
+    const { kv, leases, locks } = user.coordinator;
+    const { name, token, lease } = (await held(cluster, user)).lock;
+    await replace(cluster, user, (other) => held(cluster, other));
+    await follow(cluster, user);
+    const play = async (): Promise<void> => {
+      expect((await locks.query(name)).held).toMatchObject([{ token, lease }]);
+      await expect(kv.put('a', 1, { ifLock: { name, token } })).rejects.toMatchObject(failed);
+      expect(await leases.revoke(lease)).toMatchObject({ revoked: false });
+      expect(await leases.get({ id: lease, clusterId: cluster.leader.clusterId })).not.toBeNull();
+    };
+    await cluster.settle(play());
+  });
+
   it("a node that has no cluster yet does not take another cluster's lock for its own", async () => {
     const cluster = await Cluster.ready(['n1']);
     const { lock } = await held(cluster, cluster.user('n1'));
@@ -179,6 +203,104 @@ describe('when another cluster has issued the same lease id and token', () => {
     await cluster.until(() => waiter.lock !== undefined);
     waiter.release();
     expect(await cluster.settle(leadership)).toMatchObject({ clusterId: cluster.leader.clusterId, token: 3 });
+  });
+});
+
+describe('a client that has not found the new cluster yet', () => {
+  async function lagging(mode: 'follow' | 'fail') {
+    const cluster = await Cluster.ready(['n1']);
+    const user = cluster.user('a', { ttlMs }, mode);
+    const former = await cluster.settle(user.coordinator.leases.grant());
+    const heal = cluster.isolate('a');
+    await cluster.recreate();
+    const { lock } = await held(cluster, cluster.user('n1', { ttlMs }));
+    heal();
+    expect(user.clusterId()).toBe(former.clusterId);
+    return { cluster, user, former, lock, lease: { id: lock.lease, clusterId: lock.clusterId } };
+  }
+  const options = { timeoutMs: 30_000 };
+
+  it("accepts that cluster's handles, and tells them from old ones", async () => {
+    const { cluster, user, former, lock, lease } = await lagging('follow');
+    const { kv, leases } = user.coordinator;
+    const calls = Promise.allSettled([
+      kv.put('a', 1, { ifLock: lock, ...options }),
+      kv.put('a', 1, { ifLock: lock, lease: former, ...options }),
+      leases.get(lease, options),
+      leases.revoke(7, options),
+    ]);
+    expect(await cluster.settle(calls)).toMatchObject([
+      { value: { revision: 2 } },
+      { reason: { reason: 'lease-not-found' } },
+      { value: { ttlMs } },
+      // A number of unknown origin may be from either cluster.
+      { reason: changed },
+    ]);
+  });
+
+  it('and does not follow it does not claim that its lease is gone', async () => {
+    const { cluster, user, lease } = await lagging('fail');
+    await expect(cluster.settle(user.coordinator.leases.revoke(lease, options))).rejects.toMatchObject({
+      code: 'KONTIKI_PROPOSAL_DROPPED',
+      ...changed,
+    });
+  });
+});
+
+describe('a wrapper', () => {
+  it('whose clusterId is a copy gets one lease from the new cluster, which a late answer does not end', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const user = cluster.user('a', { ttlMs });
+    const { kv, leases } = user.coordinator;
+    const former = await cluster.settle(leases.grant());
+    user.clusterId = () => former.clusterId;
+    let resume = (): void => {};
+    user.afterRead = new Promise((resolve) => {
+      resume = resolve;
+    });
+    const late = kv.get('a');
+    user.afterRead = null;
+    await cluster.advance(100);
+    await cluster.recreate();
+    const lease = await cluster.settle(leases.grant());
+    resume();
+    await cluster.settle(late.then(() => lease.renew()));
+    expect([lease.id, former.signal.reason]).toMatchObject([1, changed]);
+  });
+
+  it('that names another cluster after each grant does not cause endless grants', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const user = cluster.user('n1');
+    let reads = 0;
+    user.clusterId = () => `cluster ${reads++}`;
+    await expect(cluster.settle(user.coordinator.leases.grant())).rejects.toMatchObject(changed);
+    expect(user.proposed).toHaveLength(5);
+  });
+
+  it('that drops the pin causes one warning', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    const cluster = await Cluster.ready(['n1']);
+    const platform = cluster.clientPlatform('a');
+    const client: CoordinationCluster = connect({
+      members: [{ id: 'n1', address: 'n1' }],
+      group: 'coordination',
+      platform,
+    });
+    const readTwice = async (read: CoordinationCluster['read']): Promise<void> => {
+      const wrapper = {
+        propose: client.propose.bind(client),
+        subscribe: client.subscribe.bind(client),
+        read,
+      };
+      const { kv } = new Coordinator(wrapper, { platform });
+      await cluster.settle(Promise.all([kv.get('a'), kv.get('b')]));
+    };
+    await readTwice((query, options) => client.read(query, { ...options }));
+    await cluster.settle(cluster.user('n1').coordinator.status());
+    expect(warn).not.toHaveBeenCalled();
+    await readTwice((query, options) => client.read(query, { signal: options?.signal }));
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('`pin`'), { type: 'KontikiWarning' }]]);
   });
 });
 
@@ -237,6 +359,38 @@ describe('when another cluster has issued the same revision', () => {
     );
   });
 
+  it.each<[string, (coordinator: Coordinator) => Promise<number>]>([
+    ['status', async (coordinator) => (await coordinator.status()).revision],
+    ['jump', (coordinator) => coordinator.jump(1)],
+    ['leases.revoke', async ({ leases }) => (await leases.revoke(7)).revision],
+  ])('the revision that %s returns belongs to the cluster that last returned it', async (_, revisionOf) => {
+    const cluster = await Cluster.ready(['n1']);
+    const user = cluster.user('a');
+    const list = (revision: number) => cluster.settle(user.coordinator.kv.list({ revision }));
+    await fill(cluster, cluster.user('n1'));
+    const revision = await cluster.settle(revisionOf(user.coordinator));
+    await replace(cluster, user, (other) => fill(cluster, other));
+    await follow(cluster, user);
+    await expect(list(revision)).rejects.toBeInstanceOf(Compacted);
+    expect(await list(await cluster.settle(revisionOf(user.coordinator)))).toMatchObject({ revision });
+  });
+
+  it('a watch starts at or after a revision of the new cluster, but not at one of the former', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const user = cluster.user('a');
+    const { kv } = user.coordinator;
+    const watch = (fromRevision: number) => cluster.settle(kv.watch({ fromRevision }).ready());
+    await fill(cluster, user);
+    await fill(cluster, cluster.user('n1'));
+    const former = await cluster.settle(kv.put('a', 0));
+    await replace(cluster, user, ({ coordinator }) => cluster.settle(coordinator.kv.put('a', 0)));
+    await follow(cluster, user);
+    const { revision } = await cluster.settle(kv.put('a', 0));
+    await watch(revision);
+    await watch(revision + 1);
+    await expect(watch(former.revision)).rejects.toBeInstanceOf(Compacted);
+  });
+
   it('a watch or an observer that read the former cluster does not subscribe to the new one', async () => {
     const cluster = await Cluster.ready(['n1']);
     const user = cluster.user('a');
@@ -277,5 +431,21 @@ it("a coordinator's tokens keep growing through restores of one backup, and in a
     await change();
     await lockTwice();
   }
-  expect(tokens).toEqual([1, 2, ...[3, 4, 6, 7, 9, 10].map((token) => 1e12 + token)]);
+  expect(tokens).toEqual([1, 2, 1e12 + 3, 1e12 + 4, 2e12 + 6, 2e12 + 7, 3e12 + 9, 3e12 + 10]);
+});
+
+it('a new cluster jumps once, however many coordinators hold higher tokens', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  const users = ['a', 'b', 'c'].map((name) => cluster.user(name));
+  const tokenOf = ({ name, coordinator }: User) => coordinator.locks.request(name, ({ token }) => token);
+  for (const user of users) {
+    await cluster.settle(user.coordinator.jump(100));
+    await cluster.settle(tokenOf(user));
+  }
+  await cluster.recreate();
+  for (const user of users) await follow(cluster, user);
+  const tokens = await cluster.settle(Promise.all(users.slice(0, 2).map(tokenOf)));
+  tokens.push(await cluster.settle(tokenOf(users[2] as User)));
+  expect(Math.min(...tokens)).toBeGreaterThan(303);
+  expect(cluster.applied.filter(([name]) => name === 'jump')).toHaveLength(1);
 });

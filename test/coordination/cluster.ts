@@ -27,8 +27,8 @@ export interface User {
   readonly clock: SimulatedClock;
   /** The commands that the coordinator has proposed. */
   readonly proposed: CoordinationCommand[];
-  /** Makes the node or client look like a wrapper that does not pass on `clusterId`. */
-  hidesClusterId: boolean;
+  /** The `clusterId` of the wrapper through which the coordinator reaches its node or client. */
+  clusterId: () => CoordinationCluster['clusterId'];
   /** If it is set when a read begins, the answer is held back until it resolves. */
   afterRead: Promise<void> | null;
   /** Replaces the proposing of commands. `send` does what would otherwise happen. */
@@ -163,7 +163,7 @@ export class Cluster extends HostWorld {
       });
     const observed: CoordinationCluster = {
       get clusterId() {
-        return user.hidesClusterId ? undefined : target.clusterId;
+        return user.clusterId();
       },
       propose: (command, limits) => {
         user.proposed.push(command);
@@ -181,7 +181,7 @@ export class Cluster extends HostWorld {
       process,
       clock: this.machine(name).clock,
       proposed: [],
-      hidesClusterId: false,
+      clusterId: () => target.clusterId,
       afterRead: null,
       intercept: (_command, send) => send(),
     };

@@ -85,7 +85,11 @@ describe('after a suspension that stopped the monotonic clock', () => {
     const { cluster, holding, next } = await suspend(10_000);
     cluster.isolate('a');
     await cluster.advance(100);
-    expect([holding.lock?.signal.reason, next.lock]).toMatchObject([{ reason: 'not-renewed' }, { token: 2 }]);
+    const message = expect.stringMatching(/was suspended .* by 10000 ms/);
+    expect([holding.lock?.signal.reason, next.lock]).toMatchObject([
+      { reason: 'not-renewed', message },
+      { token: 2 },
+    ]);
   });
 
   it('a holder that is cut off still gives up before the next one starts', async () => {
@@ -99,5 +103,33 @@ describe('after a suspension that stopped the monotonic clock', () => {
     const { cluster, holding } = await suspend(7000);
     await cluster.advance(5000);
     expect(holding.abortedAt).toBeUndefined();
+  });
+});
+
+describe('a wall clock that steps back', () => {
+  async function stepBack(forMs: number) {
+    const cluster = await Cluster.ready(['n1']);
+    const user = cluster.user('a', { ttlMs: 9000 });
+    const holding = await cluster.hold(user);
+    user.clock.jumpWall(-30_000_000);
+    await cluster.advance(forMs);
+    return { cluster, clock: user.clock, holding };
+  }
+
+  it('and is corrected ends no lock', async () => {
+    const { cluster, clock, holding } = await stepBack(300);
+    clock.jumpWall(30_000_000);
+    await cluster.advance(10_000);
+    expect(holding.abortedAt).toBeUndefined();
+  });
+
+  it('hides no suspension after the next renewal', async () => {
+    const { cluster, clock, holding } = await stepBack(3100);
+    cluster.isolate('a');
+    const resume = clock.suspend();
+    await cluster.advance(10_000);
+    resume();
+    await cluster.advance(100);
+    expect(holding.lock?.signal.reason).toMatchObject({ reason: 'not-renewed' });
   });
 });

@@ -49,8 +49,9 @@ export const coordinationMutants: readonly Mutant[] = [
     file: 'src/coordination/lease-keeper.js',
     edits: [
       {
-        find: 'const sentAt = this.now();',
-        plant: 'const sentAt = this.now(); for (const lease of leases) lease.onRenewed(sentAt);',
+        find: 'const sent = new Stopwatch(this.connection.clock);',
+        plant:
+          'const sent = new Stopwatch(this.connection.clock); for (const lease of leases) lease.onRenewed(sent);',
       },
     ],
   },
@@ -204,6 +205,6 @@ export const coordinationMutants: readonly Mutant[] = [
     description: 'A new cluster accepts a write whose condition names a revision or token of the former one.',
     source: 'release a821399 of Kontiki',
     file: 'src/coordination/connection.js',
-    edits: [{ find: 'this.origins.of(identifier) ?? ', plant: '' }],
+    edits: [{ find: 'this.grants.of(identifier) ?? this.origins.of(identifier) ?? ', plant: '' }],
   },
 ];
