@@ -248,6 +248,14 @@ export class Raft {
     if (role === 'follower' && timers.election !== null) timers.election += byMs;
   }
 
+  /**
+   * Ends quiescence, and sets whether a pause below `clockGapMs` extends the timeouts, as a longer one always does.
+   * Such a pause can otherwise outlast the quorum timer, and depose a leader whose followers are waiting for it.
+   */
+  expectPauses(now: number, areExpected: boolean): void {
+    if (this.#beginAwake(now)) this.state.expectsPauses = areExpected;
+  }
+
   /** Steps down as leader, and delays this replica's next campaign so that another replica is elected. */
   stepDown(now: number): StepDownResult {
     return this.#beginAwake(now) ? stepDown(this.#context) : { accepted: false, reason: 'not-leader' };

@@ -79,6 +79,7 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
     now,
     clockOffsetMs: 0,
     clockAnomalies: 0,
+    expectsPauses: false,
     timers: { ...noTimers },
     hardState,
     role: 'follower',

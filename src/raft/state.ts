@@ -32,6 +32,8 @@ export interface RaftState {
    */
   clockOffsetMs: number;
   clockAnomalies: number;
+  /** Whether the process is blocking itself on purpose, so that even a short pause extends the timeouts. */
+  expectsPauses: boolean;
   timers: Timers;
 
   /** The current term and vote in memory. Their durable values are in `durable`. */

@@ -35,6 +35,7 @@ export function advanceTime(context: Context, now: number): void {
   const pausedMs = due === null ? 0 : time - Math.max(due, state.now);
   state.now = time;
   if (pausedMs > state.options.clockGapMs) onClockAnomaly(context, 'gap', pausedMs);
+  else if (state.expectsPauses && pausedMs > 0) extendTimeouts(state, pausedMs);
 }
 
 /**

@@ -291,8 +291,8 @@ export class VersionAgreement {
     const { version } = poll;
     const timeouts = this.#callsFor(version).map(({ options }) => options.timeoutMs);
     const waitMs = Math.max(TRIAL_TIMEOUTS_MIN * this.#state.options.electionTimeoutMaxMs, ...timeouts);
-    // A quiescent leader would send no heartbeats to the followers that its notices wake.
-    this.#actions.input((now, core) => core.postponeElection(now, 0));
+    // This also wakes a quiescent leader, which would send no heartbeats to the followers that its notices wake.
+    this.#actions.input((now, core) => core.expectPauses(now, true));
     return new MigrationTrial(this.#state, this.#clock, this.notices, this.#parts, {
       id: poll.round,
       version,
@@ -337,7 +337,8 @@ export class VersionAgreement {
     if (this.#trial === null) return;
     this.#trial.end();
     this.#trial = null;
-    this.#actions.wake();
+    // Like every input, this causes a drain, which releases the commands and timers that were held.
+    this.#actions.input((now, core) => core.expectPauses(now, false));
   }
 
   /** Asks until the poll ends. The timer also repeats an append that the Raft core refused. */

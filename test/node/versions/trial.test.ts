@@ -142,6 +142,15 @@ describe.each([
     expect([cluster.leader.status().term, trials().length, active()]).toEqual([term, 1, ids.map(() => 2)]);
   });
 
+  it('for less than a clock gap, but beyond its quorum timer, causes no election', async () => {
+    const raft = { electionTimeoutMinMs: 150, electionTimeoutMaxMs: 300, heartbeatIntervalMs: 30 };
+    const { cluster } = await withTrials(blockFor(200), { raft }, ids);
+    const { term } = cluster.leader.status();
+    await cluster.settle(cluster.leader.activateVersion(2));
+    await cluster.advance(1000);
+    expect(cluster.leader.status().term).toBe(term);
+  });
+
   it('for longer than the followers wait is refused, and the error asks for a longer timeout', async () => {
     const { cluster, active } = await withTrials(blockFor(70_000), {}, ids);
     const outcome = cluster.leader.activateVersion(2).catch((error) => error);
