@@ -1,4 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
+import { hasTrueClocks } from '../scenario/fault-traits.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { Checker } from './checker.ts';
 import { MessageSizes } from './raft/message-sizes.ts';
@@ -12,14 +13,13 @@ import { ReportsAgree } from './reports/reports-agree.ts';
  * operator. They need the simulator's exact time and its access to the nodes.
  */
 export function conductCheckers(
-  { timeline }: Scenario,
+  scenario: Scenario,
   nodeOf: (machine: NodeId) => ReportingNode | null,
 ): Checker[] {
-  const hasTrueClocks = !timeline.some(({ fault }) => ['clock', 'pause', 'suspend'].includes(fault.kind));
   return [
     new MessagesHandled(),
     new MessageSizes(),
-    ...(hasTrueClocks ? [new TimersFire()] : []),
+    ...(hasTrueClocks(scenario) ? [new TimersFire()] : []),
     new ReportsAgree(nodeOf),
   ];
 }

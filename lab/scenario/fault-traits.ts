@@ -30,6 +30,14 @@ export function usesHooks({ cluster, timeline }: Scenario): boolean {
   );
 }
 
+/** Whether every timer fires on time, because no process is paused or blocked and no clock is changed. */
+export function hasTrueClocks({ cluster, timeline }: Scenario): boolean {
+  return (
+    cluster.hooks?.migration?.blocks !== true &&
+    !timeline.some(({ fault }) => ['clock', 'pause', 'suspend'].includes(fault.kind))
+  );
+}
+
 /** Whether the fault makes the states of replicas differ. */
 export function corruptsState(fault: Fault): boolean {
   return fault.kind === 'consistency' && (fault.action === 'corrupt' || fault.action === 'misapply');

@@ -337,7 +337,7 @@ export type Fault =
   | {
       readonly kind: 'upgrade';
       readonly on: Selector;
-      readonly action: 'deploy' | 'activate';
+      readonly action: 'deploy' | 'activate' | 'dry-run';
       readonly version: number;
     }
   /** Makes the selected replicas diverge, run a consistency check, or repair their state from that of `from`. */
@@ -384,6 +384,19 @@ export interface HooksSpec {
   readonly activation: 'explicit' | 'automatic';
   readonly digest: boolean;
   readonly isolate?: boolean | undefined;
+  /** If set, the state machine has the hook `tryMigrate`. */
+  readonly migration?: MigrationSpec | undefined;
+  /** If set, the state machine has timers, and refuses this share of them. */
+  readonly refusedTimersPerMille?: number | undefined;
+}
+
+/** How a migration and its trial behave. */
+export interface MigrationSpec {
+  /** The share of states on which a step of the migration fails. */
+  readonly failsPerMille: number;
+  readonly takes: DurationRange;
+  /** Whether the trial blocks the process while it takes its time. */
+  readonly blocks: boolean;
 }
 
 /** A recovery drill: what an operator does with copied data directories or with a backup. */

@@ -50,6 +50,13 @@ export function digestValue(digest: Digest): number {
   return digest.high * 0x200000 + (digest.low >>> 11);
 }
 
+/** Chooses a share of all texts, in the same way on every replica. */
+export function isChosen(text: string, perMille: number): boolean {
+  const digest = startDigest();
+  mixString(digest, text);
+  return digestValue(digest) % 1000 < perMille;
+}
+
 function rotate(word: number, by: number): number {
   return (word << by) | (word >>> (32 - by));
 }

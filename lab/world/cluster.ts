@@ -66,6 +66,8 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   readonly machines: ReadonlyMap<NodeId, AnyMachine>;
   readonly #options: ClusterOptions<AnyMachine>;
   remoteOperator: RemoteOperator | null = null;
+  /** Whether a replica is trying a migration, or waits for a leader that went silent during its trial. */
+  awaitsTrial: (replica: NodeId) => boolean = () => false;
   readonly #operator: Operator;
   readonly #supervisor: Supervisor;
   readonly #bootstrapIds: readonly NodeId[];
@@ -197,12 +199,12 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
 
   isHealthy({ id, incarnation, address }: Member): boolean {
     const machine = this.machine(id);
-    return machine.address === address && machine.healthyIncarnation === incarnation;
+    return machine.address === address && machine.healthyIncarnation === incarnation && !this.awaitsTrial(id);
   }
 
   get leaderAppliesSlowly(): boolean {
     const leader = this.leader();
-    return leader !== null && !this.machine(leader).appliesAtFullSpeed;
+    return leader !== null && (!this.machine(leader).appliesAtFullSpeed || this.awaitsTrial(leader));
   }
 
   /**

@@ -8,6 +8,7 @@ import type { Dial } from '../../../../src/transport/client-channel.ts';
 import type { CallProperty } from '../../../checkers/call-properties.ts';
 import type { Violation } from '../../../checkers/checker.ts';
 import type { StateHistory } from '../../../checkers/history/state-history.ts';
+import { hasTrueClocks } from '../../../scenario/fault-traits.ts';
 import type { Scenario } from '../../../scenario/scenario.ts';
 import type { ExternalClient } from '../../../workload/external-clients.ts';
 import type { KvCall, KvResult } from '../../../workload/history.ts';
@@ -86,8 +87,7 @@ export class Caller {
   constructor(options: CallerOptions, states: StateHistory) {
     this.options = options;
     this.states = states;
-    const { timeline } = options.scenario;
-    this.hasTrueClocks = !timeline.some(({ fault }) => ['clock', 'pause', 'suspend'].includes(fault.kind));
+    this.hasTrueClocks = hasTrueClocks(options.scenario);
   }
 
   get nowMs(): number {
