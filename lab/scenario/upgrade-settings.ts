@@ -1,7 +1,29 @@
-import type { Fault, HooksSpec } from './scenario.ts';
-import { expecting, flag, integer, keyword, section, selector } from './settings.ts';
+import type { Fault, HooksSpec, MigrationSpec } from './scenario.ts';
+import {
+  durationRange,
+  expecting,
+  flag,
+  integer,
+  keyword,
+  percentage,
+  section,
+  selector,
+} from './settings.ts';
 
 const VERSION_MAX = 100;
+
+const migration = section({
+  fails: percentage()
+    .prefault('0%')
+    .describe(
+      'The share of states on which a step of the migration fails. Every command and timer changes the state.',
+    ),
+  takes: durationRange().prefault('0ms..0ms').describe('The time that a trial takes.'),
+  blocks: flag().default(false).describe('Whether a trial blocks the process, as synchronous code does.'),
+})
+  .transform(({ fails, ...rest }): MigrationSpec => ({ failsPerMille: fails, ...rest }))
+  .optional()
+  .describe('Gives the state machine a `tryMigrate()` hook, so that the leader tries each migration first.');
 
 /** The schema of `cluster.hooks`. */
 export const hooks = section({
@@ -13,17 +35,27 @@ export const hooks = section({
     .describe('The option `versionActivation`.'),
   digest: flag().default(false).describe('Whether the state machine has a `digest()` hook.'),
   isolate: flag().optional().describe('The option `isolateDiverged`. Default: the value of `digest`.'),
+  migration,
+  'refused-timers': percentage()
+    .optional()
+    .describe('Makes each command set a timer, and `timers.fire()` refuse this share of the timers.'),
 })
-  .transform(({ 'first-version': firstVersion, ...rest }): HooksSpec => ({ firstVersion, ...rest }))
+  .transform(
+    ({ 'first-version': firstVersion, 'refused-timers': refusedTimersPerMille, ...rest }): HooksSpec => ({
+      firstVersion,
+      refusedTimersPerMille,
+      ...rest,
+    }),
+  )
   .optional()
   .describe("The hooks of the first group's state machine, for `upgrade` and `consistency` steps.");
 
 /** The schema of a step of a rolling deploy. */
 export const upgrade = section({
   on: selector.describe('The replicas that are restarted, or that are asked to activate the version.'),
-  do: keyword(['deploy', 'activate']).describe(
+  do: keyword(['deploy', 'activate', 'dry-run']).describe(
     '`deploy` restarts the replicas with code that supports the versions up to `version`. A machine that is down gets the code for its next start. ' +
-      '`activate` calls `activateVersion`.',
+      '`activate` calls `activateVersion`, and `dry-run` does so with the option `dryRun`.',
   ),
   version: integer(1, VERSION_MAX).describe('The version of the state machine.'),
 })

@@ -8,13 +8,20 @@ import {
 import { decodeSnapshot } from '../../src/level/snapshot-format.ts';
 import type { Persistence } from '../../src/node/persistence/persistence.ts';
 import { ChunkReader } from '../../src/node/sessions/chunk-reader.ts';
-import { type ApplyMeta, hooks, type StateMachine } from '../../src/node/state-machine.ts';
+import {
+  type ApplyMeta,
+  hooks,
+  type Migration,
+  type StateMachine,
+  type TimedMeta,
+} from '../../src/node/state-machine.ts';
+import type { Timer } from '../../src/node/time/timed-hooks.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
 import { ContentDigest, startDigest } from './digest.ts';
 import type { KvResult } from './history.ts';
 import { isRefused, type KvCommand, type KvQuery, type KvStateMachine } from './kv.ts';
 import type { KvSnapshot } from './kv-snapshot.ts';
-import { type Corruption, intact, VersionedKv } from './versioned-kv.ts';
+import { type Corruption, type VersionedHeader as Header, intact, VersionedKv } from './versioned-kv.ts';
 
 /** The database of one replica. Its keys and values are bytes. */
 export interface KvDatabase {
@@ -27,8 +34,8 @@ export interface KvDatabase {
 }
 
 type Reader = LevelReader<Uint8Array, Uint8Array>;
-type Header = Omit<KvSnapshot, 'values'> & { readonly version?: number };
-type Step = (db: LevelTransaction<Uint8Array, Uint8Array>) => unknown;
+type Writer = LevelTransaction<Uint8Array, Uint8Array>;
+type Step = (db: Writer) => unknown;
 
 /** The header and the marker sort before all keys of the map, which have the prefix `=`. */
 const HEADER = Buffer.from('#');
@@ -38,6 +45,8 @@ const HEADER = Buffer.from('#');
  */
 const MARKER = '$';
 const FIRST_KEY = Buffer.from('=');
+/** Only trials and refused timers write this key, which must never be stored. Every scan of the map would reach it. */
+const DROPPED = Buffer.from('~dropped');
 /** A snapshot begins with the id of its corruption, and whether that accepts probes. */
 const CORRUPTION_BYTES = 2;
 /** Every command whose index is a multiple of this number compares the whole map, instead of one key. */
@@ -61,24 +70,40 @@ export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvRes
     this.#model = model;
     this.#versioned = model instanceof VersionedKv ? model : null;
     this.#database = database;
-    const { versions, migrate, digest } = this.#versioned?.[hooks] ?? {};
+    const { versions, migrate, tryMigrate, digest, timers, events } = this.#versioned?.[hooks] ?? {};
     this.#level = levelStateMachine({
       database: database.level,
       destroy: () => database.destroy(),
       apply: (db, step: Step) => step(db),
       query: (db, read: (db: Reader) => unknown) => read(db),
-      migrate: (db, migration) => {
+      migrate: (db: Writer, migration) => {
+        if (migration.isTrial) return this.#tryStep(db, migration);
         void migrate?.(migration);
-        db.put(HEADER, encode(this.#header));
+        return db.put(HEADER, encode(model.header));
       },
+      ...(events && { events }),
+      ...(timers && {
+        timers: {
+          fire: (db: Writer, timer: Timer, meta: TimedMeta) => {
+            try {
+              void timers.fire(timer, meta);
+            } catch (refusal) {
+              db.put(DROPPED, encode(meta.index));
+              throw refusal;
+            }
+            db.put(HEADER, encode(model.header));
+          },
+        },
+      }),
     });
     const level = this.#level[hooks];
     const digestOfLevel = async (): Promise<string> => `${this.#corruption.id},${await level.digest?.()}`;
-    const { migrate: _, digest: __, ...others } = level;
+    const { migrate: _, tryMigrate: __, digest: ___, ...others } = level;
     this[hooks] = {
       ...others,
       persistence: this.#observed(level.persistence as Persistence),
       ...(versions && level.migrate && { versions, migrate: level.migrate }),
+      ...(tryMigrate && level.tryMigrate && { tryMigrate: level.tryMigrate }),
       ...(digest && { digest: digestOfLevel }),
     };
   }
@@ -108,7 +133,7 @@ export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvRes
       } finally {
         const value = this.#model.valueAt(command.key);
         if (value !== null) db.put(key, encode(value));
-        db.put(HEADER, encode(this.#header));
+        db.put(HEADER, encode(this.#model.header));
       }
     }, meta);
     return (outcome as () => KvResult)();
@@ -137,8 +162,13 @@ export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvRes
     if (this.#versioned !== null) this.#versioned.corruption = { id, acceptsProbes: acceptsProbes === 1 };
   }
 
-  get #header(): Header {
-    return { ...this.#model.header, ...(this.#versioned && { version: this.#versioned.version }) };
+  /** A trial leaves the model alone, so each step must find the result of the previous one in the database. */
+  async #tryStep(db: Writer, migration: Migration): Promise<void> {
+    const stored = await db.get(HEADER);
+    const header = stored === undefined ? emptyHeader() : decode<Header>(stored);
+    db.put(HEADER, encode({ ...header, version: migration.to }));
+    db.put(DROPPED, encode(migration.index));
+    this.#versioned?.checkStep(migration, header);
   }
 
   get #corruption(): Corruption {
@@ -176,10 +206,9 @@ export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvRes
   }
 
   async #load(index: Index): Promise<void> {
-    const { version, ...state } = (await this.#level.query((db) => stateIn(db.iterator()))) as Header &
-      KvSnapshot;
+    const state = (await this.#level.query((db) => stateIn(db.iterator()))) as Header & KvSnapshot;
     this.#model.load(state);
-    if (this.#versioned !== null) this.#versioned.version = version ?? this.#versioned.versions.min;
+    this.#versioned?.loadHeader(state);
     this.#database.onStored(index);
   }
 
@@ -213,11 +242,13 @@ export async function decodeLevelKvSnapshot(chunks: AsyncIterable<Uint8Array>): 
 }
 
 async function stateIn(rows: AsyncIterable<readonly [Uint8Array, Uint8Array]>): Promise<Header & KvSnapshot> {
-  let header: Header = { appliedIndex: 0, ...startDigest() };
+  let header = emptyHeader();
   const values: [string, number][] = [];
   const markers: number[] = [];
   for await (const [key, value] of rows) {
     if (HEADER.equals(key)) header = decode(value);
+    else if (DROPPED.equals(key))
+      throw new Error(`the state has a key that a trial or a refused timer wrote at entry ${decode(value)}`);
     else if (key[0] === MARKER.charCodeAt(0)) markers.push(decode(value));
     else values.push([Buffer.from(key).toString('utf8', FIRST_KEY.length), decode(value)]);
   }
@@ -227,6 +258,10 @@ async function stateIn(rows: AsyncIterable<readonly [Uint8Array, Uint8Array]>): 
       `the state after entry ${header.appliedIndex} has a key of entry ${stale}, which a command deleted`,
     );
   return { ...header, values };
+}
+
+function emptyHeader(): Header {
+  return { appliedIndex: 0, ...startDigest() };
 }
 
 async function valueIn(db: Reader, key: string): Promise<number | null> {

@@ -52,12 +52,12 @@ export function isServiceExpected({ cluster, disk, workload }: Scenario): boolea
 }
 
 /**
- * Returns whether a quorum is enough to serve clients. A new cluster whose state machine starts above version 1
- * needs all of its members, until it has activated that version and accepted a command (docs/versions.md).
+ * Returns whether a quorum is enough to serve clients. A new cluster whose state machine starts above version 1,
+ * or has timers, needs all of its members until it has activated that and accepted a command (docs/versions.md).
  */
 export function isQuorumEnough({ cluster }: Scenario, operations: readonly Operation[]): boolean {
   return (
-    (cluster.hooks?.firstVersion ?? 1) === 1 ||
+    ((cluster.hooks?.firstVersion ?? 1) === 1 && cluster.hooks?.refusedTimersPerMille === undefined) ||
     operations.some(({ call, outcome }) => call.kind !== 'read' && outcome?.kind === 'ok')
   );
 }

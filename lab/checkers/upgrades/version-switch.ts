@@ -27,6 +27,7 @@ interface Life {
  *   the replica's code supports it. The state machine itself reports a wrong `meta.version` or `migrate` call.
  * - A leader appends an activation, or adds a server after one, only if each server concerned has run suitable
  *   code during that leader's term.
+ * - A dry run and a refused call append no activation.
  *
  * Does not check: that they still run it. A replica can be rolled back just after it has reported its versions.
  */
@@ -46,9 +47,22 @@ export class VersionSwitch implements Checker {
   readonly #checkedEntries = new Set<string>();
   /** Every server that a leader has listed. */
   readonly #listed = new Set<string>();
+  /** The versions of the calls that may have appended an activation. */
+  readonly #requested: number[] = [];
+  readonly #unaskedMax: number;
 
-  constructor(stateMachineOf: (replica: NodeId) => Versioned | null) {
+  /** @param unaskedMax - The highest version that a leader may activate without a call. */
+  constructor(stateMachineOf: (replica: NodeId) => Versioned | null, unaskedMax: number) {
     this.#stateMachineOf = stateMachineOf;
+    this.#unaskedMax = unaskedMax;
+  }
+
+  onRequested(version: number): void {
+    this.#requested.push(version);
+  }
+
+  onRefused(version: number): void {
+    this.#requested.splice(this.#requested.indexOf(version), 1);
   }
 
   /** The highest version that any replica has applied. */
@@ -91,7 +105,7 @@ export class VersionSwitch implements Checker {
       case 'restored':
         return this.#checkState(replica, observation.meta.index);
       case 'step':
-        return this.#checkStep(replica, observation.state, atMs);
+        return this.#checkRequested() ?? this.#checkStep(replica, observation.state, atMs);
       default:
         return null;
     }
@@ -127,6 +141,12 @@ export class VersionSwitch implements Checker {
     );
     if (lacking === undefined) return null;
     return `${replica} appended the activation of version ${version} as entry ${entry.index}, although ${lacking.id} has not run code that supports it in term ${entry.term}`;
+  }
+
+  #checkRequested(): string | null {
+    const version = this.highestWritten;
+    if (version <= this.#unaskedMax || this.#requested.includes(version)) return null;
+    return `the activation of version ${version} was appended, although every call for it was a dry run or was refused`;
   }
 
   #checkStep(replica: NodeId, state: RaftState, atMs: number): string | null {

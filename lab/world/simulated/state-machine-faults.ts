@@ -1,4 +1,9 @@
-import { hooks, type StateMachine, type StateMachineHooks } from '../../../src/node/state-machine.ts';
+import {
+  hooks,
+  type Migration,
+  type StateMachine,
+  type StateMachineHooks,
+} from '../../../src/node/state-machine.ts';
 import { type KvCommand, KvStateMachine } from '../../workload/kv.ts';
 import { addUntilHealed, Holds } from '../holds.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
@@ -9,8 +14,13 @@ export interface ApplyingProcess {
   schedule(delayUs: number, label: string, kind: 'timer', callback: () => void): unknown;
 }
 
+type Trial = () => void | Promise<void>;
+
 /** Injects faults into the state machines on one machine. The faults persist across process restarts. */
 export class StateMachineFaults {
+  /** Runs each call of the hook `tryMigrate`. */
+  aroundTrial = (_migration: Migration, _process: ApplyingProcess, trial: Trial): void | Promise<void> =>
+    trial();
   readonly #random: SimulatedRandom;
   readonly #latency: RangeUs;
   readonly #slowdowns: { readonly latency: RangeUs }[] = [];
@@ -81,11 +91,16 @@ export class StateMachineFaults {
   #wrapHooks(inner: StateMachineHooks, process: ApplyingProcess): StateMachineHooks {
     const delayed = <T>(call: () => T | Promise<T>): T | Promise<T> =>
       this.#beforeApply(process)?.then(call) ?? call();
-    const { versions, migrate, digest, timers, events, clusterChanged, timedSince, persistence } = inner;
+    const { versions, migrate, tryMigrate, digest, timers, events, clusterChanged, timedSince, persistence } =
+      inner;
     return {
       ...inner,
       ...(versions && { versions }),
       ...(migrate && { migrate: (migration) => delayed(() => migrate.call(inner, migration)) }),
+      ...(tryMigrate && {
+        tryMigrate: (migration) =>
+          this.aroundTrial(migration, process, () => delayed(() => tryMigrate.call(inner, migration))),
+      }),
       ...(timers && { timers: { fire: (timer, meta) => delayed(() => timers.fire(timer, meta)) } }),
       ...(events && { events }),
       ...(clusterChanged && { clusterChanged: (meta) => delayed(() => clusterChanged.call(inner, meta)) }),
