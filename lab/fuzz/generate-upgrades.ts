@@ -2,6 +2,7 @@ import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 import { pick } from './families.ts';
+import { withTrialsAndTimers } from './generate-trials.ts';
 
 /** The shares of scenarios, in thousandths, with a rolling deploy and with consistency steps. */
 const ROLLOUT_PER_MILLE = 130;
@@ -9,10 +10,15 @@ const CONSISTENCY_PER_MILLE = 130;
 /** The share of the rolling deploys in clusters of three or more that `withPacedRollout` generates. */
 const PACED_PER_MILLE = 400;
 
-/** Adds a rolling deploy, or divergence and its repair, or both, to a share of the scenarios. */
+/** Gives the state machine hooks in a share of the scenarios, and adds the steps that use them. */
 export function withUpgrades(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
   const random = parent.stream(`upgrades of ${JSON.stringify(document)}`);
+  return withTrialsAndTimers(random.stream('trials and timers'), withOperatorSteps(random, document));
+}
+
+/** Adds a rolling deploy, or divergence and its repair, or both, to a share of the scenarios. */
+function withOperatorSteps(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   const { cluster, timeline, duration } = document;
   const changesMembers = timeline.some(({ fault }) => 'membership' in fault || 'wipe' in fault);
   const rolls = random.chance(changesMembers ? 2 * ROLLOUT_PER_MILLE : ROLLOUT_PER_MILLE);

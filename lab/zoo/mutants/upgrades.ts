@@ -1,8 +1,9 @@
 import type { Mutant } from '../mutant.ts';
 
 const AGREEMENT = 'src/node/versions/version-agreement.js';
+const TIMED_STATE = 'src/node/time/timed-state.js';
 
-/** Bugs in version agreement, and in the detection of divergence. */
+/** Bugs in version agreement, in the trial of a migration, in refused timers, and in the detection of divergence. */
 export const upgradeMutants: readonly Mutant[] = [
   {
     name: 'check-passes-without-answers',
@@ -115,5 +116,91 @@ export const upgradeMutants: readonly Mutant[] = [
     source: 'docs/versions.md',
     file: 'src/node/versions/applied-versions.js',
     edits: [{ find: 'refusal !== null', plant: 'false' }],
+  },
+  {
+    name: 'migration-is-not-tried',
+    description: 'A leader proposes an activation without a trial of its migration.',
+    source: 'docs/versions.md',
+    file: AGREEMENT,
+    edits: [{ find: "hasPassed ? 'none' : versions.migrationTo(version)", plant: "'none'" }],
+  },
+  {
+    name: 'commands-pass-the-trial',
+    description: 'A leader appends commands between the trial of a migration and its activation.',
+    source: 'docs/versions.md',
+    file: AGREEMENT,
+    edits: [{ find: '!versions.isSupported || this.#trial !== null', plant: '!versions.isSupported' }],
+  },
+  {
+    name: 'timers-pass-the-trial',
+    description: 'A leader lets timers fire between the trial of a migration and its activation.',
+    source: 'docs/versions.md',
+    file: 'src/node/time/time-keeper.js',
+    edits: [{ find: 'this.#agreement.isTrying', plant: 'false' }],
+  },
+  {
+    name: 'trial-before-the-log-is-applied',
+    description: 'A trial begins while the leader has entries that it has not applied.',
+    source: 'docs/versions.md',
+    file: 'src/node/versions/migration-trial.js',
+    edits: [{ find: 'appliedIndex < this.#heldFrom', plant: 'false' }],
+  },
+  {
+    name: 'followers-ignore-the-trial',
+    description: 'The followers elect another leader while a trial blocks their own.',
+    source: 'docs/versions.md',
+    file: 'src/node/versions/trial-notices.js',
+    edits: [{ find: 'this.#obey({ term, trial, waitMs }, from.id);', plant: '' }],
+  },
+  {
+    name: 'short-trial-deposes-its-leader',
+    description: 'A leader steps down after a trial that blocked it for less than a clock gap.',
+    source: 'docs/versions.md',
+    file: 'src/raft/time.js',
+    edits: [{ find: 'state.expectsPauses', plant: 'false' }],
+  },
+  {
+    name: 'failed-trial-is-repeated',
+    description: 'Automatic activation keeps trying a migration that has failed.',
+    source: 'docs/versions.md',
+    file: AGREEMENT,
+    edits: [{ find: 'this.#parts.versions.failedTrial = version;', plant: '' }],
+  },
+  {
+    name: 'dry-run-activates',
+    description: 'A dry run appends the activation entry.',
+    source: 'docs/versions.md',
+    file: AGREEMENT,
+    edits: [{ find: 'dryRuns.length > 0', plant: 'false' }],
+  },
+  {
+    name: 'trial-keeps-its-writes',
+    description: 'The Level adapter commits the changes of a trial with the next entry.',
+    source: 'docs/level.md',
+    file: 'src/level/level-state-machine.js',
+    edits: [{ find: 'new Map(store.uncommitted)', plant: 'store.uncommitted' }],
+  },
+  {
+    name: 'refused-timer-stops-the-replica',
+    description: 'A `CommandRefused` from `timers.fire` stops the replica.',
+    source: 'docs/timers.md',
+    file: TIMED_STATE,
+    edits: [{ find: 'refusal === null || onRefused === undefined', plant: 'true' }],
+  },
+  {
+    name: 'refused-timer-keeps-its-effects',
+    description: 'The timers and events of a refused call take effect.',
+    source: 'docs/timers.md',
+    file: TIMED_STATE,
+    edits: [
+      { find: 'this.#endCall();\n        throw error;', plant: 'this.#onSucceeded();\n        throw error;' },
+    ],
+  },
+  {
+    name: 'refused-timer-is-not-reported',
+    description: 'A replica emits no event for a refused timer.',
+    source: 'docs/timers.md',
+    file: 'src/node/time/time-keeper.js',
+    edits: [{ find: "this.#actions.emit('timer-refused', event)", plant: '' }],
   },
 ];

@@ -14,8 +14,53 @@ const deploy = (on: string, at = '0ms'): string =>
 const activate = '{at: 1s, upgrade: {on: leader, do: activate, version: 2}}';
 const corrupt = (on: string): string => `{at: 100ms, consistency: {on: ${on}, do: corrupt}}`;
 const check = '{at: 300ms, consistency: {on: leader, do: check}}';
+const tried = (migration: string, more = ''): string => `hooks: {migration: {${migration}}${more}}`;
+const timers = 'hooks: {refused-timers: 50%}';
+const upgrade = `${deploy('all')}, ${activate}`;
+/** The leader has unapplied entries and pending timers when it is asked to activate the version. */
+const busyUpgrade = `${deploy('all')}, {at: 990ms, for: 100ms, burst: 20, disk: {on: all, latency: 15ms..25ms}}, ${activate}`;
 
 it.each([
+  ['migration-is-not-tried', /no trial in term/, scenario(upgrade, tried(''))],
+  ['commands-pass-the-trial', /no trial in term/, scenario(upgrade, tried('takes: 500ms..550ms'))],
+  [
+    'timers-pass-the-trial',
+    /no trial in term/,
+    scenario(busyUpgrade, tried('takes: 300ms..400ms', ', refused-timers: 10%')),
+  ],
+  ['trial-before-the-log-is-applied', /no trial in term/, scenario(busyUpgrade, tried(''))],
+  [
+    'followers-ignore-the-trial',
+    /without any fault/,
+    scenario(upgrade, tried('takes: 700ms..800ms, blocks: true')),
+  ],
+  [
+    'short-trial-deposes-its-leader',
+    /without any fault/,
+    scenario(upgrade, tried('takes: 190ms..200ms, blocks: true')),
+  ],
+  [
+    'failed-trial-is-repeated',
+    /tries a migration by itself/,
+    scenario(deploy('all'), tried('fails: 100%', ', activation: automatic')),
+  ],
+  [
+    'dry-run-activates',
+    /every call for it was a dry run/,
+    scenario(upgrade.replace('activate', 'dry-run'), tried('')),
+  ],
+  [
+    'trial-keeps-its-writes',
+    /has version 2|a key that a trial/,
+    scenario(upgrade, `persistence: {}, ${tried('')}`),
+  ],
+  ['refused-timer-stops-the-replica', /timers.fire\(\) failed/, scenario('', timers)],
+  [
+    'refused-timer-keeps-its-effects',
+    /a refused call had set|an event got the sequence/,
+    scenario('', timers),
+  ],
+  ['refused-timer-is-not-reported', /event names none/, scenario('', timers)],
   [
     'check-passes-without-answers',
     /has not applied it/,
