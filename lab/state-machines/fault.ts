@@ -21,7 +21,7 @@ export const rules = {
     'apply() changes only its own state: every replica applies each command, and applies it again after a restart.',
   'shared-result':
     'A value returned by apply() or query() belongs to the caller and is not shared with the state.',
-  'half-done': 'A command that is refused changes nothing.',
+  'half-done': 'A command or timer that is refused changes nothing.',
   'query-changes': 'query() changes nothing.',
   'snapshot-forgets':
     'A state machine restored from a snapshot behaves like the one that wrote the snapshot.',
@@ -36,7 +36,8 @@ export const rules = {
     'Until a new version is active, the new code treats every command as the previous code does.',
   'upgrade-snapshot':
     'Until a new version is active, the new and the previous code can restore the snapshots of each other.',
-  migration: 'migrate() succeeds, and gives every replica the same state, which snapshots preserve.',
+  migration:
+    'migrate() succeeds, and gives every replica the same state, which snapshots preserve. Its trial has the same outcome, and changes nothing.',
   digest: 'digest() returns a string or bytes, which are equal for equal states.',
   persistence: 'The calls to a persistent state machine succeed while its disk works.',
   'commit-dependent': 'Results and state do not depend on how many commands share a commit().',

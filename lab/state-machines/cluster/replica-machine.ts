@@ -1,7 +1,12 @@
 import { asRefusal } from '../../../src/common/apply-outcome.ts';
 import type { Persistence } from '../../../src/node/persistence/persistence.ts';
 import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
-import { hooks, type StateMachine, type StateMachineHooks } from '../../../src/node/state-machine.ts';
+import {
+  hooks,
+  type Migration,
+  type StateMachine,
+  type StateMachineHooks,
+} from '../../../src/node/state-machine.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { CreatedMachine } from '../instance/created-machine.ts';
 import { type Environment, withEnvironment } from '../instance/environment.ts';
@@ -21,6 +26,7 @@ export interface Surroundings {
     query?: { readonly value: unknown; readonly mayWait: boolean },
   ) => T;
   readonly onThrown: (command: unknown, error: unknown) => void;
+  readonly onTrialFailed: (migration: Migration, error: unknown) => void;
   readonly onResumed: () => void;
   readonly onSynced: () => void;
 }
@@ -58,7 +64,14 @@ export class ReplicaMachine {
       apply: ({ command }, meta) =>
         this.#call(
           () => `apply(${printBriefly(command)})`,
-          () => this.#reportThrow(command, () => machine.apply(command, meta)),
+          () =>
+            reportingErrors(
+              () => machine.apply(command, meta),
+              // Any error but a refusal stops the replica.
+              (error) => {
+                if (asRefusal(error) === null) this.#around.onThrown(command, error);
+              },
+            ),
         ),
       query: (query, ...context: []) =>
         deliver(
@@ -101,12 +114,24 @@ export class ReplicaMachine {
   }
 
   #wrapHooks(given: StateMachineHooks): StateMachineHooks {
-    const { versions, migrate, digest, timers, events, clusterChanged, timedSince, persistence } = given;
+    const { versions, migrate, tryMigrate, digest, timers, events, clusterChanged, timedSince, persistence } =
+      given;
     const run = <T>(name: string, call: () => T): T => this.#call(() => name, call);
     return {
       ...(given.digestIsConcurrent === true && { digestIsConcurrent: true }),
       ...(versions && { versions }),
       ...(migrate && { migrate: (migration) => run('migrate()', () => migrate.call(given, migration)) }),
+      ...(tryMigrate && {
+        tryMigrate: (migration) =>
+          run('tryMigrate()', () =>
+            reportingErrors(
+              () => tryMigrate.call(given, migration),
+              (error) => {
+                if (this.isAlive) this.#around.onTrialFailed(migration, error);
+              },
+            ),
+          ),
+      }),
       ...(timers && {
         timers: { fire: (timer, meta) => run('timers.fire()', () => timers.fire(timer, meta)) },
       }),
@@ -122,6 +147,7 @@ export class ReplicaMachine {
 
   #wrapPersistence(given: Persistence): Persistence {
     const run = <T>(name: string, call: () => T): T => this.#call(() => `persistence.${name}()`, call);
+    const { quarantine } = given;
     return {
       commitEveryEntry: given.commitEveryEntry === true,
       open: () =>
@@ -140,6 +166,7 @@ export class ReplicaMachine {
           if (this.isAlive) this.#around.onSynced();
         }),
       discard: () => run('discard', () => given.discard()),
+      ...(quarantine && { quarantine: () => run('quarantine', () => quarantine.call(given)) }),
       close: () => run('close', () => this.created.close()),
     };
   }
@@ -164,18 +191,18 @@ export class ReplicaMachine {
       }),
     };
   }
+}
 
-  /** Calls `apply`, and reports any error but a refusal, because such an error stops the replica. */
-  #reportThrow(command: unknown, apply: () => unknown): unknown {
-    const onError = (error: unknown): never => {
-      if (asRefusal(error) === null) this.#around.onThrown(command, error);
-      throw error;
-    };
-    try {
-      const outcome = apply();
-      return isPromiseLike(outcome) ? Promise.resolve(outcome).catch(onError) : outcome;
-    } catch (error) {
-      return onError(error);
-    }
+/** Shows `report` what `call` throws, or what its promise rejects with. */
+function reportingErrors<T>(call: () => T, report: (error: unknown) => void): T {
+  const onError = (error: unknown): never => {
+    report(error);
+    throw error;
+  };
+  try {
+    const outcome = call();
+    return isPromiseLike(outcome) ? (Promise.resolve(outcome).catch(onError) as T) : outcome;
+  } catch (error) {
+    return onError(error);
   }
 }

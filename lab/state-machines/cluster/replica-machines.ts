@@ -83,6 +83,12 @@ export class ReplicaMachines {
           message: `apply(${printBriefly(command)}) threw ${String(error)}`,
         });
       },
+      // The operator would try again, and could succeed on a later state.
+      onTrialFailed: ({ from, to }, error) =>
+        this.#recordFault({
+          kind: 'migration',
+          message: `the trial of the migration from version ${from} to ${to} threw ${String(error)}`,
+        }),
       onResumed: () => {
         this.#subject.coverage.resumes += 1;
       },

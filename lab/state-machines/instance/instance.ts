@@ -1,5 +1,6 @@
 import { asRefusal } from '../../../src/common/apply-outcome.ts';
 import { hooks, type RestoreMeta } from '../../../src/node/state-machine.ts';
+import type { TimerRefused } from '../../../src/node/time/timed-state.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
@@ -156,6 +157,15 @@ export class Instance {
     return this.#timed.describe();
   }
 
+  get refusedTimers(): readonly TimerRefused[] {
+    return this.#timed.refused;
+  }
+
+  /** Refuses these timers without calling the state machine. */
+  skipTimers(timers: readonly TimerRefused[]): void {
+    this.#timed.skipped = timers;
+  }
+
   get #position(): Position {
     return { index: this.#index, term: 1 };
   }
@@ -206,6 +216,19 @@ export class Instance {
   async migrateTo(version: number, position?: Position): Promise<void> {
     await this.ready;
     await this.#migrate(version, position ?? this.#position);
+  }
+
+  /** Calls `tryMigrate` as a leader does, and returns what it threw as text, or null if it succeeded. */
+  async tryMigrationTo(to: number): Promise<string | null> {
+    await this.ready;
+    const migration = { from: this.#version, to, ...this.#position, isTrial: true } as const;
+    try {
+      await this.#call('tryMigrate()', () => this.machine[hooks]?.tryMigrate?.(migration));
+      return null;
+    } catch (error) {
+      if (error instanceof FaultFound) throw error;
+      return String(error);
+    }
   }
 
   async #migrate(version: number, position: Position): Promise<void> {

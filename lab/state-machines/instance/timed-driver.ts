@@ -1,7 +1,7 @@
 import { StateMachineFailed } from '../../../src/common/errors.ts';
-import { type ApplyMeta, hooks } from '../../../src/node/state-machine.ts';
+import { type ApplyMeta, hooks, type StateMachineHooks } from '../../../src/node/state-machine.ts';
 import type { Row } from '../../../src/node/tables/library-table.ts';
-import { TimedState } from '../../../src/node/time/timed-state.ts';
+import { TimedState, type TimerRefused } from '../../../src/node/time/timed-state.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import { initialVersions, TIME_FORMAT } from '../../../src/storage/library-format.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
@@ -22,6 +22,8 @@ export type Tables = readonly (readonly Row[])[];
 
 /** Gives an instance without a cluster the `meta`, timers and events that it would have on a replica. */
 export class TimedDriver {
+  /** The refusals to repeat without calling `timers.fire`. */
+  skipped: readonly TimerRefused[] = [];
   readonly #machine: UntypedStateMachine;
   readonly #state: TimedState;
   readonly #changesCluster: boolean;
@@ -39,12 +41,32 @@ export class TimedDriver {
     const isStarted = (): boolean => this.#isStarted;
     this.#machine = machine;
     this.#changesCluster = mayChangeCluster && machine[hooks]?.clusterChanged !== undefined;
-    this.#state = new TimedState(machine[hooks], {
+    this.#state = new TimedState(this.#withSkipping(machine[hooks] ?? {}), {
       metaOf,
       get active() {
         return isStarted() ? { ...initialVersions, format: TIME_FORMAT } : initialVersions;
       },
     });
+  }
+
+  get refused(): readonly TimerRefused[] {
+    return this.#state.refused;
+  }
+
+  #withSkipping(given: StateMachineHooks): StateMachineHooks {
+    const { timers, events, clusterChanged } = given;
+    if (timers === undefined) return given;
+    return {
+      ...(events && { events }),
+      ...(clusterChanged && { clusterChanged: (meta) => clusterChanged.call(given, meta) }),
+      timers: {
+        fire: (timer, meta) => {
+          const skipped = this.skipped.find(({ name, index }) => name === timer.name && index === meta.index);
+          if (skipped !== undefined) throw skipped.error;
+          return timers.fire(timer, meta);
+        },
+      },
+    };
   }
 
   get #isStarted(): boolean {
@@ -55,7 +77,7 @@ export class TimedDriver {
     return this.#state.apply(this.#machine, command, position);
   }
 
-  /** @throws FaultFound if a hook throws. */
+  /** @throws FaultFound if a hook throws anything but the refusal of a timer. */
   async applyRecord(position: Position, record: TimeRecord): Promise<void> {
     try {
       await this.#state.applyRecord(position, record);

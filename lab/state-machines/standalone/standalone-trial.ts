@@ -238,8 +238,8 @@ async function checkNoSideEffects(subject: Subject, { commands }: Reference): Pr
 }
 
 /**
- * Checks that refused commands change nothing: an instance that skips them must behave identically. A second
- * run skips only the first refused command, because later ones may mask its effect.
+ * Checks that refused commands and timers change nothing: an instance that skips them must behave identically. A
+ * second run skips only the first of them, because later ones may mask its effect.
  */
 async function checkRefusalsAreAtomic(
   subject: Subject,
@@ -248,19 +248,34 @@ async function checkRefusalsAreAtomic(
 ): Promise<void> {
   const { commands, outcomes } = reference;
   const refused = [...outcomes.keys()].filter((at) => outcomes[at]?.kind === 'refusal');
-  const [first] = refused;
-  if (first === undefined) return;
+  const timers = reference.instance.refusedTimers;
+  if (refused.length + timers.length === 0) return;
   const withRefused = new Instance(subject, 1);
   for (const bytes of commands) await withRefused.attempt(bytes);
-  for (const skipped of refused.length === 1 ? [refused] : [refused, [first]]) {
-    const instance = new Instance(subject, 1);
+  const findEffect = async (instance: Instance, skipped: readonly number[]): Promise<string | null> => {
     const differs = await firstDifference(subject, instance, reference, 0, new Set(skipped));
     const field = firstChangedKey(reference.state, subject.stateOf(instance.machine));
     const answer = await findQueryDifference(subject, [withRefused, instance], queries);
-    if (differs !== null || field !== null || answer !== null) {
-      failPartialChange(subject, commands[first], field ?? answer ?? 'something');
-    }
+    return field ?? answer ?? (differs === null ? null : 'something');
+  };
+  for (const skipped of allAndFirst(refused)) {
+    const what = await findEffect(new Instance(subject, 1), skipped);
+    if (what !== null) failPartialChange(subject, commands[skipped[0] ?? 0], what);
   }
+  for (const skipped of allAndFirst(timers)) {
+    const instance = new Instance(subject, 1);
+    instance.skipTimers(skipped);
+    const what = await findEffect(instance, []);
+    if (what === null) continue;
+    fail(
+      'half-done',
+      `timers.fire() refused the timer ${printBriefly(skipped[0]?.name)} after it had already changed ${what}: decide before changing any state`,
+    );
+  }
+}
+
+function allAndFirst<T>(items: readonly T[]): (readonly T[])[] {
+  return [items, items.slice(0, 1)].slice(0, items.length);
 }
 
 async function checkQueries(

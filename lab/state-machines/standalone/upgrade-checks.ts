@@ -1,4 +1,5 @@
-import { fail } from '../fault.ts';
+import { hooks } from '../../../src/node/state-machine.ts';
+import { FaultFound, fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import { Instance } from '../instance/instance.ts';
 import { describeCommand, findQueryDifference, haveDifferentDigests } from '../instance/reference.ts';
@@ -41,7 +42,10 @@ export class UpgradeTrial {
       }
     }
     if (versions.before === versions.after) return;
+    const tried = await this.#checkTrial();
     await this.#checkMigration();
+    // A change of private state may show only now. The previous check has ruled out `migrate` as the cause.
+    if (tried !== null) await this.#compareMigrated(...tried, 'tryMigrate() on one, and migrate() on both');
     await this.#checkSnapshotsAroundMigration();
   }
 
@@ -131,6 +135,26 @@ export class UpgradeTrial {
       await this.#copy(rolledBack, 'new', end),
     );
     if (what !== null) fail('upgrade-snapshot', `${what} differs after a rollback and a second upgrade`);
+  }
+
+  /** Tries the migration on one of two equal instances, and returns them migrated. Null if there is no such hook. */
+  async #checkTrial(): Promise<readonly [Instance, Instance] | null> {
+    const { after } = this.#subject.versions;
+    const tried = await this.#start('new', this.#switchAfter);
+    if (tried.machine[hooks]?.tryMigrate === undefined) return null;
+    const untried = await this.#start('new', this.#switchAfter);
+    const error = await tried.tryMigrationTo(after);
+    const changed = await this.#findDifference(tried, untried);
+    if (changed !== null)
+      fail('migration', `tryMigrate() changes ${changed}. Migrate a copy, or undo the changes`);
+    const failAfterTrial = (found: unknown): never => {
+      if (error !== null || !(found instanceof FaultFound) || found.fault.kind !== 'migration') throw found;
+      fail('migration', `${found.message}, although tryMigrate() had succeeded`);
+    };
+    await untried.migrateTo(after).catch(failAfterTrial);
+    if (error !== null) fail('migration', `tryMigrate() threw ${error}, although migrate() succeeds`);
+    await tried.migrateTo(after).catch(failAfterTrial);
+    return [tried, untried];
   }
 
   /** Migrates two instances with different clocks, one of which began from a snapshot, and continues on both. */

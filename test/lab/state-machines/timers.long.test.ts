@@ -63,13 +63,33 @@ describe('underFaults with timers and events', () => {
 
   class Throws extends Seats {
     override expire(): never {
+      throw new Error('too late');
+    }
+  }
+
+  class RefusesLate extends Seats {
+    override async expire(seat: string, meta: TimedMeta): Promise<void> {
+      await super.expire(seat, meta);
       throw new CommandRefused('too late');
     }
   }
 
+  it('accepts a timer that is refused before it has changed the state', async () => {
+    class Refuses extends Seats {
+      override async expire(seat: string, meta: TimedMeta): Promise<void> {
+        if (seat !== 'a') return super.expire(seat, meta);
+        meta.timers.set('b', 0);
+        throw new CommandRefused('this seat is kept');
+      }
+    }
+    await underFaults({ ...base, stateMachine: () => new Refuses(), runs: 0 });
+    await underFaults({ ...base, stateMachine: () => new Refuses(), replay: 'cluster:3:1000' });
+  });
+
   it.each([
     [ReadsClock, 'time-or-chance', /`expired` differs/],
     [Throws, 'throws', /timers.fire\(\) threw .*too late/],
+    [RefusesLate, 'half-done', /refused the timer '.' after it had already changed `(taken|expired)`/],
   ])('reports %o', async (Machine, kind, message) => {
     await expect(underFaults({ ...base, stateMachine: () => new Machine() })).rejects.toMatchObject({
       kind,

@@ -1,0 +1,90 @@
+import fc from 'fast-check';
+import { Level } from 'level';
+import { expect, it } from 'vitest';
+import { parseScenario, replicaDirectory, underFaults } from '../../../lab/index.ts';
+import { hooks, type Migration, type StateMachineHooks } from '../../../src/index.ts';
+import { levelStateMachine } from '../../../src/level/index.ts';
+
+type Step = (counter: Counter, migration: Migration) => void;
+
+/** Its private step size shows only in the results of later commands. */
+class Counter {
+  total = 0;
+  readonly [hooks]: StateMachineHooks;
+  #step = 1;
+
+  constructor(migrate: Step, tryMigrate: Step) {
+    this[hooks] = {
+      versions: { min: 1, max: 2 },
+      migrate: (migration) => migrate(this, migration),
+      tryMigrate: (migration) => tryMigrate(this, migration),
+    };
+  }
+
+  apply(): number {
+    this.total += this.#step;
+    return this.total;
+  }
+
+  query(): number {
+    return this.total;
+  }
+
+  doubleStep(): void {
+    this.#step *= 2;
+  }
+}
+
+const base = { commands: fc.constant('add'), seed: 1, runs: 0, timeMs: 3_600_000 };
+const nothing: Step = () => {};
+const scale: Step = (counter) => {
+  counter.total *= 100;
+};
+const double: Step = (counter) => counter.doubleStep();
+const reject: Step = ({ total }) => {
+  if (total > 1) throw new Error('too large');
+};
+
+it('the leaders of the clusters try the migration', async () => {
+  let trials = 0;
+  const count: Step = (_, { isTrial }) => {
+    if (isTrial) trials += 1;
+  };
+  await underFaults({ ...base, stateMachine: () => new Counter(scale, count), replay: 'cluster:3:500' });
+  expect(trials).toBeGreaterThan(0);
+});
+
+it.each([
+  ['changes the state', scale, scale, /tryMigrate\(\) changes `total`/],
+  ['changes private state', double, double, /after tryMigrate\(\) on one, and migrate\(\) on both/],
+  ['misses a failure', reject, nothing, /too large, although tryMigrate\(\) had succeeded/],
+  ['fails needlessly', nothing, reject, /too large, although migrate\(\) succeeds/],
+  ['fails as the migration does', reject, reject, /from version 1 to 2 threw Error: too large\n/],
+])('a trial that %s is reported', async (_, migrate, tryMigrate, message) => {
+  await expect(
+    underFaults({ ...base, stateMachine: () => new Counter(migrate, tryMigrate) }),
+  ).rejects.toMatchObject({
+    kind: 'migration',
+    message: expect.stringMatching(message),
+  });
+});
+
+it("an adapter's migration that fails its trial in a cluster is reported with its own error", async () => {
+  const stateMachine = () =>
+    levelStateMachine({
+      database: new Level<string, string>(replicaDirectory()),
+      versions: { min: 1, max: 2 },
+      apply: (db, key: string) => db.put(key, ''),
+      query: (db) => db.get('add'),
+      migrate(_db, { isTrial }) {
+        if (isTrial) throw new Error('duplicate email');
+      },
+    });
+  const scenario = parseScenario({ file: 'test', text: 'duration: 500ms\ncluster: {replicas: 1}' });
+  await expect(
+    underFaults({ ...base, stateMachine, scenario, replay: 'cluster:1', timeMs: 1 }),
+  ).rejects.toMatchObject({
+    kind: 'migration',
+    message: expect.stringContaining('from version 1 to 2 threw Error: duplicate email'),
+  });
+});
