@@ -43,6 +43,7 @@ export interface PlayOptions {
 export type Outcome = Omit<RunResult, 'seed' | 'digest' | 'events' | 'virtualMs' | 'wallMs' | 'trace'>;
 
 const FIRST_LEADER_TIMEOUT_MS = 30_000;
+const SAMPLE_INTERVAL_MS = 50;
 /**
  * At the end of a run, the time to wait for the last client operations to finish, in addition to their
  * timeout.
@@ -161,7 +162,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     this.#loadEndedAt = this.#nowMs;
     this.#timeline.healAll();
     const { finishUpgrades } = this.stage;
-    if (finishUpgrades !== undefined) await finishUpgrades();
+    if (finishUpgrades !== undefined) await this.#whileSampling(finishUpgrades);
     const healedAt = finishUpgrades === undefined ? (this.#timeline.lastHealedAtMs ?? base) : this.#nowMs;
     for (const { calls } of this.#groups) calls?.onHealed();
     this.stage.participants?.onHealed();
@@ -177,6 +178,19 @@ export class ScenarioRun<AnyStage extends Stage> {
     if (!(await this.#waitForAllGroups((one) => one.whyNotServed(), within, this.#nowMs))) return;
     if (await this.#waitForAllGroups((one) => one.whyNotConverged(), within, this.#nowMs))
       await this.#runFinalChecks();
+  }
+
+  /** Keeps track of the healthy quorum while `task` runs the cluster by itself, and may restart or block replicas. */
+  async #whileSampling(task: () => Promise<void>): Promise<void> {
+    let isRunning = true;
+    const sample = (): void => {
+      if (!isRunning) return;
+      for (const monitor of this.#monitors) monitor.sampleQuorum(this.#nowMs);
+      this.stage.schedule(SAMPLE_INTERVAL_MS, 'the quorum is sampled', sample);
+    };
+    sample();
+    await task();
+    isRunning = false;
   }
 
   /**
