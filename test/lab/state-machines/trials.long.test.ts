@@ -2,7 +2,13 @@ import fc from 'fast-check';
 import { Level } from 'level';
 import { expect, it } from 'vitest';
 import { parseScenario, replicaDirectory, underFaults } from '../../../lab/index.ts';
-import { hooks, type Migration, type StateMachineHooks } from '../../../src/index.ts';
+import {
+  hooks,
+  type Migration,
+  type Persistence,
+  StateDamaged,
+  type StateMachineHooks,
+} from '../../../src/index.ts';
 import { levelStateMachine } from '../../../src/level/index.ts';
 
 type Step = (counter: Counter, migration: Migration) => void;
@@ -21,7 +27,7 @@ class Counter {
     };
   }
 
-  apply(): number {
+  apply(_command: string): number {
     this.total += this.#step;
     return this.total;
   }
@@ -36,6 +42,8 @@ class Counter {
 }
 
 const base = { commands: fc.constant('add'), seed: 1, runs: 0, timeMs: 3_600_000 };
+const text = 'duration: 500ms\ncluster: {replicas: 1}\ntimeline: [{at: 300ms, for: 10ms, crash: n1}]';
+const scenario = parseScenario({ file: 'test', text });
 const nothing: Step = () => {};
 const scale: Step = (counter) => {
   counter.total *= 100;
@@ -80,11 +88,35 @@ it("an adapter's migration that fails its trial in a cluster is reported with it
         if (isTrial) throw new Error('duplicate email');
       },
     });
-  const scenario = parseScenario({ file: 'test', text: 'duration: 500ms\ncluster: {replicas: 1}' });
   await expect(
     underFaults({ ...base, stateMachine, scenario, replay: 'cluster:1', timeMs: 1 }),
   ).rejects.toMatchObject({
     kind: 'migration',
     message: expect.stringContaining('from version 1 to 2 threw Error: duplicate email'),
   });
+});
+
+it('a replica quarantines a damaged state through the hook of the state machine', async () => {
+  let quarantines = 0;
+  const stateMachine = () => {
+    const machine = levelStateMachine({
+      database: new Level<string, string>(replicaDirectory()),
+      apply: (db, key: string) => db.put(key, ''),
+      query: (db) => db.get('add'),
+    });
+    const given = machine[hooks].persistence as Required<Persistence>;
+    const [open, quarantine] = [given.open.bind(given), given.quarantine.bind(given)];
+    given.open = async () => {
+      const stored = await open();
+      if (stored !== null && quarantines === 0) throw new StateDamaged('a page is torn');
+      return stored;
+    };
+    given.quarantine = () => {
+      quarantines += 1;
+      return quarantine();
+    };
+    return machine;
+  };
+  await underFaults({ ...base, stateMachine, scenario, replay: 'cluster:1', timeMs: 1 });
+  expect(quarantines).toBe(1);
 });
