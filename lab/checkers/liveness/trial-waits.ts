@@ -29,12 +29,18 @@ export class TrialWaits {
     else if (notice?.leader === from.id && atMs > notice.atMs + graceMs) this.#notices.delete(replica);
   }
 
+  /** Whether the replica may drop pre-vote requests, because a notice is the last that it has heard from its leader. */
+  isNotified(replica: NodeId): boolean {
+    const notice = this.#notices.get(replica);
+    return notice !== undefined && notice.leader === this.#states.get(replica)?.leader?.id;
+  }
+
   isWaiting(replica: NodeId, nowMs: number): boolean {
     const [notice, state] = [this.#notices.get(replica), this.#states.get(replica)];
     if (notice === undefined || state?.role !== 'follower') return false;
     const { electionTimeoutMinMs, electionTimeoutMaxMs } = state.options;
     const silentMs = nowMs - notice.atMs;
-    const isPostponed = (state.timers.election ?? 0) > state.now + electionTimeoutMaxMs;
+    const isPostponed = (state.timers.election ?? 0) > state.now + 2 * electionTimeoutMaxMs;
     return isPostponed && silentMs > electionTimeoutMinMs && silentMs < WAIT_TIMEOUTS * electionTimeoutMaxMs;
   }
 }
