@@ -2,6 +2,7 @@ import { type NodeId, sameMember } from '../../../src/raft/identity.ts';
 import type { Envelope, Message } from '../../../src/raft/message.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
+import { TrialWaits } from '../liveness/trial-waits.ts';
 
 /** The messages that a replica has received, sent and dropped since its last step. */
 interface Turn {
@@ -16,8 +17,8 @@ interface Turn {
  * Checks that a replica acts on each Raft message in the step that follows it. Raft tolerates lost messages, so
  * a replica that ignores some would violate no other property, and would only be slower.
  *
- * Does not check: the content of responses, responses that wait for the disk, or messages that the node handles
- * outside its core.
+ * Does not check: the content of responses, responses that wait for the disk, messages that the node handles
+ * outside its core, or pre-vote requests to a follower that awaits the trial of a migration.
  */
 export class MessagesHandled implements Checker {
   readonly name = 'messages-handled';
@@ -26,11 +27,19 @@ export class MessagesHandled implements Checker {
   readonly watches = ['opened', 'received', 'sent', 'raft-event', 'step', 'stopped'] as const;
   /** The turn is null after the replica has stopped. */
   readonly #turns = new Map<NodeId, Turn | null>();
+  readonly #trials = new TrialWaits();
 
   observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica') return null;
     const { replica, observation } = world;
     const { kind } = observation;
+    this.#trials.observe(world);
+    if (
+      kind === 'received' &&
+      observation.envelope.message.kind === 'RequestPreVote' &&
+      this.#trials.isNotified(replica)
+    )
+      return null;
     const turn = this.#turns.get(replica);
     if (kind === 'opened') this.#turns.set(replica, newTurn(false));
     else if (kind === 'stopped') this.#turns.set(replica, null);
