@@ -151,7 +151,11 @@ export class VersionAdmission {
       const why = `${server.id} did not report support for version ${required.stateMachine} of the state machine${required.format >= TIME_FORMAT ? ' with timers and events' : ''}`;
       return { kind: 'unreported', why };
     }
-    const why = whyUnsupported(supportIn(report.features), required);
+    // A leader whose lowest version is not active yet has applied no command, and activates that version once every
+    // member has reported. If it refused the replacement of a wiped member meanwhile, each would wait for the other.
+    const next = { ...required, stateMachine: Math.max(required.stateMachine, stateMachine.min) };
+    const support = supportIn(report.features);
+    const why = whyUnsupported(support, next) && whyUnsupported(support, required);
     return why === null ? null : { kind: 'unsupported', why: `${server.id} ${why}` };
   }
 }

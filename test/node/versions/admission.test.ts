@@ -180,3 +180,20 @@ it(
     expect(leader.status().configuration.retired).toMatchObject([{ id }]);
   }),
 );
+
+it('a new cluster that starts at version 2 replaces a member that was wiped before the first activation', () => {
+  const cluster = new Deployment();
+  const onlyTwo = { min: 2, max: 2 };
+  return cluster.play(async () => {
+    for (const id of ['a', 'b']) await cluster.start(id, onlyTwo);
+    // This member holds up the activation until it is wiped.
+    await cluster.start('c');
+    await cluster.sleep(10_000);
+    await cluster.stop('c');
+    cluster.storages.delete('c');
+    await cluster.start('c', onlyTwo);
+    await cluster.sleep(30_000);
+    expect(cluster.active).toEqual([2, 2, 2]);
+    await cluster.close();
+  });
+});
