@@ -5,6 +5,8 @@ import type { WorldObservation } from '../checker.ts';
 
 /** The documented wait of 60 election timeouts, and the usual timeout that follows it. */
 const WAIT_TIMEOUTS = 61;
+/** The messages that show whether their sender still leads. Answers and the messages of extensions do not. */
+const ENDS_WAIT = ['Heartbeat', 'AppendEntries', 'RequestPreVote', 'RequestVote', 'JoinRequest'];
 
 /**
  * Knows which followers may wait for a leader that went silent during the trial of a migration (docs/versions.md).
@@ -26,7 +28,8 @@ export class TrialWaits {
     const graceMs = this.#states.get(replica)?.options.electionTimeoutMaxMs ?? 0;
     if (extensionIn(message)?.topic === 'migration-trial')
       this.#notices.set(replica, { leader: from.id, atMs });
-    else if (notice?.leader === from.id && atMs > notice.atMs + graceMs) this.#notices.delete(replica);
+    else if (notice?.leader === from.id && ENDS_WAIT.includes(message.kind) && atMs > notice.atMs + graceMs)
+      this.#notices.delete(replica);
   }
 
   /** Whether the replica may drop pre-vote requests, because a notice is the last that it has heard from its leader. */

@@ -24,6 +24,7 @@ function after(messages: Record<number, object>, electionAt = 18_000): TrialWait
 
 it.each([
   ['may wait for a leader that is silent after a notice', after({ 0: notice, 10: heartbeat }), 5000, true],
+  ['may wait on after a late answer', after({ 0: notice, 1000: { kind: 'ProposeAnswer' } }), 5000, true],
   ['may not wait without a notice', after({ 0: heartbeat }), 5000, false],
   ['may not wait while notices keep arriving', after({ 0: notice, 4950: notice }), 5000, false],
   ['may not wait once the leader is back', after({ 0: notice, 1000: heartbeat }), 5000, false],
