@@ -5,8 +5,8 @@ import type { WorldObservation } from '../checker.ts';
 
 /** The documented wait of 60 election timeouts, and the usual timeout that follows it. */
 const WAIT_TIMEOUTS = 61;
-/** The messages that show whether their sender still leads. Answers and the messages of extensions do not. */
-const ENDS_WAIT = ['Heartbeat', 'AppendEntries', 'RequestPreVote', 'RequestVote', 'JoinRequest'];
+/** The leader's messages that end the wait. Of those that it sends while it leads, only a heartbeat restarts the timer. */
+const ENDS_WAIT = ['Heartbeat', 'RequestPreVote', 'RequestVote', 'JoinRequest'];
 
 /**
  * Knows which followers may wait for a leader that went silent during the trial of a migration (docs/versions.md).
