@@ -90,8 +90,6 @@ export class NodeSessions<Command, Result> {
       resultCodec === undefined ? packLossy : null,
     );
     const append = (stampsMs: readonly number[]): boolean => {
-      // Sessions must not expire while their commands are held back.
-      if (replica.running?.agreement.isTrying === true) return false;
       const entries = stampsMs.map(
         (stampMs) => ({ kind: 'session', payload: encodeSessionRecord({ kind: 'time' }, stampMs) }) as const,
       );
@@ -99,7 +97,7 @@ export class NodeSessions<Command, Result> {
     };
     this.stamps = new SessionStamps(
       clock,
-      { table: () => this.applied.table, append },
+      { table: () => this.applied.table, append, isHeld: () => replica.running?.agreement.isTrying === true },
       { defers: hostingOf(options) !== undefined },
     );
     this.#port = {

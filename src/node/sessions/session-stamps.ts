@@ -14,6 +14,11 @@ export interface SessionStampsActions {
    * @returns false if the Raft core refused the entries.
    */
   append(stampsMs: readonly number[]): boolean;
+  /**
+   * Whether commands are held back. They already have their timestamps, so the time that they wait is discarded,
+   * and neither recorded nor deferred.
+   */
+  isHeld?(): boolean;
 }
 
 /**
@@ -105,7 +110,8 @@ export class SessionStamps {
     const recordedMs = this.#recordedMs;
     const { size, timeStepMaxMs } = this.#actions.table();
     if (estimateMs - recordedMs < timeStepMaxMs / 2) return estimateMs;
-    if (size > 0 && this.#actions.append(stepsBetween(recordedMs, estimateMs, timeStepMaxMs))) {
+    const isRecorded = size > 0 && this.#actions.isHeld?.() !== true;
+    if (isRecorded && this.#actions.append(stepsBetween(recordedMs, estimateMs, timeStepMaxMs))) {
       this.#appendedMs = estimateMs;
       return estimateMs;
     }
@@ -122,7 +128,8 @@ export class SessionStamps {
       // Set the timer first. Appending can stop the replica, which must clear it.
       this.#arm(isEarly ? this.#intervalMs - lagMs : this.#intervalMs);
       const { nextExpiryMs, timeStepMaxMs } = this.#actions.table();
-      if (!this.#defers || estimateMs > nextExpiryMs || lagMs >= DEFERRED_STEPS_MAX * timeStepMaxMs)
+      const isOverdue = lagMs >= DEFERRED_STEPS_MAX * timeStepMaxMs;
+      if (!this.#defers || estimateMs > nextExpiryMs || isOverdue || this.#actions.isHeld?.() === true)
         this.#recordUpTo(estimateMs);
     });
   }

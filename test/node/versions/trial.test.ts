@@ -89,6 +89,17 @@ describe('a trial', () => {
     expect(cluster.machines.map(({ calls }) => calls.length)).toEqual([160, 160, 160]);
   });
 
+  it('does not count against a session whose command it held back', async () => {
+    const limits = { sessionTimeoutMs: 10_000, sessionTimeStepMaxMs: 1_000 };
+    const { cluster } = await withTrials((cluster) => cluster.simulation.sleep(8_000_000), limits);
+    const session = await cluster.settle(cluster.leader.session());
+    const activation = cluster.leader.activateVersion(2);
+    await cluster.advance(100);
+    await cluster.settle(Promise.all([activation, session.propose({})]));
+    await cluster.advance(5000);
+    expect(cluster.leader.status().sessions).toBe(1);
+  });
+
   it('is not seen by a read', async () => {
     const { cluster } = await withTrials(async (cluster, id) => {
       const { calls } = cluster.running.get(id)?.alarms ?? { calls: [''] };
