@@ -327,6 +327,8 @@ export type Fault =
        */
       readonly joins?: boolean;
     }
+  /** Restarts the selected replicas with empty data directories. Their stored states stay. */
+  | { readonly kind: 'unmount'; readonly on: Selector }
   /** A fault of the selected replicas' state machines. */
   | ({ readonly kind: 'state-machine'; readonly on: Selector } & StateMachineFaultSpec)
   /** A fault of one group's replicas on the selected hosts. */

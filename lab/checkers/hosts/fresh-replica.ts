@@ -20,6 +20,7 @@ export class FreshReplica implements Checker {
   observe(world: WorldObservation): string | null {
     const { replica } = world;
     if (world.kind === 'wiped') this.#removed.add(replica);
+    if (world.kind === 'rolled-back') this.#removed.delete(replica);
     if (world.kind !== 'replica') return null;
     const { observation } = world;
     if (observation.kind !== 'opened') {

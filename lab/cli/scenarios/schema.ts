@@ -42,6 +42,7 @@ const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
   pause: 'leader',
   suspend: 'leader',
   wipe: '{on: one follower, joins: true}',
+  unmount: 'all',
   'state-machine': '{on: leader, latency: 50ms}',
   'transfer-leadership': 'one follower',
   membership: '{add: n4, remove: leader}',

@@ -35,6 +35,7 @@ export function notExpressed({ cluster, expect, network, timeline, workload }: S
     'the calls of `workload.calls`: they are not made': workload.calls !== undefined,
     '`cluster.persistence`: the state is in memory': cluster.persistence !== undefined,
     '`workload.long-queries`: no query is declared as long': workload.longQueries !== undefined,
+    '`unmount` steps: they are skipped': faults.some(({ kind }) => kind === 'unmount'),
     'recovery drills: they are skipped': faults.some(({ kind }) => kind === 'drill'),
     '`expect.telemetry`: it is not checked': expect.telemetry === true,
     'missing or unreadable files: all files of that kind are corrupted instead': faults.some(
