@@ -3,7 +3,14 @@ import type { ActiveFault, InjectableFault, Targets } from './active-fault.ts';
 import { injectGroupFault } from './group.ts';
 import { injectClockFault, injectDiskFault, injectStateMachineFault } from './machine.ts';
 import { injectNetworkFault, injectPartition } from './network.ts';
-import { injectClose, injectCrash, injectPause, injectSuspend, injectWipe } from './process.ts';
+import {
+  injectClose,
+  injectCrash,
+  injectPause,
+  injectSuspend,
+  injectUnmount,
+  injectWipe,
+} from './process.ts';
 import { resolveSelector } from './selectors.ts';
 import type { World } from './world.ts';
 
@@ -47,6 +54,8 @@ export function injectFault(
       return injectSuspend(on, world);
     case 'wipe':
       return injectWipe(fault, on, world);
+    case 'unmount':
+      return injectUnmount(on, world);
     case 'state-machine':
       return injectStateMachineFault(fault, on, world);
     case 'group':

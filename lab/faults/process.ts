@@ -55,3 +55,9 @@ export function injectWipe(
   for (const id of on) world.wipe(id, { joins });
   return { what: `wipe: ${on.join(', ')}${joins ? ', to rejoin as a new server' : ''}`, heal };
 }
+
+/** Restarts the target replicas without their data directories, as if their volumes had not been mounted. */
+export function injectUnmount(on: readonly NodeId[], world: World): ActiveFault {
+  const heal = world.unmount?.(on) ?? null;
+  return { what: `unmount: ${heal === null ? 'skipped on ' : ''}${on.join(', ')}`, heal: heal ?? (() => {}) };
+}

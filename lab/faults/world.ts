@@ -76,6 +76,12 @@ export interface World {
    * admit it at its next start, instead of bootstrapping a cluster.
    */
   wipe(replica: NodeId, options?: { readonly joins: boolean }): void;
+  /**
+   * Restarts the replicas with empty data directories, and leaves their stored states. The returned function gives each
+   * its directory back, unless the others have begun to readmit it. Returns null, and does nothing, during another such
+   * fault or if no member would have a trace of the cluster.
+   */
+  unmount?(on: readonly NodeId[]): (() => void) | null;
   /** Makes the replica listen on a new, unused address from its next start on. */
   move(replica: NodeId): void;
   /**

@@ -183,6 +183,11 @@ const wipe = withSelectorShorthand(
     'Kills the process and erases its disk. It restarts with its original options when the fault ends.',
   );
 
+const unmount = faultWithoutSettings('unmount').describe(
+  'Restarts the process with an empty data directory, and leaves its stored state. When the fault ends, the old directory comes ' +
+    'back, unless the others have begun to readmit the replica. More than a minority needs `cluster.persistence`.',
+);
+
 const transferLeadership = faultWithoutSettings('hand-over').describe(
   'Asks the leader to transfer leadership to the selected replica. The leader may refuse. This fault ends by itself, so it takes no `for`.',
 );
@@ -248,6 +253,7 @@ export const faultKeys = [
   'pause',
   'suspend',
   'wipe',
+  'unmount',
   'state-machine',
   'transfer-leadership',
   'membership',
@@ -306,6 +312,7 @@ export const step = section({
   pause: pause.optional(),
   suspend: suspend.optional(),
   wipe: wipe.optional(),
+  unmount: unmount.optional(),
   'state-machine': stateMachine.optional(),
   'transfer-leadership': transferLeadership.optional(),
   'hand-over': transferLeadership
@@ -360,7 +367,7 @@ function withSelectorShorthand<Full extends z.ZodType<{ on: Selector }>, Default
 }
 
 /** The schema of a fault whose only setting is `on`, the replicas to inject it into. */
-function faultWithoutSettings(kind: 'close' | 'pause' | 'suspend' | 'hand-over') {
+function faultWithoutSettings(kind: 'close' | 'pause' | 'suspend' | 'unmount' | 'hand-over') {
   return withSelectorShorthand(section({ on: selector }), {}).transform(
     (fault): Fault => ({ kind, ...fault }),
   );

@@ -108,6 +108,7 @@ export class CheckedCluster implements Stage {
         observe: (machine, observation) =>
           this.#observeOtherGroup(this.#otherGroup(at), machine, observation),
       })),
+      stateDisks: this.#stateDisks,
       observe: (observation) => this.#observe(observation),
       operate: (step, targets) => this.#upgrades?.act(step, targets),
       isTooOld: (machine, error) => this.#upgrades?.explainsStop(machine, error) === true,
@@ -379,7 +380,6 @@ export class CheckedCluster implements Stage {
     this.#first.trace.observe(observation);
     if (this.#violation !== null) return;
     this.#observer?.(observation);
-    if (observation.kind === 'wiped') this.#stateDisks?.onWiped(observation.replica);
     if (observation.kind === 'replica' && observation.observation.kind === 'state-discarded')
       this.repairedAtMs.push(observation.atMs);
     this.#lateContact.observe(observation);

@@ -9,6 +9,7 @@ import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import type { Targets } from '../../faults/active-fault.ts';
 import type { LinkDegradation, OperatorStep } from '../../faults/world.ts';
+import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import { hasDrills } from '../../scenario/fault-traits.ts';
 import type { Drill, GroupAction, RotPlaces, RotTarget, Scenario } from '../../scenario/scenario.ts';
 import { usesClientProtocol } from '../../workload/external-clients.ts';
@@ -20,6 +21,7 @@ import { SimulatedFailover } from './failover.ts';
 import { type DiskCopy, type GroupOnMachines, rangeUs, SimulatedMachine } from './machine.ts';
 import { type EnvelopeCodec, type LinkQuality, SimulatedNetwork, wireCodec } from './network/network.ts';
 import { TcpNetwork } from './network/tcp/tcp-network.ts';
+import type { StateDisks } from './persistence/state-disk.ts';
 
 export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly simulation: Simulation;
@@ -33,6 +35,8 @@ export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly codec?: CommandCodec<Command> | undefined;
   /** Additional Raft groups on the same machines. Default: none. */
   readonly groups?: readonly GroupOfCluster<Command, Result, Query, Answer>[];
+  /** The disks of the persistent state machines. Default: none. */
+  readonly stateDisks?: StateDisks | null;
   readonly logger?: Logger | undefined;
   readonly observe: (observation: WorldObservation) => void;
   /** Called when a recovery drill takes its data. Default: drills are skipped. */
@@ -83,6 +87,10 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   readonly #rotted = new Set<NodeId>();
   /** Machines whose disk has ever been rolled back. */
   readonly #rolledBack = new Set<NodeId>();
+  /** The data directories that an `unmount` fault has taken away. */
+  readonly #unmounted = new Map<NodeId, DiskCopy>();
+  readonly #stateDisks: StateDisks | null;
+  readonly #initialMembers: readonly NodeId[];
 
   constructor(options: SimulatedClusterOptions<Command, Result, Query, Answer>) {
     const { simulation, scenario, stateMachine, codec, groups, observe, found } = options;
@@ -129,6 +137,8 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     this.#isTooOld = options.isTooOld ?? (() => false);
     this.#simulation = simulation;
     this.#groups = groups ?? [];
+    this.#stateDisks = options.stateDisks ?? null;
+    this.#initialMembers = idsUpTo(scenario.cluster.replicas);
     this.#observe = observe;
     this.#build = build;
   }
@@ -157,6 +167,46 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     this.#rotted.add(replica);
   }
 
+  override wipe(replica: NodeId, options?: { joins: boolean }): void {
+    super.wipe(replica, options);
+    this.#stateDisks?.onWiped(replica);
+  }
+
+  /**
+   * Members that have neither a log nor a state rightly bootstrap a new cluster, which the checkers cannot follow. One
+   * member must therefore keep a trace of the old cluster. If a majority of the voters keep their directories, one of
+   * them has the first committed entry. Otherwise the states of one initial member are protected.
+   */
+  unmount(on: readonly NodeId[]): (() => void) | null {
+    const hasCommitted = this.hasCommitted && this.#groups.every((group) => group.hasCommitted());
+    if (!hasCommitted || this.#unmounted.size > 0) return null;
+    const hasMajority = 2 * this.replicas.filter((id) => !on.includes(id)).length > this.replicas.length;
+    const unprotect = hasMajority ? () => {} : this.#stateDisks?.protectOneOf(this.#initialMembers);
+    if (!unprotect) return null;
+    for (const id of on) {
+      this.crash(id, { power: false });
+      this.#unmounted.set(id, this.machine(id).copyDisk());
+      super.wipe(id);
+      this.restart(id);
+    }
+    return () => {
+      for (const [id, disk] of this.#unmounted) {
+        // The new server may be a voter by now, and the cluster would then refuse the old directory.
+        if (hasMajority && this.machine(id).hasWritten) continue;
+        this.rollBack(id, disk);
+        this.restart(id);
+      }
+      this.#unmounted.clear();
+      unprotect();
+    };
+  }
+
+  /** Whether a member that knows of no other has refused to start with its state but without its directory. */
+  #awaitsDirectory(replica: NodeId, error: unknown): boolean {
+    const isMismatch = error instanceof StateMachineFailed && error.reason === 'state-mismatch';
+    return isMismatch && this.#initialMembers.length === 1 && this.#unmounted.has(replica);
+  }
+
   #needsWipe(replica: NodeId, error: unknown): boolean {
     const isDamaged = error instanceof StorageRefused && error.reason === 'damaged';
     // A host must quarantine a group that has lost its durable state, and keep the others.
@@ -172,6 +222,10 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   #onRefusal(replica: NodeId, error: unknown): void {
     if (this.#isTooOld(replica, error)) {
       this.restartIfAlive(replica);
+      return;
+    }
+    if (this.#awaitsDirectory(replica, error)) {
+      this.crash(replica, { power: false });
       return;
     }
     if (!this.#needsWipe(replica, error)) {

@@ -117,6 +117,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   readonly device: SimulatedDevice;
   readonly stateMachineFaults: StateMachineFaults;
   readonly groups: MachineGroups;
+  /** Whether a replica has written to its log or hard state since the disk was last wiped. */
+  hasWritten = false;
   readonly #options: MachineOptions<Command, Result, Query, Answer>;
   readonly #rotRandom: SimulatedRandom;
   readonly #disk: SimulatedDisk;
@@ -341,6 +343,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
    */
   wipeDisk(): void {
     this.#disk.wipe();
+    this.hasWritten = false;
     this.groups.removedLogs.clear();
     this.#databases.wipe();
   }
@@ -507,6 +510,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
       [first, ...groups].map((group, position) => {
         const observerOfNextNode = successiveObservers((observation) => {
           if (!process.alive) return;
+          if (observation.kind === 'write') this.hasWritten = true;
           if (ENDS_BOOT.has(observation.kind)) this.#intactIncarnations.delete(group.name);
           group.observe(this.name, observation);
         });

@@ -110,6 +110,7 @@ export class OtherGroup implements GroupUnderTest {
     if (this.#reopen !== null) return heal;
     const { cluster } = this.#options;
     void this.clients.stop().then(this.#recreation.take());
+    this.#current.onClusterReplaced(cluster.machineIds, Number.POSITIVE_INFINITY);
     for (const id of cluster.machineIds) {
       const release = this.#recreation.take();
       this.#remove(id, () => this.#afterLastMessage(release));
@@ -149,8 +150,9 @@ export class OtherGroup implements GroupUnderTest {
     cluster.machine(id).groups.remove(this.name, () => {
       // To the group's checkers, a removed replica is one whose disk was wiped.
       this.observe({ atMs: cluster.nowMs, replica: id, kind: 'wiped' });
-      // A replica that has no peers refuses to start with a state but no log, so the operator deletes both.
-      if (this.scenario.cluster.replicas === 1) this.#options.stateDisks?.of(id, this.name).delete();
+      // A state without a log keeps its replica out of a new cluster, so the operator deletes both (docs/persistence.md).
+      if (this.scenario.cluster.replicas === 1 || this.#reopen !== null)
+        this.#options.stateDisks?.of(id, this.name).delete();
       onRemoved();
     });
   }

@@ -1,6 +1,8 @@
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
+import type { StateCopies } from '../../../checkers/durability/last-copy.ts';
 import type { StoredIndexes } from '../../../checkers/durability/persistent-state.ts';
+import { healAll } from '../../../faults/active-fault.ts';
 import type { PersistenceSpec } from '../../../scenario/scenario.ts';
 import type { KvStateMachine } from '../../../workload/kv.ts';
 import { LevelKv } from '../../../workload/level-kv.ts';
@@ -19,11 +21,13 @@ const DIRECTORY = '/state';
 export class StateDisks {
   readonly #simulation: Simulation;
   readonly #spec: PersistenceSpec;
+  readonly #random: SimulatedRandom;
   readonly #disks = new Map<NodeId, Map<GroupId, StateDisk>>();
 
   constructor(simulation: Simulation, spec: PersistenceSpec) {
     this.#simulation = simulation;
     this.#spec = spec;
+    this.#random = simulation.random.stream('protected states');
   }
 
   of(machine: NodeId, group: GroupId): StateDisk {
@@ -37,13 +41,31 @@ export class StateDisks {
   onWiped(machine: NodeId): void {
     for (const disk of this.#disks.get(machine)?.values() ?? []) disk.onWiped();
   }
+
+  /**
+   * Chooses one of these machines that has a state in every group, and keeps faults from deleting its states until the
+   * returned function is called. They can still be damaged. Returns null if there is no such machine.
+   */
+  protectOneOf(machines: readonly NodeId[]): (() => void) | null {
+    const candidates = machines
+      .map((machine) => [...(this.#disks.get(machine)?.values() ?? [])])
+      .filter((disks) => disks.length > 0 && disks.every((disk) => disk.hasOpenState));
+    const chosen = candidates[this.#random.integer(0, Math.max(1, candidates.length))];
+    return chosen === undefined ? null : healAll(chosen.map((disk) => disk.protect()));
+  }
 }
 
 /**
  * The disk that holds the state of one group's replica on one machine. It outlives the machine's processes, and is
  * separate from the Raft directory, so it stays in place when that is removed, restored or recovered.
  */
-export class StateDisk implements StoredIndexes {
+export class StateDisk implements StoredIndexes, StateCopies {
+  index: Index = 0;
+  quarantinedIndex: Index = 0;
+  /** Whether the operator has replaced the cluster to which the state belongs. */
+  isOfFormerCluster = false;
+  /** Called when Kontiki has replaced the state of entry `index` with an earlier one, or with none. */
+  onReplaced: (index: Index) => void = () => {};
   readonly #spec: PersistenceSpec;
   readonly #random: SimulatedRandom;
   readonly #device: SimulatedDevice;
@@ -51,6 +73,7 @@ export class StateDisk implements StoredIndexes {
   /** The model of the latest state machine. It holds a planted corruption, which lasts as long as the database. */
   #model: KvStateMachine | null = null;
   #isLocked = false;
+  #isProtected = false;
   #process: SimulatedProcess | null = null;
   /** The index of the state after each commit, with the number of batches that were written until then. */
   #commits: { readonly index: Index; readonly written: number }[] = [];
@@ -69,8 +92,8 @@ export class StateDisk implements StoredIndexes {
     this.#content = new TwoLogContent(this.#random);
   }
 
-  get index(): Index {
-    return this.#commits.at(-1)?.index ?? 0;
+  get hasOpenState(): boolean {
+    return this.#isLocked && this.#commits.length > 0 && this.index > 0;
   }
 
   get durableIndex(): Index {
@@ -91,10 +114,27 @@ export class StateDisk implements StoredIndexes {
         this.#device.submit(process, {
           kinds: NAME,
           label: `${process.name} deletes its state`,
-          apply: () => this.#erase(),
+          apply: () => {
+            const before = this.index;
+            this.#erase();
+            this.onReplaced(before);
+          },
+        }),
+      keep: () =>
+        this.#device.submit(process, {
+          kinds: NAME,
+          label: `${process.name} quarantines its state`,
+          apply: () => {
+            this.quarantinedIndex = Math.max(this.quarantinedIndex, this.index);
+            return `${DIRECTORY}-quarantined`;
+          },
         }),
       onStored: (index) => {
+        // The first call after an opening reports what the faults have left.
+        const before = this.#commits.at(-1)?.index ?? 0;
+        this.index = index;
         this.#commits.push({ index, written: this.#content.written });
+        if (index < before) this.onReplaced(before);
       },
     });
     const failNextCommand = (): void => {
@@ -103,15 +143,28 @@ export class StateDisk implements StoredIndexes {
     return Object.assign(stateMachine, { failNextCommand });
   }
 
-  /** Called when the machine's Raft directory is wiped. */
+  /**
+   * Called when the machine's Raft directory is wiped. The operator moves the state of a former cluster away, because
+   * the replica would wait for that cluster (docs/persistence.md).
+   */
   onWiped(): void {
-    if (!this.#random.chance(this.#spec.survivesWipePerMille)) this.delete();
+    if (!this.#random.chance(this.#spec.survivesWipePerMille) || this.isOfFormerCluster) this.delete();
   }
 
-  /** Deletes the closed database from outside. */
+  /** Deletes the closed database and the quarantined ones from outside. */
   delete(): void {
     this.#erase();
     this.#model = null;
+    this.quarantinedIndex = 0;
+  }
+
+  /** Makes the state durable, and keeps `lost` from deleting it until the returned function is called. */
+  protect(): () => void {
+    this.#content.flush();
+    this.#isProtected = true;
+    return () => {
+      this.#isProtected = false;
+    };
   }
 
   #newHandle(process: SimulatedProcess): SimulatedDatabase {
@@ -142,12 +195,18 @@ export class StateDisk implements StoredIndexes {
     this.#device.abandon(process);
     this.#isLocked = false;
     if (power) this.#content.losePower(this.#random);
-    if (this.#random.chance(this.#spec.lostPerMille)) this.delete();
-    else if (this.#random.chance(this.#spec.damagedPerMille)) this.#content.rot(this.#random);
+    if (this.#random.chance(this.#spec.lostPerMille) && !this.#isProtected) this.delete();
+    else if (this.#random.chance(this.#spec.damagedPerMille)) {
+      this.#content.rot(this.#random);
+      // A damaged database blocks a bootstrap. The operator moves it away if it has never held a state.
+      if (this.index === 0) this.#erase();
+    }
   }
 
   #erase(): void {
     this.#content = new TwoLogContent(this.#random);
     this.#commits = [];
+    this.index = 0;
+    this.isOfFormerCluster = false;
   }
 }
