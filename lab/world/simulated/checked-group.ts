@@ -1,9 +1,11 @@
 import type { StateMachine } from '../../../src/node/state-machine.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
+import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Checker, Violation } from '../../checkers/checker.ts';
 import { CheckerSet } from '../../checkers/checker-set.ts';
 import { conductCheckers } from '../../checkers/conduct-checkers.ts';
 import { coordinationCheckers } from '../../checkers/coordination/coordination-checkers.ts';
+import { LastCopy } from '../../checkers/durability/last-copy.ts';
 import { PersistentState } from '../../checkers/durability/persistent-state.ts';
 import { FormerCluster } from '../../checkers/durability/rebuild.ts';
 import { RestartReplay } from '../../checkers/durability/restart-replay.ts';
@@ -64,6 +66,8 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
   readonly coordination: SimulatedCoordination | undefined;
   /** The record that recovery drills are checked against. Null if the scenario has none. */
   readonly former: FormerCluster | null;
+  /** Null unless the scenario has stored states or an `unmount` step. */
+  readonly #lastCopy: LastCopy | null;
   /** The checkers that receive the group's events. */
   checkers: CheckerSet;
   /** The checkers of the scenario, which `checkers` holds until a drill replaces the cluster. */
@@ -119,7 +123,10 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
       spec &&
       new SimulatedCoordination({ spec, simulation, cluster, connect: (client) => this.connect(client) });
     this.former = hasDrills(scenario) ? new FormerCluster((machine) => this.stateMachineOf(machine)) : null;
+    const unmounts = scenario.timeline.some(({ fault }) => fault.kind === 'unmount');
+    this.#lastCopy = stateDisks === null && !unmounts ? null : this.#newLastCopy();
     this.scenarioCheckers = new CheckerSet([
+      ...(this.#lastCopy === null ? [] : [this.#lastCopy]),
       ...(stateDisks === null
         ? []
         : [
@@ -154,6 +161,27 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
 
   replaceCheckers(checkers: readonly Checker[]): void {
     this.checkers = new CheckerSet(checkers);
+  }
+
+  /** See `LastCopy.onClusterReplaced`. */
+  onClusterReplaced(machines: readonly NodeId[], index: Index): void {
+    const { stateDisks } = this.#options;
+    this.#lastCopy?.onClusterReplaced(machines, index);
+    if (stateDisks === null) return;
+    for (const id of machines) stateDisks.of(id, this.name).isOfFormerCluster = true;
+  }
+
+  #newLastCopy(): LastCopy {
+    const { stateDisks, cluster } = this.#options;
+    const checker = new LastCopy(cluster.machineIds, (id) => stateDisks?.of(id, this.name));
+    if (stateDisks === null) return checker;
+    for (const id of cluster.machineIds) {
+      stateDisks.of(id, this.name).onReplaced = (index) => {
+        const message = checker.checkReplacedState(id, index);
+        if (message !== null) this.found({ checker: checker.name, message, atMs: cluster.nowMs });
+      };
+    }
+    return checker;
   }
 
   stateMachineOf(machine: NodeId): KvStateMachine | null {

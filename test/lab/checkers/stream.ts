@@ -61,6 +61,8 @@ export function snapshotAt(index: Index, term: Term, configuration = threeVoters
   return { index, term, configuration, size: 100, digest: 'd1' };
 }
 
+const putAside = { directory: 'damaged-1', why: 'the vote is lost' };
+
 interface StepState {
   role?: Role;
   term: Term;
@@ -119,6 +121,8 @@ export class Stream {
       applied?: Index;
       boot?: number;
       incarnation?: string;
+      /** Whether the replica has quarantined its earlier storage. */
+      quarantined?: boolean;
       /** The `missing` field of the recovered hard state. */
       missing?: MissingEntries;
       damage?: Omit<LogDamage, 'report'>;
@@ -146,7 +150,7 @@ export class Stream {
     else this.#configurations.delete(machine);
     return this.#emit(machine, {
       kind: 'opened',
-      identity: { id, incarnation, boot, clusterId: 'c1' },
+      identity: { id, incarnation, boot, clusterId: 'c1', ...(given.quarantined && { putAside }) },
       recovered: {
         hardState: hardStateOf({ term, vote, missing }),
         floor,

@@ -245,6 +245,7 @@ export class Drills {
       for (const id of members) cluster.machine(id).setStartupFlags(() => ({ members }));
       await runUntil(cluster.nowMs + DOWNTIME_MS, () => false);
     }
+    group.onClusterReplaced(cluster.members, created.last.index);
     const digestOf = (id: NodeId): ReturnType<Group['stateMachineOf']> => group.stateMachineOf(id);
     group.replaceCheckers([
       ...(isEmpty ? [] : [new RebuiltCluster(former, created, digestOf)]),
