@@ -21,6 +21,8 @@ export interface PersistentStateOptions {
 interface Life {
   /** Whether the replica itself took its latest snapshot during this life. */
   hasOwnSnapshot: boolean;
+  /** The index of the latest snapshot from a leader. An earlier snapshot of its own can be stored after it. */
+  receivedIndex?: Index;
 }
 
 /**
@@ -62,9 +64,14 @@ export class PersistentState implements Checker {
     if (observation.kind === 'stopped') this.#lives.delete(replica);
     else if (observation.kind === 'applied') this.#record(replica, observation.entry.index);
     else if (observation.kind === 'opened') life.hasOwnSnapshot = false;
-    else if (observation.kind === 'snapshot-stored') life.hasOwnSnapshot = observation.origin === 'taken';
-    else if (observation.kind === 'write' && life.hasOwnSnapshot && observation.write.floor !== undefined)
-      return this.#checkCompaction(replica, observation.write.floor.index);
+    else if (observation.kind === 'snapshot-stored') {
+      life.hasOwnSnapshot = observation.origin === 'taken';
+      if (!life.hasOwnSnapshot) life.receivedIndex = observation.meta.index;
+    } else if (observation.kind === 'write' && life.hasOwnSnapshot) {
+      const { floor } = observation.write;
+      if (floor !== undefined && floor.index !== life.receivedIndex)
+        return this.#checkCompaction(replica, floor.index);
+    }
     return null;
   }
 
