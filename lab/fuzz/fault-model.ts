@@ -37,6 +37,8 @@ const RESTART_WITHIN_S = 4;
  *   is wiped or corrupted, or when it moves to a new address. A moved server is unreachable until it contacts
  *   a leader, which it must find among the members that it knows. Bit rot that names its replicas may instead
  *   hit a minority of them, any number of times.
+ * - An `unmount` may take the directories of any number of servers, once. The members then stay the same, no group is
+ *   recreated, and nothing else is lost, except the followers' snapshots if only the leader's directory is taken.
  * - With lease reads, clock rates stay within the configured drift. Clocks also do not jump undetectably,
  *   that is, while a process is paused, or by so little that the process does not read the clock in between.
  * - No single link of the leader is cut while a disk hangs or is full. If that disk is the leader's, the
@@ -48,7 +50,9 @@ const RESTART_WITHIN_S = 4;
  */
 export function restrictToFaultModel(document: ScenarioDocument): ScenarioDocument {
   const { cluster, expect: given } = document;
-  const tolerated = withoutSingleLinkPartitions(withOneLoss(document.timeline, cluster.replicas));
+  const tolerated = withoutSingleLinkPartitions(
+    withOneUnmount(document.timeline) ?? withOneLoss(document.timeline, cluster.replicas),
+  );
   const hasLeases = 'clock-drift' in cluster;
   const timeline = hasLeases ? withValidLeases(tolerated) : tolerated;
   const { 'membership-within': _, ...expect } = given;
@@ -101,6 +105,18 @@ function countFailures(timeline: Timeline): number {
 }
 
 type Timeline = readonly StepDocument[];
+
+/** Returns null if the timeline has no `unmount`. */
+function withOneUnmount(timeline: Timeline): Timeline | null {
+  const unmount = timeline.find(({ fault }) => 'unmount' in fault)?.fault;
+  if (unmount === undefined) return null;
+  return timeline.filter(({ fault }) => {
+    if ('unmount' in fault) return fault === unmount;
+    const { on, rot } = Object(fault.disk);
+    if (unmount.unmount === 'leader' && on === 'all followers' && rot === 'snapshots') return true;
+    return !losesServer(fault) && !('membership' in fault) && !isGroupFault(fault, 'recreate');
+  });
+}
 
 function withOneLoss(timeline: Timeline, replicas: number): Timeline {
   const changes = timeline.filter(({ fault }) => 'membership' in fault);

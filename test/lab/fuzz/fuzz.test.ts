@@ -122,6 +122,21 @@ describe('randomly generated scenarios', () => {
     expect(restrictToFaultModel(document).timeline).toEqual(tolerated);
   });
 
+  it('unmount directories once, and then lose no other server and change no members', () => {
+    const step = (fault: Settings): StepDocument => ({ at: 5, for: 5, fault });
+    const tolerated = [step({ unmount: 'all' }), step({ crash: 'leader' })];
+    const others = [
+      { unmount: 'minority' },
+      { wipe: 'leader' },
+      { membership: { any: 1 } },
+      { group: { name: 'g2', do: 'recreate' } },
+      { disk: { on: 'all followers', rot: 'snapshots' } },
+    ];
+    const timeline = [...tolerated, ...others.map(step)];
+    const document = { ...generateScenario(SimulatedRandom.fromSeed(1)), cluster: { replicas: 5 }, timeline };
+    expect(restrictToFaultModel(document).timeline).toEqual(tolerated);
+  });
+
   it('never combine two faults that the cluster tolerates only separately', () => {
     const step = (fault: Settings): StepDocument => ({ at: 5, for: 1_000, fault });
     const jump = step({ clock: { on: 'n1', offset: '-3s' } });
