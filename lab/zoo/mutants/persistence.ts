@@ -3,6 +3,7 @@ import type { Mutant } from '../mutant.ts';
 const STORE = 'src/level/level-store.js';
 const TRANSACTION = 'src/level/transaction.js';
 const STATE = 'src/node/persistence/persistent-state.js';
+const REVIEW = 'a review of Kontiki';
 const COMMIT = 'await this.#write(changes, { position });';
 
 /** Bugs in persistent state machines: in Kontiki's side of the contract, and in the Level adapter. */
@@ -98,5 +99,50 @@ export const persistenceMutants: readonly Mutant[] = [
     edits: [
       { find: 'const generation = this.#head.batches + 1;', plant: 'const { generation } = this.#head;' },
     ],
+  },
+  {
+    name: 'orphan-discarded-at-open',
+    description: 'A stored state beside an empty storage is discarded before the replica has reached a peer.',
+    source: REVIEW,
+    file: STATE,
+    edits: [{ find: 'this.#orphaned = cause;', plant: 'await this.#replace(cause, true); return null;' }],
+  },
+  {
+    name: 'orphan-counts-as-empty',
+    description: 'A member with a stored state and an empty storage takes part in a bootstrap.',
+    source: REVIEW,
+    file: 'src/node/cluster/cluster-startup.js',
+    edits: [{ find: ' || Boolean(this.#boot.orphan)', plant: '' }],
+  },
+  {
+    name: 'orphan-never-replaced',
+    description: "A readmitted replica applies the leader's entries on top of its old state.",
+    source: 'dissertation 3.8',
+    file: STATE,
+    edits: [
+      { find: 'await this.#replace(cause, isOwn && position.index <= this.#leaderCommit);', plant: '' },
+    ],
+  },
+  {
+    name: 'discard-instead-of-quarantine',
+    description: 'A damaged state, or that of another cluster, is deleted instead of being moved aside.',
+    source: REVIEW,
+    file: STATE,
+    edits: [{ find: 'const keeps = !hasOtherCopy', plant: 'const keeps = false' }],
+  },
+  {
+    name: 'restore-over-another-cluster',
+    description: 'The snapshot of a restored cluster overwrites the later state of the former cluster.',
+    source: REVIEW,
+    file: STATE,
+    edits: [{ find: "cause?.reason === 'behind'", plant: 'cause?.position && snapshotIndex > 0' }],
+  },
+  {
+    name: 'damaged-log-counts-as-empty',
+    description:
+      'Members that lost their snapshots report empty logs, so a wiped bootstrap node wipes them too.',
+    source: REVIEW,
+    file: 'src/node/cluster/joining.js',
+    edits: [{ find: 'lostEntries ? 1 : 0', plant: '0' }],
   },
 ];
