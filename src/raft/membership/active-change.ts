@@ -81,6 +81,17 @@ export function proposeMembership(
 }
 
 /**
+ * Removes one incarnation of a learner, unless no change may start now. The voters stay the same, so one entry is
+ * enough. A `MembershipChange` cannot express this, because it removes every member with an id.
+ */
+export function removeLearner(context: Context, learner: Member): void {
+  if (checkCanChange(context.state, null) !== null) return;
+  const configuration = currentConfiguration(context.state);
+  const learners = configuration.learners.filter((one) => !sameMember(one, learner));
+  appendConfiguration(context, { ...configuration, learners });
+}
+
+/**
  * Returns whether the member's disk was wiped: the member has gone silent while a new incarnation (the same
  * node id with a new storage) is asking to join. The old incarnation will never catch up. Only one membership
  * change runs at a time, and readmitting the server is itself a change, so a change that waits for the old

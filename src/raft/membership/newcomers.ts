@@ -6,7 +6,7 @@ import type { Envelope, JoinOutcome, JoinRequest } from '../message.ts';
 import { knownBoot } from '../replication/boots.ts';
 import { isInContact, isSilent } from '../replication/presence.ts';
 import type { RaftState } from '../state.ts';
-import { proposeMembership } from './active-change.ts';
+import { proposeMembership, removeLearner } from './active-change.ts';
 import type { Member } from './configuration.ts';
 import { isJoint, isMember, isRetired, membersWithId, REPLACES } from './configuration.ts';
 import { canLeadAlone, currentConfiguration, leaderContact } from './membership.ts';
@@ -43,6 +43,8 @@ export function handleJoinRequest(
  * catch-up. The configuration then lists the server twice: its new incarnation as a learner, and its old,
  * silent one. The learner receives heartbeats and so sends no more join requests, which means that the new
  * leader must restart the replacement itself.
+ *
+ * If the learner is gone and the old voter is back, as when its volume is mounted again, the learner is removed.
  */
 export function resumeReplacement(context: Context): void {
   const { state } = context;
@@ -55,7 +57,12 @@ export function resumeReplacement(context: Context): void {
     const predecessor = [...voters, ...learners].find(
       (one) => one.id === learner.id && !sameMember(one, learner),
     );
-    if (predecessor === undefined || !isSilent(state, predecessor)) continue;
+    if (predecessor === undefined) continue;
+    if (voters.includes(predecessor) && isInContact(state, predecessor) && isSilent(state, learner)) {
+      removeLearner(context, learner);
+      return;
+    }
+    if (!isSilent(state, predecessor)) continue;
     // Do not let a learner replace its old identity unless the learner is in contact: its disk may have been
     // wiped again since it rejoined.
     if (!isInContact(state, learner)) continue;

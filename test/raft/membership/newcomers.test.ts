@@ -49,10 +49,12 @@ describe('a node that sent a JoinRequest', () => {
   });
 });
 
-test('a learner replaces the old incarnation of its server only after that has stopped responding', () => {
-  const successor = { ...memberOf('n3'), incarnation: 'another' };
-  const n1 = new Single({ configuration: { ...votersOf('n1', 'n2', 'n3'), learners: [successor] } }).lead();
-  const heartbeatRounds = (responders: readonly MemberId[]): void => {
+describe('a leader that inherits the readmission of n3', () => {
+  const [n2, n3] = [memberOf('n2'), memberOf('n3')];
+  const successor = { ...n3, incarnation: 'another' };
+  const newLeader = (): Single =>
+    new Single({ configuration: { ...votersOf('n1', 'n2', 'n3'), learners: [successor] } }).lead();
+  const heartbeatRounds = (n1: Single, responders: readonly MemberId[]): void => {
     for (let count = 0; count < 30 && n1.state.change === null; count += 1) {
       n1.at(n1.state.timers.heartbeat ?? n1.now);
       const progress = { round: n1.state.lastRound, matchIndex: 2, verifiedIndex: 2 };
@@ -67,11 +69,27 @@ test('a learner replaces the old incarnation of its server only after that has s
       }
     }
   };
-  heartbeatRounds([memberOf('n2'), memberOf('n3'), successor]);
-  expect([n1.state.change, n1.events.filter(({ kind }) => kind.startsWith('membership'))]).toEqual([
-    null,
-    [],
-  ]);
-  heartbeatRounds([memberOf('n2'), successor]);
-  expect(n1.state.change).not.toBeNull();
+
+  test('lets the learner replace the old incarnation only after that has stopped responding', () => {
+    const n1 = newLeader();
+    heartbeatRounds(n1, [n2, n3, successor]);
+    expect([n1.state.change, n1.events.filter(({ kind }) => kind.startsWith('membership'))]).toEqual([
+      null,
+      [],
+    ]);
+    heartbeatRounds(n1, [n2, successor]);
+    expect(n1.state.change).not.toBeNull();
+  });
+
+  test.each([
+    ['removes the learner if only the old incarnation responds', [n2, n3], []],
+    ['keeps the learner if both incarnations respond', [n2, n3, successor], [successor]],
+    ['keeps the learner if neither incarnation responds', [n2], [successor]],
+  ])('%s', (_, responders, learners) => {
+    const n1 = newLeader();
+    heartbeatRounds(n1, responders);
+    expect(n1.state.role).toBe('leader');
+    const { voters } = votersOf('n1', 'n2', 'n3');
+    expect(n1.state.configurations.at(-1)?.configuration).toMatchObject({ voters, learners });
+  });
 });
