@@ -113,7 +113,15 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
         log
       );
     }
-    const mayBeLost = this.#mayWipe.has(replica) || this.#rot.get(replica)?.affectsDurableState === true;
+    // A host records a group's identity only with its cluster id. Until then the replica has promised nothing, and
+    // gets another incarnation if the host has removed some group since (host/group-storage.ts).
+    const wasUnrecorded =
+      shadow.identity.clusterId === null &&
+      shadow.persistedHardState.term === 0 &&
+      shadow.durableEnd === 0 &&
+      identity.boot > shadow.identity.boot;
+    const mayBeLost =
+      wasUnrecorded || this.#mayWipe.has(replica) || this.#rot.get(replica)?.affectsDurableState === true;
     if (mayBeLost && !this.#incarnations.has(incarnation)) return null;
     return `${replica} restarted as incarnation ${incarnation}, having lost the storage of ${shadow.identity.incarnation}`;
   }

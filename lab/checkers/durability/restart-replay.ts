@@ -53,7 +53,8 @@ export class RestartReplay extends ShadowStateChecker implements Checker {
       this.#running.delete(replica);
       this.#restarts.delete(replica);
     }
-    if (observation?.kind === 'opened') return this.#checkOpened(replica, observation.recovered);
+    if (observation?.kind === 'opened')
+      return this.#checkOpened(replica, observation.recovered, observation.snapshot?.index ?? 0);
     return observation?.kind === 'step' ? this.#checkStep(replica, observation.state.commitIndex) : null;
   }
 
@@ -61,7 +62,7 @@ export class RestartReplay extends ShadowStateChecker implements Checker {
     return this.#earlyAnswer;
   }
 
-  #checkOpened(replica: NodeId, recovered: RecoveredLog): string | null {
+  #checkOpened(replica: NodeId, recovered: RecoveredLog, snapshotIndex: Index): string | null {
     const { committed: position, damage, hardState, lastIndex } = recovered;
     const isRestart = !this.#running.has(replica);
     this.#running.add(replica);
@@ -70,7 +71,9 @@ export class RestartReplay extends ShadowStateChecker implements Checker {
     const { index, term } = position;
     const isInLog = new LogTerms(recovered).termAt(index) === term;
     if (isRestart) this.#restarts.set(replica, { position, isInLog, isRead: false });
-    const isCovered = index <= Math.max(recovered.floor.index, this.shadows.of(replica)?.snapshot.index ?? 0);
+    // A directory that has come back has no shadow state, so only the replica knows of its snapshot.
+    const isCovered =
+      index <= Math.max(recovered.floor.index, snapshotIndex, this.shadows.of(replica)?.snapshot.index ?? 0);
     const isDamaged = damage !== null || hardState.missing !== undefined || this.#rotted.has(replica);
     if (isInLog || isCovered || isDamaged) return null;
     return `${replica} saved entry ${index} of term ${term} as committed, but that entry is not in its durable log, which ends at ${lastIndex}`;

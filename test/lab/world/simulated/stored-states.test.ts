@@ -14,7 +14,7 @@ duration: 3s
 timeline: [${steps}]
 `;
   const incarnations: string[] = [];
-  const { violation, injections } = await runScenario(parseScenario(text, 'stored-states.yaml'), {
+  const { violation, injections } = await runScenario(parseScenario(text), {
     seed: 1,
     observe: (world) => {
       if (world.replica === 'n1' && world.kind === 'replica' && world.observation.kind === 'opened')
