@@ -69,7 +69,8 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
     this.#connection.refuseWhenClosed();
     const pin = unpinned();
     const status = await this.#connection.read(['status'], options, pin);
-    this.#connection.origins.note(status.revision, pin.clusterId);
+    // The caller may be checking whether the group runs this state machine at all, so any answer is returned.
+    if (typeof status?.revision === 'number') this.#connection.origins.note(status.revision, pin.clusterId);
     return status;
   }
 

@@ -24,7 +24,8 @@ export interface Leader<Value> {
 
 /** This process's tenure as the leader. Disposing of it resigns. */
 export interface Leadership extends Fence, AsyncDisposable {
-  readonly clusterId: string | null;
+  /** The cluster that elected this process. Kontiki always sets it. */
+  readonly clusterId?: string | null | undefined;
   /** Aborts when the lease is lost, and on resignation. */
   readonly signal: AbortSignal;
   /** Aborts `signal`, and lets the next candidate lead. Idempotent. */

@@ -16,8 +16,8 @@ import { LIMITS, type Queries } from './protocol.ts';
 /** A lease that this process was granted. Disposing of it revokes it. */
 export interface Lease extends AsyncDisposable {
   readonly id: number;
-  /** The cluster that granted the lease. No other one is sent a call that names it. */
-  readonly clusterId: string | null;
+  /** The cluster that granted the lease. No other one is sent a call that names it. Kontiki always sets it. */
+  readonly clusterId?: string | null | undefined;
   readonly ttlMs: number;
   /** Aborts with `LeaseLost` when the lease ends. If the process is running, that is before the cluster expires it. */
   readonly signal: AbortSignal;

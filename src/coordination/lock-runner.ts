@@ -17,7 +17,8 @@ export interface Lock extends Fence {
    * that this coordinator got from earlier clusters.
    */
   readonly token: number;
-  readonly clusterId: string | null;
+  /** The cluster that granted the lock. Kontiki always sets it. */
+  readonly clusterId?: string | null | undefined;
   /** Aborts when the lease is lost, when the request's own `signal` aborts, and when the lock is released. */
   readonly signal: AbortSignal;
   /** The id of the lease that holds the lock. */
