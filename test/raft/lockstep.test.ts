@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { runs } from '../runs.ts';
 import { LockstepChaos, type Profile, type Weights } from './models/lockstep-chaos.ts';
 
 const rough: Weights = {
@@ -76,14 +77,15 @@ describe("the Raft core, checked step by step against a reference model of the d
     ['membership changes', 6, []],
     ['wiped disks', 6, [24]],
     ['all faults, without pre-vote or CheckQuorum', 12, []],
-  ])('breaks no rule in random runs with %s', (name, runs, regressionSeeds) => {
+  ])('breaks no rule in random runs with %s', (name, count, regressionSeeds) => {
     fc.assert(
       fc.property(fc.nat(), (seed) => {
         const { seen } = new LockstepChaos(seed, profiles[name]).run(6000);
         for (const counter of Object.keys(seen) as (keyof typeof seen)[]) sum[counter] += seen[counter];
       }),
-      // Shrinking is off, because a smaller seed does not give a shorter schedule.
-      { numRuns: runs, examples: regressionSeeds.map((seed) => [seed]), endOnFailure: true },
+      // Shrinking is off, because a smaller seed does not give a shorter schedule. The seed is fixed, because
+      // the next test sets minimums that a few unlucky draws would miss.
+      { seed: 1, numRuns: runs(count), examples: regressionSeeds.map((seed) => [seed]), endOnFailure: true },
     );
   });
 

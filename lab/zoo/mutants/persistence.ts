@@ -135,7 +135,9 @@ export const persistenceMutants: readonly Mutant[] = [
     description: 'The snapshot of a restored cluster overwrites the later state of the former cluster.',
     source: REVIEW,
     file: STATE,
-    edits: [{ find: "cause?.reason === 'behind'", plant: 'cause?.position && snapshotIndex > 0' }],
+    edits: [
+      { find: 'snapshotIndex > 0 && this.#hooks.quarantine === undefined', plant: 'snapshotIndex > 0' },
+    ],
   },
   {
     name: 'damaged-log-counts-as-empty',
