@@ -53,20 +53,6 @@ export {
   metricCatalogue,
 } from './metrics/catalogue.ts';
 export type { HistogramValue } from './metrics/histogram.ts';
-export type { AdminCallEvent, AdminCaller, AdminRefusedEvent } from './node/admin/admin-events.ts';
-export type { ServeAdmin } from './node/admin/admin-option.ts';
-export type { BootstrapWaiting, DifferingList } from './node/cluster/bootstrap-coordinator.ts';
-export type { KnownBy } from './node/cluster/existing-cluster-detector.ts';
-export type { Obstacle, ObstacleReason } from './node/cluster/peer-reports.ts';
-export type { ConsistencyCheck } from './node/consistency/checks.ts';
-export type { RepairStateOptions } from './node/consistency/state-repair.ts';
-export type {
-  ConsistencyStatus,
-  ConsistencyVerdict,
-  Divergence,
-  StateRepaired,
-} from './node/consistency/verdict.ts';
-export type { Leadership, WhileLeaderOptions } from './node/leader-tasks.ts';
 export type {
   ApplyMessage,
   EventMessage,
@@ -75,28 +61,11 @@ export type {
   RangeMessage,
   ReadMessage,
   StorageWriteMessage,
-} from './node/observing/channels.ts';
-export type { LogRepaired, RaftNodeEvents } from './node/observing/events.ts';
-export type { Observation, Observer } from './node/observing/observation.ts';
-export type { QuorumStatus } from './node/observing/quorum-status.ts';
-export type { NewcomerStatus, NodeStatus, PeerStatus } from './node/observing/status.ts';
-export type { BootstrapMember, RaftNodeOptions } from './node/options.ts';
-export type { Persistence, StateCommit, StatePosition, StoredState } from './node/persistence/persistence.ts';
-export type { StateOrphaned, StateRebuilt } from './node/persistence/stored-state.ts';
-export { RaftNode } from './node/raft-node.ts';
-export type { MembershipOptions } from './node/requests/membership-requests.ts';
-export type { RequestedChange, RequestedMember } from './node/requests/requested-change.ts';
-export { ClientSession, type RetryOptions } from './node/sessions/client-session.ts';
-export type { SessionOptions } from './node/sessions/node-sessions.ts';
-export type { SessionSettings } from './node/sessions/session-limits.ts';
-export type { SessionToken } from './node/sessions/session-token.ts';
-export { type ScalingSnapshotPolicyOptions, scalingSnapshotPolicy } from './node/snapshots/scaling-policy.ts';
-export {
-  type SnapshotDue,
-  type SnapshotPolicy,
-  type SnapshotPolicyOptions,
-  snapshotPolicy,
-} from './node/snapshots/snapshot-policy.ts';
+} from './node/base/channels.ts';
+export type { LogRepaired, RaftNodeEvents } from './node/base/events.ts';
+export type { Observation, Observer } from './node/base/observation.ts';
+export type { Persistence, StateCommit, StatePosition, StoredState } from './node/base/persistence.ts';
+export type { QuorumStatus } from './node/base/quorum-status.ts';
 export {
   type ApplyMeta,
   hooks,
@@ -107,9 +76,7 @@ export {
   type StateMachineHooks,
   type TimedMeta,
   type VersionRange,
-} from './node/state-machine.ts';
-export type { DamageStatus } from './node/storage/log-repair.ts';
-export type { RepairFailure } from './node/storage/repairer.ts';
+} from './node/base/state-machine.ts';
 export type {
   EmitOptions,
   StreamOptions,
@@ -117,10 +84,46 @@ export type {
   TimedHooks,
   Timer,
   Timers,
-} from './node/time/timed-hooks.ts';
-export type { TimerRefused, TimerStatus } from './node/time/timed-state.ts';
-export type { ActivationOptions } from './node/versions/activation-request.ts';
-export type { VersionStatus } from './node/versions/applied-versions.ts';
+} from './node/base/timed-hooks.ts';
+export type { BootstrapWaiting, DifferingList } from './node/cluster/bootstrap-coordinator.ts';
+export type { KnownBy } from './node/cluster/existing-cluster-detector.ts';
+export type { Obstacle, ObstacleReason } from './node/cluster/peer-reports.ts';
+export type { BootstrapMember, RaftNodeOptions } from './node/options.ts';
+export type { ConsistencyCheck } from './node/peers/consistency/checks.ts';
+export type { RepairStateOptions } from './node/peers/consistency/state-repair.ts';
+export type {
+  ConsistencyStatus,
+  ConsistencyVerdict,
+  Divergence,
+  StateRepaired,
+} from './node/peers/consistency/verdict.ts';
+export type { ActivationOptions } from './node/peers/versions/activation-request.ts';
+export { RaftNode } from './node/raft-node.ts';
+export type { MembershipOptions } from './node/requests/membership-requests.ts';
+export type { RequestedChange, RequestedMember } from './node/requests/requested-change.ts';
+export { ClientSession, type RetryOptions } from './node/requests/sessions/client-session.ts';
+export type { SessionOptions } from './node/requests/sessions/node-sessions.ts';
+export type { SessionToken } from './node/requests/sessions/session-token.ts';
+export type { AdminCallEvent, AdminCaller, AdminRefusedEvent } from './node/serving/admin/admin-events.ts';
+export type { ServeAdmin } from './node/serving/admin/admin-option.ts';
+export type { Leadership, WhileLeaderOptions } from './node/serving/leader-tasks.ts';
+export type { SessionSettings } from './node/sessions/session-limits.ts';
+export type { VersionStatus } from './node/state/applied-versions.ts';
+export type { StateOrphaned, StateRebuilt } from './node/state/persistence/stored-state.ts';
+export {
+  type ScalingSnapshotPolicyOptions,
+  scalingSnapshotPolicy,
+} from './node/state/snapshots/scaling-policy.ts';
+export {
+  type SnapshotDue,
+  type SnapshotPolicy,
+  type SnapshotPolicyOptions,
+  snapshotPolicy,
+} from './node/state/snapshots/snapshot-policy.ts';
+export type { TimerRefused, TimerStatus } from './node/state/time/timed-state.ts';
+export type { NewcomerStatus, NodeStatus, PeerStatus } from './node/status/status.ts';
+export type { DamageStatus } from './node/storage/log-repair.ts';
+export type { RepairFailure } from './node/storage/repairer.ts';
 export type { MissingEntries } from './raft/effect.ts';
 export type { MembershipProgress, Stalled } from './raft/event.ts';
 export type { ClusterId, GroupId, Incarnation, NodeId } from './raft/identity.ts';

@@ -49,7 +49,7 @@ it('the README links to every page directly under docs/', () => {
 });
 
 it('docs/events.md documents every event', () => {
-  const declared = [...readCurrent('src/node/observing/events.ts').matchAll(/^ {2}'?([a-z-]+)'?: \[/gm)].map(
+  const declared = [...readCurrent('src/node/base/events.ts').matchAll(/^ {2}'?([a-z-]+)'?: \[/gm)].map(
     ([, name]) => name,
   );
   const rows = read('docs/events.md').match(/^\| `[^|]*/gm) ?? [];
@@ -96,7 +96,7 @@ it.each([
   ['fileStorage', ['src/storage/disk/file-storage.ts']],
   ['tcpTransport', ['src/transport/tcp-settings.ts']],
   ['connect', ['src/client/options.ts']],
-  ['snapshotPolicy', ['src/node/snapshots/snapshot-policy.ts']],
+  ['snapshotPolicy', ['src/node/state/snapshots/snapshot-policy.ts']],
 ])('docs/options.md lists every option of %s', (section, files) => {
   const declared = files.flatMap((file) => {
     const [, body = ''] =

@@ -1,6 +1,6 @@
 import type { SessionOutcome } from '../../src/common/sessions/session-outcome.ts';
 import { parseSessionRecord } from '../../src/common/sessions/session-record.ts';
-import type { Observation } from '../../src/node/observing/observation.ts';
+import type { Observation } from '../../src/node/base/observation.ts';
 
 /** The observation of an applied entry, with the result that the replica reported for it. */
 export type Applied = Extract<Observation, { readonly kind: 'applied' }>;

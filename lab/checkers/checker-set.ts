@@ -1,4 +1,4 @@
-import type { Observation } from '../../src/node/observing/observation.ts';
+import type { Observation } from '../../src/node/base/observation.ts';
 import type { Checker, Finding, Violation, WorldObservation } from './checker.ts';
 import { ShadowStateChecker, ShadowStates } from './shadow-state.ts';
 

@@ -1,4 +1,4 @@
-import { hooks, type StateMachine } from '../../src/node/state-machine.ts';
+import { hooks, type StateMachine } from '../../src/node/base/state-machine.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { ExternalClient } from '../workload/external-clients.ts';

@@ -7,7 +7,7 @@ import {
   type NodeMessage,
   type ProposeMessage,
   type RangeMessage,
-} from '../../src/node/observing/channels.ts';
+} from '../../src/node/base/channels.ts';
 import type { GroupId, NodeId } from '../../src/raft/identity.ts';
 import type { Index, Term } from '../../src/raft/log/entry.ts';
 import type { Checker, WorldObservation } from './checker.ts';

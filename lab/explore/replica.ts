@@ -1,4 +1,4 @@
-import type { Observation } from '../../src/node/observing/observation.ts';
+import type { Observation } from '../../src/node/base/observation.ts';
 import type { Effect } from '../../src/raft/effect.ts';
 import type { NodeId, RequestId } from '../../src/raft/identity.ts';
 import { positionToSave } from '../../src/raft/log/committed-position.ts';

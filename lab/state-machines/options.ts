@@ -1,5 +1,5 @@
 import type { CommandCodec } from '../../src/common/codec/command-codec.ts';
-import type { StateMachine } from '../../src/node/state-machine.ts';
+import type { StateMachine } from '../../src/node/base/state-machine.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 
 /** A state machine with any command, query and result types. */

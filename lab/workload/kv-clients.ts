@@ -1,5 +1,5 @@
 import { NotLeader, OutcomeUnknown, Overloaded, SessionExpired } from '../../src/common/errors.ts';
-import type { SessionToken } from '../../src/node/sessions/session-token.ts';
+import type { SessionToken } from '../../src/node/requests/sessions/session-token.ts';
 import type { Clock, TimerHandle } from '../../src/platform/clock.ts';
 import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';

@@ -1,6 +1,6 @@
 import { CommandRefused } from '../../src/common/errors.ts';
-import type { TimedMeta } from '../../src/node/state-machine.ts';
-import type { Timer } from '../../src/node/time/timed-hooks.ts';
+import type { TimedMeta } from '../../src/node/base/state-machine.ts';
+import type { Timer } from '../../src/node/base/timed-hooks.ts';
 import { isChosen } from './digest.ts';
 
 /** One call of `timers.fire`. */

@@ -1,5 +1,5 @@
 import { CommandRefused } from '../../src/common/errors.ts';
-import type { ApplyMeta, StateMachine } from '../../src/node/state-machine.ts';
+import type { ApplyMeta, StateMachine } from '../../src/node/base/state-machine.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
 import { ContentDigest, digestValue, mixNumber, mixString, startDigest } from './digest.ts';
 import type { KvCall, KvResult } from './history.ts';

@@ -1,3 +1,4 @@
+import { ChunkReader } from '../../src/common/chunk-reader.ts';
 import { CommandRefused } from '../../src/common/errors.ts';
 import {
   type LevelDatabase,
@@ -6,16 +7,15 @@ import {
   levelStateMachine,
 } from '../../src/level/index.ts';
 import { decodeSnapshot } from '../../src/level/snapshot-format.ts';
-import type { Persistence } from '../../src/node/persistence/persistence.ts';
-import { ChunkReader } from '../../src/node/sessions/chunk-reader.ts';
+import type { Persistence } from '../../src/node/base/persistence.ts';
 import {
   type ApplyMeta,
   hooks,
   type Migration,
   type StateMachine,
   type TimedMeta,
-} from '../../src/node/state-machine.ts';
-import type { Timer } from '../../src/node/time/timed-hooks.ts';
+} from '../../src/node/base/state-machine.ts';
+import type { Timer } from '../../src/node/base/timed-hooks.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
 import { ContentDigest, startDigest } from './digest.ts';
 import type { KvResult } from './history.ts';

@@ -6,7 +6,7 @@ import {
   type StateMachineHooks,
   type TimedMeta,
   type VersionRange,
-} from '../../src/node/state-machine.ts';
+} from '../../src/node/base/state-machine.ts';
 import { isChosen } from './digest.ts';
 import type { KvResult } from './history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine, READ_ONLY_KEY } from './kv.ts';

@@ -1,5 +1,5 @@
 import { MembershipRefused, Removed, Retired, StateMachineFailed } from '../../src/common/errors.ts';
-import type { Observation } from '../../src/node/observing/observation.ts';
+import type { Observation } from '../../src/node/base/observation.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import { type Configuration, type Member, membersWithId } from '../../src/raft/membership/configuration.ts';
 import type { Violation, WorldObservation } from '../checkers/checker.ts';

@@ -1,4 +1,4 @@
-import type { Observation } from '../../src/node/observing/observation.ts';
+import type { Observation } from '../../src/node/base/observation.ts';
 import { type NodeId, sameMember } from '../../src/raft/identity.ts';
 import { type Configuration, type Member, members } from '../../src/raft/membership/configuration.ts';
 import type { RaftState } from '../../src/raft/state.ts';

@@ -1,4 +1,4 @@
-import type { Observation } from '../../src/node/observing/observation.ts';
+import type { Observation } from '../../src/node/base/observation.ts';
 import type { RaftNode } from '../../src/node/raft-node.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { FaultableMachine } from '../faults/world.ts';

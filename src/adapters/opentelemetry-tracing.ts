@@ -17,7 +17,7 @@ import {
   type ProposeMessage,
   type RangeMessage,
   type ReadMessage,
-} from '../node/observing/channels.ts';
+} from '../node/base/channels.ts';
 
 /**
  * Traces the proposals and reads of all nodes in this process.

@@ -2,7 +2,7 @@ import { AdminRefused } from '../common/admin/errors.ts';
 import { InvalidOptions, OutcomeUnknown } from '../common/errors.ts';
 import { validateMembers } from '../common/option-checks.ts';
 import { type HostOperations, indexOfConfiguration } from '../common/placement.ts';
-import type { AdminCall, AdminOperations } from '../node/admin/admin-call.ts';
+import type { AdminCall, AdminOperations } from '../node/serving/admin/admin-call.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
 import { isOptions } from '../raft/option-validation.ts';
 import { assertValidGroup, type RaftHostOptions } from './host-options.ts';

@@ -1,6 +1,6 @@
 import { Closed } from '../common/errors.ts';
 import { isStartupRequest, NoticeSender } from '../node/cluster/notices.ts';
-import { bindClockToAsyncContext } from '../node/context-bound-clock.ts';
+import { bindClockToAsyncContext } from '../node/runtime/context-bound-clock.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { Envelope, HostWord } from '../raft/message.ts';

@@ -13,7 +13,7 @@
  * The anchor's first byte is `FORMAT`. A later format must keep the anchor's key and checksum, or this code would
  * take the database for a damaged one and quarantine it.
  */
-import type { StatePosition } from '../node/persistence/persistence.ts';
+import type { StatePosition } from '../node/base/persistence.ts';
 import { bufferOf } from '../platform/buffer-of.ts';
 import { crc32 } from '../platform/checksum.ts';
 

@@ -6,8 +6,8 @@ import {
   type StateMachine,
   type StateMachineHooks,
   type TimedMeta,
-} from '../node/state-machine.ts';
-import type { Timer } from '../node/time/timed-hooks.ts';
+} from '../node/base/state-machine.ts';
+import type { Timer } from '../node/base/timed-hooks.ts';
 import { sha256 } from '../platform/digest.ts';
 import { CheckedDatabase, type LevelDatabase } from './checked-database.ts';
 import { LevelStore } from './level-store.ts';

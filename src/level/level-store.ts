@@ -1,7 +1,7 @@
 import type { AbstractSnapshot } from 'abstract-level';
 import { StateDamaged } from '../common/errors.ts';
-import type { Persistence, StateCommit, StoredState } from '../node/persistence/persistence.ts';
-import { unsupportedFormat } from '../node/persistence/unsupported-format.ts';
+import type { Persistence, StateCommit, StoredState } from '../node/base/persistence.ts';
+import { unsupportedFormat } from '../node/state/persistence/unsupported-format.ts';
 import type { Change, CheckedDatabase, Row } from './checked-database.ts';
 import {
   anchorKey,

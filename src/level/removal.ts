@@ -1,5 +1,9 @@
 import { basename, dirname, join, resolve } from 'node:path';
-import { QUARANTINED_MAX, quarantineFiles, tooManyQuarantined } from '../node/persistence/quarantine.ts';
+import {
+  QUARANTINED_MAX,
+  quarantineFiles,
+  tooManyQuarantined,
+} from '../node/state/persistence/quarantine.ts';
 import { nodeDisk } from '../platform/node-disk.ts';
 import { createMarkerFile, fileNamesIn } from '../platform/node-file-probes.ts';
 import type { CheckedDatabase } from './checked-database.ts';

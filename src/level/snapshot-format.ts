@@ -2,8 +2,9 @@
  * A snapshot is `MAGIC`, then the user's rows in key order, then a row header of `END`. A row is the lengths of its
  * key and value as 32-bit big-endian integers, followed by both. Equal states therefore give equal bytes.
  */
-import { unsupportedFormat } from '../node/persistence/unsupported-format.ts';
-import { ChunkReader } from '../node/sessions/chunk-reader.ts';
+
+import { ChunkReader } from '../common/chunk-reader.ts';
+import { unsupportedFormat } from '../node/state/persistence/unsupported-format.ts';
 import type { Row, Scan } from './checked-database.ts';
 
 const FORMAT = 1;

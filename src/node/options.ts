@@ -18,12 +18,12 @@ import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/opt
 import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../raft/options.ts';
 import type { Storage } from '../storage/contract.ts';
 import type { Transport } from '../transport/contract.ts';
-import { type ServeAdmin, validateServeAdmin } from './admin/admin-option.ts';
-import type { Observer } from './observing/observation.ts';
+import type { Observer } from './base/observation.ts';
+import type { StateMachine } from './base/state-machine.ts';
+import { type ServeAdmin, validateServeAdmin } from './serving/admin/admin-option.ts';
 import { type SessionSettings, validateSessionSettings } from './sessions/session-limits.ts';
-import type { SnapshotPolicy } from './snapshots/snapshot-policy.ts';
-import type { StateMachine } from './state-machine.ts';
-import { validateVersioning } from './versions/support.ts';
+import type { SnapshotPolicy } from './state/snapshots/snapshot-policy.ts';
+import { validateVersioning } from './state/support.ts';
 
 /** The options of `RaftNode.open`. */
 export interface RaftNodeOptions<Command, Result, Query, Answer> extends SessionSettings {

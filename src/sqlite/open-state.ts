@@ -1,6 +1,6 @@
 import { refuseIfBlamed } from '../common/apply-outcome.ts';
 import { CommandRefused } from '../common/errors.ts';
-import type { StateCommit } from '../node/persistence/persistence.ts';
+import type { StateCommit } from '../node/base/persistence.ts';
 import { Determinism } from './determinism.ts';
 import { classifyError, type DriverConnection, type DriverStatement, prepare } from './driver.ts';
 import { LibraryState } from './library-state.ts';

@@ -1,6 +1,6 @@
 import { InvalidOptions } from '../common/errors.ts';
-import type { ApplyMeta, QueryContext, StateMachineHooks, TimedMeta } from '../node/state-machine.ts';
-import type { Timer } from '../node/time/timed-hooks.ts';
+import type { ApplyMeta, QueryContext, StateMachineHooks, TimedMeta } from '../node/base/state-machine.ts';
+import type { Timer } from '../node/base/timed-hooks.ts';
 import { formatValue, isOptions, unknownOptions } from '../raft/option-validation.ts';
 import type { SqlConnection } from './connection.ts';
 import type { Connect } from './driver.ts';

@@ -1,6 +1,6 @@
 // A snapshot is a header, the database file, and the committed part of the write-ahead log (WAL). SQLite recovers
 // these two files as it does after a crash. The header has a tag of 8 bytes and the two lengths, 8 bytes each.
-import { unsupportedFormat } from '../node/persistence/unsupported-format.ts';
+import { unsupportedFormat } from '../node/state/persistence/unsupported-format.ts';
 import type { DiskFile } from '../platform/disk.ts';
 
 /** A file that is part of a snapshot, up to `length`. */

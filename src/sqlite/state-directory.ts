@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { quarantineFiles } from '../node/persistence/quarantine.ts';
+import { quarantineFiles } from '../node/state/persistence/quarantine.ts';
 import { type DirectoryLock, type Disk, nullWhenMissing } from '../platform/disk.ts';
 import { createMarkerFile, fileSizeOf } from '../platform/node-file-probes.ts';
 import { messageOf } from '../platform/thrown-value.ts';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { StateDamaged } from '../common/errors.ts';
-import type { StoredState } from '../node/persistence/persistence.ts';
+import type { StoredState } from '../node/base/persistence.ts';
 import {
   type ApplyMeta,
   hooks,
@@ -8,7 +8,7 @@ import {
   type RestoreMeta,
   type StateMachine,
   type StateMachineHooks,
-} from '../node/state-machine.ts';
+} from '../node/base/state-machine.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { nodeDisk } from '../platform/node-disk.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';

@@ -4,7 +4,7 @@ import { clientTls } from '../../src/client/client-tls.ts';
 import { type AdminOptions, connect, connectAdmin, type TlsOptions } from '../../src/client/index.ts';
 import { clientSettings, dialTiming } from '../../src/client/options.ts';
 import { RaftHost, RaftNode, type ServeAdmin } from '../../src/index.ts';
-import { AdminService } from '../../src/node/admin/admin-service.ts';
+import { AdminService } from '../../src/node/serving/admin/admin-service.ts';
 import { nodeClock } from '../../src/platform/node-clock.ts';
 import { nodeRandom } from '../../src/platform/node-random.ts';
 import { memoryStorage } from '../../src/storage/index.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { connectAdmin } from '../../src/client/index.ts';
 import { RaftHost } from '../../src/index.ts';
-import { ACK_WITHIN_MS } from '../../src/node/admin/admin-call.ts';
-import { CALLS_MAX, PINNING_CALLS_MAX } from '../../src/node/admin/admin-service.ts';
+import { ACK_WITHIN_MS } from '../../src/node/serving/admin/admin-call.ts';
+import { CALLS_MAX, PINNING_CALLS_MAX } from '../../src/node/serving/admin/admin-service.ts';
 import { memoryStorage, type SnapshotStorage, type Storage } from '../../src/storage/index.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
 import { DigestedLedger } from '../node/consistency/ledgers.ts';

@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { RaftHost, type RaftHostOptions, type RaftNode } from '../../src/index.ts';
-import type { Observation } from '../../src/node/observing/observation.ts';
+import type { Observation } from '../../src/node/base/observation.ts';
 import { nodeClock } from '../../src/platform/node-clock.ts';
 import { nodeRandom } from '../../src/platform/node-random.ts';
 import { memoryStorage } from '../../src/storage/index.ts';

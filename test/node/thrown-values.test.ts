@@ -2,7 +2,7 @@ import { pino } from 'pino';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { Closed, NotLeader, OutcomeUnknown, Overloaded, ReadFailed } from '../../src/index.ts';
-import { onUnhandledEvent } from '../../src/node/observing/unhandled-events.ts';
+import { onUnhandledEvent } from '../../src/node/status/unhandled-events.ts';
 import { thrownValues } from '../platform/thrown-values.ts';
 import { Nodes, next, type Options, Total } from './nodes.ts';
 

@@ -1,4 +1,4 @@
-import type { Observation } from '../../../src/node/observing/observation.ts';
+import type { Observation } from '../../../src/node/base/observation.ts';
 import type { HardState, MissingEntries } from '../../../src/raft/effect.ts';
 import { type NodeId, sameMember } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';

@@ -1,4 +1,4 @@
-import type { Observation } from '../../../src/node/observing/observation.ts';
+import type { Observation } from '../../../src/node/base/observation.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import { type Checker, endsProcess, type WorldObservation } from '../checker.ts';

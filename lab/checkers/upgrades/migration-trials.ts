@@ -1,4 +1,4 @@
-import type { Migration } from '../../../src/node/state-machine.ts';
+import type { Migration } from '../../../src/node/base/state-machine.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Term } from '../../../src/raft/log/entry.ts';
 import type { RaftState } from '../../../src/raft/state.ts';

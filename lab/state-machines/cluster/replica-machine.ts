@@ -1,12 +1,12 @@
 import { asRefusal } from '../../../src/common/apply-outcome.ts';
-import type { Persistence } from '../../../src/node/persistence/persistence.ts';
-import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
+import type { Persistence } from '../../../src/node/base/persistence.ts';
 import {
   hooks,
   type Migration,
   type StateMachine,
   type StateMachineHooks,
-} from '../../../src/node/state-machine.ts';
+} from '../../../src/node/base/state-machine.ts';
+import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { CreatedMachine } from '../instance/created-machine.ts';
 import { type Environment, withEnvironment } from '../instance/environment.ts';

@@ -1,4 +1,4 @@
-import type { StateMachine } from '../../../src/node/state-machine.ts';
+import type { StateMachine } from '../../../src/node/base/state-machine.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';

@@ -1,4 +1,4 @@
-import { hooks } from '../../../src/node/state-machine.ts';
+import { hooks } from '../../../src/node/base/state-machine.ts';
 import { removeDirectory } from '../disk/directories.ts';
 import { type Environment, withEnvironment } from './environment.ts';
 import { settled } from './settle.ts';

@@ -1,5 +1,5 @@
 import { StateDamaged } from '../../../src/common/errors.ts';
-import type { Persistence, StateCommit, StatePosition } from '../../../src/node/persistence/persistence.ts';
+import type { Persistence, StateCommit, StatePosition } from '../../../src/node/base/persistence.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import { markCrashPoint } from '../disk/crash-points.ts';
 import { FaultFound, fail } from '../fault.ts';

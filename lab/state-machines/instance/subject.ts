@@ -1,8 +1,8 @@
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { msgpackCodec, userCodec } from '../../../src/common/codec/command-codec.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
-import { hooks } from '../../../src/node/state-machine.ts';
-import { validateVersioning } from '../../../src/node/versions/support.ts';
+import { hooks } from '../../../src/node/base/state-machine.ts';
+import { validateVersioning } from '../../../src/node/state/support.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
 import { Directories } from '../disk/directories.ts';

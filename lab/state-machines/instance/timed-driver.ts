@@ -1,7 +1,7 @@
 import { StateMachineFailed } from '../../../src/common/errors.ts';
-import { type ApplyMeta, hooks, type StateMachineHooks } from '../../../src/node/state-machine.ts';
-import type { Row } from '../../../src/node/tables/library-table.ts';
-import { TimedState, type TimerRefused } from '../../../src/node/time/timed-state.ts';
+import { type ApplyMeta, hooks, type StateMachineHooks } from '../../../src/node/base/state-machine.ts';
+import type { Row } from '../../../src/node/state/tables/library-table.ts';
+import { TimedState, type TimerRefused } from '../../../src/node/state/time/timed-state.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import { initialVersions, TIME_FORMAT } from '../../../src/storage/library-format.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';

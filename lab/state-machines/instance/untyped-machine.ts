@@ -5,7 +5,7 @@ import {
   type RestoreMeta,
   type StateMachineHooks,
   type VersionRange,
-} from '../../../src/node/state-machine.ts';
+} from '../../../src/node/base/state-machine.ts';
 
 /** The user's state machine with its command, query and result types erased. */
 export interface UntypedStateMachine {

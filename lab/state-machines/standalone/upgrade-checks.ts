@@ -1,4 +1,4 @@
-import { hooks } from '../../../src/node/state-machine.ts';
+import { hooks } from '../../../src/node/base/state-machine.ts';
 import { FaultFound, fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import { Instance } from '../instance/instance.ts';

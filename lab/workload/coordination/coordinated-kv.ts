@@ -5,7 +5,7 @@ import {
   hooks,
   type StateMachineHooks,
   type TimedMeta,
-} from '../../../src/node/state-machine.ts';
+} from '../../../src/node/base/state-machine.ts';
 import type { CoordinationSpec } from '../../scenario/coordination-spec.ts';
 import type { KvResult } from '../history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../kv.ts';

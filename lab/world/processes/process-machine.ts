@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { StateMachineFailed } from '../../../src/common/errors.ts';
-import type { Observation } from '../../../src/node/observing/observation.ts';
+import type { Observation } from '../../../src/node/base/observation.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../src/raft/message.ts';
 import type {

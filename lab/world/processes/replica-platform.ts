@@ -1,4 +1,4 @@
-import type { StateMachine } from '../../../src/node/state-machine.ts';
+import type { StateMachine } from '../../../src/node/base/state-machine.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
 import { nodeDisk } from '../../../src/platform/node-disk.ts';
 import type { KvResult } from '../../workload/history.ts';

@@ -1,4 +1,4 @@
-import type { Observation } from '../../../src/node/observing/observation.ts';
+import type { Observation } from '../../../src/node/base/observation.ts';
 import { describeEffect, describeEvent, describeMessage } from '../../../src/raft/describe.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 

@@ -1,4 +1,4 @@
-import type { Observation } from '../../../src/node/observing/observation.ts';
+import type { Observation } from '../../../src/node/base/observation.ts';
 import type { Random } from '../../../src/platform/random.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Checker, Violation, WorldObservation } from '../../checkers/checker.ts';

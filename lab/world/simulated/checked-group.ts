@@ -1,4 +1,4 @@
-import type { StateMachine } from '../../../src/node/state-machine.ts';
+import type { StateMachine } from '../../../src/node/base/state-machine.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Checker, Violation } from '../../checkers/checker.ts';

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { Removed, Retired, StateMachineFailed } from '../../../src/common/errors.ts';
-import type { StateMachine } from '../../../src/node/state-machine.ts';
+import type { StateMachine } from '../../../src/node/base/state-machine.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';

@@ -1,6 +1,6 @@
 import type { GroupOptions, RaftHostOptions } from '../../../src/host/host-options.ts';
 import { RaftHost } from '../../../src/host/raft-host.ts';
-import type { Observer } from '../../../src/node/observing/observation.ts';
+import type { Observer } from '../../../src/node/base/observation.ts';
 import { RaftNode } from '../../../src/node/raft-node.ts';
 import type { TimerHandle } from '../../../src/platform/clock.ts';
 import type { GroupId } from '../../../src/raft/identity.ts';

@@ -3,7 +3,7 @@ import {
   type Migration,
   type StateMachine,
   type StateMachineHooks,
-} from '../../../src/node/state-machine.ts';
+} from '../../../src/node/base/state-machine.ts';
 import { type KvCommand, KvStateMachine } from '../../workload/kv.ts';
 import { addUntilHealed, Holds } from '../holds.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';

@@ -1,4 +1,4 @@
-import type { Observer } from '../../../src/node/observing/observation.ts';
+import type { Observer } from '../../../src/node/base/observation.ts';
 
 /**
  * Returns a function that creates the observer for each node that a process opens for one group. An `apply`

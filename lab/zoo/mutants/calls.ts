@@ -34,14 +34,14 @@ export const callMutants: readonly Mutant[] = [
     name: 'query-during-a-command',
     description: 'A query runs while the state machine is awaiting in the middle of a command.',
     source: 'a common mistake',
-    file: 'src/node/applier.js',
+    file: 'src/node/state/applier.js',
     edits: [{ find: 'return this.midCommand || ', plant: 'return ' }],
   },
   {
     name: 'snapshot-call-returns-an-old-one',
     description: '`snapshot()` resolves with the stored snapshot, although more entries have been applied.',
     source: 'a common mistake',
-    file: 'src/node/snapshots/snapshot-taker.js',
+    file: 'src/node/state/snapshots/snapshot-taker.js',
     edits: [
       {
         find: '    take() {',
@@ -54,7 +54,7 @@ export const callMutants: readonly Mutant[] = [
     name: 'backup-checksum-omits-head',
     description: "A backup's checksum does not cover its header, so the backup cannot be restored.",
     source: 'a common mistake',
-    file: 'src/node/snapshots/backup.js',
+    file: 'src/node/state/snapshots/backup.js',
     edits: [{ find: 'digest.update(head);', plant: '' }],
   },
   {

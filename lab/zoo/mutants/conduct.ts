@@ -43,7 +43,7 @@ export const conductMutants: readonly Mutant[] = [
     name: 'snapshots-are-not-counted',
     description: 'The metric of snapshots taken stays at zero.',
     source,
-    file: 'src/node/observing/metrics.js',
+    file: 'src/node/status/metrics.js',
     edits: [{ find: 'counters.snapshotsTaken += 1;', plant: ';' }],
   },
 ];

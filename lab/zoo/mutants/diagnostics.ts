@@ -55,7 +55,7 @@ export const diagnosticMutants: readonly Mutant[] = [
     description:
       'A replica fails with a TypeError of its own if `apply` throws a value that `String` rejects.',
     source: 'found by review of Kontiki',
-    file: 'src/node/applier.js',
+    file: 'src/node/state/applier.js',
     edits: [
       {
         find: 'function applyFailed(entry, cause) {',

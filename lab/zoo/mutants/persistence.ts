@@ -2,7 +2,7 @@ import type { Mutant } from '../mutant.ts';
 
 const STORE = 'src/level/level-store.js';
 const TRANSACTION = 'src/level/transaction.js';
-const STATE = 'src/node/persistence/persistent-state.js';
+const STATE = 'src/node/state/persistence/persistent-state.js';
 const REVIEW = 'a review of Kontiki';
 const COMMIT = 'await this.#write(changes, { position });';
 
@@ -26,14 +26,14 @@ export const persistenceMutants: readonly Mutant[] = [
     name: 'session-results-not-stored',
     description: 'A commit omits the results of sessions, so a retry after a restart is applied again.',
     source: 'dissertation 6.3',
-    file: 'src/node/persistence/record-changes.js',
+    file: 'src/node/state/persistence/record-changes.js',
     edits: [{ find: 'this.#results.set(result.index, result);', plant: '' }],
   },
   {
     name: 'state-older-than-the-snapshot',
     description: 'A stored state that is older than the snapshot is taken to be the state of that snapshot.',
     source: 'dragonboat #156, #369',
-    file: 'src/node/boot.js',
+    file: 'src/node/base/boot.js',
     edits: [
       {
         find: 'const isBehind = ',
@@ -46,7 +46,7 @@ export const persistenceMutants: readonly Mutant[] = [
     name: 'state-of-another-cluster',
     description: 'The state of the former cluster is kept after a restore from a backup, or a recovery.',
     source: 'etcd #16028',
-    file: 'src/node/persistence/stored-state.js',
+    file: 'src/node/state/persistence/stored-state.js',
     edits: [{ find: 'position.cluster !== cluster)', plant: 'cluster === null)' }],
   },
   {

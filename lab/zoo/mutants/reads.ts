@@ -75,7 +75,7 @@ export const readMutants: readonly Mutant[] = [
     description:
       'A leader does not notice that its host was suspended, and trusts a clock that stopped during that time.',
     source: 'found by review of Kontiki',
-    file: 'src/node/replica.js',
+    file: 'src/node/runtime/replica.js',
     edits: [
       {
         find: '        if (divergenceMs !== 0)\n            core.clocksDiverged(now, divergenceMs);\n',

@@ -34,7 +34,7 @@ export const restartMutants: readonly Mutant[] = [
     name: 'local-read-before-the-replay',
     description: 'A restarted replica answers local reads before it has replayed its log.',
     source: 'docs/decisions/0023',
-    file: 'src/node/applier.js',
+    file: 'src/node/state/applier.js',
     edits: [{ find: ' || this.#appliedIndex < this.#replayIndex', plant: '' }],
   },
   {

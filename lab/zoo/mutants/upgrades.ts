@@ -1,7 +1,7 @@
 import type { Mutant } from '../mutant.ts';
 
-const AGREEMENT = 'src/node/versions/version-agreement.js';
-const TIMED_STATE = 'src/node/time/timed-state.js';
+const AGREEMENT = 'src/node/peers/versions/version-agreement.js';
+const TIMED_STATE = 'src/node/state/time/timed-state.js';
 
 /** Bugs in version agreement, in the trial of a migration, in refused timers, and in the detection of divergence. */
 export const upgradeMutants: readonly Mutant[] = [
@@ -9,7 +9,7 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'check-passes-without-answers',
     description: 'A consistency check that some members did not answer reports agreement.',
     source: 'etcd #13766, #14325',
-    file: 'src/node/consistency/checks.js',
+    file: 'src/node/peers/consistency/checks.js',
     edits: [
       {
         find: '{ ...status, index }',
@@ -22,7 +22,7 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'leader-is-always-right',
     description: 'The replicas that differ from the leader are blamed, even if they are the majority.',
     source: 'etcd #14828',
-    file: 'src/node/consistency/monitor.js',
+    file: 'src/node/peers/consistency/monitor.js',
     edits: [
       {
         find: 'this.comparison.evaluate(state.self, currentConfiguration(state), this.#requiredIndex)',
@@ -38,21 +38,21 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'compaction-raises-an-alarm',
     description: 'Replicas compare their refusals for entries that one of them skipped with a snapshot.',
     source: 'etcd #15919',
-    file: 'src/node/consistency/evidence.js',
+    file: 'src/node/peers/consistency/evidence.js',
     edits: [{ find: 'this.from = restoredAt;', plant: 'this.from = 0;' }],
   },
   {
     name: 'restored-replica-is-a-witness',
     description: "A replica that copied another's state counts towards the majority.",
     source: 'docs/consistency.md',
-    file: 'src/node/consistency/comparison.js',
+    file: 'src/node/peers/consistency/comparison.js',
     edits: [{ find: 'restoredAt <= this.#verifiedIndex', plant: 'true' }],
   },
   {
     name: 'isolated-replica-serves-reads',
     description: 'A replica in the minority keeps answering reads.',
     source: 'docs/consistency.md',
-    file: 'src/node/consistency/consistency.js',
+    file: 'src/node/peers/consistency/consistency.js',
     edits: [{ find: 'this.#parts.reads.refuseAll(this.isolation);', plant: '' }],
   },
   {
@@ -97,7 +97,7 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'versions-restrict-elections',
     description: 'An upgraded replica ignores the vote requests of a candidate that runs older code.',
     source: 'Ra #353',
-    file: 'src/node/negotiation/negotiation.js',
+    file: 'src/node/peers/negotiation/negotiation.js',
     edits: [
       {
         find: 'if (extension === null)\n            return false;',
@@ -114,7 +114,7 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'old-replica-passes-the-activation',
     description: 'A replica applies the activation of a version that its code lacks.',
     source: 'docs/versions.md',
-    file: 'src/node/versions/applied-versions.js',
+    file: 'src/node/state/applied-versions.js',
     edits: [{ find: 'refusal !== null', plant: 'false' }],
   },
   {
@@ -135,21 +135,21 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'timers-pass-the-trial',
     description: 'A leader lets timers fire between the trial of a migration and its activation.',
     source: 'docs/versions.md',
-    file: 'src/node/time/time-keeper.js',
+    file: 'src/node/requests/time-keeper.js',
     edits: [{ find: 'this.#agreement.isTrying', plant: 'false' }],
   },
   {
     name: 'trial-before-the-log-is-applied',
     description: 'A trial begins while the leader has entries that it has not applied.',
     source: 'docs/versions.md',
-    file: 'src/node/versions/migration-trial.js',
+    file: 'src/node/peers/versions/migration-trial.js',
     edits: [{ find: 'appliedIndex < this.#heldFrom', plant: 'false' }],
   },
   {
     name: 'followers-ignore-the-trial',
     description: 'The followers elect another leader while a trial blocks their own.',
     source: 'docs/versions.md',
-    file: 'src/node/versions/trial-notices.js',
+    file: 'src/node/peers/versions/trial-notices.js',
     edits: [{ find: 'this.#obey({ term, trial, waitMs }, from.id);', plant: '' }],
   },
   {
@@ -200,7 +200,7 @@ export const upgradeMutants: readonly Mutant[] = [
     name: 'refused-timer-is-not-reported',
     description: 'A replica emits no event for a refused timer.',
     source: 'docs/timers.md',
-    file: 'src/node/time/time-keeper.js',
+    file: 'src/node/requests/time-keeper.js',
     edits: [{ find: "this.#actions.emit('timer-refused', event)", plant: '' }],
   },
 ];

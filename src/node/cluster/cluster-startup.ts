@@ -11,8 +11,8 @@ import type { BootstrapQuery, Envelope, JoinAnswer, JoinRequest, Message } from 
 import type { RaftOptions } from '../../raft/options.ts';
 import { bootOf } from '../../raft/replication/boots.ts';
 import type { Peer, Transport } from '../../transport/contract.ts';
-import type { Boot, BootActions } from '../boot.ts';
-import { latestConfiguration } from '../leader.ts';
+import type { Boot, BootActions } from '../base/boot.ts';
+import { latestConfiguration } from '../base/leader.ts';
 import { AddressAnnouncer } from './address-announcer.ts';
 import type { BootstrapWaiting } from './bootstrap-coordinator.ts';
 import { Bootstrapping } from './bootstrapping.ts';

@@ -4,7 +4,7 @@ import type { GroupId, NodeId } from '../../raft/identity.ts';
 import { logIsEmpty } from '../../raft/membership/bootstrap.ts';
 import type { BootstrapMember, Envelope } from '../../raft/message.ts';
 import type { Transport } from '../../transport/contract.ts';
-import type { Boot, BootActions } from '../boot.ts';
+import type { Boot, BootActions } from '../base/boot.ts';
 import type { BootstrapWaiting } from './bootstrap-coordinator.ts';
 import type { Bootstrapping } from './bootstrapping.ts';
 import { obstaclesOf, obstaclesToBootstrap, whyNotAdmitted } from './describe-waiting.ts';

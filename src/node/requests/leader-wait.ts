@@ -3,8 +3,8 @@ import { Closed, type LeaderAddress, ReadFailed } from '../../common/errors.ts';
 import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
 import { type GiveUp, type RequestLimits, refusalOf } from '../../common/requests/request.ts';
 import type { Clock } from '../../platform/clock.ts';
-import type { RaftNodeEvents } from '../observing/events.ts';
-import type { Replica } from '../replica.ts';
+import type { RaftNodeEvents } from '../base/events.ts';
+import type { Replica } from '../runtime/replica.ts';
 import { whyNoLeader } from './why-no-leader.ts';
 
 /**

@@ -10,8 +10,8 @@ import { type GiveUp, type RequestLimits, refusalOf, sameRequest } from '../../c
 import type { Clock } from '../../platform/clock.ts';
 import type { RaftEvent } from '../../raft/event.ts';
 import type { NodeId, RequestId } from '../../raft/identity.ts';
-import { addressOf, leaderOf } from '../leader.ts';
-import type { ReplicaHandle } from '../replica-handle.ts';
+import { addressOf, leaderOf } from '../base/leader.ts';
+import type { ReplicaHandle } from '../base/replica-handle.ts';
 
 interface PendingTransfer {
   readonly leadershipTransferId: RequestId;

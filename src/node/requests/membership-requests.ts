@@ -20,8 +20,8 @@ import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { MembershipChange } from '../../raft/membership/membership-change.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { leaderOf } from '../leader.ts';
-import type { AdmissionObstacle } from '../versions/version-admission.ts';
+import { leaderOf } from '../base/leader.ts';
+import type { AdmissionObstacle } from '../peers/versions/version-admission.ts';
 import { type RequestedChange, resolveChange } from './requested-change.ts';
 
 /** The options of `changeMembership`. */

@@ -1,6 +1,6 @@
 import type { Index, Term } from '../../raft/log/entry.ts';
-import type { Instruments } from '../observing/instruments.ts';
-import type { PendingRequests } from './pending-requests.ts';
+import type { Instruments } from '../base/instruments.ts';
+import type { PendingRequests } from '../state/pending-requests.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 
 /** Proposals that are waiting to be forwarded to the leader, in call order. */

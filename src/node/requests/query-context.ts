@@ -1,4 +1,4 @@
-import { hooks, type QueryContext, type StateMachine } from '../state-machine.ts';
+import { hooks, type QueryContext, type StateMachine } from '../base/state-machine.ts';
 
 /**
  * Returns whether `query` is called with a `QueryContext`. A state machine must ask for it, because the first two releases pass

@@ -3,8 +3,8 @@ import type { Index } from '../../raft/log/entry.ts';
 import { isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { RaftState } from '../../raft/state.ts';
+import { quorumOf } from '../base/quorum-status.ts';
 import type { ClusterStartup } from '../cluster/cluster-startup.ts';
-import { quorumOf } from '../observing/quorum-status.ts';
 
 /**
  * Explains why reads are not being granted, for error messages. `running` is null while the storage is being

@@ -1,7 +1,7 @@
 import type { StorageSpace } from '../../storage/contract.ts';
-import type { Emit } from '../observing/events.ts';
-import type { ReplicaHandle } from '../replica-handle.ts';
-import type { SnapshotTaker } from '../snapshots/snapshot-taker.ts';
+import type { Emit } from '../base/events.ts';
+import type { ReplicaHandle } from '../base/replica-handle.ts';
+import type { SnapshotTaker } from '../state/snapshots/snapshot-taker.ts';
 
 interface DiskSpaceParts {
   readonly replica: ReplicaHandle;

@@ -5,9 +5,9 @@ import { members } from '../../raft/membership/configuration.ts';
 import type { Envelope, RepairAnswer, RepairRequest } from '../../raft/message.ts';
 import type { LogHole } from '../../storage/contract.ts';
 import type { Peer } from '../../transport/contract.ts';
-import type { Boot, BootActions, BootSettings } from '../boot.ts';
+import type { Boot, BootActions, BootSettings } from '../base/boot.ts';
+import type { Instruments } from '../base/instruments.ts';
 import type { ClusterStartup } from '../cluster/cluster-startup.ts';
-import type { Instruments } from '../observing/instruments.ts';
 import { RepairSource } from './repair-source.ts';
 import { Repairer, type RepairFailure } from './repairer.ts';
 

@@ -3,7 +3,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Random } from '../../platform/random.ts';
 import { InvariantViolation } from '../../raft/raft.ts';
 import { StorageRefused } from '../../storage/errors.ts';
-import type { Boot } from '../boot.ts';
+import type { Boot } from '../base/boot.ts';
 
 const REOPEN_AFTER_MS = 20;
 const REOPEN_AFTER_MAX_MS = 2_000;

@@ -3,7 +3,7 @@ import type { Checker, Violation } from '../../../lab/checkers/checker.ts';
 import { CheckerSet } from '../../../lab/checkers/checker-set.ts';
 import { standardCheckers } from '../../../lab/checkers/standard-checkers.ts';
 import { History } from '../../../lab/workload/history.ts';
-import type { Observation } from '../../../src/node/observing/observation.ts';
+import type { Observation } from '../../../src/node/base/observation.ts';
 
 /** A checker that reports a violation for every observation and counts how often it is called. */
 class FailingChecker implements Checker {

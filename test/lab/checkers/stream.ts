@@ -1,7 +1,7 @@
 import type { Checker, Violation, WorldObservation } from '../../../lab/checkers/checker.ts';
 import { CheckerSet } from '../../../lab/checkers/checker-set.ts';
 import type { RotTarget } from '../../../lab/scenario/scenario.ts';
-import type { Observation } from '../../../src/node/observing/observation.ts';
+import type { Observation } from '../../../src/node/base/observation.ts';
 import type { HardState, LogFloor, MissingEntries, WriteEffect } from '../../../src/raft/effect.ts';
 import { noStall } from '../../../src/raft/election/state.ts';
 import type { Role } from '../../../src/raft/event.ts';

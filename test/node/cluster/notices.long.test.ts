@@ -1,7 +1,7 @@
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../lab/world/processes/free-ports.ts';
+import type { Observation } from '../../../src/node/base/observation.ts';
 import { noticeIn } from '../../../src/node/cluster/notices.ts';
-import type { Observation } from '../../../src/node/observing/observation.ts';
 import { tcpTransport } from '../../../src/transport/index.ts';
 import { builtRelease, noHistory } from '../../promises/releases.ts';
 import { eventually, type Node, Nodes, Total, truth } from '../nodes.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Histogram } from '../../../src/metrics/histogram.ts';
-import { EntryTimes } from '../../../src/node/observing/entry-times.ts';
+import { EntryTimes } from '../../../src/node/base/entry-times.ts';
 
 type Batch = Parameters<EntryTimes['begin']>[0];
 

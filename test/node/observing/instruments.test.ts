@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Instruments } from '../../../src/node/observing/instruments.ts';
+import { Instruments } from '../../../src/node/base/instruments.ts';
 import type { LogState } from '../../../src/raft/log/log.ts';
 import { append, dropPrefix, reset, truncate } from '../../../src/raft/log/log.ts';
 import type { RaftState } from '../../../src/raft/state.ts';

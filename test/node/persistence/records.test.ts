@@ -1,20 +1,20 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { refusalOf, resultOf } from '../../../src/common/apply-outcome.ts';
+import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import { encodeSessionRecord, type SessionRecord } from '../../../src/common/sessions/session-record.ts';
 import { CommandRefused, msgpackCodec, StateDamaged } from '../../../src/index.ts';
-import { RecordChanges } from '../../../src/node/persistence/record-changes.ts';
-import { headOf, recordsOf, rowRecord } from '../../../src/node/persistence/records.ts';
 import { AppliedSessions } from '../../../src/node/sessions/applied-sessions.ts';
-import { ChunkReader } from '../../../src/node/sessions/chunk-reader.ts';
+import { AppliedVersions } from '../../../src/node/state/applied-versions.ts';
+import { RecordChanges } from '../../../src/node/state/persistence/record-changes.ts';
+import { headOf, recordsOf, rowRecord } from '../../../src/node/state/persistence/records.ts';
+import { LibraryState } from '../../../src/node/state/tables/library-state.ts';
+import type { LibraryTable, Row, RowListener } from '../../../src/node/state/tables/library-table.ts';
 import {
   readSnapshotHead,
   type SnapshotHead,
   withSnapshotHead,
-} from '../../../src/node/sessions/snapshot-head.ts';
-import { LibraryState } from '../../../src/node/tables/library-state.ts';
-import type { LibraryTable, Row, RowListener } from '../../../src/node/tables/library-table.ts';
-import { AppliedVersions } from '../../../src/node/versions/applied-versions.ts';
+} from '../../../src/node/state/tables/snapshot-head.ts';
 import golden from '../../fixtures/persistence/golden.json' with { type: 'json' };
 import { bytesOf } from '../sessions/snapshot-bytes.ts';
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Instruments } from '../../../src/node/observing/instruments.ts';
+import { Instruments } from '../../../src/node/base/instruments.ts';
 import { OutgoingProposals } from '../../../src/node/requests/outgoing-proposals.ts';
-import type { PendingRequests } from '../../../src/node/requests/pending-requests.ts';
 import type { QueuedProposal } from '../../../src/node/requests/queued-proposal.ts';
+import type { PendingRequests } from '../../../src/node/state/pending-requests.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 it('only the proposals that wait to be forwarded count as queued bytes', () => {

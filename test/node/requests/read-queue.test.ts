@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Closed, Overloaded, ReadFailed, type TooStale } from '../../../src/common/errors.ts';
-import { Instruments } from '../../../src/node/observing/instruments.ts';
+import { Instruments } from '../../../src/node/base/instruments.ts';
 import { ReadQueue } from '../../../src/node/requests/read-queue.ts';
 import { ManualClock } from '../manual-clock.ts';
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import type { SessionLimits, SessionRecord } from '../../../src/common/sessions/session-record.ts';
-import { ChunkReader } from '../../../src/node/sessions/chunk-reader.ts';
 import { SessionTable } from '../../../src/node/sessions/session-table.ts';
-import { readSnapshotHead, withSnapshotHead } from '../../../src/node/sessions/snapshot-head.ts';
+import { readSnapshotHead, withSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
 import { NaiveTable } from './naive-table.ts';
 import { bytesOf, newCounts } from './snapshot-bytes.ts';
 

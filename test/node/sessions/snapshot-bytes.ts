@@ -1,5 +1,5 @@
 import { SessionTable } from '../../../src/node/sessions/session-table.ts';
-import { withSnapshotHead } from '../../../src/node/sessions/snapshot-head.ts';
+import { withSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
 
 export async function bytesOf(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const all: Uint8Array[] = [];

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ChunkReader } from '../../../src/node/sessions/chunk-reader.ts';
+import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import type { SessionTableContent } from '../../../src/node/sessions/session-content.ts';
-import { readSnapshotHead, withSnapshotHead } from '../../../src/node/sessions/snapshot-head.ts';
+import { readSnapshotHead, withSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
 import { StorageRefused } from '../../../src/storage/index.ts';
 import { bytesOf, emptyHead } from './snapshot-bytes.ts';
 

@@ -2,11 +2,11 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatFoundEntry } from '../../../lab/cli/offline/entry-line.ts';
 import { CommandRefused, hooks, type StateMachineHooks, type TimedMeta } from '../../../src/index.ts';
-import { encodePrefix } from '../../../src/node/tables/table-prefix.ts';
-import { TimedState } from '../../../src/node/time/timed-state.ts';
-import { TimerQueue } from '../../../src/node/time/timer-queue.ts';
-import { AppliedVersions } from '../../../src/node/versions/applied-versions.ts';
-import { validateVersioning } from '../../../src/node/versions/support.ts';
+import { AppliedVersions } from '../../../src/node/state/applied-versions.ts';
+import { validateVersioning } from '../../../src/node/state/support.ts';
+import { encodePrefix } from '../../../src/node/state/tables/table-prefix.ts';
+import { TimedState } from '../../../src/node/state/time/timed-state.ts';
+import { TimerQueue } from '../../../src/node/state/time/timer-queue.ts';
 import { encodeTimeRecord, parseTimeRecord, type TimeRecord } from '../../../src/storage/time-record.ts';
 import golden from '../../fixtures/time/golden.json' with { type: 'json' };
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { extensionIn } from '../../../src/node/negotiation/extension-message.ts';
+import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
 import { Deployment } from './deployment.ts';
 
 const oneToTwo = { min: 1, max: 2 };

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { formatFoundEntry } from '../../../lab/cli/offline/entry-line.ts';
-import { Negotiation } from '../../../src/node/negotiation/negotiation.ts';
-import { ChunkReader } from '../../../src/node/sessions/chunk-reader.ts';
+import { ChunkReader } from '../../../src/common/chunk-reader.ts';
+import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
+import { AppliedVersions } from '../../../src/node/state/applied-versions.ts';
+import { offerSupport, supportOf } from '../../../src/node/state/support.ts';
 import {
   readSnapshotHead,
   type SnapshotHead,
   withSnapshotHead,
-} from '../../../src/node/sessions/snapshot-head.ts';
-import { AppliedVersions } from '../../../src/node/versions/applied-versions.ts';
-import { offerSupport, supportOf } from '../../../src/node/versions/support.ts';
+} from '../../../src/node/state/tables/snapshot-head.ts';
 import type { SessionEntry } from '../../../src/raft/log/entry.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { RaftState } from '../../../src/raft/state.ts';

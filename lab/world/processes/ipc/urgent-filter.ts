@@ -1,4 +1,4 @@
-import type { Observation } from '../../../../src/node/observing/observation.ts';
+import type { Observation } from '../../../../src/node/base/observation.ts';
 
 /**
  * Selects the replica events that must be sent to the test runner immediately, because it needs them to

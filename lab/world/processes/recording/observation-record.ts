@@ -1,4 +1,4 @@
-import type { Observation } from '../../../../src/node/observing/observation.ts';
+import type { Observation } from '../../../../src/node/base/observation.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 import { deserializeError, type SerializedError, serializeError } from '../ipc/serialized-error.ts';
 

@@ -1,5 +1,5 @@
 import { closeSync, openSync } from 'node:fs';
-import type { Observation } from '../../../../src/node/observing/observation.ts';
+import type { Observation } from '../../../../src/node/base/observation.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 import type { Violation } from '../../../checkers/checker.ts';
 import type { StateDigest } from '../../../checkers/raft/replica-equality.ts';

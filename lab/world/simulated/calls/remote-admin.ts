@@ -10,8 +10,8 @@ import {
   ReadFailed,
   TransferFailed,
 } from '../../../../src/common/errors.ts';
-import { groupOperations } from '../../../../src/node/admin/group-operations.ts';
 import type { RequestedChange } from '../../../../src/node/requests/requested-change.ts';
+import { groupOperations } from '../../../../src/node/serving/admin/group-operations.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
 import {
   type Configuration,

@@ -1,5 +1,5 @@
 import { indexOfConfiguration } from '../../../../src/common/placement.ts';
-import type { Observation } from '../../../../src/node/observing/observation.ts';
+import type { Observation } from '../../../../src/node/base/observation.ts';
 import type { ClusterId, GroupId, MemberId, NodeId } from '../../../../src/raft/identity.ts';
 import {
   type Configuration,

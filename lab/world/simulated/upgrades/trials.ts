@@ -1,4 +1,4 @@
-import type { Migration } from '../../../../src/node/state-machine.ts';
+import type { Migration } from '../../../../src/node/base/state-machine.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { TrialWaits } from '../../../checkers/liveness/trial-waits.ts';
 import { MigrationTrials } from '../../../checkers/upgrades/migration-trials.ts';

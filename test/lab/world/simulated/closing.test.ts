@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseScenario } from '../../../../lab/scenario/parse.ts';
 import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
-import type { RaftNodeEvents } from '../../../../src/node/observing/events.ts';
+import type { RaftNodeEvents } from '../../../../src/node/base/events.ts';
 
 const scenario = parseScenario({
   text: `

@@ -1,0 +1,52 @@
+import { bufferOf } from '../platform/buffer-of.ts';
+
+/**
+ * Reads byte ranges of known length from the start of a stream of chunks, and lets another consumer read the
+ * rest.
+ */
+export class ChunkReader {
+  readonly #chunks: AsyncIterator<Uint8Array>;
+  #held: Uint8Array = new Uint8Array(0);
+
+  constructor(chunks: AsyncIterable<Uint8Array>) {
+    this.#chunks = chunks[Symbol.asyncIterator]();
+  }
+
+  /**
+   * Reads the next `length` bytes, or returns null if the stream ends first. The result is a copy, so keeping
+   * it does not retain the source chunk.
+   */
+  async take(length: number): Promise<Buffer | null> {
+    const taken = Buffer.alloc(length);
+    let filled = 0;
+    while (filled < length) {
+      if (this.#held.length === 0) {
+        const step = await this.#chunks.next();
+        if (step.done === true) return null;
+        this.#held = step.value;
+      }
+      const part = this.#held.subarray(0, length - filled);
+      taken.set(part, filled);
+      filled += part.length;
+      this.#held = this.#held.subarray(part.length);
+    }
+    return taken;
+  }
+
+  /**
+   * Yields all bytes that have not been read yet. The chunks are always Buffers, so that `chunk.toString()`
+   * gives text with any storage.
+   */
+  async *rest(): AsyncGenerator<Buffer> {
+    const chunks = this.#chunks;
+    try {
+      if (this.#held.length > 0) yield bufferOf(this.#held);
+      for (let step = await chunks.next(); step.done !== true; step = await chunks.next()) {
+        yield bufferOf(step.value);
+      }
+    } finally {
+      // If the consumer stops early, stop the underlying stream too.
+      await chunks.return?.();
+    }
+  }
+}

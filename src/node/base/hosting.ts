@@ -1,0 +1,25 @@
+import type { AdminService } from '../serving/admin/admin-service.ts';
+import type { RaftNodeEvents } from './events.ts';
+
+/** The key of the internal node option that a `RaftHost` passes to its nodes. */
+export const HOSTING = Symbol('hosting');
+
+/** The link from a node to the `RaftHost` that runs it. */
+export interface Hosting {
+  /**
+   * True if the program gave the host a `platform` option. The node's own options do not show this, because
+   * the host always supplies a platform.
+   */
+  readonly hasCustomPlatform: boolean;
+  /** The host's admin API, or null if it serves none. */
+  readonly admin: AdminService | null;
+  /** Called each time the program closes the node. A leader then still has to transfer its leadership. */
+  onClosing(): void;
+  /** Called when the node has stopped, before the program's listeners. */
+  onStopped(event: RaftNodeEvents['stopped'][0]): void;
+}
+
+/** Returns the link to the node's host, or undefined for a standalone node. */
+export function hostingOf(options: object): Hosting | undefined {
+  return (options as { readonly [HOSTING]?: Hosting })[HOSTING];
+}

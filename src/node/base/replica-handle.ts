@@ -1,0 +1,27 @@
+import type { LeaderAddress } from '../../common/errors.ts';
+import type { RequestId } from '../../raft/identity.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { RaftState } from '../../raft/state.ts';
+import type { WaitingBoot } from '../requests/why-no-leader.ts';
+import type { Boot } from './boot.ts';
+import type { RequestKind } from './instruments.ts';
+
+/**
+ * The view of `Replica` for the components that it drives, such as the request queues. They call the replica
+ * directly, but importing its class would form a cycle. See `Replica` for the meaning of each member.
+ */
+export interface ReplicaHandle {
+  readonly boot: Boot | null;
+  readonly running: WaitingBoot | null;
+  readonly lastState: RaftState | null;
+  readonly stopped: Error | null | undefined;
+  readonly leader: LeaderAddress | null;
+  refuseWhenStopped(kind?: RequestKind): void;
+  wake(): void;
+  wakeIfQuiescent(): boolean;
+  input(feed: (now: number, core: Raft) => void): void;
+  withCore<T>(act: (now: number, core: Raft) => T): T | null;
+  requestRead(lease: boolean): RequestId | null;
+  cancelRead(readId: RequestId): void;
+  staleness(): number | null;
+}

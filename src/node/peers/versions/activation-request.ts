@@ -1,0 +1,81 @@
+import { ActivationRefused, OutcomeUnknown } from '../../../common/errors.ts';
+import { AwaitedRequest } from '../../../common/requests/awaited-request.ts';
+import {
+  type GiveUp,
+  type RequestLimits,
+  type RequestOptions,
+  refusalOf,
+} from '../../../common/requests/request.ts';
+import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import type { NodeId } from '../../../raft/identity.ts';
+
+/** The options of `RaftNode.activateVersion`. A call whose migration is tried gets its timeout a second time. */
+export interface ActivationOptions extends RequestOptions {
+  /** Polls the members and tries the migration, but activates nothing. Default: false. */
+  readonly dryRun?: boolean | undefined;
+  /** Called when the leader begins to hold back commands for the trial of the migration. */
+  readonly onTrial?: (() => void) | undefined;
+}
+
+/** One call of `activateVersion`. */
+export class ActivationRequest extends AwaitedRequest<void> {
+  readonly version: number;
+  readonly options: ActivationOptions & RequestLimits;
+  readonly #clock: Clock;
+  readonly #progress: { hasTrial: boolean; secondTimer: TimerHandle | null };
+
+  /**
+   * @param silent - Returns the members whose reports the leader is waiting for.
+   * @throws RangeError, TypeError or ActivationRefused if the options are invalid or the signal is already aborted.
+   */
+  constructor(
+    clock: Clock,
+    version: number,
+    options: ActivationOptions & RequestLimits,
+    silent: () => readonly NodeId[],
+  ) {
+    const progress = { hasTrial: false, secondTimer: null as TimerHandle | null };
+    const giveUp: GiveUp = (inLog, why, interruption) => {
+      if (inLog)
+        return new OutcomeUnknown(`version ${version} may or may not become active: ${why}`, interruption);
+      const members = silent();
+      const detail =
+        members.length > 0
+          ? `${members.join(', ')} did not report support for it, and may be down or run an earlier release of Kontiki`
+          : progress.hasTrial
+            ? 'the trial of its migration has not finished'
+            : 'the leader could not append the entry yet';
+      return new ActivationRefused(
+        `version ${version} was not activated; ${detail}: ${why}`,
+        members,
+        interruption,
+      );
+    };
+    const refusal = refusalOf(options, giveUp);
+    if (refusal !== null) throw refusal;
+    super(clock, options, giveUp, () => {
+      if (progress.secondTimer !== null) clock.clearTimer(progress.secondTimer);
+    });
+    this.version = version;
+    this.options = options;
+    this.#clock = clock;
+    this.#progress = progress;
+  }
+
+  /** Called while a trial of this version is in progress. An error of the caller's `onTrial` fails the call. */
+  joinTrial(): void {
+    if (this.#progress.hasTrial) return;
+    this.#progress.hasTrial = true;
+    try {
+      this.options.onTrial?.();
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** The migration runs twice, so a timeout that was enough without the trial must still be enough. */
+  override onDue(): void {
+    if (!this.#progress.hasTrial) super.onDue();
+    else this.#progress.secondTimer = this.#clock.setTimer(this.options.timeoutMs, () => super.onDue());
+  }
+}

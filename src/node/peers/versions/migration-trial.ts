@@ -1,0 +1,125 @@
+import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import type { MemberId, NodeId } from '../../../raft/identity.ts';
+import type { Index } from '../../../raft/log/entry.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import type { AppliedVersions } from '../../state/applied-versions.ts';
+import type { Applier } from '../../state/applier.ts';
+import type { TrialNotices } from './trial-notices.ts';
+
+export interface TrialParts {
+  readonly versions: AppliedVersions;
+  readonly applier: Pick<Applier<unknown, unknown>, 'isIdle' | 'exclusively'>;
+  readonly reads: { answerReady(): void };
+}
+
+export interface TrialSettings {
+  readonly id: number;
+  readonly version: number;
+  /** How long the followers wait for a leader that the trial keeps from sending heartbeats. */
+  readonly waitMs: number;
+  members(): readonly MemberId[];
+  onEnded(outcome: TrialOutcome): void;
+}
+
+export interface TrialOutcome {
+  /** What the migration threw, or null if it succeeded. */
+  readonly failure: { readonly error: unknown } | null;
+  readonly tookMs: number;
+}
+
+/**
+ * One trial of a migration on the leader's state. A migration that fails after its entry is committed stops every
+ * replica, and cannot be refused, because a replica that replays it with corrected code would then diverge.
+ *
+ * The trial predicts that migration only if both see the same state. The leader therefore appends no command and no
+ * time record while this object exists, and the trial begins once every entry from before is applied.
+ */
+export class MigrationTrial {
+  readonly version: number;
+  isRunning = false;
+  readonly #state: RaftState;
+  readonly #clock: Clock;
+  readonly #notices: TrialNotices;
+  readonly #parts: TrialParts;
+  readonly #settings: TrialSettings;
+  readonly #heldFrom: Index;
+  readonly #createdAt: number;
+  readonly #confirmed = new Set<NodeId>();
+  #notified: readonly NodeId[] = [];
+  #noticeTimer: TimerHandle | null = null;
+  #startTimer: TimerHandle | null = null;
+  #hasEnded = false;
+
+  constructor(
+    state: RaftState,
+    clock: Clock,
+    notices: TrialNotices,
+    parts: TrialParts,
+    settings: TrialSettings,
+  ) {
+    this.version = settings.version;
+    this.#state = state;
+    this.#clock = clock;
+    this.#notices = notices;
+    this.#parts = parts;
+    this.#settings = settings;
+    this.#heldFrom = state.log.lastIndex;
+    this.#createdAt = clock.now();
+    notices.onConfirmed = (from, trial) => {
+      if (trial === settings.id) this.#confirmed.add(from);
+      this.startIfReady();
+    };
+    this.#notify();
+  }
+
+  /** The trial starts from a timer, so that the messages of this turn leave before it blocks the event loop. */
+  startIfReady(): void {
+    if (this.#startTimer !== null || !this.#isReady()) return;
+    this.#startTimer = this.#clock.setTimer(1, () => {
+      this.#startTimer = null;
+      if (this.#isReady()) this.#run();
+    });
+  }
+
+  /** A trial that is running cannot be interrupted, but its outcome is ignored. */
+  end(): void {
+    this.#hasEnded = true;
+    for (const timer of [this.#noticeTimer, this.#startTimer])
+      if (timer !== null) this.#clock.clearTimer(timer);
+    this.#notices.send(this.#settings.members(), this.#settings.id, 0);
+  }
+
+  #isReady(): boolean {
+    const { appliedIndex, options } = this.#state;
+    if (this.isRunning || this.#hasEnded || appliedIndex < this.#heldFrom || !this.#parts.applier.isIdle)
+      return false;
+    const isOverdue = this.#clock.now() - this.#createdAt >= options.electionTimeoutMaxMs;
+    return isOverdue || this.#notified.every((id) => this.#confirmed.has(id));
+  }
+
+  #notify(): void {
+    const { id, waitMs } = this.#settings;
+    this.#notified = this.#notices.send(this.#settings.members(), id, waitMs);
+    this.#noticeTimer = this.#clock.setTimer(this.#state.options.heartbeatIntervalMs, () => this.#notify());
+    this.startIfReady();
+  }
+
+  #run(): void {
+    const { versions, applier, reads } = this.#parts;
+    const { log, hardState } = this.#state;
+    const beganAt = this.#clock.now();
+    const finish = (failure: TrialOutcome['failure']): void => {
+      if (!this.#hasEnded) this.#settings.onEnded({ failure, tookMs: this.#clock.now() - beganAt });
+      reads.answerReady();
+    };
+    this.isRunning = true;
+    applier
+      .exclusively(() =>
+        versions.tryMigration(this.version, { index: log.lastIndex + 1, term: hardState.term }),
+      )
+      .then(
+        () => finish(null),
+        (error: unknown) => finish({ error }),
+      );
+  }
+}

@@ -1,0 +1,161 @@
+import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import { type MemberId, sameMember } from '../../../raft/identity.ts';
+import { isMember } from '../../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../../raft/membership/membership.ts';
+import type { Envelope } from '../../../raft/message.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import { initialVersions, TIME_FORMAT } from '../../../storage/library-format.ts';
+import type { BootActions } from '../../base/boot.ts';
+import type { AppliedVersions } from '../../state/applied-versions.ts';
+import { supportIn, whyUnsupported } from '../../state/support.ts';
+import type { Negotiation, PeerReport } from '../negotiation/negotiation.ts';
+import type { VersionAgreement } from './version-agreement.ts';
+
+/** Why a server cannot be added now. */
+export type AdmissionObstacle =
+  /** The leader has not applied the first entry of its term, so it does not know the active versions. */
+  { readonly kind: 'own-term' } | { readonly kind: 'unreported' | 'unsupported'; readonly why: string };
+
+export interface VersionAdmissionParts {
+  readonly versions: AppliedVersions;
+  readonly membership: { reconsider(): void };
+}
+
+/** The queries for one membership change. */
+interface Inquiry {
+  /** The round of queries that began when the change was first checked. */
+  readonly round: number;
+  isAsked: boolean;
+  /** True once a server has had an election timeout to report. */
+  isOverdue: boolean;
+}
+
+/**
+ * Keeps a server that lacks the active versions from being added, by an operator or as the automatic replacement
+ * of a wiped member. See `VersionAgreement` for the races.
+ *
+ * Earlier releases send no report. Before the first activation, a server that was asked and stays silent is
+ * therefore added. A leader whose state machine has only version 1, and no timers or events, does not ask at all.
+ */
+export class VersionAdmission {
+  readonly #state: RaftState;
+  readonly #clock: Clock;
+  readonly #negotiation: Negotiation;
+  readonly #agreement: VersionAgreement;
+  readonly #parts: VersionAdmissionParts;
+  readonly #actions: BootActions;
+  readonly #inquiries = new WeakMap<object, Inquiry>();
+  /** The latest round in which a change has waited for a report. */
+  #awaitedRound = 0;
+  #knewVersions = false;
+  readonly #timers = new Set<TimerHandle>();
+  /** The servers to ask after the next drain, which gives the transport the addresses from their join requests. */
+  readonly #toAsk: MemberId[] = [];
+
+  /** @param clock - The clock of the boot. */
+  constructor(
+    state: RaftState,
+    clock: Clock,
+    negotiation: Negotiation,
+    agreement: VersionAgreement,
+    parts: VersionAdmissionParts,
+    actions: BootActions,
+  ) {
+    this.#state = state;
+    this.#clock = clock;
+    this.#negotiation = negotiation;
+    this.#agreement = agreement;
+    this.#parts = parts;
+    this.#actions = actions;
+    negotiation.onReport(() => parts.membership.reconsider());
+  }
+
+  /**
+   * Returns null if versions are no obstacle to adding the server. Only a report that was made after the change
+   * was requested counts, because the server may just have been restarted with other code.
+   *
+   * @param change - Identifies the requested change across calls.
+   */
+  obstacleTo(server: MemberId, change: object): AdmissionObstacle | null {
+    const inquiry = this.#inquiries.get(change) ?? {
+      round: this.#negotiation.beginRound(),
+      isAsked: false,
+      isOverdue: false,
+    };
+    this.#inquiries.set(change, inquiry);
+    const obstacle = this.#judge(server, (report) => report.round >= inquiry.round, inquiry.isOverdue);
+    if (obstacle?.kind === 'unreported' && !inquiry.isAsked) {
+      inquiry.isAsked = true;
+      this.#awaitedRound = Math.max(this.#awaitedRound, inquiry.round);
+      this.#negotiation.ask(server);
+      const timer = this.#clock.setTimer(this.#state.options.electionTimeoutMaxMs, () => {
+        this.#timers.delete(timer);
+        inquiry.isOverdue = true;
+        this.#parts.membership.reconsider();
+      });
+      this.#timers.add(timer);
+    }
+    return obstacle;
+  }
+
+  /**
+   * Asks a server that wants to join for its report, if one is needed, and takes over its join request if it must
+   * not be admitted yet. The server repeats the request, and so lost queries are repeated too.
+   *
+   * @returns true if the envelope was consumed.
+   */
+  receive(envelope: Envelope): boolean {
+    const { from, message } = envelope;
+    if (message.kind !== 'JoinRequest') return false;
+    const isCurrent = (report: PeerReport): boolean =>
+      report.from.boot === from.boot && report.round >= this.#awaitedRound;
+    const wasAsked = this.#state.newcomers.some(
+      ({ member, boot }) => sameMember(member, from) && boot === from.boot,
+    );
+    const isSilent = wasAsked && this.#negotiation.reportOf(from)?.from.boot !== from.boot;
+    const obstacle = this.#judge(from, isCurrent, isSilent);
+    if (obstacle === null) return false;
+    const heldAs = obstacle.kind === 'unsupported' ? 'waiting-for-operator' : 'waiting-for-change';
+    this.#actions.input((now, core) => core.receive(now, envelope, heldAs));
+    if (obstacle.kind === 'unreported') this.#toAsk.push(from);
+    return true;
+  }
+
+  /** Called after each batch of the Raft core's effects. */
+  afterDrain(): void {
+    if (this.#toAsk.length > 0) for (const server of this.#toAsk.splice(0)) this.#negotiation.ask(server);
+    const knowsVersions = this.#agreement.required !== null;
+    if (knowsVersions && !this.#knewVersions) this.#parts.membership.reconsider();
+    this.#knewVersions = knowsVersions;
+  }
+
+  stop(): void {
+    for (const timer of this.#timers) this.#clock.clearTimer(timer);
+  }
+
+  /** @param isSilent - Whether the server has had the time to report. */
+  #judge(
+    server: MemberId,
+    isCurrent: (report: PeerReport) => boolean,
+    isSilent: boolean,
+  ): AdmissionObstacle | null {
+    const state = this.#state;
+    const { stateMachine, format } = this.#parts.versions.support;
+    const hasVersions = stateMachine.max > 1 || format.max >= TIME_FORMAT;
+    if (!hasVersions || state.role !== 'leader' || isMember(currentConfiguration(state), server)) return null;
+    const { required } = this.#agreement;
+    if (required === null) return { kind: 'own-term' };
+    const report = this.#negotiation.reportOf(server);
+    if (report === null || !isCurrent(report)) {
+      if (isSilent && required.format === initialVersions.format) return null;
+      const why = `${server.id} did not report support for version ${required.stateMachine} of the state machine${required.format >= TIME_FORMAT ? ' with timers and events' : ''}`;
+      return { kind: 'unreported', why };
+    }
+    // A leader whose lowest version is not active yet has applied no command, and activates that version once every
+    // member has reported. If it refused the replacement of a wiped member meanwhile, each would wait for the other.
+    const next = { ...required, stateMachine: Math.max(required.stateMachine, stateMachine.min) };
+    const support = supportIn(report.features);
+    const why = whyUnsupported(support, next) && whyUnsupported(support, required);
+    return why === null ? null : { kind: 'unsupported', why: `${server.id} ${why}` };
+  }
+}

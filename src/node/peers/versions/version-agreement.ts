@@ -1,0 +1,416 @@
+import { ActivationRefused, Closed, messageOf, NotLeader } from '../../../common/errors.ts';
+import type { RequestLimits } from '../../../common/requests/request.ts';
+import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import { type MemberId, sameMember } from '../../../raft/identity.ts';
+import type { Index, Position } from '../../../raft/log/entry.ts';
+import { members } from '../../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../../raft/membership/membership.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import { encodeActivation, TIME_FORMAT, type Versions } from '../../../storage/library-format.ts';
+import type { BootActions } from '../../base/boot.ts';
+import { leaderOf } from '../../base/leader.ts';
+import type { PendingRequests } from '../../state/pending-requests.ts';
+import { offerSupport, supportIn, whyUnsupported } from '../../state/support.ts';
+import type { Negotiation } from '../negotiation/negotiation.ts';
+import { type ActivationOptions, ActivationRequest } from './activation-request.ts';
+import { MigrationTrial, type TrialOutcome, type TrialParts } from './migration-trial.ts';
+import { TrialNotices } from './trial-notices.ts';
+
+export interface VersionAgreementParts extends TrialParts {
+  readonly pending: PendingRequests;
+  readonly settings: { readonly clock: Clock; readonly versionActivation: 'explicit' | 'automatic' };
+  readonly replica: { readonly stopped: Error | null | undefined };
+}
+
+/** One round of asking all members whether they support `version`. */
+interface Poll {
+  readonly version: number;
+  readonly round: number;
+  beganAt: number;
+  /** The poll is repeated if it takes longer than this, because its first reports may be out of date. */
+  readonly limitMs: number;
+  /** How often the silent members have been asked. */
+  queries: number;
+}
+
+/** The longest pause between two queries of an automatic activation, in heartbeat intervals. */
+const BACKOFF_MAX = 32;
+/** The least time that followers wait for a leader that is trying a migration, in election timeouts. */
+const TRIAL_TIMEOUTS_MIN = 60;
+
+/**
+ * The leader's side of a version switch. It polls the members, and appends the activation entry once all of
+ * them, learners included, have reported support in their current boot. Waiting for a mere quorum would make the
+ * other members stop at the entry. The aim is that no member is listed at the entry without having reported.
+ *
+ * - **A member is added before the entry.** The reports are checked against the latest configuration in the
+ *   leader's log, in the same step in which the entry is appended. The entry commits only together with that
+ *   configuration. While a change is running, the members from before it count too, because an abort restores
+ *   them. So do those of its target, because a new learner is listed only once the new voters have caught up.
+ * - **A member is added after the entry.** `VersionAdmission` checks it against `required`, which includes an
+ *   entry that is not applied yet.
+ * - **A member is removed.** The members are listed again after every step, so it stops holding up the switch.
+ * - **The leader changes.** A poll never outlives a term. The next leader may have inherited an activation
+ *   entry, so it neither activates nor admits until it has applied the first entry of its own term. A deposed
+ *   leader's entry survives only with the log that preceded it, and so with the configuration that was polled.
+ * - **A member restarts.** Its report is void once the leader hears from the new boot, and a poll that took
+ *   longer than an election timeout is repeated. Each repetition gets twice the time, because a distant learner
+ *   may never answer faster. No protocol can prevent a rollback just after a member has reported. That member
+ *   stops at the entry (`AppliedVersions`), and runs again once it is upgraded.
+ *
+ * Between the poll and the entry, the leader tries the migration (`MigrationTrial`). The result counts only while the
+ * log has not grown. The poll is not repeated after a slow trial, because commands would have to wait for that too.
+ *
+ * Versions play no part in elections, so a switch cannot cost the cluster its leader.
+ */
+export class VersionAgreement {
+  readonly notices: TrialNotices;
+  readonly #state: RaftState;
+  readonly #clock: Clock;
+  readonly #negotiation: Negotiation;
+  readonly #parts: VersionAgreementParts;
+  readonly #actions: BootActions;
+  /** The calls whose entries have not been appended, in call order. */
+  #requests: ActivationRequest[] = [];
+  #poll: Poll | null = null;
+  #timer: TimerHandle | null = null;
+  /** True from the Raft core's refusal of the entry until the timer fires. Retrying in every drain would spin. */
+  #isRefused = false;
+  #term = 0;
+  #trial: MigrationTrial | null = null;
+  /** The version whose trial has succeeded in `#term`, and the end of the log at that time. */
+  #passed: { readonly version: number; readonly lastIndex: Index } | null = null;
+  /** The latest activation entry that this replica appended in `#term`. */
+  #appended: (Position & { readonly versions: Versions }) | null = null;
+
+  /** @param clock - The clock of the boot. */
+  constructor(
+    state: RaftState,
+    clock: Clock,
+    negotiation: Negotiation,
+    parts: VersionAgreementParts,
+    actions: BootActions,
+  ) {
+    this.#state = state;
+    this.#clock = clock;
+    this.#negotiation = negotiation;
+    this.#parts = parts;
+    this.#actions = actions;
+    this.notices = new TrialNotices(state, clock, negotiation, actions);
+    offerSupport(negotiation, parts.versions.support);
+    negotiation.onReport(() => this.#advance());
+  }
+
+  /** The versions at the end of this leader's log. Null if it is not the leader, or does not know them yet. */
+  get required(): Versions | null {
+    const { role, hardState, appliedIndex, termStartIndex } = this.#state;
+    if (role !== 'leader' || appliedIndex < termStartIndex) return null;
+    return this.#appended?.term === hardState.term ? this.#appended.versions : this.#parts.versions.active;
+  }
+
+  /**
+   * Whether proposals must wait, because this leader's state machine lacks the version that they would have. The
+   * leader of a new cluster then activates its lowest version. Any other such leader is about to stop.
+   *
+   * Proposals also wait while they may need a time record, but the format does not allow one yet, and during a trial.
+   */
+  get holdsProposals(): boolean {
+    const { versions } = this.#parts;
+    if (this.#state.role !== 'leader') return false;
+    if (!versions.isSupported || this.#trial !== null) return true;
+    if (versions.support.format.max < TIME_FORMAT || this.recordsTime) return false;
+    const { required } = this;
+    return required === null || versions.lacksTime(required);
+  }
+
+  /** Whether the state must stay as it is, because a migration is being tried on it. */
+  get isTrying(): boolean {
+    return this.#trial !== null;
+  }
+
+  /** Whether this replica is the leader, and its log allows time records. */
+  get recordsTime(): boolean {
+    const { support, active } = this.#parts.versions;
+    if (support.format.max < TIME_FORMAT || this.#state.role !== 'leader') return false;
+    return active.format >= TIME_FORMAT || (this.required?.format ?? 0) >= TIME_FORMAT;
+  }
+
+  /** Explains, for error messages, that commands wait for a trial or for the format with time. Null if they do not. */
+  get whyProposalsAreHeld(): string | null {
+    const { versions } = this.#parts;
+    if (this.#trial !== null) return `the leader is trying the migration to version ${this.#trial.version}`;
+    if (!versions.lacksTime(versions.active)) return null;
+    const lacking = this.#members().filter((member) => {
+      const report = this.#negotiation.reportOf(member);
+      return report === null || supportIn(report.features).format.max < TIME_FORMAT;
+    });
+    const names = this.#state.role === 'leader' ? lacking.map(({ id }) => id).join(', ') : '';
+    return (
+      'the state machine uses time, timers or events, so commands wait until every member has reported support for them' +
+      (names === '' ? '' : `, and ${names} may be down or run earlier code`)
+    );
+  }
+
+  /** See `RaftNode.activateVersion`. */
+  activate(version: number, options: ActivationOptions & RequestLimits): Promise<void> {
+    if (this.#state.role !== 'leader') throw new NotLeader(leaderOf(this.#state));
+    const silent = (): string[] => this.#silentMembers().map(({ id }) => id);
+    const request = new ActivationRequest(this.#parts.settings.clock, version, options, silent);
+    // The members may have been upgraded since an earlier poll, so the call gets a new one.
+    if (this.#trial === null && this.#requests.every(({ settled }) => settled)) this.#endPoll();
+    this.#requests.push(request);
+    this.#advance();
+    return request.promise;
+  }
+
+  /** Called after each batch of the Raft core's effects. */
+  afterDrain(): void {
+    this.notices.afterDrain();
+    this.#advance();
+    const { versions } = this.#parts;
+    const before = versions.takeChange();
+    if (before !== null) this.#actions.emit('version-activated', { before, active: versions.active });
+  }
+
+  stop(): void {
+    const { stopped } = this.#parts.replica;
+    this.#endPoll();
+    this.#failAll(stopped === undefined ? new NotLeader(null) : new Closed(stopped));
+  }
+
+  #advance(): void {
+    if (this.#requests.length === 0 && this.#poll === null && !this.#mayActivateUnasked()) return;
+    const { role, hardState, appliedIndex } = this.#state;
+    if (role !== 'leader' || hardState.term !== this.#term) {
+      this.#endPoll();
+      this.#term = hardState.term;
+      this.#appended = null;
+      this.#passed = null;
+    }
+    if (role !== 'leader') {
+      if (this.#requests.length > 0) this.#failAll(new NotLeader(leaderOf(this.#state)));
+      return;
+    }
+    if (this.required === null || appliedIndex < (this.#appended?.index ?? 0)) return;
+    this.#requests = this.#requests.filter((request) => !this.#settleIfDecided(request));
+    if (this.#trial?.isRunning === true) return;
+    const version = this.#requests[0]?.version ?? this.#versionToActivateUnasked();
+    if (version === null) this.#endPoll();
+    else this.#pollFor(version);
+  }
+
+  #mayActivateUnasked(): boolean {
+    const { versions } = this.#parts;
+    if (versions.lacksTime(versions.active)) return true;
+    const hasLater = versions.support.stateMachine.max > versions.active.stateMachine;
+    return hasLater && (this.#isAutomatic || !versions.isSupported);
+  }
+
+  /** Whether the leader raises the version by itself. It does not repeat a failed trial, but a caller may. */
+  get #isAutomatic(): boolean {
+    const { versions, settings } = this.#parts;
+    return settings.versionActivation === 'automatic' && versions.failedTrial <= versions.active.stateMachine;
+  }
+
+  /** Returns the highest version that is worth activating and that no member is known to lack, or null. */
+  #versionToActivateUnasked(): number | null {
+    if (!this.#mayActivateUnasked()) return null;
+    const { versions } = this.#parts;
+    const { min, max } = versions.support.stateMachine;
+    const reports = this.#members().flatMap((member) => this.#negotiation.reportOf(member) ?? []);
+    const supports = reports.map(({ features }) => supportIn(features));
+    const limit = this.#isAutomatic ? max : min;
+    const { active } = versions;
+    const highest = Math.min(limit, ...supports.map(({ stateMachine }) => stateMachine.max));
+    const version = Math.max(highest, active.stateMachine);
+    const isSupported = supports.every(
+      (support) => whyUnsupported(support, versions.versionsFor(version)) === null,
+    );
+    return isSupported && (version > active.stateMachine || versions.lacksTime(active)) ? version : null;
+  }
+
+  /** @returns true if the call has ended. */
+  #settleIfDecided(call: ActivationRequest): boolean {
+    const { version } = call;
+    const active = this.#parts.versions.active.stateMachine;
+    if (version === active) call.succeed();
+    else if (version < active) {
+      const why = `version ${version} was not activated: version ${active} is active, and versions never decrease`;
+      call.fail(new ActivationRefused(why, [], { reason: 'older-version' }));
+    } else if (!call.settled && this.#poll?.version === version) {
+      const lacking = this.#membersLacking(this.#poll);
+      const why = `version ${version} was not activated: ${lacking.map(({ id, why }) => `${id} ${why}`).join('; ')}`;
+      const ids = lacking.map(({ id }) => id);
+      if (ids.length > 0) call.fail(new ActivationRefused(why, ids, { reason: 'unsupported-version' }));
+    }
+    return call.settled;
+  }
+
+  #pollFor(version: number): void {
+    const poll = this.#poll;
+    const isComplete = poll !== null && this.#silentMembers().length === 0;
+    const isOutdated = isComplete && this.#trial === null && this.#clock.now() - poll.beganAt > poll.limitMs;
+    if (poll?.version !== version || isOutdated) {
+      this.#endPoll();
+      const limitMs = isOutdated ? 2 * poll.limitMs : this.#state.options.electionTimeoutMaxMs;
+      const round = this.#negotiation.beginRound();
+      this.#poll = { version, round, beganAt: this.#clock.now(), limitMs, queries: 0 };
+      this.#askSilentMembers(this.#poll);
+      // This replica's own report is already there, and may decide the poll.
+      this.#advance();
+    } else if (isComplete && this.#membersLacking(poll).length === 0) {
+      this.#onAgreed(poll);
+    } else this.#endTrial();
+  }
+
+  /** Called for as long as every member supports the poll's version, until that is appended. */
+  #onAgreed(poll: Poll): void {
+    const { version } = poll;
+    const { versions } = this.#parts;
+    const hasPassed =
+      this.#passed?.version === version && this.#passed.lastIndex === this.#state.log.lastIndex;
+    const calls = this.#callsFor(version);
+    const migration = hasPassed ? 'none' : versions.migrationTo(version);
+    if (migration === 'triable') {
+      this.#trial ??= this.#newTrial(poll);
+      for (const call of calls) call.joinTrial();
+      this.#trial?.startIfReady();
+      return;
+    }
+    const dryRuns = calls.filter(({ options }) => options.dryRun === true);
+    const why = `every member supports version ${version}, but the state machine has no tryMigrate() hook with which to try its migration`;
+    for (const call of dryRuns) {
+      if (migration === 'none') call.succeed();
+      else call.fail(new ActivationRefused(why, [], { reason: 'no-trial-hook' }));
+    }
+    if (dryRuns.length > 0) this.#advance();
+    else this.#append(version);
+  }
+
+  #newTrial(poll: Poll): MigrationTrial {
+    const { version } = poll;
+    const timeouts = this.#callsFor(version).map(({ options }) => options.timeoutMs);
+    const waitMs = Math.max(TRIAL_TIMEOUTS_MIN * this.#state.options.electionTimeoutMaxMs, ...timeouts);
+    // This also wakes a quiescent leader, which would send no heartbeats to the followers that its notices wake.
+    this.#actions.input((now, core) => core.expectPauses(now, true));
+    return new MigrationTrial(this.#state, this.#clock, this.notices, this.#parts, {
+      id: poll.round,
+      version,
+      waitMs,
+      members: () => this.#members(),
+      onEnded: (outcome) => this.#onTried(poll, outcome, waitMs),
+    });
+  }
+
+  #onTried(poll: Poll, { failure, tookMs }: TrialOutcome, waitMs: number): void {
+    const { version } = poll;
+    const isTooSlow = tookMs > waitMs && this.#members().length > 1;
+    this.#endTrial();
+    poll.beganAt = this.#clock.now();
+    if (failure === null && !isTooSlow) this.#passed = { version, lastIndex: this.#state.log.lastIndex };
+    else {
+      const why =
+        failure === null
+          ? `took ${Math.ceil(tookMs)} ms, but the followers wait only ${waitMs} ms for the leader. Activate it with a longer timeout`
+          : `failed, and nothing was changed: ${messageOf(failure.error)}`;
+      const error = new ActivationRefused(
+        `version ${version} was not activated: the trial of its migration ${why}`,
+        [],
+        {
+          reason: failure === null ? 'timed-out' : 'migration-failed',
+          cause: failure?.error,
+        },
+      );
+      const calls = this.#callsFor(version);
+      this.#parts.versions.failedTrial = version;
+      for (const call of calls) call.fail(error);
+      if (calls.length === 0) this.#actions.emit('activation-failed', { version, error });
+    }
+    if (!this.#actions.isOver()) this.#advance();
+  }
+
+  #callsFor(version: number): ActivationRequest[] {
+    return this.#requests.filter((call) => call.version === version && !call.settled);
+  }
+
+  #endTrial(): void {
+    if (this.#trial === null) return;
+    this.#trial.end();
+    this.#trial = null;
+    // Like every input, this causes a drain, which releases the commands and timers that were held.
+    this.#actions.input((now, core) => core.expectPauses(now, false));
+  }
+
+  /** Asks until the poll ends. The timer also repeats an append that the Raft core refused. */
+  #askSilentMembers(poll: Poll): void {
+    for (const member of this.#silentMembers()) this.#negotiation.ask(member);
+    const isAwaited = this.#requests.length > 0 || this.holdsProposals;
+    const intervals = isAwaited ? 1 : Math.min(2 ** poll.queries, BACKOFF_MAX);
+    poll.queries += 1;
+    this.#timer = this.#clock.setTimer(intervals * this.#state.options.heartbeatIntervalMs, () => {
+      this.#timer = null;
+      this.#isRefused = false;
+      this.#advance();
+      if (this.#poll === poll) this.#askSilentMembers(poll);
+    });
+  }
+
+  #append(version: number): void {
+    if (this.#isRefused) return;
+    const versions = this.#parts.versions.versionsFor(version);
+    this.#actions.input((now, core) => {
+      const result = core.propose(now, [{ kind: 'session', payload: encodeActivation(versions) }]);
+      this.#isRefused = !result.accepted;
+      if (!result.accepted) return;
+      this.#endPoll();
+      this.#appended = { index: result.from, term: result.term, versions };
+      const calls = this.#callsFor(version);
+      this.#requests = this.#requests.filter((one) => one.version !== version);
+      for (const call of calls) call.inLog = true;
+      this.#parts.pending.register(result.from, result.term, {
+        succeed: () => {
+          for (const call of calls) call.succeed();
+        },
+        fail: (error) => {
+          for (const call of calls) call.fail(error);
+        },
+      });
+    });
+  }
+
+  #members(): MemberId[] {
+    const listed = members(currentConfiguration(this.#state));
+    const { change } = this.#state;
+    if (change === null) return listed;
+    const all = [...listed, ...members(change.before), ...change.plan.target.learners];
+    return all.filter((member, at) => all.findIndex((one) => sameMember(one, member)) === at);
+  }
+
+  /** Returns the members that have not answered the current poll in their current boot. */
+  #silentMembers(): MemberId[] {
+    const round = this.#poll?.round;
+    if (round === undefined) return [];
+    return this.#members().filter((member) => (this.#negotiation.reportOf(member)?.round ?? 0) < round);
+  }
+
+  #membersLacking({ version, round }: Poll): { readonly id: string; readonly why: string }[] {
+    return this.#members().flatMap((member) => {
+      const report = this.#negotiation.reportOf(member);
+      if (report === null || report.round < round) return [];
+      const why = whyUnsupported(supportIn(report.features), this.#parts.versions.versionsFor(version));
+      return why === null ? [] : [{ id: member.id, why }];
+    });
+  }
+
+  #endPoll(): void {
+    this.#endTrial();
+    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
+    this.#timer = null;
+    this.#poll = null;
+    this.#isRefused = false;
+  }
+
+  #failAll(error: Error): void {
+    for (const call of this.#requests.splice(0)) call.fail(error);
+  }
+}

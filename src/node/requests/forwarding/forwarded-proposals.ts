@@ -1,0 +1,106 @@
+import { type ReplicaId, type RequestId, sameMember } from '../../../raft/identity.ts';
+import type { Term } from '../../../raft/log/entry.ts';
+import type { CommandProposal } from '../../../raft/log/proposal.ts';
+import { isMember } from '../../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../../raft/membership/membership.ts';
+import type { ProposeAnswer, ProposeRequest } from '../../../raft/message.ts';
+import type { ProposeResult } from '../../../raft/raft.ts';
+import type { RaftState } from '../../../raft/state.ts';
+
+/**
+ * A member that forwards proposals to this leader, and the answer to its latest request, cached in case the
+ * member repeats that request.
+ */
+interface LastAnswer {
+  readonly sender: ReplicaId;
+  readonly answer: ProposeAnswer;
+}
+
+export interface ForwardedProposalsActions {
+  /**
+   * Passes forwarded proposals to the Raft core, which applies the same limits as for local ones. Returns
+   * null if the core has stopped.
+   */
+  propose(proposals: readonly CommandProposal[], forwardedBy: ReplicaId): ProposeResult | null;
+  send(to: ReplicaId, answer: ProposeAnswer): void;
+}
+
+/**
+ * The leader's side of proposal forwarding. It proposes each forwarded request at most once, and immediately
+ * answers with the log position. The sender learns the final outcome from the log itself.
+ *
+ * Messages can be lost, duplicated or delayed. Each member has one request in flight at a time, so one answer
+ * is cached per member:
+ *
+ * - A repeated request gets the same answer, even a refusal, because the sender may already have reported to
+ *   its callers that nothing was proposed.
+ * - An older request, or one from an earlier boot of the sender, is a delayed duplicate and is ignored.
+ * - A request for a term that this replica no longer leads is refused permanently, because it never leads
+ *   that term again. The answers are cached until it leads another term, so that a sender that missed one can
+ *   still learn the position.
+ * - A request for any other term gets no answer, because this replica may have led that term before a
+ *   restart. The sender gives up when it learns of the next leader.
+ */
+export class ForwardedProposals {
+  readonly #state: RaftState;
+  readonly #actions: ForwardedProposalsActions;
+  /** The latest term in which this replica was the leader since its storage was last opened. */
+  #term: Term = 0;
+  #lastAnswers: LastAnswer[] = [];
+
+  constructor(state: RaftState, actions: ForwardedProposalsActions) {
+    this.#state = state;
+    this.#actions = actions;
+  }
+
+  /**
+   * Clears the cached answers to forwarded proposals when this replica becomes the leader of a new term.
+   * Called after each batch of the Raft core's effects, so that no such term is missed.
+   */
+  trackTerm(): void {
+    const { role, hardState } = this.#state;
+    if (role !== 'leader' || hardState.term === this.#term) return;
+    this.#term = hardState.term;
+    this.#lastAnswers = [];
+  }
+
+  receive(from: ReplicaId, request: ProposeRequest): void {
+    this.trackTerm();
+    if (request.leaderTerm !== this.#term || !isMember(currentConfiguration(this.#state), from)) return;
+    const last = this.#lastAnswers.find(({ sender }) => sameMember(sender, from));
+    const age = last === undefined ? 1 : compare(request.requestId, last.answer.requestId);
+    if (age < 0) return;
+    const answer = age === 0 && last !== undefined ? last.answer : this.#answerTo(from, request);
+    if (answer === null) return;
+    if (answer !== last?.answer && !isProvisional(answer)) {
+      this.#lastAnswers = this.#lastAnswers.filter((one) => one !== last);
+      this.#lastAnswers.push({ sender: from, answer });
+    }
+    this.#actions.send(from, answer);
+  }
+
+  #answerTo(from: ReplicaId, { requestId, proposals }: ProposeRequest): ProposeAnswer | null {
+    const refused = { kind: 'ProposeAnswer', requestId, accepted: false } as const;
+    if (this.#state.role !== 'leader') return { ...refused, reason: 'not-leader' };
+    if (proposals.length === 0) return { ...refused, reason: 'not-received' };
+    const result = this.#actions.propose(proposals, from);
+    if (result === null) return null;
+    if (!result.accepted) {
+      return { ...refused, reason: result.reason === 'overloaded' ? result.bound : result.reason };
+    }
+    const first = { index: result.from, term: result.term };
+    return { kind: 'ProposeAnswer', requestId, accepted: true, first };
+  }
+}
+
+/**
+ * Returns true for a `not-received` answer, which tells a follower that its forwarded proposals have not
+ * arrived. The leader must not cache that answer, because they may still arrive.
+ */
+function isProvisional(answer: ProposeAnswer): boolean {
+  return !answer.accepted && answer.reason === 'not-received';
+}
+
+function compare(a: RequestId, b: RequestId): number {
+  return a.boot - b.boot || a.sequence - b.sequence;
+}

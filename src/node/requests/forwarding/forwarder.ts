@@ -1,0 +1,261 @@
+import { NotLeader, OutcomeUnknown } from '../../../common/errors.ts';
+import { sameRequest } from '../../../common/requests/request.ts';
+import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import { type ReplicaId, type RequestId, sameMember } from '../../../raft/identity.ts';
+import type { Term } from '../../../raft/log/entry.ts';
+import type { Message, ProposalsRefused, ProposeAnswer, RepairAnswer } from '../../../raft/message.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import { leaderOf } from '../../base/leader.ts';
+import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
+import type { OutgoingProposals } from '../outgoing-proposals.ts';
+import { overloadedAt } from '../proposal-refusal.ts';
+import type { QueuedProposal } from '../queued-proposal.ts';
+import { forwardingProbe, parseProbeAnswer } from './capability-probe.ts';
+
+/** The name under which a replica reports that it accepts forwarded proposals. */
+const FORWARDING = 'forwarding';
+
+/** A forwarding request that the leader has not answered yet. */
+interface InFlightRequest {
+  readonly requestId: RequestId;
+  readonly to: ReplicaId;
+  readonly term: Term;
+  readonly proposals: readonly QueuedProposal[];
+  /**
+   * True if the next message to the leader must carry this request's proposals, instead of only asking about
+   * them. That is so for the first message, and after the leader answered that it never received them.
+   */
+  isLost: boolean;
+}
+
+export interface ForwarderActions {
+  send(to: ReplicaId, message: Message): void;
+  /** Schedules a call to `afterDrain` at the end of this event-loop turn. */
+  wake(): void;
+}
+
+/**
+ * The follower's side of proposal forwarding. It sends proposals to the leader, and registers their callers
+ * under the log position that the leader reports. From then on they are handled like local proposals (see
+ * `PendingRequests`).
+ *
+ * One request is in flight at a time, and proposals made in the meantime go into the next request. Entries
+ * are therefore appended in call order, and the leader needs to remember only the last request of each
+ * member. Until a request is answered, the follower asks about it once per heartbeat interval, and resends it
+ * if it was lost.
+ *
+ * - **The leader changes.** The old leader may never answer, so the outcome of the in-flight request is
+ *   unknown once a new leader is known. Until then the old leader is still asked. If it only stepped down, it
+ *   reports either the log position or that it never appended the proposals, which then go to the next
+ *   leader.
+ * - **An answer is late.** If its request is no longer in flight, it is ignored. If its entries were already
+ *   applied here, the results come from `PendingRequests`, which caches recent results while a request is in
+ *   flight.
+ * - **This replica restarts.** Request ids include the boot number, so an answer to an earlier boot's request
+ *   never matches.
+ */
+export class Forwarder {
+  readonly #state: RaftState;
+  readonly #clock: Clock;
+  readonly #outgoing: OutgoingProposals;
+  readonly #negotiation: Negotiation;
+  readonly #actions: ForwarderActions;
+  #inFlight: InFlightRequest | null = null;
+  #lastSequence = 0;
+  /**
+   * The known state of the leader of `term`. `takes` says whether its release accepts forwarded proposals,
+   * and is null until it has answered. `wasAsked` is true once it has been sent a feature query.
+   */
+  #leader: {
+    readonly term: Term;
+    readonly takes: boolean | null;
+    readonly wasAsked: boolean;
+    readonly isDeposed: boolean;
+  } = unprobedLeader(0);
+  /**
+   * The retry timer. It is set while the forwarder waits for an answer from the leader, or pauses before
+   * resending.
+   */
+  #timer: TimerHandle | null = null;
+
+  constructor(
+    state: RaftState,
+    clock: Clock,
+    outgoing: OutgoingProposals,
+    negotiation: Negotiation,
+    actions: ForwarderActions,
+  ) {
+    this.#state = state;
+    this.#clock = clock;
+    this.#outgoing = outgoing;
+    this.#negotiation = negotiation;
+    this.#actions = actions;
+    negotiation.offer(FORWARDING);
+    negotiation.onReport(({ from, features }) =>
+      this.#onLeaderSupport(from, state.hardState.term, features.has(FORWARDING)),
+    );
+  }
+
+  /**
+   * Reacts to leader changes and forwards waiting proposals. Called after each batch of the Raft core's
+   * effects.
+   */
+  afterDrain(): void {
+    if (this.#inFlight === null && this.#outgoing.isEmpty) return;
+    const { term } = this.#state.hardState;
+    const leader = leaderOf(this.#state);
+    if (this.#inFlight !== null && this.#inFlight.term !== term && leader !== null) {
+      this.#failAsUnknown(
+        'leader-lost',
+        `${this.#inFlight.to.id} is no longer the leader, and never confirmed the command`,
+      );
+    }
+    if (this.#outgoing.isEmpty) return;
+    if (leader === null || this.#state.role === 'leader') {
+      this.#outgoing.returnToQueue();
+      return;
+    }
+    if (this.#leader.term !== term) {
+      this.#leader = unprobedLeader(term);
+      if (this.#inFlight === null) this.#disarm();
+    }
+    if (this.#timer === null && !this.#leader.isDeposed) this.#forwardNext();
+  }
+
+  onAnswer(from: ReplicaId, answer: ProposeAnswer): void {
+    const inFlight = this.#inFlight;
+    if (
+      inFlight === null ||
+      !sameRequest(inFlight.requestId, answer.requestId) ||
+      !sameMember(inFlight.to, from)
+    )
+      return;
+    if (!answer.accepted && answer.reason === 'not-received') {
+      inFlight.isLost = true;
+      return;
+    }
+    this.#inFlight = null;
+    this.#disarm();
+    if (answer.accepted) this.#outgoing.appended(inFlight.proposals, answer.first);
+    else this.#onRefused(inFlight, answer);
+    this.#outgoing.settled();
+    this.#actions.wake();
+  }
+
+  /**
+   * Handles the leader's answer to the probe that asks whether it accepts forwarded proposals. The answer
+   * arrives as a `RepairAnswer`.
+   *
+   * @returns false if the message is an ordinary repair answer.
+   */
+  onRepairAnswer(from: ReplicaId, answer: RepairAnswer): boolean {
+    const probeResult = parseProbeAnswer(answer);
+    if (probeResult === null) return false;
+    this.#onLeaderSupport(from, probeResult.term, probeResult.takes);
+    return true;
+  }
+
+  #onLeaderSupport(from: ReplicaId, term: Term, takes: boolean): void {
+    const { hardState, leader } = this.#state;
+    const isOfLeader = leader !== null && sameMember(leader, from) && term === hardState.term;
+    if (!isOfLeader || this.#leader.term !== term || this.#leader.takes !== null) return;
+    this.#leader = { ...this.#leader, takes };
+    if (this.#inFlight === null) this.#disarm();
+    this.#actions.wake();
+  }
+
+  /**
+   * Stops forwarding when the storage closes or fails. The in-flight proposals fail with `OutcomeUnknown`.
+   */
+  stop(): void {
+    this.#disarm();
+    if (this.#inFlight !== null) {
+      this.#failAsUnknown(
+        'stopped',
+        `this replica stopped or reopened its storage before ${this.#inFlight.to.id} confirmed the forwarded command`,
+      );
+    }
+    this.#outgoing.returnToQueue();
+  }
+
+  #forwardNext(): void {
+    const { hardState, owed, stall, self } = this.#state;
+    const to = owed.acknowledgement?.leader;
+    if (to === undefined) return;
+    if (stall.diskNearlyFull) {
+      // Refuse instead of forwarding: the leader would commit the command, but with a nearly full disk this
+      // replica could not store and apply it to get the result.
+      this.#outgoing.refuse(overloadedAt(null, 'disk-nearly-full'));
+      return;
+    }
+    if (this.#leader.takes === false) {
+      this.#outgoing.refuse(new NotLeader(leaderOf(this.#state)));
+      return;
+    }
+    if (this.#leader.takes === null && !this.#negotiation.supports(to, FORWARDING)) {
+      this.#negotiation.ask(to);
+      // A leader that has ignored a query may be an earlier release, which answers only the probe.
+      if (this.#leader.wasAsked) this.#actions.send(to, forwardingProbe(hardState.term));
+      this.#leader = { ...this.#leader, wasAsked: true };
+    } else {
+      if (this.#leader.takes === null) this.#leader = { ...this.#leader, takes: true };
+      const proposals = this.#outgoing.next();
+      if (proposals.length === 0) return;
+      this.#lastSequence += 1;
+      const requestId = { boot: self.boot, sequence: this.#lastSequence };
+      this.#inFlight = { requestId, to, term: hardState.term, proposals, isLost: true };
+      this.#sendInFlight(this.#inFlight);
+    }
+    this.#arm();
+  }
+
+  #sendInFlight(inFlight: InFlightRequest): void {
+    const { requestId, to, term } = inFlight;
+    const proposals = inFlight.isLost
+      ? inFlight.proposals.map(({ kind, payload }) => ({ kind, payload }))
+      : [];
+    inFlight.isLost = false;
+    this.#actions.send(to, { kind: 'ProposeRequest', requestId, leaderTerm: term, proposals });
+  }
+
+  #onRefused({ to, proposals }: InFlightRequest, { reason }: ProposalsRefused): void {
+    if (reason === 'not-leader') {
+      this.#leader = { ...this.#leader, isDeposed: true };
+      this.#outgoing.requeue(proposals);
+    } else if (reason === 'transferring-leadership') {
+      this.#outgoing.requeue(proposals);
+      this.#arm();
+    } else if (reason !== 'not-received') {
+      for (const { request } of proposals) request.fail(overloadedAt(to.id, reason));
+    }
+  }
+
+  #failAsUnknown(reason: OutcomeUnknown['reason'], why: string): void {
+    const proposals = this.#inFlight?.proposals ?? [];
+    this.#inFlight = null;
+    this.#disarm();
+    this.#outgoing.settled();
+    for (const { request } of proposals) {
+      request.fail(new OutcomeUnknown(`the command may or may not be applied: ${why}`, { reason }));
+    }
+  }
+
+  #arm(): void {
+    this.#timer = this.#clock.setTimer(this.#state.options.heartbeatIntervalMs, () => {
+      this.#timer = null;
+      if (this.#inFlight === null) {
+        this.#actions.wake();
+        return;
+      }
+      this.#sendInFlight(this.#inFlight);
+      this.#arm();
+    });
+  }
+
+  #disarm(): void {
+    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
+    this.#timer = null;
+  }
+}
+
+const unprobedLeader = (term: Term) => ({ term, takes: null, wasAsked: false, isDeposed: false });

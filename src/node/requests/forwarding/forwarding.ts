@@ -1,0 +1,112 @@
+import type { Clock } from '../../../platform/clock.ts';
+import { envelopeOf } from '../../../raft/context.ts';
+import type { ReplicaId } from '../../../raft/identity.ts';
+import type { Envelope, Message } from '../../../raft/message.ts';
+import type { Raft } from '../../../raft/raft.ts';
+import type { Boot, BootActions } from '../../base/boot.ts';
+import type { Instruments } from '../../base/instruments.ts';
+import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
+import type { SessionStamps } from '../../sessions/session-stamps.ts';
+import type { OutgoingProposals } from '../outgoing-proposals.ts';
+import type { TimeKeeper } from '../time-keeper.ts';
+import { answerForwardingProbe } from './capability-probe.ts';
+import { ForwardedProposals } from './forwarded-proposals.ts';
+import { Forwarder } from './forwarder.ts';
+
+interface ForwardingParts {
+  readonly instruments: Pick<Instruments, 'appended'>;
+  readonly stamps: Pick<SessionStamps, 'catchUp'>;
+  readonly negotiation: Negotiation;
+  readonly agreement: { readonly holdsProposals: boolean };
+  readonly time: Pick<TimeKeeper, 'propose'>;
+}
+
+/**
+ * Proposal forwarding for one opening of the storage. As a follower it forwards local proposals to the
+ * leader, and as the leader it accepts the proposals of other replicas.
+ */
+export class Forwarding {
+  readonly #boot: Boot;
+  readonly #actions: BootActions;
+  readonly #forwarder: Forwarder;
+  readonly #forwarded: ForwardedProposals;
+
+  constructor(
+    boot: Boot,
+    clock: Clock,
+    outgoing: OutgoingProposals,
+    { instruments, stamps, negotiation, agreement, time }: ForwardingParts,
+    actions: BootActions,
+  ) {
+    const { state } = boot.core;
+    const send = (to: ReplicaId, message: Message): void => this.#send(to, message);
+    this.#boot = boot;
+    this.#actions = actions;
+    this.#forwarder = new Forwarder(state, clock, outgoing, negotiation, { send, wake: actions.wake });
+    this.#forwarded = new ForwardedProposals(state, {
+      send,
+      propose: (proposals, forwardedBy) => {
+        // This refusal makes the sender try again after a pause.
+        if (agreement.holdsProposals) return { accepted: false, reason: 'transferring-leadership' };
+        if (proposals.some(({ kind }) => kind === 'session')) stamps.catchUp();
+        let result: ReturnType<Raft['propose']> | null = null;
+        actions.input((now, core) => {
+          result = time.propose(now, core, proposals, forwardedBy);
+          if (result.accepted) instruments.appended(proposals.length, result);
+        });
+        return result;
+      },
+    });
+  }
+
+  /**
+   * Lets the follower's and the leader's side of proposal forwarding react to the Raft core's new state.
+   * Called after each batch of the core's effects.
+   */
+  afterDrain(): void {
+    this.#forwarded.trackTerm();
+    this.#forwarder.afterDrain();
+  }
+
+  stop(): void {
+    this.#forwarder.stop();
+  }
+
+  /**
+   * Handles an incoming message that belongs to proposal forwarding, including the probe that is exchanged
+   * with earlier releases.
+   *
+   * @returns true if the envelope was consumed.
+   */
+  receive(envelope: Envelope): boolean {
+    const { from, message } = envelope;
+    switch (message.kind) {
+      case 'ProposeRequest':
+        if (this.#isForThisReplica(envelope)) this.#forwarded.receive(from, message);
+        return true;
+      case 'ProposeAnswer':
+        if (this.#isForThisReplica(envelope)) this.#forwarder.onAnswer(from, message);
+        return true;
+      case 'RepairRequest': {
+        const answer = answerForwardingProbe(message);
+        if (answer !== null && this.#isForThisReplica(envelope)) this.#send(from, answer);
+        return answer !== null;
+      }
+      case 'RepairAnswer':
+        return this.#isForThisReplica(envelope) && this.#forwarder.onRepairAnswer(from, message);
+      default:
+        return false;
+    }
+  }
+
+  #isForThisReplica({ clusterId, group, to }: Envelope): boolean {
+    const { state } = this.#boot.core;
+    const { self } = state;
+    const isOfCluster = clusterId !== null && clusterId === state.clusterId && group === state.group;
+    return isOfCluster && to.id === self.id && to.incarnation === self.incarnation;
+  }
+
+  #send(to: ReplicaId, message: Message): void {
+    this.#actions.send(envelopeOf(this.#boot.core.state, to, message));
+  }
+}

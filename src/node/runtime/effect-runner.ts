@@ -1,0 +1,389 @@
+import type { Clock } from '../../platform/clock.ts';
+import type { ApplyEffect, Effect, LoadEffect, LoadSnapshotEffect, WriteEffect } from '../../raft/effect.ts';
+import { positionToSave } from '../../raft/log/committed-position.ts';
+import type { Entry, Index } from '../../raft/log/entry.ts';
+import { type SnapshotMeta, sameSnapshot } from '../../raft/log/snapshot.ts';
+import type { WriteRequest } from '../../storage/contract.ts';
+import { EntriesGone, SnapshotDamaged, SnapshotMismatch } from '../../storage/errors.ts';
+import type { Boot, BootActions } from '../base/boot.ts';
+import type { Consistency } from '../peers/consistency/consistency.ts';
+import type { Applier } from '../state/applier.ts';
+import { SnapshotContent } from '../state/snapshots/snapshot-content.ts';
+import { SnapshotReceiver } from '../state/snapshots/snapshot-receiver.ts';
+import type { SnapshotTaker } from '../state/snapshots/snapshot-taker.ts';
+import { type StallLimits, StallWatch } from '../storage/stall-watch.ts';
+
+export interface EffectRunnerParts {
+  readonly applier: Applier<unknown, unknown>;
+  readonly taker: SnapshotTaker;
+  readonly consistency: Pick<Consistency, 'onSnapshotTaken' | 'onRestored' | 'monitor'>;
+}
+
+/**
+ * A follower defers applying a batch of at least this many committed entries to the end of the event-loop
+ * turn, so that the disk write of newly received entries can start first. A smaller batch is applied at once,
+ * because that takes about as long as deferring it would.
+ */
+const DEFER_APPLY_ENTRIES_MIN = 16;
+
+type StorageEffect = Exclude<Effect, { readonly kind: 'send' | 'event' | 'read-granted' }>;
+
+/**
+ * Executes the Raft core's storage and state machine effects, and reports their completion to the core. Each
+ * boot (one opening of the storage) has its own runner, so completions from an old storage instance never
+ * reach the next boot's core.
+ */
+export class EffectRunner {
+  readonly #boot: Boot;
+  readonly #applier: Applier<unknown, unknown>;
+  readonly #taker: SnapshotTaker;
+  readonly #consistency: EffectRunnerParts['consistency'];
+  readonly #actions: BootActions;
+  readonly #receiver: SnapshotReceiver;
+  readonly #watch: StallWatch;
+  /** The index of the committed position that the storage has. */
+  #savedIndex: Index;
+
+  constructor(
+    boot: Boot,
+    settings: StallLimits & { readonly clock: Clock },
+    { applier, taker, consistency }: EffectRunnerParts,
+    actions: BootActions,
+  ) {
+    this.#boot = boot;
+    this.#applier = applier;
+    this.#taker = taker;
+    this.#consistency = consistency;
+    this.#watch = new StallWatch(settings.clock, settings, () => applier.appliedIndex, {
+      stalled: (what, forMs) => {
+        if (actions.isOver()) return;
+        actions.emit('stalled', { what, forMs });
+        actions.input((now, core) => core.stalled(now, what));
+      },
+      resumed: (what) => {
+        if (actions.isOver()) return;
+        actions.emit('stall-ended', { what });
+        actions.input((now, core) => core.unstalled(now, what));
+      },
+    });
+    this.#actions = actions;
+    this.#savedIndex = boot.log.recovered.committed?.index ?? 0;
+    this.#receiver = this.#makeReceiver();
+  }
+
+  begin(): void {
+    const { core, snapshots, restoredFrom, resumedAt = null, instance } = this.#boot;
+    instance.failed.then((error) => this.#actions.storageFailed(error));
+    if (restoredFrom !== null) this.#onRestored(restoredFrom);
+    if (resumedAt !== null) {
+      this.#taker.onResumed(resumedAt.index, core.state.snapshot?.index ?? 0);
+      this.#consistency.monitor.onResumed(resumedAt);
+    }
+    this.#taker.begin({
+      snapshots,
+      core,
+      taken: (meta, keepFrom) => {
+        this.#actions.observe({ kind: 'snapshot-stored', meta, origin: 'taken' });
+        this.#consistency.onSnapshotTaken(meta);
+        this.#actions.emit('snapshot-taken', meta);
+        this.#actions.input((now) => core.snapshotTaken(now, meta, keepFrom));
+      },
+      storageFailed: this.#actions.storageFailed,
+    });
+    const { snapshot } = core.state;
+    if (snapshot === null) return;
+    if (this.#applier.persistent === null || restoredFrom !== null) this.#compactTo(snapshot);
+    else this.#verifyAndCompactTo(snapshot).catch(this.#actions.stop);
+  }
+
+  /**
+   * Reports a snapshot found at startup to the Raft core, so that the log is compacted now. Otherwise, after a
+   * crash between storing a snapshot and compacting, the old entries would stay until the next snapshot.
+   */
+  #compactTo(snapshot: SnapshotMeta): void {
+    this.#actions.input((now, core) =>
+      core.snapshotTaken(now, snapshot, this.#taker.keepFrom(snapshot.index)),
+    );
+  }
+
+  /**
+   * Verifies a snapshot that a persistent state machine did not need, so that the storage has not read it yet. The
+   * first read of its content does that. A damaged snapshot is replaced, and the log is not compacted for it.
+   */
+  async #verifyAndCompactTo(snapshot: SnapshotMeta): Promise<void> {
+    try {
+      await this.#boot.snapshots.read(snapshot, { offset: 0, length: 1 });
+    } catch (error) {
+      if (this.#actions.isOver() || error instanceof SnapshotMismatch) return;
+      if (error instanceof SnapshotDamaged) this.#onDamaged(snapshot, error);
+      else this.#actions.storageFailed(error);
+      return;
+    }
+    if (this.#actions.isOver()) return;
+    await this.#applier.persistent?.sync();
+    if (this.#boot.core.state.snapshot === snapshot) this.#compactTo(snapshot);
+  }
+
+  /** Saves the committed position if it has advanced. Called after each batch of the core's effects. */
+  afterDrain(): void {
+    const { state } = this.#boot.core;
+    this.#saveCommitted(state.durable.index);
+    this.#applier.persistent?.confirm(state);
+    // The event is delayed until here, because no listener can be attached while the node opens.
+    const rebuilt = this.#applier.persistent?.takeRebuilt() ?? null;
+    if (rebuilt !== null) this.#actions.emit('state-rebuilt', rebuilt);
+  }
+
+  /** Cancels the work in progress. Called when the storage is closed or has failed. */
+  end(): void {
+    // The boot may end in the middle of a batch of effects, after some entries were applied.
+    this.#saveApplied(this.#boot.core.state.durable.index);
+    this.#taker.end();
+    this.#watch.stop();
+    this.#receiver.stop();
+  }
+
+  run(effect: StorageEffect): void {
+    switch (effect.kind) {
+      case 'write':
+        this.#write(effect);
+        break;
+      case 'apply':
+        this.#apply(effect);
+        break;
+      case 'load':
+        this.#load(effect);
+        break;
+      case 'load-snapshot':
+        this.#loadSnapshot(effect);
+        break;
+      case 'receive-snapshot':
+        this.#receiver.receive(effect);
+        break;
+      case 'abandon-snapshot':
+        this.#receiver.abandon(effect.transferId);
+        break;
+      case 'restore':
+        this.#restore(effect.snapshot);
+    }
+  }
+
+  #write(effect: WriteEffect): void {
+    this.#actions.observe({ kind: 'write', write: effect });
+    this.#watch.writeBegun();
+    this.#boot.log.write(requestOf(effect)).then(
+      () => {
+        if (this.#actions.isOver()) {
+          this.#onPersistedWhileClosing(effect);
+          return;
+        }
+        this.#watch.writeEnded();
+        this.#actions.observe({ kind: 'persisted', writeId: effect.writeId });
+        this.#actions.input((now, core) => core.persisted(now, effect.writeId));
+      },
+      (error: unknown) => this.#actions.storageFailed(error),
+    );
+  }
+
+  /**
+   * Handles a write that a closing storage finished. Its entries may have been applied already, because other
+   * replicas can commit them first, so the committed position must include them.
+   */
+  #onPersistedWhileClosing({ writeId }: WriteEffect): void {
+    const write = this.#boot.core.state.writes.find((one) => one.writeId === writeId);
+    if (write !== undefined) this.#saveApplied(write.endIndex);
+  }
+
+  /**
+   * Saves the position as the boot ends, up to the entries that were passed to the state machine. The core may
+   * have committed more since its last effects were executed, but no read or observer has seen that.
+   */
+  #saveApplied(durableIndex: Index): void {
+    this.#saveCommitted(Math.min(durableIndex, this.#boot.core.state.applyingIndex));
+  }
+
+  #saveCommitted(durableIndex: Index): void {
+    const position = positionToSave(this.#boot.core.state, durableIndex, this.#savedIndex);
+    if (position === null) return;
+    this.#savedIndex = position.index;
+    try {
+      this.#boot.log.saveCommitted?.(position);
+    } catch (error) {
+      this.#actions.storageFailed(error);
+    }
+  }
+
+  #load({ loadId, from, to, bytesMax }: LoadEffect): void {
+    const feed = (entries: readonly Entry[] | null): void =>
+      this.#actions.input((now, core) => core.loaded(now, loadId, entries));
+    this.#boot.log.read({ from, to, bytesMax }).then(feed, (error: unknown) => {
+      // The entries were compacted after the Raft core asked to load them for a follower. Given null, the
+      // core sends that follower a snapshot instead.
+      if (error instanceof EntriesGone) feed(null);
+      else this.#actions.storageFailed(error);
+    });
+  }
+
+  /**
+   * Reads a snapshot chunk for the core to send, and passes null to the core if the read fails. There are
+   * three causes:
+   *
+   * - A newer snapshot has replaced this one. The core sends the newer one instead.
+   * - The snapshot is corrupt or its file is gone. It is not sent, and the state machine, which holds all of its data, takes a
+   *   new one.
+   * - The entire storage has failed. The next write detects this.
+   */
+  #loadSnapshot({ loadId, snapshot, offset, length }: LoadSnapshotEffect): void {
+    const feed = (bytes: Uint8Array | null): void =>
+      this.#actions.input((now, core) => core.snapshotLoaded(now, loadId, bytes));
+    // A diverged state must not spread. The peer waits for the next leader.
+    if (this.#boot.core.state.stall.isolated) {
+      feed(null);
+      return;
+    }
+    this.#boot.snapshots.read(snapshot, { offset, length }).then(
+      // A short read is not a valid chunk of this snapshot.
+      (bytes) => feed(bytes.length === Math.min(length, snapshot.size - offset) ? bytes : null),
+      (error: unknown) => {
+        if (this.#actions.isOver()) return;
+        if (error instanceof SnapshotDamaged) this.#onDamaged(snapshot, error);
+        // A storage that cannot even list its snapshots fails its next write.
+        else if (error instanceof SnapshotMismatch) this.#replaceIfLost(snapshot, error).catch(() => {});
+        feed(null);
+      },
+    );
+  }
+
+  /** The storage no longer has `snapshot`. That is damage, unless another snapshot has taken its place. */
+  async #replaceIfLost(snapshot: SnapshotMeta, { message }: SnapshotMismatch): Promise<void> {
+    const latest = await this.#boot.snapshots.latest();
+    const isSuperseded = latest !== null && latest.index >= snapshot.index && !sameSnapshot(latest, snapshot);
+    if (isSuperseded || this.#actions.isOver()) return;
+    this.#onDamaged(snapshot, new SnapshotDamaged(`the latest snapshot is lost: ${message}`));
+  }
+
+  #onDamaged({ index, term }: SnapshotMeta, error: SnapshotDamaged): void {
+    const { snapshot } = this.#boot.core.state;
+    // A newer snapshot exists and is sent from now on, so the damaged one needs no replacement.
+    if (snapshot === null || snapshot.index > index) return;
+    const { isNew, isPossible } = this.#taker.replace();
+    if (isNew) this.#actions.emit('snapshot-damaged', { index, term, error, isReplaced: isPossible });
+  }
+
+  #apply({ from, to }: ApplyEffect): void {
+    this.#applier.persistent?.confirm(this.#boot.core.state);
+    this.#replaceOrphan();
+    const cached = this.#boot.core.cachedEntries(from, to);
+    if (cached === null) {
+      this.#applyFromStorage(from, to);
+      return;
+    }
+    // A follower learns of a commit in the message that carries the next entries, and the leader is waiting
+    // for those to be written. So start that disk write before applying the committed entries.
+    const { role, writes } = this.#boot.core.state;
+    const writesFirst = role !== 'leader' && writes.length > 0 && cached.length >= DEFER_APPLY_ENTRIES_MIN;
+    const outcome = writesFirst ? this.#applier.applySoon(cached) : this.#applier.apply(cached);
+    if (outcome === undefined) {
+      this.#applied(to);
+      return;
+    }
+    this.#watch.applyBegun();
+    outcome.then(
+      () => {
+        this.#watch.applyEnded();
+        this.#applied(to);
+      },
+      (error: unknown) => this.#actions.stop(error),
+    );
+  }
+
+  #replaceOrphan(): void {
+    const { persistent } = this.#applier;
+    if (persistent?.isOrphaned === true)
+      this.#applier.holdUntil(persistent.replaceOrphan().catch(this.#actions.stop));
+  }
+
+  async #applyFromStorage(from: number, to: number): Promise<void> {
+    const { applyBytesMax: bytesMax } = this.#boot.core.state.options;
+    for (let next = from; next <= to; ) {
+      let entries: Entry[];
+      try {
+        entries = await this.#boot.log.read({ from: next, to, bytesMax });
+      } catch (error) {
+        this.#actions.storageFailed(error);
+        return;
+      }
+      // If the storage failed during the read, stop here. The new Raft core created on reopening requests the
+      // remaining entries itself.
+      if (this.#actions.isOver()) return;
+      this.#watch.applyBegun();
+      try {
+        await this.#applier.apply(entries);
+      } catch (error) {
+        this.#actions.stop(error);
+        return;
+      }
+      this.#watch.applyEnded();
+      next += entries.length;
+    }
+    this.#applied(to);
+  }
+
+  #applied(to: number): void {
+    this.#actions.input((now, core) => core.applied(now, to));
+  }
+
+  async #restore(snapshot: SnapshotMeta): Promise<void> {
+    const { core, snapshots } = this.#boot;
+    const content = new SnapshotContent(snapshots, snapshot, core.state.options.snapshotChunkBytes);
+    this.#replaceOrphan();
+    await this.#applier.idle();
+    if (this.#actions.isOver()) return;
+    try {
+      await this.#applier.restore(snapshot, content);
+    } catch (error) {
+      // If the snapshot could not be read, reopen the storage and restore the state machine from what it
+      // holds. Reopening skips a damaged snapshot and treats the entries that it covered as missing from the
+      // log, to be repaired from other replicas (docs/decisions/0010).
+      if (content.failure !== null) this.#actions.storageFailed(error);
+      else this.#actions.stop(error);
+      return;
+    }
+    // The restore is left incomplete if the node stopped in the meantime.
+    if (this.#applier.appliedIndex < snapshot.index) return;
+    this.#onRestored(snapshot);
+    this.#actions.input((now) => core.restored(now, snapshot.index));
+  }
+
+  #onRestored(meta: SnapshotMeta): void {
+    this.#taker.onRestored(meta);
+    this.#consistency.onRestored(meta);
+    this.#actions.observe({ kind: 'restored', meta });
+  }
+
+  #makeReceiver(): SnapshotReceiver {
+    const { snapshots } = this.#boot;
+    return new SnapshotReceiver(snapshots, {
+      written: (transferId, offset) =>
+        this.#actions.input((now, core) => core.snapshotWritten(now, transferId, offset)),
+      stored: (transferId, meta) => {
+        this.#actions.observe({ kind: 'snapshot-stored', meta, origin: 'received' });
+        this.#actions.input((now, core) => core.snapshotStored(now, transferId));
+      },
+      failed: (transferId, { index }, error) => {
+        this.#actions.emit('snapshot-failed', { index, origin: 'received', error });
+        this.#actions.input((now, core) => core.snapshotFailed(now, transferId));
+      },
+      storageFailed: this.#actions.storageFailed,
+    });
+  }
+}
+
+function requestOf(effect: WriteEffect): WriteRequest {
+  const { writeId, hardState, cutFrom, floor, entries } = effect;
+  // Fast path for a write that has only entries, as nearly all do: build the object directly, because V8 is
+  // slow at copying an object while omitting a field.
+  if (hardState === undefined && cutFrom === undefined && floor === undefined) return { writeId, entries };
+  const { kind: _, ...request } = effect;
+  return request;
+}

@@ -1,0 +1,414 @@
+import { Closed, type LeaderAddress, NotLeader, Removed } from '../../common/errors.ts';
+import { ClockWatch } from '../../platform/clock-watch.ts';
+import type { Effect, ReadGrantedEffect } from '../../raft/effect.ts';
+import type { RaftEvent } from '../../raft/event.ts';
+import type { RequestId } from '../../raft/identity.ts';
+import type { Envelope } from '../../raft/message.ts';
+import { isFreshnessSuspended } from '../../raft/quiescence.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { RaftState } from '../../raft/state.ts';
+import type { Storage } from '../../storage/contract.ts';
+import type { Transport } from '../../transport/contract.ts';
+import type { Boot, BootSettings } from '../base/boot.ts';
+import { type Emit, emitRaftEvent } from '../base/events.ts';
+import type { RequestKind } from '../base/instruments.ts';
+import { leaderOf } from '../base/leader.ts';
+import type { Observer } from '../base/observation.ts';
+import type { ReplicaHandle } from '../base/replica-handle.ts';
+import { WakeTimer } from '../base/wake-timer.ts';
+import { AddressBook } from '../cluster/address-book.ts';
+import type { ClusterStartupSettings } from '../cluster/cluster-startup.ts';
+import type { LeadershipRequests } from '../requests/leadership-requests.ts';
+import type { MembershipRequests } from '../requests/membership-requests.ts';
+import { mayBeProposed, proposalRefusal } from '../requests/proposal-refusal.ts';
+import type { ReadQueue } from '../requests/read-queue.ts';
+import { whyNotAnswered } from '../requests/why-no-leader.ts';
+import type { SessionStamps } from '../sessions/session-stamps.ts';
+import type { DiskSpace } from '../storage/disk-space.ts';
+import type { StallLimits } from '../storage/stall-watch.ts';
+import type { RunningBoot, RunningBootParts } from './running-boot.ts';
+
+export interface ReplicaSettings
+  extends BootSettings,
+    Omit<ClusterStartupSettings, 'transport'>,
+    StallLimits {
+  readonly storage: Storage;
+  readonly transport: Transport;
+  readonly observer: Observer | null;
+  readonly versionActivation: 'explicit' | 'automatic';
+}
+
+/** The components that the replica's event loop drives. */
+export interface ReplicaParts extends RunningBootParts {
+  readonly settings: ReplicaSettings;
+  readonly reads: ReadQueue<unknown, unknown>;
+  readonly sessions: { readonly stamps: SessionStamps };
+  readonly membership: MembershipRequests;
+  readonly leadership: LeadershipRequests;
+  readonly disk: DiskSpace;
+  readonly leaderTasks: { update(): void; afterDrain(state: RaftState): void };
+  readonly lifecycle: { stop(error: unknown): void };
+  readonly emit: Emit;
+}
+
+/**
+ * The event loop of a replica. Inputs are fed to the Raft core as they arrive. At the end of each event-loop
+ * turn the core's effects are drained in one pass: writes go to the storage, messages to the transport,
+ * committed entries to the state machine, and the core's deadline to the timer.
+ *
+ * No effect has to wait for another, because the core emits no message that depends on a write until it has
+ * been notified that the write is durable.
+ *
+ * `Lifecycle` opens and closes the boots that this loop runs.
+ */
+export class Replica implements ReplicaHandle {
+  /** True from the moment that `close()` is called. New requests are then refused. */
+  isClosing = false;
+  /** If set, the replica stops with this error after it has finished running the core's current effects. */
+  stopAfterDrain: Error | null = null;
+  /** Undefined while running. After stopping, the error that caused the stop, or null for a normal close. */
+  stopped: Error | null | undefined;
+  /**
+   * Notifies the `RaftHost` of any activity of this replica, so that the host can wake a group whose
+   * heartbeats were paused while it was idle.
+   */
+  notifyActivity = (): void => {};
+  readonly #settings: ReplicaSettings;
+  readonly #parts: ReplicaParts;
+  readonly #timer: WakeTimer;
+  readonly #clocks: ClockWatch;
+  readonly #addresses: AddressBook;
+  #running: RunningBoot | null = null;
+  #lastState: RaftState | null = null;
+  #drainScheduled = false;
+  #isDraining = false;
+  /** The number of events that the state machine had emitted at the previous drain. */
+  #emitted = 0;
+
+  constructor(parts: ReplicaParts) {
+    const { clock, transport, ownAddress, bootstrap, join } = parts.settings;
+    this.#settings = parts.settings;
+    this.#parts = parts;
+    this.#timer = new WakeTimer(clock, () => this.#tick());
+    this.#clocks = new ClockWatch(clock);
+    this.#addresses = new AddressBook(transport, (state) => ownAddress.in(state), bootstrap ?? join ?? []);
+  }
+
+  /**
+   * The components that live for the current opening of the storage. Null while the storage is being
+   * reopened, and after the replica has stopped.
+   */
+  get running(): RunningBoot | null {
+    return this.#running;
+  }
+
+  /**
+   * The open storage and its Raft core. Null while the storage is being reopened, and after the replica has
+   * stopped.
+   */
+  get boot(): Boot | null {
+    return this.#running?.boot ?? null;
+  }
+
+  /**
+   * The core's state. While the storage is being reopened, and after stopping, the state of the previous
+   * core.
+   */
+  get lastState(): RaftState | null {
+    return this.#lastState;
+  }
+
+  /** The known leader, or null if there is none or no core is running. */
+  get leader(): LeaderAddress | null {
+    return this.#running === null ? null : leaderOf(this.#running.state);
+  }
+
+  /**
+   * Throws `Closed` if the node is closing or has stopped.
+   *
+   * @param kind - If given, the refusal is counted in the metrics for this kind of request.
+   */
+  refuseWhenStopped(kind?: RequestKind): void {
+    if (this.stopped === undefined && !this.isClosing) return;
+    const closed = new Closed(this.stopped ?? null);
+    if (kind !== undefined) this.#parts.instruments.requestRefused(kind, closed);
+    throw closed;
+  }
+
+  /**
+   * Asks the Raft core for a read index. Call it only just before the core's effects are collected, because
+   * it does not schedule their execution itself. Returns null while the storage is not open.
+   */
+  requestRead(lease: boolean): RequestId | null {
+    if (this.boot === null) return null;
+    const { core } = this.boot;
+    return core.requestRead(this.#now(core), lease);
+  }
+
+  cancelRead(readId: RequestId): void {
+    this.input((now, core) => core.cancelRead(now, readId));
+  }
+
+  /**
+   * Returns the proven upper bound on this replica's staleness in milliseconds, or null if none is known.
+   * Every `status()` call uses this method, so to stay cheap it schedules the Raft core's effects to run only
+   * if the core detected a clock anomaly.
+   */
+  staleness(): number | null {
+    const core = this.boot?.core;
+    if (core === undefined || this.stopped !== undefined) return null;
+    const { clockAnomalies } = core.state;
+    const answer: { value: number | null } = { value: null };
+    const wasFed = this.#feedCore((now) => {
+      answer.value = core.staleness(now);
+    });
+    if (wasFed && core.state.clockAnomalies !== clockAnomalies) this.wake();
+    return answer.value;
+  }
+
+  /**
+   * Returns whether the group is quiescent (idle, with heartbeats paused), or was a moment ago, so that no
+   * staleness bound can be proven yet. If so, also schedules a run of the replica's event loop, which
+   * requests a read index for any queued reads.
+   */
+  wakeIfQuiescent(): boolean {
+    const isUnproven = this.#running !== null && isFreshnessSuspended(this.#running.state);
+    if (isUnproven) this.wake();
+    return isUnproven;
+  }
+
+  // ---- starting and stopping with the storage
+
+  /** Starts running the Raft core and the other components that were created for a newly opened storage. */
+  attach(running: RunningBoot): void {
+    const { instance, log } = running.boot;
+    this.#running = running;
+    this.#lastState = running.state;
+    const { recovered } = log;
+    const { appliedIndex } = this.#parts.applier;
+    const [{ identity }, { snapshot }] = [instance, running.state];
+    this.#settings.observer?.({ kind: 'opened', identity, recovered, appliedIndex, snapshot });
+    this.#addresses.begin(recovered.damage?.configuration ?? null);
+    running.begin();
+    this.#parts.disk.notifyCore();
+    this.#parts.reads.onBootBegun();
+    this.wake();
+  }
+
+  /**
+   * Stops the Raft core and the other components that belong to the current opening of the storage, if it is
+   * open.
+   */
+  detach(): void {
+    const running = this.#running;
+    this.#running = null;
+    this.notifyActivity();
+    this.#timer.disarm();
+    running?.end();
+    this.#parts.sessions.stamps.afterDrain(null);
+  }
+
+  // ---- inputs
+
+  /**
+   * Feeds one input to the Raft core, and schedules the resulting effects to be executed at the end of this
+   * event-loop turn.
+   */
+  input(feed: (now: number, core: Raft) => void): void {
+    if (this.#feedCore(feed)) this.wake();
+  }
+
+  /**
+   * Feeds one input to the core.
+   *
+   * @returns false if no core is running, or if the core threw, which stops the replica.
+   */
+  #feedCore(feed: (now: number, core: Raft) => void): boolean {
+    if (this.stopped !== undefined || this.#running === null) return false;
+    const { core } = this.#running.boot;
+    try {
+      feed(this.#now(core), core);
+    } catch (error) {
+      this.#parts.lifecycle.stop(error);
+      return false;
+    }
+    return true;
+  }
+
+  /**
+   * Advances the Raft core's time when its deadline is due. The timer already calls this at the end of an
+   * event-loop turn, so the resulting effects are executed immediately instead of in another turn.
+   */
+  #tick(): void {
+    if (this.#feedCore((now, core) => core.tick(now)) && !this.#drainScheduled) this.#drain();
+  }
+
+  /**
+   * Returns the current time, to pass to the Raft core with an input. First tells the core of any jump of the
+   * wall clock, such as after a suspension of the machine, because a leader lease may have expired during
+   * that time.
+   */
+  #now(core: Raft): number {
+    const now = this.#settings.clock.now();
+    const divergenceMs = this.#clocks.divergenceMs(now);
+    if (divergenceMs !== 0) core.clocksDiverged(now, divergenceMs);
+    return now;
+  }
+
+  /** Runs `act` immediately on the current core and returns its result, or null if no core is running. */
+  readonly withCore = <T>(act: (now: number, core: Raft) => T): T | null => {
+    const answer: { value: T | null } = { value: null };
+    this.input((now, core) => {
+      answer.value = act(now, core);
+    });
+    return answer.value;
+  };
+
+  receive(envelope: Envelope): void {
+    const running = this.#running;
+    if (running === null || this.stopped !== undefined) return;
+    this.#settings.observer?.({ kind: 'received', envelope });
+    try {
+      if (running.receive(envelope)) return;
+    } catch (error) {
+      this.#parts.lifecycle.stop(error);
+      return;
+    }
+    this.input((now, core) => core.receive(now, envelope));
+  }
+
+  // ---- executing the core's effects
+
+  /**
+   * Schedules a drain, which executes all pending effects of the Raft core, at the end of this event-loop
+   * turn.
+   */
+  wake(): void {
+    if (this.#drainScheduled || this.stopped !== undefined) return;
+    this.#drainScheduled = true;
+    if (!this.#isDraining) this.#settings.clock.endOfTurn(this.#drain);
+  }
+
+  readonly #drain = (): void => {
+    this.#drainScheduled = false;
+    if (this.stopped !== undefined) return;
+    const running = this.#running;
+    if (running === null) {
+      this.#parts.queue.refuseQueued(new NotLeader(null));
+      this.#parts.reads.flush();
+      return;
+    }
+    this.notifyActivity();
+    this.#isDraining = true;
+    try {
+      this.#drainBoot(running);
+    } finally {
+      this.#isDraining = false;
+      if (this.#drainScheduled) this.#settings.clock.endOfTurn(this.#drain);
+    }
+  };
+
+  #drainBoot(running: RunningBoot): void {
+    const { core } = running.boot;
+    try {
+      this.#takeEffects(running);
+      // Most state machines apply synchronously, and reporting that to the Raft core produces new effects, so
+      // execute effects a second time. Any further effects wait for the next event-loop turn, so that other
+      // work is not starved.
+      if (this.#drainScheduled && running === this.#running) {
+        this.#drainScheduled = false;
+        this.#takeEffects(running);
+      }
+      if (running !== this.#running) return;
+      this.#parts.taker.afterDrain();
+      running.afterDrain();
+      this.#parts.disk.emitIfChanged();
+      this.#parts.leaderTasks.afterDrain(core.state);
+      // An event listener may have closed the node in the meantime. Return before setting the timer for the
+      // Raft core's next deadline, because nothing would clear it.
+      if (running !== this.#running) return;
+      this.#parts.sessions.stamps.afterDrain(core.state);
+      this.#timer.arm(core.deadline);
+      // Queued proposals were waiting for a leader or for a leadership transfer to end. They can now be
+      // proposed, forwarded or refused.
+      if (!this.#parts.queue.isEmpty && mayBeProposed(core.state) && !running.agreement.holdsProposals)
+        this.wake();
+    } catch (error) {
+      this.#parts.lifecycle.stop(error);
+      return;
+    }
+    this.#settings.observer?.({ kind: 'step', state: core.state });
+    this.#stopIfDone();
+  }
+
+  /**
+   * Stops the replica if a stop was requested. The stop is deferred to the end of the event-loop turn, so
+   * that the last messages are sent and peers learn that they must continue without this replica.
+   */
+  #stopIfDone(): void {
+    const cause = this.stopAfterDrain;
+    if (cause !== null) this.#settings.clock.endOfTurn(() => this.#parts.lifecycle.stop(cause));
+  }
+
+  #takeEffects(running: RunningBoot): void {
+    const { core } = running.boot;
+    if (!this.#parts.queue.isEmpty && !running.agreement.holdsProposals) this.#flushProposals(running);
+    this.#parts.reads.flush();
+    // Subscribers on the followers wait for the events that the leader has just emitted.
+    const { emitted } = this.#parts.timed.counts;
+    if (emitted !== this.#emitted) core.announceCommit();
+    this.#emitted = emitted;
+    const effects = core.takeEffects();
+    this.#parts.instruments.observe(core.state);
+    // Update the transport's peer addresses before sending messages, so that the answer to a server that just
+    // asked to join can be sent with this batch of effects.
+    this.#followConfiguration(running);
+    for (const effect of effects) this.#runEffect(running, effect);
+  }
+
+  #flushProposals({ boot: { core }, time }: RunningBoot): void {
+    const { stall, role } = core.state;
+    // A result would come from the diverged state machine, even if the command were forwarded.
+    if (stall.isolated) {
+      this.#parts.queue.rejectQueued(new NotLeader(role === 'leader' ? null : this.leader));
+      return;
+    }
+    this.#parts.queue.flush(
+      (proposals) => time.propose(this.#now(core), core, proposals),
+      (refused) => proposalRefusal(refused, core.state),
+    );
+  }
+
+  #runEffect(running: RunningBoot, effect: Effect): void {
+    if (effect.kind === 'send') {
+      // A listener for an earlier event of this batch may have closed the node.
+      if (running === this.#running) this.send(effect.envelope);
+    } else if (effect.kind === 'event') this.onRaftEvent(effect.event);
+    else if (effect.kind === 'read-granted') this.#onReadGranted(running.boot, effect);
+    else running.effects.run(effect);
+  }
+
+  #onReadGranted({ core }: Boot, { readId, index }: ReadGrantedEffect): void {
+    const why = whyNotAnswered(core.state, index);
+    if (why === null) this.#parts.reads.granted(readId, index);
+    else this.#parts.reads.refuse(readId, why);
+  }
+
+  onRaftEvent(event: RaftEvent): void {
+    this.#settings.observer?.({ kind: 'raft-event', event });
+    if (event.kind === 'removed') this.stopAfterDrain ??= new Removed();
+    this.#parts.membership.onEvent(event);
+    this.#parts.leadership.onEvent(event);
+    emitRaftEvent(event, this.#parts.emit);
+  }
+
+  #followConfiguration({ boot, startup }: RunningBoot): void {
+    const configuration = this.#addresses.follow(boot.core.state, startup.hints);
+    if (configuration !== null) this.#parts.emit('configuration-changed', { configuration });
+  }
+
+  send(envelope: Envelope): void {
+    this.#settings.observer?.({ kind: 'sent', envelope });
+    this.#settings.transport.send(envelope);
+  }
+}

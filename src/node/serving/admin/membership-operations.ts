@@ -1,0 +1,206 @@
+import type { AdminProgress } from '../../../common/admin/progress.ts';
+import { InvalidOptions, MembershipRefused, OutcomeUnknown } from '../../../common/errors.ts';
+import { sameRequest } from '../../../common/requests/request.ts';
+import type { TimerHandle } from '../../../platform/clock.ts';
+import { isInstance } from '../../../platform/thrown-value.ts';
+import type { MembershipProgress } from '../../../raft/event.ts';
+import type { RequestId } from '../../../raft/identity.ts';
+import { progressOfChange } from '../../../raft/membership/active-change.ts';
+import { type Configuration, isJoint } from '../../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../../raft/membership/membership.ts';
+import { formatValue, isOptions } from '../../../raft/option-validation.ts';
+import { isInContact } from '../../../raft/replication/presence.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import { changedAddressCheck } from '../../cluster/address-checks.ts';
+import type { RequestedChange } from '../../requests/requested-change.ts';
+import { validateChange } from '../../requests/validate-change.ts';
+import type { AdminCall } from './admin-call.ts';
+import type { AdminTarget } from './admin-target.ts';
+import { differsOnlyByAttempt, hasTakenEffect, votersAfter } from './change-effect.ts';
+
+/**
+ * What the leader reported before a call's first attempt. A client sends it with a retry if an earlier attempt may
+ * have taken effect, so that the leader can tell whether it did.
+ */
+interface RetryOf {
+  readonly configuration: Configuration;
+  readonly changeId: RequestId | null;
+}
+
+export async function changeMembership(target: AdminTarget, call: AdminCall): Promise<Configuration> {
+  const { change, force, expected } = changeArguments(target, call);
+  const before = retryOf(call)?.configuration;
+  const submit = async (id: string | undefined): Promise<Configuration> => {
+    if (!force) await refuseLossOfQuorum(target, call, change);
+    return changeWithProgress(target, call, change, id);
+  };
+  if (before === undefined) return submit(expected);
+  for (let now = await settledConfiguration(target, call); ; ) {
+    if (hasTakenEffect(change, before, now)) return now;
+    const isAsExpected = expected === before.id && differsOnlyByAttempt(change, before, now);
+    try {
+      return await submit(isAsExpected ? now.id : expected);
+    } catch (error) {
+      if (!isInstance(error, MembershipRefused)) throw error;
+      // The earlier attempt may have been waiting on this leader, and have started only now.
+      const later = await settledConfiguration(target, call);
+      if (later.id === now.id) throw error;
+      now = later;
+    }
+  }
+}
+
+const PROGRESS_INTERVAL_MS = 500;
+
+async function changeWithProgress(
+  target: AdminTarget,
+  call: AdminCall,
+  change: RequestedChange,
+  expected: string | undefined,
+): Promise<Configuration> {
+  const { clock, replica } = target.parts;
+  // The core reports only the end of each catch-up round, and the first round can take hours.
+  const repeatLater = (): TimerHandle =>
+    clock.setTimer(PROGRESS_INTERVAL_MS, () => {
+      timer = repeatLater();
+      if (hasStarted && replica.running !== null) reportProgress(replica.running.state, call);
+    });
+  let timer = repeatLater();
+  let hasStarted = false;
+  const onProgress = (progress: MembershipProgress): void => {
+    hasStarted = true;
+    call.progress(progress);
+  };
+  try {
+    return await target.node.changeMembership(change, { ...call.limits, expected, onProgress });
+  } finally {
+    clock.clearTimer(timer);
+  }
+}
+
+function reportProgress(state: RaftState, call: AdminCall): void {
+  if (state.change === null) return;
+  const progress = progressOfChange(state, state.change);
+  if (progress.phase !== 'catching-up') {
+    call.progress(progress);
+    return;
+  }
+  const members = progress.members.map((member) => {
+    const transfer = state.progress.find((peer) => peer.member.id === member.id && peer.transfer)?.transfer;
+    if (!transfer) return member;
+    return {
+      ...member,
+      snapshot: { receivedBytes: transfer.acknowledgedOffset ?? 0, totalBytes: transfer.snapshot.size },
+    };
+  });
+  call.progress({ ...progress, members } satisfies AdminProgress);
+}
+
+export async function abortMembershipChange(target: AdminTarget, call: AdminCall): Promise<Configuration> {
+  const before = retryOf(call);
+  const running = leaderState(target).change?.changeId ?? null;
+  // A retry must not abort a later change than the one that the operator meant.
+  if (
+    before === null ||
+    (running !== null && before.changeId !== null && sameRequest(running, before.changeId))
+  )
+    return target.node.abortMembershipChange(call.limits);
+  const now = await settledConfiguration(target, call);
+  const { voters, outgoing } = before.configuration;
+  const oldVoters = outgoing.length > 0 ? outgoing : voters;
+  const idsOf = (set: Configuration['voters']): string => set.map((one) => one.id + one.incarnation).join();
+  if (before.changeId !== null && idsOf(now.voters) === idsOf(oldVoters)) return now;
+  throw new MembershipRefused('no-change', 'no membership change is in progress');
+}
+
+/**
+ * Refuses a change whose new voters have no majority in contact. A server that is not a member yet counts as up,
+ * because it becomes a voter only once it has caught up.
+ */
+async function refuseLossOfQuorum(
+  target: AdminTarget,
+  call: AdminCall,
+  change: RequestedChange,
+): Promise<void> {
+  const { settings, clock } = target.parts;
+  const { electionTimeoutMinMs, heartbeatIntervalMs } = settings.raft;
+  // A new leader has had no contact yet, even with healthy members.
+  const refuseAt = clock.now() + electionTimeoutMinMs;
+  for (;;) {
+    const state = leaderState(target);
+    const { present, newcomers } = votersAfter(change, currentConfiguration(state));
+    const down = present.filter((member) => !isInContact(state, member)).map(({ id }) => id);
+    const total = present.length + newcomers;
+    if (total === 0 || 2 * (total - down.length) > total) return;
+    if (clock.now() >= refuseAt || call.remainingMs <= heartbeatIntervalMs) {
+      throw new MembershipRefused(
+        'would-lose-quorum',
+        `only ${total - down.length} of the ${total} voters after the change are up, because the leader has no contact with ${down.join(', ')}; bring them back or remove them first, or force the change`,
+      );
+    }
+    await call.sleep(heartbeatIntervalMs);
+  }
+}
+
+/**
+ * Waits until this leader has committed an entry of its own term and no change is in progress. An attempt on an
+ * earlier leader has then either taken effect, or never will.
+ */
+async function settledConfiguration(target: AdminTarget, call: AdminCall): Promise<Configuration> {
+  for (;;) {
+    const state = leaderState(target);
+    const configuration = currentConfiguration(state);
+    const isCommitted =
+      state.commitIndex >= Math.max(state.termStartIndex, state.configurations.at(-1)?.index ?? 0);
+    if (isCommitted && state.change === null && !isJoint(configuration)) return configuration;
+    reportProgress(state, call);
+    if (call.remainingMs <= 0)
+      throw new OutcomeUnknown('a membership change is still in progress', { reason: 'timed-out' });
+    await call.sleep(Math.min(call.remainingMs, target.parts.settings.raft.heartbeatIntervalMs));
+  }
+}
+
+/** Returns the leader's state, with its clock up to date. */
+function leaderState({ parts: { replica } }: AdminTarget): RaftState {
+  replica.staleness();
+  replica.refuseWhenStopped();
+  const state = replica.running?.state;
+  if (state?.role === 'leader') return state;
+  throw new MembershipRefused('not-leader', 'only the leader can change the membership', {
+    leader: replica.leader,
+  });
+}
+
+function changeArguments(
+  { parts }: AdminTarget,
+  call: AdminCall,
+): { change: RequestedChange; force: boolean; expected: string | undefined } {
+  const { change, force = false, expected } = call.arguments;
+  const problems = validateChange(
+    change,
+    changedAddressCheck(parts.settings.transport, parts.replica.lastState),
+  );
+  if (typeof force !== 'boolean') problems.push(`force: expected true or false, found ${formatValue(force)}`);
+  if (expected !== undefined && typeof expected !== 'string')
+    problems.push(`expected: expected the id of a configuration, found ${formatValue(expected)}`);
+  if (problems.length > 0) throw new InvalidOptions(problems);
+  return {
+    change: change as RequestedChange,
+    force: force === true,
+    expected: expected as string | undefined,
+  };
+}
+
+function retryOf(call: AdminCall): RetryOf | null {
+  const { retryOf: given } = call.arguments;
+  if (given === undefined) return null;
+  const { configuration, changeId } = isOptions(given) ? given : ({} as never);
+  const isValid =
+    isOptions(configuration) &&
+    [configuration.voters, configuration.outgoing, configuration.learners].every(
+      (set) => Array.isArray(set) && set.every(isOptions),
+    ) &&
+    (changeId === null || isOptions(changeId));
+  if (isValid) return given as unknown as RetryOf;
+  throw new InvalidOptions([`retryOf: expected { configuration, changeId }, found ${formatValue(given)}`]);
+}

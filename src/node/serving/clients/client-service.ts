@@ -1,0 +1,100 @@
+import {
+  encodeClientAnswer,
+  isExtendedVersion,
+  type TopologyUpdate,
+} from '../../../common/client-protocol/client-answer.ts';
+import { encodeNotice } from '../../../common/client-protocol/long-queries.ts';
+import type { ClusterId, MemberId } from '../../../raft/identity.ts';
+import { type Configuration, emptyConfiguration, members } from '../../../raft/membership/configuration.ts';
+import type { ConfigurationAt } from '../../../raft/membership/state.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import type { ChannelOwner, ClientChannel } from '../../../transport/client-channel.ts';
+import { leaderOf } from '../../base/leader.ts';
+import { ServedClient } from './served-client.ts';
+import type { ServingNode } from './serving-node.ts';
+
+/**
+ * Serves the `kontiki/client` connections of one node. Requests go through the node's own `propose`, `read`
+ * and `session`. Each client is sent the leader and the member list when it connects, and whenever they
+ * change.
+ */
+export class ClientService {
+  readonly #node: ServingNode;
+  #lastSent: TopologyKey | null = null;
+  #isolation: string | null = null;
+  #encodeTopology = topologyEncoder({ term: 0, leader: null, members: [], membersSince: 0 }, null);
+
+  constructor(node: ServingNode) {
+    this.#node = node;
+  }
+
+  accept(channel: ClientChannel): ChannelOwner {
+    this.#node.channels.add(channel);
+    const { longQueries } = this.#node;
+    // A client sends no request before the first topology update, so it has the notice by then.
+    if (longQueries !== 'none' && isExtendedVersion(channel.version)) channel.send(encodeNotice(longQueries));
+    // An isolated replica sends no topology, because that would reset the client's backoff at every attempt.
+    if (this.#isolation === null) channel.send(this.#encodeTopology(channel));
+    else channel.close(this.#isolation);
+    return new ServedClient(this.#node, channel);
+  }
+
+  /**
+   * Disconnects all clients, and turns new ones away until it is called with null. A client of any release then
+   * retries its calls on another replica.
+   */
+  refuseAll(why: string | null): void {
+    this.#isolation = why;
+    if (why !== null) for (const channel of [...this.#node.channels]) channel.close(why);
+  }
+
+  /**
+   * Sends a topology update to all clients if the term, leader or configuration has changed. Called on every
+   * node event.
+   */
+  updateTopology(state: RaftState | null): void {
+    if (state === null || isUnchanged(this.#lastSent, state)) return;
+    const { term } = state.hardState;
+    const { index: membersSince, configuration } = latestConfiguration(state);
+    this.#lastSent = { term, leader: state.leader, configuration, clusterId: state.clusterId };
+    const listed = members(configuration).map(({ id, address }) => ({ id, address }));
+    const topology = { term, leader: leaderOf(state), members: listed, membersSince };
+    this.#encodeTopology = topologyEncoder(topology, state.clusterId);
+    for (const channel of this.#node.channels) channel.send(this.#encodeTopology(channel));
+  }
+}
+
+/** Encodes a topology update once per protocol version, and returns a function that picks a channel's. */
+function topologyEncoder(
+  topology: TopologyUpdate,
+  clusterId: ClusterId | null,
+): (channel: ClientChannel) => Uint8Array {
+  const first = encodeClientAnswer({ kind: 'news', ...topology });
+  const extended = encodeClientAnswer({ kind: 'news', ...topology, clusterId });
+  return ({ version }) => (isExtendedVersion(version) ? extended : first);
+}
+
+interface TopologyKey {
+  readonly clusterId: ClusterId | null;
+  readonly term: number;
+  readonly leader: MemberId | null;
+  readonly configuration: Configuration;
+}
+
+/**
+ * Whether the term, leader and configuration are still those last sent to the clients. Comparing by object
+ * identity is enough, because the Raft core replaces these objects and never mutates them.
+ */
+function isUnchanged(lastSent: TopologyKey | null, state: RaftState): boolean {
+  return (
+    lastSent !== null &&
+    lastSent.clusterId === state.clusterId &&
+    lastSent.term === state.hardState.term &&
+    lastSent.leader === state.leader &&
+    lastSent.configuration === latestConfiguration(state).configuration
+  );
+}
+
+function latestConfiguration({ configurations }: RaftState): ConfigurationAt {
+  return configurations.at(-1) ?? { index: 0, configuration: emptyConfiguration };
+}

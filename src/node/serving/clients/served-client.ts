@@ -1,0 +1,368 @@
+import {
+  failed,
+  isExtendedVersion,
+  type RequestOutcome,
+} from '../../../common/client-protocol/client-answer.ts';
+import { isSerializableError } from '../../../common/client-protocol/client-failure.ts';
+import {
+  type ClientRequest,
+  decodeClientRequest,
+  type StreamRequest,
+} from '../../../common/client-protocol/client-request.ts';
+import { RenewedMap } from '../../../common/collections/renewed-map.ts';
+import {
+  InvalidOptions,
+  NotLeader,
+  Overloaded,
+  ProposalDropped,
+  ReadFailed,
+  TooStale,
+} from '../../../common/errors.ts';
+import { type SignalWatcher, SignalWatchers } from '../../../common/requests/abort-signal.ts';
+import { AwaitingCaller } from '../../../common/requests/caller.ts';
+import type { ProposeOptions } from '../../../common/requests/request.ts';
+import type { SessionOutcome } from '../../../common/sessions/session-outcome.ts';
+import type { SessionId } from '../../../common/sessions/session-record.ts';
+import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
+import type { ChannelOwner, ClientChannel } from '../../../transport/client-channel.ts';
+import type { ReadRecipient } from '../../requests/queued-read.ts';
+import type { ServedReadOptions } from '../../requests/read-queue.ts';
+import { parseSessionToken } from '../../requests/sessions/session-token.ts';
+import { AnswerQueue } from './answer-queue.ts';
+import { QueryPacer } from './query-pacer.ts';
+import { type AcceptedRequest, ServedCommand } from './served-command.ts';
+import { ServedSubscriptions } from './served-subscriptions.ts';
+import type { ServingNode } from './serving-node.ts';
+
+/** The maximum number of requests per client that are in flight, or whose answers wait to be sent. */
+const REQUESTS_MAX = 8192;
+/**
+ * The maximum total size of the in-flight requests of all clients. A request of any size is accepted if it is
+ * the only one. The requests of a client whose answers are waiting count only for that client.
+ */
+const REQUEST_BYTES_MAX = 64 * 1024 * 1024;
+/**
+ * The maximum total size of the answers waiting for one client, beyond which an answer to a read is replaced by
+ * `Overloaded`. Only asynchronous queries that were all running at the same time can produce this much.
+ */
+const ANSWER_BYTES_MAX = 1024 * 1024 * 1024;
+/** A client is disconnected if this many refusals wait for it, in addition to the answers to its requests. */
+const REFUSALS_MAX = 128 * 1024;
+
+type RequestOf<Kind extends ClientRequest['kind']> = Extract<ClientRequest, { readonly kind: Kind }>;
+
+/**
+ * The server side of one client's channel. It limits the number and size of in-flight requests. While the
+ * client's answers are waiting to be sent, it defers the client's queries and commands, so that it never has
+ * to drop an answer (docs/decisions/0022).
+ */
+export class ServedClient implements ChannelOwner {
+  readonly pacer: QueryPacer;
+  /** The in-flight reads whose query takes a signal or that may be withdrawn, by request id. */
+  readonly abortableReads = new RenewedMap<number, ServedRead>();
+  readonly #node: ServingNode;
+  readonly #channel: ClientChannel;
+  /** Aborted when the connection closes, which ends the client's pending requests. */
+  readonly #disconnect = new AbortController();
+  readonly #signal = this.#disconnect.signal;
+  readonly #answers: AnswerQueue;
+  /** The commands that arrived while answers were waiting to be sent. */
+  readonly #deferred: DeferredCommand[] = [];
+  #subscriptions: ServedSubscriptions | null = null;
+  #isDisconnected = false;
+  #inFlight = 0;
+  /** The total size of this client's in-flight requests. */
+  #requestBytes = 0;
+  /** The part of `#requestBytes` that is included in the node's `requestBytes`. */
+  #sharedBytes = 0;
+
+  constructor(node: ServingNode, channel: ClientChannel) {
+    this.#node = node;
+    this.#channel = channel;
+    this.#answers = new AnswerQueue(node.clock, channel, { tooLarge, onDrained: () => this.#onDrained() });
+    this.pacer = new QueryPacer(node.clock, () => node.reads.resumeHeld());
+    // Register this abort watcher before any request registers its own, so that `#isDisconnected` is already
+    // set when a disconnect aborts the requests. The watcher also keeps the abort signal's listener
+    // installed, which would otherwise be added and removed with each request.
+    SignalWatchers.of(this.#signal).add({
+      onAborted: () => {
+        this.#isDisconnected = true;
+      },
+    });
+  }
+
+  /** Whether the client's queries must wait. */
+  get holdsQueries(): boolean {
+    return this.#answers.isCongested || this.pacer.isExhausted;
+  }
+
+  receive(message: Uint8Array): void {
+    const { head, request } = decodeClientRequest(message);
+    if (
+      request.kind === 'subscribe' ||
+      request.kind === 'credit' ||
+      request.kind === 'cancel' ||
+      request.kind === 'withdraw'
+    ) {
+      this.#onStreamRequest(head.id, request);
+      return;
+    }
+    const refused = this.#overload(message.length);
+    if (refused !== null) {
+      this.#refuse(head.id, failed(refused));
+      return;
+    }
+    this.#inFlight += 1;
+    this.#countRequestBytes(message.length);
+    // Always let this replica forward the client's command to the leader. A client contacts the leader
+    // directly if it can, so it uses a follower only when it cannot reach the leader.
+    const options = {
+      timeoutMs: head.timeoutMs,
+      signal: this.#signal,
+      forward: true,
+      appliedIndexMin: head.appliedIndexMin,
+    };
+    const accepted = { id: head.id, bytes: message.length };
+    if ('query' in request) this.#read(request, options, accepted);
+    else if (request.kind !== 'command') {
+      const outcome =
+        request.kind === 'open-session'
+          ? this.#openSession(options)
+          : this.#closeSession(request.session, options);
+      outcome.catch(failed).then((settled) => this.finish(accepted, settled));
+    } else if (this.#answers.isCongested) {
+      this.#deferred.push({ request, accepted, deadline: this.#node.clock.now() + head.timeoutMs });
+    } else this.#propose(request, options, accepted);
+  }
+
+  /** Sends the outcome of a request to the client. Must be called exactly once per accepted request. */
+  finish({ id, bytes }: AcceptedRequest, outcome: RequestOutcome): void {
+    this.#inFlight -= 1;
+    if (this.abortableReads.size > 0) this.abortableReads.delete(id);
+    this.#countRequestBytes(-bytes);
+    if (!this.#isDisconnected) this.#sendOutcome(id, outcome);
+  }
+
+  /** Encodes the answer of a query. */
+  answered(answer: unknown): RequestOutcome {
+    const { bytes } = this.#answers;
+    if (bytes >= ANSWER_BYTES_MAX)
+      return failed(
+        new Overloaded('queued-bytes', `${bytes} bytes of answers are already waiting for this client`),
+      );
+    try {
+      return { kind: 'answered', payload: this.#node.answers.encode(answer) };
+    } catch (error) {
+      return queryFailure(error);
+    }
+  }
+
+  closed(reason: string): void {
+    this.#disconnect.abort(reason);
+    this.#node.channels.delete(this.#channel);
+    this.#answers.close();
+    this.#subscriptions?.close();
+    for (const { accepted } of this.#deferred.splice(0)) this.#countRequestBytes(-accepted.bytes);
+    this.#node.reads.resumeHeld();
+  }
+
+  /** Subscriptions do not count as in-flight requests, because `subscriptionsMax` limits them. */
+  #onStreamRequest(id: number, request: StreamRequest): void {
+    if (request.kind === 'subscribe') {
+      this.#subscriptions ??= new ServedSubscriptions(
+        this.#node,
+        this.#channel,
+        this.#answers,
+        (ended, outcome) => this.#refuse(ended, outcome),
+      );
+      this.#subscriptions.subscribe(id, request);
+    } else if (request.kind === 'credit') this.#subscriptions?.grant(id, request.credit);
+    else if (request.kind === 'withdraw') this.abortableReads.get(id)?.withdraw();
+    else {
+      this.#subscriptions?.cancel(id);
+      this.abortableReads.get(id)?.cancel();
+    }
+  }
+
+  #refuse(id: number, outcome: RequestOutcome): void {
+    if (this.#answers.length < REQUESTS_MAX + REFUSALS_MAX) this.#sendOutcome(id, outcome);
+    else this.#channel.close('the client is not reading its answers');
+  }
+
+  /**
+   * Adds to the size of the in-flight requests. They can wait for as long as the client is slow to read, and
+   * must not use up the limit of the other clients meanwhile. Also call this when congestion may have changed.
+   */
+  #countRequestBytes(change = 0): void {
+    this.#requestBytes += change;
+    const shared = this.#answers.isCongested ? 0 : this.#requestBytes;
+    this.#node.requestBytes += shared - this.#sharedBytes;
+    this.#sharedBytes = shared;
+  }
+
+  #onDrained(): void {
+    this.#countRequestBytes();
+    this.pacer.reset();
+    this.#node.reads.resumeHeld();
+    const now = this.#node.clock.now();
+    for (const { request, accepted, deadline } of this.#deferred.splice(0)) {
+      const timeoutMs = Math.ceil(deadline - now);
+      if (timeoutMs > 0) this.#propose(request, { timeoutMs, signal: this.#signal, forward: true }, accepted);
+      else {
+        const why = 'the command timed out while earlier answers were being sent to this client';
+        this.finish(accepted, failed(new Overloaded('queued-bytes', why)));
+      }
+    }
+  }
+
+  #overload(bytes: number): Overloaded | null {
+    const requestBytes = this.#node.requestBytes - this.#sharedBytes + this.#requestBytes;
+    if (this.#inFlight + this.#answers.length >= REQUESTS_MAX) {
+      return new Overloaded('pending-requests', `this client already has ${REQUESTS_MAX} requests in flight`);
+    }
+    if (requestBytes === 0 || requestBytes + bytes <= REQUEST_BYTES_MAX) return null;
+    return new Overloaded(
+      'queued-bytes',
+      `the client requests in flight already total ${requestBytes} bytes`,
+    );
+  }
+
+  async #openSession(options: ProposeOptions): Promise<RequestOutcome> {
+    const token = await this.#node.api.session(options).then((session) => session.token);
+    return { kind: 'session-opened', session: parseSessionToken(token).id, window: token.window };
+  }
+
+  async #closeSession(id: SessionId, options: ProposeOptions): Promise<RequestOutcome> {
+    const caller = new AwaitingCaller<SessionOutcome>();
+    this.#node.sessions.attempt({ kind: 'close', id }, options, caller);
+    await caller.promise;
+    return { kind: 'session-closed' };
+  }
+
+  #read(
+    request: RequestOf<'read' | 'short-read'>,
+    { timeoutMs, signal, appliedIndexMin }: ServedReadOptions,
+    accepted: AcceptedRequest,
+  ): void {
+    const { consistency, maxStalenessMs, query } = request;
+    const recipient = new ServedRead(this, accepted, this.#node.longQueries !== 'none');
+    const options = {
+      timeoutMs,
+      signal,
+      appliedIndexMin,
+      consistency: consistency ?? undefined,
+      maxStalenessMs: maxStalenessMs ?? undefined,
+      recipient,
+    };
+    try {
+      const { api, queries } = this.#node;
+      const decoded = queries.decode(query);
+      if (request.kind === 'short-read' && this.#node.isLong(decoded))
+        this.finish(accepted, { kind: 'long' });
+      else api.read(decoded, options).catch((error: unknown) => recipient.onFailed(error));
+    } catch (error) {
+      this.finish(accepted, queryFailure(error));
+    }
+  }
+
+  #propose(request: RequestOf<'command'>, options: ProposeOptions, accepted: AcceptedRequest): void {
+    const { session: id, sequence, lowestUnanswered } = request;
+    const node = this.#node;
+    let command: Uint8Array;
+    try {
+      command = node.admit(request.command);
+    } catch (error) {
+      const reason = isInstance(error, ProposalDropped) ? error.reason : 'undecodable';
+      this.finish(
+        accepted,
+        failed(new ProposalDropped(`the command was not proposed: ${messageOf(error)}`, { reason })),
+      );
+      return;
+    }
+    const record = { kind: 'command', id, sequence, lowestUnanswered, command } as const;
+    node.sessions.attempt(record, options, new ServedCommand(this, node, record, accepted));
+  }
+
+  #sendOutcome(id: number, outcome: RequestOutcome): void {
+    const index = isExtendedVersion(this.#channel.version) ? this.#node.answeredIndex : undefined;
+    this.#answers.push(id, outcome, index);
+    this.#countRequestBytes();
+  }
+}
+
+/** Sending the request again would not help, so the client must not take either outcome as a reason to retry. */
+const tooLarge = ({ kind }: RequestOutcome, why: string): RequestOutcome =>
+  kind === 'applied'
+    ? { kind: 'refused', reason: 'result-dropped', why }
+    : failed(new ReadFailed(why, { reason: 'too-large' }));
+
+/**
+ * Converts what `query` or a codec threw. That can be the error of another node or client, which the client
+ * must not take for this replica's: it would retry after `Closed`, or report `cluster-changed`.
+ */
+const queryFailure = (error: unknown): RequestOutcome =>
+  failed(
+    isInstance(error, Overloaded) || isInstance(error, TooStale) || isInstance(error, InvalidOptions)
+      ? error
+      : new ReadFailed(`the query failed: ${messageOf(error)}`, { reason: 'query-failed' }),
+  );
+
+interface DeferredCommand {
+  readonly request: RequestOf<'command'>;
+  readonly accepted: AcceptedRequest;
+  /** The time at which the client stops waiting for the command. */
+  readonly deadline: number;
+}
+
+/** Sends the answer of a query at once, so that its size is known before the client's next query runs. */
+class ServedRead implements ReadRecipient {
+  readonly mayWithdraw: boolean;
+  readonly #client: ServedClient;
+  readonly #accepted: AcceptedRequest;
+  #request: SignalWatcher | null = null;
+  #state: 'waiting' | 'withdrawn' | 'running' | 'thrown' = 'waiting';
+
+  constructor(client: ServedClient, accepted: AcceptedRequest, mayWithdraw: boolean) {
+    this.#client = client;
+    this.#accepted = accepted;
+    this.mayWithdraw = mayWithdraw;
+  }
+
+  get isBusy(): boolean {
+    return this.#client.holdsQueries;
+  }
+
+  cancel(): void {
+    this.#request?.onAborted('cancelled by the client');
+  }
+
+  withdraw(): void {
+    if (this.#state !== 'waiting') return;
+    this.#state = 'withdrawn';
+    this.cancel();
+  }
+
+  onAbortable(request: SignalWatcher): void {
+    this.#request = request;
+    this.#client.abortableReads.set(this.#accepted.id, this);
+  }
+
+  onPending(): void {
+    this.#state = 'running';
+    this.#client.pacer.onStarted();
+  }
+
+  onQueryThrew(): void {
+    this.#state = 'thrown';
+  }
+
+  onFailed(error: unknown): void {
+    const cause = this.#state === 'withdrawn' ? new NotLeader(null) : error;
+    const isReplicaError = this.#state !== 'thrown' && isSerializableError(cause);
+    this.#client.finish(this.#accepted, isReplicaError ? failed(cause) : queryFailure(cause));
+  }
+
+  onAnswer(answer: unknown): void {
+    this.#client.finish(this.#accepted, this.#client.answered(answer));
+  }
+}

@@ -1,0 +1,81 @@
+import type { LongQueries } from '../../../common/client-protocol/long-queries.ts';
+import { type CommandCodec, remoteCodec } from '../../../common/codec/command-codec.ts';
+import { isPackedBytes } from '../../../common/codec/value-packer.ts';
+import type { Index } from '../../../raft/log/entry.ts';
+import type { ClientChannel } from '../../../transport/client-channel.ts';
+import type { AnyNodeParts } from '../../assembly.ts';
+import { hooks } from '../../base/state-machine.ts';
+import type { RaftNodeOptions } from '../../options.ts';
+import type { ServedReadOptions } from '../../requests/read-queue.ts';
+
+/** The public methods of `RaftNode` that serve clients. Importing the class would form a cycle. */
+interface NodeApi extends Pick<AnyNodeParts['sessions'], 'session'> {
+  read(query: unknown, options: ServedReadOptions): Promise<unknown>;
+}
+
+/** The components, codecs and counters that all client connections of one node share. */
+export class ServingNode {
+  readonly api: NodeApi;
+  readonly clock: AnyNodeParts['clock'];
+  readonly reads: Pick<AnyNodeParts['reads'], 'resumeHeld'>;
+  readonly sessions: AnyNodeParts['sessions'];
+  readonly subscriptions: AnyNodeParts['subscriptions'];
+  readonly queries: CommandCodec<unknown>;
+  readonly answers: CommandCodec<unknown>;
+  readonly longQueries: LongQueries;
+  readonly isLong: (query: unknown) => boolean;
+  readonly channels = new Set<ClientChannel>();
+  /** The total size of the in-flight requests of all clients, except those whose answers are waiting. */
+  requestBytes = 0;
+  readonly #parts: AnyNodeParts;
+  readonly #commands: CommandCodec<unknown>;
+  readonly #usesDefaultCodec: boolean;
+
+  constructor(
+    api: NodeApi,
+    parts: AnyNodeParts,
+    options: RaftNodeOptions<unknown, unknown, unknown, unknown>,
+  ) {
+    this.api = api;
+    this.clock = parts.clock;
+    this.reads = parts.reads;
+    this.sessions = parts.sessions;
+    this.subscriptions = parts.subscriptions;
+    this.queries = remoteCodec('queryCodec', options.queryCodec);
+    this.answers = remoteCodec('answerCodec', options.answerCodec);
+    const given = options.stateMachine[hooks];
+    const declared = given?.longQueries ?? false;
+    this.longQueries = typeof declared === 'function' ? 'some' : declared ? 'all' : 'none';
+    this.isLong = typeof declared === 'function' ? declared.bind(given) : () => declared;
+    this.#parts = parts;
+    this.#commands = remoteCodec('codec', options.codec);
+    this.#usesDefaultCodec = options.codec === undefined;
+  }
+
+  /** The highest log index that an answer completed by now can reflect. */
+  get answeredIndex(): Index {
+    return Math.max(this.#parts.applier.appliedIndex, this.#parts.reads.highestQueried);
+  }
+
+  /**
+   * The highest log index that the event histories can reflect. They change before `appliedIndex` does, for example
+   * while a persistent state machine commits an entry or a snapshot.
+   */
+  get emittedIndex(): Index {
+    const { applier, replica } = this.#parts;
+    if (applier.isTorn) return Math.max(this.answeredIndex, replica.lastState?.commitIndex ?? 0);
+    return Math.max(this.answeredIndex, applier.appliedIndex + (applier.midCommand ? 1 : 0));
+  }
+
+  /**
+   * Validates a client's encoded command, and returns the bytes to append to the log. Every replica must be
+   * able to decode every log entry, so only bytes that this node's codec would produce are appended.
+   *
+   * @throws if the codec cannot decode or re-encode the command, or the command is too large.
+   */
+  admit(command: Uint8Array): Uint8Array {
+    return this.#usesDefaultCodec && isPackedBytes(command)
+      ? this.#parts.queue.checkSize(command)
+      : this.#parts.queue.encode(this.#commands.decode(command));
+  }
+}

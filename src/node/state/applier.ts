@@ -1,0 +1,410 @@
+import { type ApplyOutcome, refusalOf, resultOf } from '../../common/apply-outcome.ts';
+import type { CommandCodec } from '../../common/codec/command-codec.ts';
+import { messageOf, StateMachineFailed } from '../../common/errors.ts';
+import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { isPromiseLike } from '../../platform/promise-like.ts';
+import { isInstance } from '../../platform/thrown-value.ts';
+import type { Entry, Index, Position } from '../../raft/log/entry.ts';
+import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
+import { isLibraryRecord } from '../../storage/library-format.ts';
+import { parseTimeRecord } from '../../storage/time-record.ts';
+import type { StateMachine } from '../base/state-machine.ts';
+import type { AppliedSessions } from '../sessions/applied-sessions.ts';
+import { type Activated, AppliedVersions } from './applied-versions.ts';
+import type { PendingRequests } from './pending-requests.ts';
+import type { PersistentState } from './persistence/persistent-state.ts';
+import { restoreState } from './snapshots/restore-state.ts';
+import type { SnapshotContent } from './snapshots/snapshot-content.ts';
+import { LibraryState } from './tables/library-state.ts';
+import { type TimeAdvanced, TimedState } from './time/timed-state.ts';
+
+/**
+ * The outcome of applying an entry. Undefined for an entry that is neither a command nor a session record.
+ */
+type Outcome = ApplyOutcome | SessionOutcome | Activated | TimeAdvanced | undefined;
+
+/**
+ * The applier's place in a batch: the entry being applied, its position in the batch, and when the current
+ * time slice (the run of commands since the last yield to the event loop) began.
+ */
+type ApplyCursor = { entries: readonly Entry[]; position: number; entry: Entry; beganAt: number };
+
+/** The methods of a state machine that the applier calls. The query types are irrelevant here. */
+type ApplyingStateMachine<Command, Result> = Pick<
+  StateMachine<Command, Result, unknown, unknown>,
+  'apply' | 'restore'
+>;
+
+/**
+ * Applies committed entries to the state machine, in order and once each, or restores its state from a
+ * snapshot. Keeps the session table and the active versions in sync with the state machine. Like the running state machine, the
+ * applier survives a reopening of the storage.
+ */
+export class Applier<Command, Result> {
+  readonly library: LibraryState;
+  /** Set before the first entry is applied, if the state machine keeps its state on disk. */
+  persistent: PersistentState | null = null;
+  readonly #stateMachine: ApplyingStateMachine<Command, Result>;
+  readonly #codec: CommandCodec<Command>;
+  readonly #pending: PendingRequests;
+  readonly #sessions: AppliedSessions;
+  readonly #versions: AppliedVersions;
+  readonly #timed: TimedState;
+  readonly #clock: Pick<Clock, 'now' | 'endOfTurn'>;
+  readonly #onApplied: (entry: Entry, result: unknown, isRefused: boolean) => void;
+  #appliedIndex: Index = 0;
+  #replayIndex: Index = 0;
+  #running: Promise<void> = Promise.resolve();
+  /**
+   * A promise that pauses the applier: no entry is applied until it resolves. It never rejects. Null while
+   * applying is not paused.
+   */
+  #held: Promise<void> | null = null;
+  #midCommand = false;
+  #isTorn = false;
+  #stopped = false;
+  #onStopped: () => void = () => {};
+  readonly #whenStopped = new Promise<void>((resolve) => {
+    this.#onStopped = resolve;
+  });
+
+  constructor(
+    stateMachine: ApplyingStateMachine<Command, Result>,
+    codec: CommandCodec<Command>,
+    pending: PendingRequests,
+    sessions: AppliedSessions,
+    clock: Pick<Clock, 'now' | 'endOfTurn'>,
+    onApplied: (entry: Entry, result: unknown, isRefused: boolean) => void,
+    versions: AppliedVersions = new AppliedVersions(),
+    timed: TimedState = new TimedState({}, versions),
+  ) {
+    this.library = new LibraryState(sessions, versions, [timed.timers, timed.events]);
+    this.#timed = timed;
+    this.#stateMachine = stateMachine;
+    this.#codec = codec;
+    this.#pending = pending;
+    this.#sessions = sessions;
+    this.#versions = versions;
+    this.#clock = clock;
+    this.#onApplied = onApplied;
+  }
+
+  /** The index of the last entry that the state machine finished applying. */
+  get appliedIndex(): Index {
+    return this.#appliedIndex;
+  }
+
+  /**
+   * True while a call to the state machine's `apply` or `restore` is pending, and after one has failed. The
+   * state machine may then be partly updated, so its state corresponds to no log index. Also true while a
+   * persistent state machine has uncommitted changes.
+   */
+  get midCommand(): boolean {
+    return this.#midCommand || this.#isTorn || this.persistent?.isUncommitted === true;
+  }
+
+  /**
+   * The applied index, or null while the state cannot be read: a command or snapshot is partly applied, or
+   * the state is behind one that this replica had before (see `replayTo`).
+   */
+  get readableIndex(): Index | null {
+    return this.midCommand || this.#appliedIndex < this.#replayIndex ? null : this.#appliedIndex;
+  }
+
+  /** Describes the replay after a restart, for errors and the status. Null once it has finished. */
+  get unfinishedReplay(): string | null {
+    if (this.persistent?.isOrphaned === true)
+      return "the replica's storage is empty, so its stored state is not used, and no cluster has sent it entries yet";
+    if (this.#appliedIndex >= this.#replayIndex) return null;
+    return `the replica is replaying its log, and has applied only ${this.#appliedIndex} of the ${this.#replayIndex} entries that it knew to be committed`;
+  }
+
+  /** Makes the state unreadable until `index` is applied, because an earlier run had got that far. */
+  replayTo(index: Index): void {
+    this.#replayIndex = index;
+  }
+
+  /**
+   * True if a `restore` started and has not completed. The state must be restored again, regardless of
+   * `appliedIndex`.
+   */
+  get isTorn(): boolean {
+    return this.#isTorn;
+  }
+
+  get isStopped(): boolean {
+    return this.#stopped;
+  }
+
+  /** Marks the state as one that must be restored from the latest snapshot when the storage is next opened. */
+  discardState(): void {
+    this.#isTorn = true;
+  }
+
+  /** Resolves once no call to the user's state machine is in progress, or once the applier is stopped. */
+  async idle(): Promise<void> {
+    await Promise.race([this.#running, this.#whenStopped]);
+    while (this.#held !== null) await this.#held;
+  }
+
+  /** Like `idle`, but waits for the entry that is being applied even if the applier was stopped. */
+  settled(): Promise<void> {
+    return this.#running;
+  }
+
+  /** Continues after `position`, which the state machine and the library state have reached by other means. */
+  resumeAt({ index, term }: Position): void {
+    this.#isTorn = false;
+    this.#appliedIndex = index;
+    this.#pending.onRestored({ index, term });
+  }
+
+  /** Pauses applying until the given promise settles and any earlier pause ends, or until the node stops. */
+  holdUntil(promise: PromiseLike<unknown>): void {
+    const release = (): void => {
+      if (this.#held === held) this.#held = null;
+    };
+    const held = Promise.race([Promise.allSettled([promise, this.#held]), this.#whenStopped]).then(release);
+    this.#held = held;
+  }
+
+  /** Whether no call to the state machine is pending, and applying is not paused. */
+  get isIdle(): boolean {
+    return this.#held === null && !this.midCommand && !this.#stopped;
+  }
+
+  /** Runs `work`, which may change the state for a while. No entry is applied and nothing is read until it settles. */
+  exclusively(work: () => void | Promise<void>): Promise<void> {
+    this.#midCommand = true;
+    const outcome = (async () => work())().finally(() => {
+      this.#midCommand = false;
+    });
+    this.#running = outcome.catch(() => {});
+    this.holdUntil(outcome);
+    return outcome;
+  }
+
+  /** Stops applying. The entry in progress, if any, is the last one applied. */
+  stop(): void {
+    this.#stopped = true;
+    this.#onStopped();
+  }
+
+  /**
+   * Applies consecutive entries, starting at `appliedIndex + 1`. Runs synchronously, and returns a promise
+   * only if the state machine is asynchronous, applying is paused, or the entries take so long that the
+   * applier yields to the event loop.
+   *
+   * @throws StateMachineFailed, synchronously or as a rejection. The failed entry does not count as applied.
+   */
+  apply(entries: readonly Entry[]): void | Promise<void> {
+    const outcome = this.#applyFrom(entries, 0);
+    if (outcome !== undefined) {
+      this.#running = outcome.catch(() => {});
+    }
+    return outcome;
+  }
+
+  /** Like `apply`, but starts at the end of the current event-loop turn, after the work already scheduled. */
+  applySoon(entries: readonly Entry[]): Promise<void> {
+    const outcome = this.#applyAtEndOfTurn(entries, 0);
+    this.#running = outcome.catch(() => {});
+    return outcome;
+  }
+
+  /**
+   * Replaces the state with the content of a snapshot. The snapshot must be ahead of the current state,
+   * unless an earlier restore was left incomplete (`isTorn`). Must not be called while entries are being
+   * applied.
+   *
+   * @throws StateMachineFailed if the state machine fails. Rethrows the storage's error if the snapshot
+   *   cannot be read; the state must then be restored again.
+   */
+  restore(meta: SnapshotMeta, content: SnapshotContent): Promise<void> {
+    const outcome = this.#restore(meta, content);
+    this.#running = outcome.catch(() => {});
+    return outcome;
+  }
+
+  async #restore(meta: SnapshotMeta, content: SnapshotContent): Promise<void> {
+    const { index } = meta;
+    if (this.#stateMachine.restore === undefined) {
+      throw new StateMachineFailed(
+        `the state machine has no restore(), but entries up to ${index} are available only in a snapshot. ` +
+          'This replica has stopped; restart it with a state machine that implements restore().',
+        { reason: 'no-restore-method' },
+      );
+    }
+    // After a torn restore, the snapshot may be older than a state that reads have already seen.
+    this.#replayIndex = Math.max(this.#replayIndex, this.#appliedIndex);
+    this.#midCommand = true;
+    this.#isTorn = true;
+    const target = {
+      stateMachine: this.#stateMachine,
+      versions: this.#versions,
+      persistent: this.persistent,
+    };
+    let head: Awaited<ReturnType<typeof restoreState>> | undefined;
+    try {
+      // A `restore` that never settles must not prevent the node from closing.
+      const stopped = this.#whenStopped.then(() => undefined);
+      head = await Promise.race([restoreState(target, meta, content), stopped]);
+    } finally {
+      this.#midCommand = false;
+    }
+    if (this.#stopped || head === undefined) return;
+    // The digest is verified first, so that a corrupt snapshot is not mistaken for one of another version.
+    try {
+      await content.finish();
+    } catch (error) {
+      // A state machine that did not read `chunks` to their end has stored unverified data with a valid position.
+      if (!(head instanceof StateMachineFailed)) await this.persistent?.discard();
+      throw error;
+    }
+    if (head instanceof StateMachineFailed) throw head;
+    this.library.load(head);
+    if (this.persistent !== null) await this.persistent.afterRestore(index);
+    this.resumeAt(meta);
+  }
+
+  /**
+   * Applies the entries from position `start` onwards.
+   *
+   * @param beganAt - When the applier last resumed after yielding to the event loop, which determines when it
+   *   must yield again. The value carries over across asynchronous commands, because promises that resolve
+   *   immediately do not yield.
+   */
+  #applyFrom(entries: readonly Entry[], start: number, beganAt = this.#clock.now()): void | Promise<void> {
+    for (let position = start; position < entries.length; position += 1) {
+      const entry = entries[position];
+      if (entry === undefined || this.#stopped) break;
+      if (this.#held !== null) return this.#afterHold(this.#held, entries, position);
+      if (entry.index !== this.#appliedIndex + 1) {
+        throw new Error(
+          `entry ${entry.index} is out of order: the last applied entry is ${this.#appliedIndex}`,
+        );
+      }
+      const isLast = position === entries.length - 1;
+      const outcome =
+        this.persistent === null
+          ? this.#applyEntry(entry)
+          : this.#applyAndCommit(this.persistent, entry, isLast ? Number.NEGATIVE_INFINITY : beganAt);
+      if (isPromiseLike(outcome)) return this.#afterCommand(outcome, { entries, position, entry, beganAt });
+      this.#finishEntry(entry, outcome);
+      if (!isLast && this.#mustYield(beganAt)) return this.#applyAtEndOfTurn(entries, position + 1);
+    }
+  }
+
+  /** The applier yields only after a commit, so that a persistent state can be read in the meantime. */
+  #mustYield(beganAt: number): boolean {
+    return this.persistent?.isUncommitted !== true && this.#clock.now() - beganAt >= APPLY_SLICE_MS;
+  }
+
+  /** Applies an entry to a persistent state machine, and commits if the time slice that began at `beganAt` is over. */
+  #applyAndCommit(persistent: PersistentState, entry: Entry, beganAt: number): Outcome | Promise<Outcome> {
+    const commit = (outcome: Outcome): Outcome | Promise<Outcome> => {
+      const committing = persistent.afterEntry(entry, this.#clock.now() - beganAt >= APPLY_SLICE_MS);
+      return committing === undefined ? outcome : committing.then(() => outcome);
+    };
+    persistent.beforeEntry();
+    const outcome = this.#applyEntry(entry);
+    return isPromiseLike(outcome) ? outcome.then(commit) : commit(outcome);
+  }
+
+  /**
+   * Resumes applying at `position` once the promise that paused it has resolved. This method and
+   * `#applyAtEndOfTurn` are kept outside the loop in `#applyFrom`, because a closure written inside the loop
+   * would allocate memory on every iteration, even on those that never create the closure.
+   */
+  #afterHold(held: Promise<void>, entries: readonly Entry[], position: number): Promise<void> {
+    return held.then(() => this.#applyFrom(entries, position));
+  }
+
+  #afterCommand(
+    outcome: Promise<Outcome>,
+    { entries, position, entry, beganAt }: ApplyCursor,
+  ): Promise<void> {
+    this.#midCommand = true;
+    return outcome.then(
+      (settled) => {
+        this.#midCommand = false;
+        this.#finishEntry(entry, settled);
+        const isLast = position === entries.length - 1;
+        if (!isLast && this.#mustYield(beganAt)) return this.#applyAtEndOfTurn(entries, position + 1);
+        return this.#applyFrom(entries, position + 1, beganAt);
+      },
+      (error: unknown) => {
+        const isCommitError = isInstance(error, StateMachineFailed) && error.reason === 'persistence-failed';
+        throw isCommitError || isLibraryRecord(entry) ? error : applyFailed(entry, error);
+      },
+    );
+  }
+
+  /**
+   * Continues applying at the end of the event-loop turn, so that heartbeats can be sent first. A leader that
+   * sends no heartbeats is replaced.
+   */
+  #applyAtEndOfTurn(entries: readonly Entry[], position: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#clock.endOfTurn(() => {
+        try {
+          resolve(this.#applyFrom(entries, position));
+        } catch (error) {
+          reject(error);
+        }
+      });
+    });
+  }
+
+  #applyEntry(entry: Entry): Outcome | Promise<Outcome> {
+    if (entry.kind !== 'command' && entry.kind !== 'session') return undefined;
+    const isLibrary = entry.kind === 'session' && isLibraryRecord(entry);
+    const timeRecord = isLibrary ? parseTimeRecord(entry.payload) : null;
+    if (isLibrary && timeRecord === null) return this.#versions.apply(entry);
+    if (!this.#versions.isSupported) throw this.#versions.refusalOf('entry', entry.index);
+    if (timeRecord !== null) return this.#timed.applyRecord(entry, timeRecord);
+    try {
+      if (entry.kind === 'command') return this.#applyCommand(entry.payload, entry);
+      return this.#sessions.apply(entry, this.#applyCommand);
+    } catch (error) {
+      throw applyFailed(entry, error);
+    }
+  }
+
+  readonly #applyCommand = (command: Uint8Array, entry: Entry): ApplyOutcome | Promise<ApplyOutcome> => {
+    try {
+      const result = this.#timed.apply(this.#stateMachine, this.#codec.decode(command), entry);
+      return isPromiseLike(result) ? Promise.resolve(result).then(resultOf, refusalOf) : resultOf(result);
+    } catch (error) {
+      return refusalOf(error);
+    }
+  };
+
+  #finishEntry(entry: Entry, outcome: Outcome): void {
+    this.#appliedIndex = entry.index;
+    const refusal = outcome?.kind === 'refusal' ? outcome.error : null;
+    const result = outcome?.kind === 'result' ? outcome.value : (refusal ?? outcome);
+    const isRefused =
+      outcome?.kind === 'time-advanced'
+        ? outcome.isRefused === true
+        : (outcome?.kind === 'executed' ? outcome.answer : outcome)?.kind === 'refusal';
+    this.#onApplied(entry, result, isRefused);
+    this.#pending.onApplied(entry, result, refusal);
+  }
+}
+
+/**
+ * How long commands are applied before yielding to the event loop. This is a small fraction of the heartbeat
+ * interval, and far more than the cost of yielding.
+ */
+const APPLY_SLICE_MS = 10;
+
+function applyFailed(entry: Entry, cause: unknown): StateMachineFailed {
+  return new StateMachineFailed(
+    `the state machine failed on entry ${entry.index} (term ${entry.term}): ${messageOf(cause)}. ` +
+      'This replica has stopped, as will every replica that reaches this entry. Fix apply() or the codec and restart ' +
+      'the replicas; the entry is then applied again. To refuse a command, throw a CommandRefused from apply().',
+    { reason: 'apply-failed', cause },
+  );
+}

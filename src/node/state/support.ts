@@ -1,0 +1,115 @@
+import { validateMethods } from '../../common/option-checks.ts';
+import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
+import { TABLES_FORMAT, TIME_FORMAT, VERSION_MAX, type Versions } from '../../storage/library-format.ts';
+import { hooks, type StateMachineHooks, type VersionRange } from '../base/state-machine.ts';
+import type { Features } from '../peers/negotiation/feature-report.ts';
+import type { Negotiation } from '../peers/negotiation/negotiation.ts';
+import { hasTimedHooks, validateTimedHooks } from './time/hook-validation.ts';
+
+/** The versions that one replica's code supports. */
+export type Support = { readonly [Name in keyof Versions]: VersionRange };
+
+const onlyFirst: VersionRange = { min: 1, max: 1 };
+const FORMAT = 'format';
+const STATE_MACHINE = 'state-machine';
+
+/** A state machine without `TimedHooks` could not fire timers, so its replica does not support their format. */
+export function supportOf(given: StateMachineHooks): Support {
+  const { min, max } = given.versions ?? onlyFirst;
+  return {
+    format: { min: 1, max: hasTimedHooks(given) ? TIME_FORMAT : TABLES_FORMAT },
+    stateMachine: { min, max },
+  };
+}
+
+export function offerSupport(negotiation: Negotiation, support: Support): void {
+  negotiation.offer(FORMAT, support.format);
+  negotiation.offer(STATE_MACHINE, support.stateMachine);
+}
+
+/** Returns the versions that a peer reported. A peer that names none supports only the first. */
+export function supportIn(features: Features): Support {
+  return {
+    format: features.get(FORMAT) ?? onlyFirst,
+    stateMachine: features.get(STATE_MACHINE) ?? onlyFirst,
+  };
+}
+
+/**
+ * Returns null if `support` covers `versions`. Otherwise returns a phrase that names both, to follow the name
+ * of a replica.
+ */
+export function whyUnsupported(support: Support, versions: Versions): string | null {
+  const why = whyOutside("Kontiki's replicated format", support.format, versions.format);
+  if (why === null) return whyOutside('the state machine', support.stateMachine, versions.stateMachine);
+  return versions.format === TIME_FORMAT
+    ? `${why}, which needs a state machine with a \`timers\`, \`events\` or \`clusterChanged\` hook`
+    : why;
+}
+
+function whyOutside(what: string, { min, max }: VersionRange, version: number): string | null {
+  if (version >= min && version <= max) return null;
+  const supported = min === max ? `only version ${min}` : `versions ${min} to ${max}`;
+  return `supports ${supported} of ${what}, not version ${version}`;
+}
+
+/** Returns the problems of a value that must be a version. */
+export function validateVersion(name: string, version: unknown): string[] {
+  const isValid =
+    typeof version === 'number' && Number.isInteger(version) && version >= 1 && version <= VERSION_MAX;
+  return isValid
+    ? []
+    : [`${name}: expected an integer from 1 to ${VERSION_MAX}, found ${formatValue(version)}`];
+}
+
+/** Validates the state machine's hooks and the `versionActivation` option. */
+export function validateVersioning(options: {
+  readonly stateMachine: unknown;
+  readonly versionActivation?: unknown;
+}): string[] {
+  const { stateMachine, versionActivation: mode = 'explicit' } = options;
+  const given = (stateMachine as { readonly [hooks]?: unknown } | null | undefined)?.[hooks];
+  return [
+    ...(given === undefined ? [] : validateHooks('stateMachine[hooks]', given)),
+    ...(mode === 'explicit' || mode === 'automatic'
+      ? []
+      : [`versionActivation: expected 'explicit' or 'automatic', found ${formatValue(mode)}`]),
+  ];
+}
+
+function validateHooks(at: string, given: unknown): string[] {
+  if (!isOptions(given)) return [`${at}: expected an object, found ${formatValue(given)}`];
+  const problems = ['digest', 'migrate', 'tryMigrate']
+    .filter((name) => given[name] !== undefined && typeof given[name] !== 'function')
+    .map((name) => `${at}.${name}: expected a function, found ${formatValue(given[name])}`);
+  if (!['undefined', 'boolean', 'function'].includes(typeof given.longQueries))
+    problems.push(
+      `${at}.longQueries: expected true, false or a function, found ${formatValue(given.longQueries)}`,
+    );
+  if (given.persistence !== undefined)
+    problems.push(
+      ...validateMethods(`${at}.persistence`, given.persistence, [
+        'open',
+        'commit',
+        'sync',
+        'discard',
+        'close',
+      ]),
+    );
+  if (given.versions !== undefined) problems.push(...validateRange(`${at}.versions`, given.versions));
+  else if (given.migrate !== undefined) problems.push(`${at}.migrate: would never run without \`versions\``);
+  if (given.tryMigrate !== undefined && given.migrate === undefined)
+    problems.push(`${at}.tryMigrate: would never run without \`migrate\``);
+  return [...problems, ...validateTimedHooks(at, given)];
+}
+
+function validateRange(at: string, range: unknown): string[] {
+  if (!isOptions(range)) return [`${at}: expected { min, max }, found ${formatValue(range)}`];
+  const problems = [
+    ...unknownOptions(range, ['min', 'max'], `${at}.`),
+    ...validateVersion(`${at}.min`, range.min),
+    ...validateVersion(`${at}.max`, range.max),
+  ];
+  if (problems.length > 0 || Number(range.min) <= Number(range.max)) return problems;
+  return [`${at}: min ${range.min} is greater than max ${range.max}`];
+}

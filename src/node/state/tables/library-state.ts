@@ -1,0 +1,38 @@
+import { initialVersions } from '../../../storage/library-format.ts';
+import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
+import type { AppliedVersions } from '../applied-versions.ts';
+import type { LibraryTable } from './library-table.ts';
+import type { SnapshotHead } from './snapshot-head.ts';
+
+/**
+ * All of Kontiki's own replicated state: the sessions, the active versions and the other library tables. It
+ * always corresponds to the same log index as the user's state machine, and is saved and restored with it.
+ */
+export class LibraryState {
+  readonly sessions: AppliedSessions;
+  readonly versions: AppliedVersions;
+  readonly tables: readonly LibraryTable[];
+
+  /** @param tables - Every table of this release, whether or not the state machine uses it. */
+  constructor(sessions: AppliedSessions, versions: AppliedVersions, tables: readonly LibraryTable[] = []) {
+    this.sessions = sessions;
+    this.versions = versions;
+    this.tables = tables;
+  }
+
+  /** Returns a copy that later entries do not affect. */
+  freeze(): SnapshotHead {
+    return {
+      ...this.sessions.table.content(),
+      versions: this.versions.active,
+      tables: new Map(this.tables.map((table) => [table.number, table.freeze()])),
+    };
+  }
+
+  /** Replaces the state, once the state machine holds the state of the same index and `head` is verified. */
+  load(head: SnapshotHead): void {
+    this.sessions.restore(head);
+    this.versions.adopt(head.versions ?? initialVersions);
+    for (const table of this.tables) table.load(new Map(head.tables?.get(table.number)));
+  }
+}

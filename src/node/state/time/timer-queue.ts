@@ -1,0 +1,77 @@
+import { RenewedMap } from '../../../common/collections/renewed-map.ts';
+import type { Timer } from '../../base/timed-hooks.ts';
+
+export interface PendingTimer extends Timer {
+  /** Counts the timers in the order in which they were set. It orders timers that are due together. */
+  readonly ordinal: number;
+}
+
+interface HeapNode {
+  readonly timer: PendingTimer;
+  position: number;
+}
+
+/** The pending timers, by name and in a binary heap by deadline. Every change takes logarithmic time. */
+export class TimerQueue {
+  readonly #byName = new RenewedMap<string, HeapNode>();
+  readonly #heap: HeapNode[] = [];
+
+  get size(): number {
+    return this.#heap.length;
+  }
+
+  /** The timer that fires next. */
+  get first(): PendingTimer | undefined {
+    return this.#heap[0]?.timer;
+  }
+
+  list(): PendingTimer[] {
+    return this.#heap.map(({ timer }) => timer);
+  }
+
+  /** Adds a timer whose name is not in the queue. */
+  add(timer: PendingTimer): void {
+    const node = { timer, position: this.#heap.length };
+    this.#byName.set(timer.name, node);
+    this.#heap.push(node);
+    this.#settle(node);
+  }
+
+  remove(name: string): PendingTimer | undefined {
+    const node = this.#byName.get(name);
+    if (node === undefined) return undefined;
+    this.#byName.delete(name);
+    const last = this.#heap.pop() as HeapNode;
+    if (last !== node) {
+      last.position = node.position;
+      this.#heap[last.position] = last;
+      this.#settle(last);
+    }
+    return node.timer;
+  }
+
+  /** Moves a node up or down until the heap is ordered. */
+  #settle(node: HeapNode): void {
+    for (;;) {
+      const parent = node.position === 0 ? undefined : this.#heap[(node.position - 1) >>> 1];
+      const left = this.#heap[2 * node.position + 1];
+      const right = this.#heap[2 * node.position + 2];
+      const child = left !== undefined && right !== undefined && precedes(right, left) ? right : left;
+      if (parent !== undefined && precedes(node, parent)) this.#swap(node, parent);
+      else if (child !== undefined && precedes(child, node)) this.#swap(node, child);
+      else return;
+    }
+  }
+
+  #swap(one: HeapNode, other: HeapNode): void {
+    const { position } = one;
+    one.position = other.position;
+    other.position = position;
+    this.#heap[one.position] = one;
+    this.#heap[position] = other;
+  }
+}
+
+function precedes({ timer: one }: HeapNode, { timer: other }: HeapNode): boolean {
+  return (one.dueAt - other.dueAt || one.ordinal - other.ordinal) < 0;
+}

@@ -1,0 +1,114 @@
+import { bufferOf } from '../../../platform/buffer-of.ts';
+import { readIntegerLE } from '../../../platform/read-integer.ts';
+import type { ClusterId } from '../../../raft/identity.ts';
+import { TIME_STEP_MS, TIMER_TABLE } from '../../../storage/time-record.ts';
+import type { LibraryTable, Row, RowListener } from '../tables/library-table.ts';
+import { type PendingTimer, TimerQueue } from './timer-queue.ts';
+
+const CLOCK_KEY = 'clock';
+
+/**
+ * The library table of the log's time and the pending timers. Numbers are little-endian doubles, and text is UTF-8.
+ *
+ *     row "clock", from the first time record on:  time 8, the last timer's ordinal 8, cluster id
+ *     a row per timer, keyed by its ordinal:       dueAt 8, name
+ */
+export class TimerTable implements LibraryTable {
+  readonly number = TIMER_TABLE;
+  #timeMs = 0;
+  #lastOrdinal = 0;
+  #cluster: ClusterId | null = null;
+  #queue = new TimerQueue();
+  #onChanged: RowListener | null = null;
+
+  get timeMs(): number {
+    return this.#timeMs;
+  }
+
+  /** The cluster whose leader appended the last time record, or null before the first. */
+  get cluster(): ClusterId | null {
+    return this.#cluster;
+  }
+
+  get size(): number {
+    return this.#queue.size;
+  }
+
+  get first(): PendingTimer | undefined {
+    return this.#queue.first;
+  }
+
+  /** How far the time must advance for the next timer to fire, or null if none is pending. */
+  get untilNextMs(): number | null {
+    const { first } = this.#queue;
+    return first === undefined ? null : Math.max(0, first.dueAt + TIME_STEP_MS - this.#timeMs);
+  }
+
+  advance(elapsedMs: number, cluster: ClusterId | null): void {
+    this.#timeMs += elapsedMs;
+    this.#cluster = cluster;
+    this.#onChanged?.(...this.#clockRow());
+  }
+
+  set(name: string, delayMs: number): void {
+    this.cancel(name);
+    this.#lastOrdinal += 1;
+    const timer = { name, dueAt: this.#timeMs + delayMs, ordinal: this.#lastOrdinal };
+    this.#queue.add(timer);
+    this.#onChanged?.(...rowOf(timer));
+    this.#onChanged?.(...this.#clockRow());
+  }
+
+  cancel(name: string): PendingTimer | undefined {
+    const timer = this.#queue.remove(name);
+    if (timer !== undefined) this.#onChanged?.(String(timer.ordinal), null);
+    return timer;
+  }
+
+  /** Removes and returns the next timer, if it must fire. */
+  takeDue(): PendingTimer | undefined {
+    const { first } = this.#queue;
+    return first !== undefined && this.untilNextMs === 0 ? this.cancel(first.name) : undefined;
+  }
+
+  freeze(): Iterable<Row> {
+    return this.#cluster === null ? [] : rowsOf(this.#clockRow(), this.#queue.list());
+  }
+
+  load(rows: ReadonlyMap<string, Uint8Array>): void {
+    const clock = rows.get(CLOCK_KEY);
+    this.#timeMs = clock === undefined ? 0 : readIntegerLE(clock, 0);
+    this.#lastOrdinal = clock === undefined ? 0 : readIntegerLE(clock, 8);
+    this.#cluster = clock === undefined ? null : bufferOf(clock).toString('utf8', 16);
+    this.#queue = new TimerQueue();
+    for (const [key, bytes] of rows) {
+      if (key === CLOCK_KEY) continue;
+      const name = bufferOf(bytes).toString('utf8', 8);
+      this.#queue.add({ name, dueAt: readIntegerLE(bytes, 0), ordinal: Number(key) });
+    }
+  }
+
+  track(onChanged: RowListener): void {
+    this.#onChanged = onChanged;
+  }
+
+  #clockRow(): Row {
+    return [CLOCK_KEY, encode([this.#timeMs, this.#lastOrdinal], this.#cluster ?? '')];
+  }
+}
+
+function* rowsOf(clock: Row, timers: readonly PendingTimer[]): Generator<Row> {
+  yield clock;
+  for (const timer of timers) yield rowOf(timer);
+}
+
+function rowOf({ name, dueAt, ordinal }: PendingTimer): Row {
+  return [String(ordinal), encode([dueAt], name)];
+}
+
+function encode(numbers: readonly number[], text: string): Uint8Array {
+  const bytes = Buffer.allocUnsafe(8 * numbers.length + Buffer.byteLength(text));
+  for (const [position, number] of numbers.entries()) bytes.writeDoubleLE(number, 8 * position);
+  bytes.write(text, 8 * numbers.length);
+  return bytes;
+}
