@@ -2,8 +2,8 @@
 // inside the leader's process.
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { nodeDisk } from '../src/platform/files/node-disk.ts';
 import { nodeClock } from '../src/platform/node-clock.ts';
-import { nodeDisk } from '../src/platform/node-disk.ts';
 import { percentile } from './support/percentile.ts';
 import { ReplicaProcesses } from './support/replica-processes.ts';
 import { row } from './support/table.ts';

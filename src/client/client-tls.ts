@@ -1,8 +1,8 @@
 import type { Clock } from '../platform/clock.ts';
 import type { BootstrapMember } from '../raft/message.ts';
-import { TlsLinks } from '../transport/tcp/tls.ts';
-import { validityProblem } from '../transport/tcp/tls-expiry.ts';
-import type { Certificates } from '../transport/tcp/tls-options.ts';
+import { TlsLinks } from '../transport/tcp/tls/tls.ts';
+import { validityProblem } from '../transport/tcp/tls/tls-expiry.ts';
+import type { Certificates } from '../transport/tcp/tls/tls-options.ts';
 
 /**
  * Returns the TLS dialler of a client. A client has neither events nor a logger, so problems with its own

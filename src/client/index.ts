@@ -39,7 +39,7 @@ export type {
   Subscription,
 } from '../common/subscriptions/subscription.ts';
 export type { ClientChannel, ClientWelcome, Dial, DialOwner } from '../transport/client-channel.ts';
-export type { TlsOptions } from '../transport/tcp/tls-options.ts';
+export type { TlsOptions } from '../transport/tcp/tls/tls-options.ts';
 export {
   type Admin,
   type AdminActivationOptions,

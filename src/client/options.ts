@@ -18,7 +18,7 @@ import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/opt
 import type { Dial } from '../transport/client-channel.ts';
 import { tcpAddressMistake } from '../transport/tcp/address-mistake.ts';
 import { tcpDial } from '../transport/tcp/dial.ts';
-import { certificatesOf, type TlsOptions } from '../transport/tcp/tls-options.ts';
+import { certificatesOf, type TlsOptions } from '../transport/tcp/tls/tls-options.ts';
 import { clientTls } from './client-tls.ts';
 
 /** The options of `connect`. */

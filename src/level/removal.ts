@@ -4,8 +4,8 @@ import {
   quarantineFiles,
   tooManyQuarantined,
 } from '../node/state/persistence/quarantine.ts';
-import { nodeDisk } from '../platform/node-disk.ts';
-import { createMarkerFile, fileNamesIn } from '../platform/node-file-probes.ts';
+import { nodeDisk } from '../platform/files/node-disk.ts';
+import { createMarkerFile, fileNamesIn } from '../platform/files/node-file-probes.ts';
 import type { CheckedDatabase } from './checked-database.ts';
 import { ownKeys, quarantinedKeys } from './layout.ts';
 

@@ -9,8 +9,8 @@ import {
   type StateMachine,
   type StateMachineHooks,
 } from '../node/base/state-machine.ts';
+import { nodeDisk } from '../platform/files/node-disk.ts';
 import { nodeClock } from '../platform/node-clock.ts';
-import { nodeDisk } from '../platform/node-disk.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { connectionOf, type SqlConnection } from './connection.ts';

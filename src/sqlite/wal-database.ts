@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import type { Disk, DiskFile } from '../platform/disk.ts';
-import { fileSizeOf } from '../platform/node-file-probes.ts';
+import { fileSizeOf } from '../platform/files/node-file-probes.ts';
 import { type Connect, type DriverConnection, prepare } from './driver.ts';
 import { encodeSnapshot } from './snapshot-format.ts';
 

@@ -24,7 +24,7 @@ export type {
 } from './contract.ts';
 export { MalformedFrame, TransportFailed } from './errors.ts';
 export { type MemoryLink, type MemoryNetwork, type MemoryNetworkOptions, memoryNetwork } from './memory.ts';
-export type { TlsOptions } from './tcp/tls-options.ts';
+export type { TlsOptions } from './tcp/tls/tls-options.ts';
 export { type TcpTransport, tcpTransport } from './tcp/transport.ts';
 export type { TcpTransportOptions } from './tcp-settings.ts';
 export { decodeEnvelope, encodeEnvelope, protocolVersion } from './wire.ts';

@@ -7,8 +7,8 @@ import { type Address, parseAddress } from './address.ts';
 import { TransportFailed } from './errors.ts';
 import { defaultFrameBytesMax } from './frame.ts';
 import type { Net } from './tcp/open-socket.ts';
-import { TlsLinks } from './tcp/tls.ts';
-import { certificatesOf, type TlsOptions } from './tcp/tls-options.ts';
+import { TlsLinks } from './tcp/tls/tls.ts';
+import { certificatesOf, type TlsOptions } from './tcp/tls/tls-options.ts';
 
 export interface TcpTransportOptions {
   /** The `host:port` to listen on. Port 0 lets the operating system choose. */

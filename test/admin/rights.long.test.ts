@@ -11,7 +11,7 @@ import { memoryStorage } from '../../src/storage/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
 import { tcpTransport } from '../../src/transport/index.ts';
 import { SoleConnection } from '../../src/transport/tcp/dialled-connection.ts';
-import { Certificates } from '../../src/transport/tcp/tls-options.ts';
+import { Certificates } from '../../src/transport/tcp/tls/tls-options.ts';
 import { Total } from '../node/nodes.ts';
 import { type CertificateRequest, DAY_MS, type Issued, issue } from '../transport/pki.ts';
 import { RawCalls } from './raw-calls.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type FileSystemCounts, spaceOf } from '../../src/platform/free-space.ts';
+import { type FileSystemCounts, spaceOf } from '../../src/platform/files/free-space.ts';
 
 const [EXT4, FUSE] = [0xef53, 0x65735546];
 const [KIB, MIB] = [1024, 1024 ** 2];

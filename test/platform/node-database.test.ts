@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { AbstractBatchOptions } from 'abstract-level';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Database } from '../../src/platform/database.ts';
-import { nodeOpenDatabase } from '../../src/platform/node-database.ts';
+import { nodeOpenDatabase } from '../../src/platform/files/node-database.ts';
 
 const openDatabase = nodeOpenDatabase();
 await openDatabase.load?.();

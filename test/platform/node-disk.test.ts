@@ -6,7 +6,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { nodeDisk } from '../../src/platform/node-disk.ts';
+import { nodeDisk } from '../../src/platform/files/node-disk.ts';
 
 const disk = nodeDisk();
 let directory: string;

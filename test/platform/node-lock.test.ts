@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { lockError } from '../../src/platform/lock-errors.ts';
+import { lockError } from '../../src/platform/files/lock-errors.ts';
 import { asRefusal } from '../../src/storage/disk/refusals.ts';
 
 const LOCK = 'lock /data/lock/LOCK:';

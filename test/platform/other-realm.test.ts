@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { isOutOfSpaceError } from '../../src/platform/free-space.ts';
+import { isOutOfSpaceError } from '../../src/platform/files/free-space.ts';
 import { asError } from '../../src/platform/thrown-value.ts';
 import { retryOnIoError } from '../../src/storage/disk/backends/unreadable.ts';
 import { rootCause } from '../../src/storage/disk/recovery/scan-shard.ts';

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { DiskFile } from '../../src/platform/disk.ts';
-import { windowsDisk } from '../../src/platform/windows-disk.ts';
+import { windowsDisk } from '../../src/platform/files/windows-disk.ts';
 import { MemoryDisk } from '../storage/disk/memory-disk.ts';
 
 const errno = (code: string): Error => Object.assign(new Error(code), { code });

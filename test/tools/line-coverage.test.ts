@@ -73,7 +73,7 @@ describe('line coverage', () => {
     ['src/storage/a.ts', 8_000, true],
     ['src/storage/a.ts', 7_999, false],
     ['src/storage/conformance/a.ts', 0, true],
-    ['src/transport/tcp/tls.ts', 0, true],
+    ['src/transport/tcp/tls/tls.ts', 0, true],
     ['src/transport/tcp/transport.ts', 0, false],
   ])('%s with %i of 10,000 lines reached meets the thresholds: %s', (path, reached, isMet) => {
     expect(folderTable([fileWith(path, reached)]).isMet).toBe(isMet);

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { TlsOptions } from '../../src/transport/tcp/tls-options.ts';
+import type { TlsOptions } from '../../src/transport/tcp/tls/tls-options.ts';
 
 const read = (name: string) => readFileSync(new URL(`../fixtures/tls/${name}`, import.meta.url));
 

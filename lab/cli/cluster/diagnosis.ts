@@ -1,5 +1,5 @@
 import type { ConsistencyStatus, NodeStatus } from '../../../src/index.ts';
-import { validityProblem } from '../../../src/transport/tcp/tls-expiry.ts';
+import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
 import { describeProgress, formatBytes } from './formats.ts';
 

@@ -1,5 +1,5 @@
 import { AdminRefused } from '../../../src/client/index.ts';
-import { dateOf } from '../../../src/transport/tcp/tls-expiry.ts';
+import { dateOf } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import { formatCount } from '../../report/quantities.ts';
 import type { ArgumentsOf } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';

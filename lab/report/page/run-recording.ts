@@ -1,4 +1,4 @@
-import { isOutOfSpaceError } from '../../../src/platform/free-space.ts';
+import { isOutOfSpaceError } from '../../../src/platform/files/free-space.ts';
 import { describeState } from '../../../src/raft/describe.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Term } from '../../../src/raft/log/entry.ts';

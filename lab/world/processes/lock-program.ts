@@ -1,4 +1,4 @@
-import { nodeDisk } from '../../../src/platform/node-disk.ts';
+import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
 
 /** This program exits with code 0 if another process holds the lock on the given directory. */
 const [folder = ''] = process.argv.slice(2);

@@ -1,6 +1,6 @@
 import type { StateMachine } from '../../../src/node/base/state-machine.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
-import { nodeDisk } from '../../../src/platform/node-disk.ts';
+import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
 import type { KvResult } from '../../workload/history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.ts';
 import { SimulatedRandom } from '../simulated/engine/random.ts';

@@ -111,7 +111,7 @@ export const storageMutants: readonly Mutant[] = [
     description: 'The data directory is not locked, so two processes can write to it at once.',
     source: 'a supervisor that starts a program twice',
     instrument: 'processes',
-    file: 'src/platform/node-lock.js',
+    file: 'src/platform/files/node-lock.js',
     edits: [
       {
         find: 'export async function lock(directory, { unchanged = false } = {}) {',

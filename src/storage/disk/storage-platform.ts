@@ -1,9 +1,9 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { OpenDatabase } from '../../platform/database.ts';
 import type { Disk } from '../../platform/disk.ts';
+import { nodeOpenDatabase } from '../../platform/files/node-database.ts';
+import { nodeDisk } from '../../platform/files/node-disk.ts';
 import { nodeClock } from '../../platform/node-clock.ts';
-import { nodeOpenDatabase } from '../../platform/node-database.ts';
-import { nodeDisk } from '../../platform/node-disk.ts';
 import { nodeRandom } from '../../platform/node-random.ts';
 import { nodeWork } from '../../platform/node-work.ts';
 import type { Random } from '../../platform/random.ts';

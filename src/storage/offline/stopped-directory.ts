@@ -1,5 +1,5 @@
 import type { DirectoryLock, Disk } from '../../platform/disk.ts';
-import { isOutOfSpaceError } from '../../platform/free-space.ts';
+import { isOutOfSpaceError } from '../../platform/files/free-space.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { Entry } from '../../raft/log/entry.ts';

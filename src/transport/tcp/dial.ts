@@ -1,7 +1,6 @@
 import type { Clock } from '../../platform/clock.ts';
 import { parseAddress } from '../address.ts';
 import type { ClientHello, Dial, DialledChannel, DialOwner } from '../client-channel.ts';
-import { credentialsKey } from './credentials-key.ts';
 import {
   type DialTarget,
   SharedConnection,
@@ -10,6 +9,7 @@ import {
 } from './dialled-connection.ts';
 import { HandshakePacer } from './handshake-pacer.ts';
 import type { Activity } from './keep-alive.ts';
+import { credentialsKey } from './tls/credentials-key.ts';
 
 /**
  * Returns a `Dial` that connects a client to replicas that use `tcpTransport`. All such dials in a process

@@ -25,8 +25,8 @@ import { FramedSocket } from './framed-socket.ts';
 import { type Activity, KeepAlive, Receipts } from './keep-alive.ts';
 import { type Net, openSocket } from './open-socket.ts';
 import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
-import { CertificateRefused, isPlaintextPeer, type TlsLinks } from './tls.ts';
-import type { LoadedTls } from './tls-options.ts';
+import { CertificateRefused, isPlaintextPeer, type TlsLinks } from './tls/tls.ts';
+import type { LoadedTls } from './tls/tls-options.ts';
 
 export interface TcpDialSettings {
   readonly clock: Clock;

@@ -22,11 +22,11 @@ import {
 } from '../handshake.ts';
 import type { Lane } from '../lane.ts';
 import { decodeEnvelope } from '../wire.ts';
-import { clientIdentifier } from './client-identity.ts';
 import { keepAliveFrame, type TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
 import { Receipts } from './keep-alive.ts';
 import { ServedConnection } from './served-connection.ts';
+import { clientIdentifier } from './tls/client-identity.ts';
 
 /** The callbacks through which an accepted connection notifies its endpoint. */
 export interface InboundOwner {

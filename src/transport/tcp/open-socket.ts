@@ -3,8 +3,8 @@ import { TLSSocket } from 'node:tls';
 import { nodeResolver, type Resolver } from '../../platform/node-resolver.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
-import type { TlsLinks } from './tls.ts';
-import type { LoadedTls } from './tls-options.ts';
+import type { TlsLinks } from './tls/tls.ts';
+import type { LoadedTls } from './tls/tls-options.ts';
 
 /** The functions of `node:net` that create sockets. The simulator replaces them, and users cannot. */
 export interface Net {

@@ -26,7 +26,7 @@ import { TcpInbound } from './inbound.ts';
 import type { LinkTarget, TcpLink } from './link.ts';
 import { TcpLinks } from './links.ts';
 import { TcpSelfProbe } from './self-probe.ts';
-import { CertificateWatch } from './tls-watch.ts';
+import { CertificateWatch } from './tls/tls-watch.ts';
 
 /** A transport over TCP. */
 export interface TcpTransport extends Transport {

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import { join, normalize } from 'node:path';
 import { expect, it } from 'vitest';
-import { nodeDisk } from '../../../src/platform/node-disk.ts';
+import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
 import { copyFolder, removeFolder } from '../../../src/storage/offline/folder-tree.ts';
 
 it('copying a folder into itself, even through a symlink, copies its content only once', async () => {

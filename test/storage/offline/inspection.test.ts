@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { crc32 } from '../../../src/platform/checksum.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
-import { nodeDisk } from '../../../src/platform/node-disk.ts';
+import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
 import { parseHeader, writeHeader } from '../../../src/storage/disk/format/block-header.ts';
 import { readIdentity } from '../../../src/storage/disk/metadata/identity-file.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';

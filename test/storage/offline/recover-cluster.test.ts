@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { nodeDisk } from '../../../src/platform/node-disk.ts';
+import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { readIdentity, writeIdentity } from '../../../src/storage/disk/metadata/identity-file.ts';
 import {

@@ -1,7 +1,7 @@
 import { sha256 } from '../../../src/platform/digest.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
+import { nodeOpenDatabase } from '../../../src/platform/files/node-database.ts';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
-import { nodeOpenDatabase } from '../../../src/platform/node-database.ts';
 import { nodeRandom } from '../../../src/platform/node-random.ts';
 import { nodeWork } from '../../../src/platform/node-work.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';

@@ -6,8 +6,8 @@ import { encodeFrame } from '../../../src/transport/frame.ts';
 import { encodeHello } from '../../../src/transport/handshake.ts';
 import { PENDING_HANDSHAKES_MAX } from '../../../src/transport/tcp/admission.ts';
 import { tcpDial } from '../../../src/transport/tcp/dial.ts';
-import { TlsLinks } from '../../../src/transport/tcp/tls.ts';
-import { Certificates } from '../../../src/transport/tcp/tls-options.ts';
+import { TlsLinks } from '../../../src/transport/tcp/tls/tls.ts';
+import { Certificates } from '../../../src/transport/tcp/tls/tls-options.ts';
 import { certificateOf } from '../certificates.ts';
 import { identityOf, type RawPeer, TcpWorld, until } from './world.ts';
 

@@ -4,8 +4,8 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { RaftHost } from '../../../src/index.ts';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
-import { validityProblem } from '../../../src/transport/tcp/tls-expiry.ts';
-import type { TlsOptions } from '../../../src/transport/tcp/tls-options.ts';
+import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
+import type { TlsOptions } from '../../../src/transport/tcp/tls/tls-options.ts';
 import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
 import { ServedCluster } from '../../client/served-cluster.ts';
 import { ManualClock } from '../../node/manual-clock.ts';

@@ -2,7 +2,7 @@ import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, Server, TLSSocket } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { TlsOptions } from '../../../src/transport/tcp/tls-options.ts';
+import type { TlsOptions } from '../../../src/transport/tcp/tls/tls-options.ts';
 import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
 import { type CertificateRequest, DAY_MS, type Issued, issue, pfxOf } from '../pki.ts';
 import { type TcpReplica, TcpWorld, until } from './world.ts';

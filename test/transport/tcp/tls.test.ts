@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { nodeClock } from '../../../src/platform/node-clock.ts';
 import { TransportFailed } from '../../../src/transport/errors.ts';
 import { encodeHello } from '../../../src/transport/handshake.ts';
-import type { TlsOptions } from '../../../src/transport/tcp/tls-options.ts';
+import type { TlsOptions } from '../../../src/transport/tcp/tls/tls-options.ts';
 import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
 import { certificateOf } from '../certificates.ts';
 import { identityOf, TcpWorld, until } from './world.ts';

@@ -1,6 +1,6 @@
 import { bufferOf } from '../../../platform/buffer-of.ts';
 import type { Disk, DiskFile } from '../../../platform/disk.ts';
-import { isOutOfSpaceError } from '../../../platform/free-space.ts';
+import { isOutOfSpaceError } from '../../../platform/files/free-space.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import { bodyIsIntact, type SealedBlock } from '../format/block.ts';
 import type { Backend, BlockLocation, PinnedFile, Scan, ScannedBlock, ScanOptions } from './backend.ts';

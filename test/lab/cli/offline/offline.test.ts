@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { offlineCommand } from '../../../../lab/cli/offline/offline-command.ts';
 import { runProgram } from '../../../../lab/cli/program.ts';
 import { GroupRegistry } from '../../../../src/host/group-registry.ts';
-import { nodeDisk } from '../../../../src/platform/node-disk.ts';
+import { nodeDisk } from '../../../../src/platform/files/node-disk.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
 import {
   backupOf,

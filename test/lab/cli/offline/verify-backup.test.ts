@@ -8,7 +8,7 @@ import { runProgram } from '../../../../lab/cli/program.ts';
 import { packageVersion } from '../../../../lab/package.ts';
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
 import { crc32 } from '../../../../src/platform/checksum.ts';
-import { nodeDisk } from '../../../../src/platform/node-disk.ts';
+import { nodeDisk } from '../../../../src/platform/files/node-disk.ts';
 import { inspectBackup } from '../../../../src/storage/offline/backup-inspection.ts';
 import { writeReplicaContent } from '../../../fixtures/replica-content.ts';
 import {

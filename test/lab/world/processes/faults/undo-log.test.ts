@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { loseUnsynced, UndoLog } from '../../../../../lab/world/processes/faults/undo-log.ts';
 import type { Disk } from '../../../../../src/platform/disk.ts';
-import { nodeDisk } from '../../../../../src/platform/node-disk.ts';
+import { nodeDisk } from '../../../../../src/platform/files/node-disk.ts';
 import { temporaryFolder } from '../../../cli/test-machine.ts';
 
 const text = (written: string) => new TextEncoder().encode(written);

@@ -13,10 +13,10 @@ import * as fs from 'node:fs';
 import { connect } from 'node:net';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { type DirectoryLock, nullWhenMissing } from './disk.ts';
+import { type DirectoryLock, nullWhenMissing } from '../disk.ts';
+import { codeOf } from '../thrown-value.ts';
 import { locked } from './lock-errors.ts';
 import { listenOn } from './socket-lock.ts';
-import { codeOf } from './thrown-value.ts';
 
 const MARKER_PREFIX = 'holder-';
 

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import { type PeerCertificate, TLSSocket } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock } from '../../platform/clock.ts';
-import type { ClientIdentity, IdentifyClient } from '../client-channel.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import type { ClientIdentity, IdentifyClient } from '../../client-channel.ts';
 import type { TlsLinks } from './tls.ts';
 import { adminProblem } from './tls-verification.ts';
 

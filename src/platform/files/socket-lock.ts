@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { createServer } from 'node:net';
-import type { DirectoryLock } from './disk.ts';
+import type { DirectoryLock } from '../disk.ts';
 
 /** The length of a Unix socket address, including the leading zero byte of an abstract name. */
 const ADDRESS_BYTES = 108;

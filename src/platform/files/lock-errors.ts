@@ -1,4 +1,4 @@
-import { asError, codeOf, isError } from './thrown-value.ts';
+import { asError, codeOf, isError } from '../thrown-value.ts';
 
 export function locked(directory: string, cause?: unknown): Error {
   const message = `${directory} is locked by another process, or by this one`;

@@ -1,8 +1,8 @@
 import { lstat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Disk, DiskFile } from './disk.ts';
-import { codeOf } from './thrown-value.ts';
+import type { Disk, DiskFile } from '../disk.ts';
+import { codeOf } from '../thrown-value.ts';
 
 /** The pauses between the attempts of an operation that another program's handle may be blocking. */
 const RETRY_DELAYS_MS = [1, 4, 15, 30, 50, 100, 200, 400, 800, 1_600];

@@ -1,11 +1,11 @@
 import { connect as connectPlain, type Socket } from 'node:net';
 import { connect, type Server, TLSSocket } from 'node:tls';
-import type { Clock } from '../../platform/clock.ts';
-import { codeOf, messageOf } from '../../platform/thrown-value.ts';
-import type { NodeId } from '../../raft/identity.ts';
-import type { Address } from '../address.ts';
-import type { ClientRefusal } from '../client-channel.ts';
-import { HandshakePacer } from './handshake-pacer.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
+import type { NodeId } from '../../../raft/identity.ts';
+import type { Address } from '../../address.ts';
+import type { ClientRefusal } from '../../client-channel.ts';
+import { HandshakePacer } from '../handshake-pacer.ts';
 import type { Credentials } from './tls-credentials.ts';
 import type { Certificates, LoadedTls } from './tls-options.ts';
 import { clientProblem, memberProblem, trustProblem } from './tls-verification.ts';

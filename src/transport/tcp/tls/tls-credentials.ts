@@ -8,8 +8,8 @@ import {
   type Server,
   TLSSocket,
 } from 'node:tls';
-import { codeOf, messageOf } from '../../platform/thrown-value.ts';
-import type { CertificateStatus } from '../contract.ts';
+import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
+import type { CertificateStatus } from '../../contract.ts';
 import { Authorities } from './authorities.ts';
 import { parseCertificates, statusOf } from './x509.ts';
 

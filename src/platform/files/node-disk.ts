@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname, resolve, toNamespacedPath } from 'node:path';
 import { promisify } from 'node:util';
-import type { Disk, DiskFile } from './disk.ts';
+import type { Disk, DiskFile } from '../disk.ts';
 import { spaceOf } from './free-space.ts';
 import { lock } from './node-lock.ts';
 import { isUnflushableDirectory, windowsDisk } from './windows-disk.ts';

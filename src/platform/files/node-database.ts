@@ -1,4 +1,4 @@
-import type { Database, OpenDatabase } from './database.ts';
+import type { Database, OpenDatabase } from '../database.ts';
 import { loadLevel } from './level-module.ts';
 import { MappedTables } from './mapped-tables.ts';
 

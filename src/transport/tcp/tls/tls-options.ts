@@ -1,9 +1,9 @@
 import type { PeerCertificate, SecureContextOptions } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
-import { isPromiseLike } from '../../platform/promise-like.ts';
-import { messageOf } from '../../platform/thrown-value.ts';
-import type { NodeId } from '../../raft/identity.ts';
-import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
+import { isPromiseLike } from '../../../platform/promise-like.ts';
+import { messageOf } from '../../../platform/thrown-value.ts';
+import type { NodeId } from '../../../raft/identity.ts';
+import { formatValue, isOptions, unknownOptions } from '../../../raft/option-validation.ts';
 import { Credentials } from './tls-credentials.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { DiskSpace } from './disk.ts';
-import { codeOf } from './thrown-value.ts';
+import type { DiskSpace } from '../disk.ts';
+import { codeOf } from '../thrown-value.ts';
 
 /** The file system statistics that Node's `statfs` returns. */
 export interface FileSystemCounts {

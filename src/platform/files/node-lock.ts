@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Level } from 'level';
-import { isDamagedDatabase } from './database.ts';
-import { type DirectoryLock, nullWhenMissing } from './disk.ts';
+import { isDamagedDatabase } from '../database.ts';
+import { type DirectoryLock, nullWhenMissing } from '../disk.ts';
+import { codeOf } from '../thrown-value.ts';
 import { loadLevel } from './level-module.ts';
 import { lockError, locked } from './lock-errors.ts';
 import { lockByMarker, refuseHolders, refuseMarkers, removeStaleMarkers } from './marker-lock.ts';
 import { acquireSocketLock } from './socket-lock.ts';
-import { codeOf } from './thrown-value.ts';
 
 /** Matches the files of a LevelDB database, except `LOCK`. */
 const DATABASE_FILE = /^(CURRENT|LOG(\.old)?|MANIFEST-\d+|\d+\.(log|ldb|sst|dbtmp))$/;

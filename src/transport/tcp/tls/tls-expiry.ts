@@ -1,4 +1,4 @@
-import type { CertificateProblem, CertificateStatus } from '../contract.ts';
+import type { CertificateProblem, CertificateStatus } from '../../contract.ts';
 
 export interface ValidityProblem {
   readonly reason: Exclude<CertificateProblem, 'untrusted'>;

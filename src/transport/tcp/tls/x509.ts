@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import type { CertificateStatus } from '../contract.ts';
+import type { CertificateStatus } from '../../contract.ts';
 
 /** Returns the certificates in a PEM text or a list of them. Malformed ones are ignored, as Node does. */
 export function parseCertificates(pem: unknown, { withTrustSettings = true } = {}): X509Certificate[] {

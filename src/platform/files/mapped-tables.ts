@@ -1,6 +1,6 @@
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { nullWhenMissing } from './disk.ts';
+import { nullWhenMissing } from '../disk.ts';
 
 /**
  * Matches one live table in LevelDB's `leveldb.sstables` property: its number, size, first key and last key.

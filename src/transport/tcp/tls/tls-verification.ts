@@ -1,7 +1,7 @@
 import type { PeerCertificate, TLSSocket } from 'node:tls';
-import { isPromiseLike } from '../../platform/promise-like.ts';
-import { isError, messageOf } from '../../platform/thrown-value.ts';
-import type { NodeId } from '../../raft/identity.ts';
+import { isPromiseLike } from '../../../platform/promise-like.ts';
+import { isError, messageOf } from '../../../platform/thrown-value.ts';
+import type { NodeId } from '../../../raft/identity.ts';
 import { type Authorities, peerChain } from './authorities.ts';
 import { dateOf } from './tls-expiry.ts';
 import type { TlsPolicy } from './tls-options.ts';

@@ -1,10 +1,10 @@
 import { Duplex } from 'node:stream';
 import { connect, type TLSSocket } from 'node:tls';
-import type { TimerHandle } from '../../platform/clock.ts';
-import { isError } from '../../platform/thrown-value.ts';
-import type { CertificateProblem } from '../contract.ts';
+import type { TimerHandle } from '../../../platform/clock.ts';
+import { isError } from '../../../platform/thrown-value.ts';
+import type { CertificateProblem } from '../../contract.ts';
+import type { TcpContext } from '../context.ts';
 import { peerChain } from './authorities.ts';
-import type { TcpContext } from './context.ts';
 import { handshakeFailure, type TlsLinks } from './tls.ts';
 import type { Credentials } from './tls-credentials.ts';
 import { validityProblem } from './tls-expiry.ts';
