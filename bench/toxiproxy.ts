@@ -11,7 +11,7 @@ import { row } from './support/table.ts';
 const ROUND_TRIPS = 5_000;
 const MEGABYTES = 500;
 const ROUNDS = 4;
-const program = fileURLToPath(new URL('../lab/cli/kontiki.js', import.meta.url));
+const program = fileURLToPath(new URL('../cli/main.js', import.meta.url));
 
 /** Runs the `toxiproxy` benchmark and prints its results. */
 export async function benchToxiproxy(): Promise<void> {

@@ -16,7 +16,7 @@ export function builtModules(): Plugin {
     enforce: 'pre',
     apply: () => process.env.KONTIKI_BUILT === '1',
     config: () => ({
-      test: { server: { deps: { external: [/\/dist\/(src|lab|bench|examples|tools)\//] } } },
+      test: { server: { deps: { external: [/\/dist\/(src|lab|cli|bench|examples|tools)\//] } } },
     }),
     async resolveId(specifier, importer, options) {
       const source = await this.resolve(specifier, importer, options);

@@ -19,13 +19,13 @@ const SUITE = 'src/storage/conformance/';
 
 const named = [...read('docs/deletions.md').matchAll(/`([\w/-]+\.ts)`/g)].map(([, path = '']) => ({
   path,
-  file: ['', 'src/storage/disk/', 'lab/cli/']
+  file: ['', 'src/storage/disk/', 'cli/', 'cli/operate/', 'cli/lab/']
     .map((base) => base + path)
     .find((one) => existsSync(join(root, one))),
 }));
 
 it('docs/deletions.md names every source file that removes, truncates, renames or overwrites', () => {
-  const destructive = ['src', 'lab/cli']
+  const destructive = ['src', 'cli']
     .flatMap((folder) =>
       readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map(
         (name) => `${folder}/${name.replaceAll(sep, '/')}`,

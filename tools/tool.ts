@@ -1,8 +1,8 @@
 import { Command, CommanderError } from 'commander';
-import { type ArgumentsOf, addCommand, type CommandDefinition } from '../lab/cli/command.ts';
-import type { CliEnvironment } from '../lab/cli/environment.ts';
-import { type ExitCode, exitCode } from '../lab/cli/exit-code.ts';
-import { nodeEnvironment } from '../lab/cli/node-environment.ts';
+import { type ArgumentsOf, addCommand, type CommandDefinition } from '../cli/command.ts';
+import type { CliEnvironment } from '../cli/environment.ts';
+import { type ExitCode, exitCode } from '../cli/exit-code.ts';
+import { nodeEnvironment } from '../cli/node-environment.ts';
 import { tuneV8ForShortRuns } from '../lab/short-runs.ts';
 
 /**

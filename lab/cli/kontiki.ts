@@ -1,29 +1,3 @@
 #!/usr/bin/env node
-import { tuneV8ForShortRuns } from '../short-runs.ts';
-import { exitCode } from './exit-code.ts';
-import { nodeEnvironment } from './node-environment.ts';
-import { runProgram } from './program.ts';
-
-// Exit with this code when the process that reads our output closes the pipe, as in `kontiki ... | head`.
-const BROKEN_PIPE_EXIT_CODE = 141;
-for (const output of [process.stdout, process.stderr]) {
-  output.on('error', (error: NodeJS.ErrnoException) => {
-    process.exit(error.code === 'EPIPE' ? BROKEN_PIPE_EXIT_CODE : exitCode.labFailed);
-  });
-}
-
-tuneV8ForShortRuns();
-try {
-  process.exitCode = await runProgram(process.argv.slice(2), nodeEnvironment(), async () => {
-    const { runScenario } = await import('../world/simulated/run-scenario.ts');
-    return runScenario;
-  });
-} catch (error) {
-  // Catch and print any unexpected error. If it went uncaught, Node would exit with code 1, which `kontiki`
-  // reserves for a failed check.
-  console.error(error);
-  process.exitCode = exitCode.labFailed;
-}
-// After Ctrl-C, exit explicitly: the interrupted run may still have work on the event loop, which would keep
-// the process alive.
-if (process.exitCode === exitCode.interrupted) process.exit();
+// Scripts that were written for earlier releases run the command from this path.
+import '../../cli/main.ts';

@@ -10,7 +10,7 @@ import type { Mutant } from './mutant.ts';
  *   the mutant must be updated.
  */
 export function plant({ name, file, edits }: Mutant, build: string, into: string): void {
-  for (const part of ['src', 'lab']) {
+  for (const part of ['src', 'lab', 'cli']) {
     if (!existsSync(join(build, part))) throw new Error(`there is no build in ${build}: run npm run build`);
     cpSync(join(build, part), join(into, part), {
       recursive: true,

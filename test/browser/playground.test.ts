@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import type { Page } from 'playwright-core';
 import { expect, it } from 'vitest';
-import { playgroundCommand } from '../../lab/cli/starting/playground.ts';
+import { playgroundCommand } from '../../cli/lab/starting/playground.ts';
 import { parseScenario } from '../../lab/scenario/parse.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { itInBrowser } from './browser.ts';

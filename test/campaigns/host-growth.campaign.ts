@@ -34,10 +34,7 @@ it(`three hosts with ${GROUPS} groups grow to four under load, and no write fail
   };
   const kontiki = (command: string) => {
     const parameters = ['hosts', command, '--json', '--endpoints', members.join()];
-    const running = promisify(execFile)(process.execPath, [
-      pathOf('../../dist/lab/cli/kontiki.js'),
-      ...parameters,
-    ]);
+    const running = promisify(execFile)(process.execPath, [pathOf('../../dist/cli/main.js'), ...parameters]);
     children.push(running.child);
     return running;
   };

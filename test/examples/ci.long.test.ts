@@ -15,9 +15,7 @@ const documentsOf = (name: string) =>
 const FUZZ_TIME = '100ms';
 
 /** Returns a new project in which `kontiki` is this build, or else the given shell code. */
-function project(
-  kontiki = `exec "${process.execPath}" "${packageFolder}/dist/lab/cli/kontiki.js" "$@"`,
-): string {
+function project(kontiki = `exec "${process.execPath}" "${packageFolder}/dist/cli/main.js" "$@"`): string {
   const folder = temporaryFolder();
   mkdirSync(join(folder, 'node_modules/.bin'), { recursive: true });
   writeFileSync(join(folder, 'package.json'), '{}');

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { initCommand } from '../../lab/cli/starting/init.ts';
+import { initCommand } from '../../cli/lab/starting/init.ts';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 

@@ -11,7 +11,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { allocateMembers, eventually, KvCluster } from './kv-cluster.ts';
 import { KvWriter } from './kv-writer.ts';
 
-const KONTIKI = fileURLToPath(new URL('../../dist/lab/cli/kontiki.js', import.meta.url));
+const KONTIKI = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 const FLAGS = ['--snapshot-entries', '40'];
 
 let directory: string;

@@ -7,7 +7,9 @@ const load = (file) => import(pathToFileURL(join(root, 'dist/src', file)).href);
 
 async function open() {
   if (mode === 'reader') {
-    const lock = await (await load('platform/node-disk.js')).nodeDisk().lock(directory, { unchanged: true });
+    const lock = await (await load('platform/files/node-disk.js'))
+      .nodeDisk()
+      .lock(directory, { unchanged: true });
     return { close: () => lock.release() };
   }
   return (await load('storage/index.js')).fileStorage({ directory, backend: mode }).open({ id: 'a' });

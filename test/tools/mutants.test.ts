@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
-import { nodeEnvironment } from '../../lab/cli/node-environment.ts';
+import { nodeEnvironment } from '../../cli/node-environment.ts';
 import type { CandidateRequest } from '../../lab/fuzz/run-candidate.ts';
 import { packageFolder } from '../../lab/package.ts';
 import { visitSyntax } from '../../tools/built-files.ts';

@@ -1,8 +1,8 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
-import type { ArgumentsOf, CommandDefinition } from '../../lab/cli/command.ts';
-import type { CliEnvironment } from '../../lab/cli/environment.ts';
-import { type ExitCode, exitCode } from '../../lab/cli/exit-code.ts';
-import { integerOption, SEED_MAX } from '../../lab/cli/option-values.ts';
+import type { ArgumentsOf, CommandDefinition } from '../../cli/command.ts';
+import type { CliEnvironment } from '../../cli/environment.ts';
+import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
+import { integerOption, SEED_MAX } from '../../cli/option-values.ts';
 import { formatCount } from '../../lab/report/quantities.ts';
 import { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
 import { refuseInput, runTool } from '../tool.ts';

@@ -1,8 +1,8 @@
-import type { ArgumentsOf, CommandDefinition } from '../../lab/cli/command.ts';
-import { type CliEnvironment, interruptible } from '../../lab/cli/environment.ts';
-import { type ExitCode, exitCode } from '../../lab/cli/exit-code.ts';
-import { integerOption, invalidOption, JOBS_MAX, SEED_MAX } from '../../lab/cli/option-values.ts';
-import { ProgressLine } from '../../lab/cli/progress-line.ts';
+import type { ArgumentsOf, CommandDefinition } from '../../cli/command.ts';
+import { type CliEnvironment, interruptible } from '../../cli/environment.ts';
+import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
+import { integerOption, invalidOption, JOBS_MAX, SEED_MAX } from '../../cli/option-values.ts';
+import { ProgressLine } from '../../cli/progress-line.ts';
 import { runCampaign } from '../../lab/fuzz/campaign.ts';
 import { formatCount, formatCounted } from '../../lab/report/quantities.ts';
 import { readBuiltFiles } from '../built-files.ts';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import type { ArgumentsOf, CommandDefinition } from '../../lab/cli/command.ts';
-import { type CliEnvironment, untilInterrupted } from '../../lab/cli/environment.ts';
-import { type ExitCode, exitCode } from '../../lab/cli/exit-code.ts';
-import { integerOption, invalidOption, JOBS_MAX, SEED_MAX } from '../../lab/cli/option-values.ts';
-import { ProgressLine } from '../../lab/cli/progress-line.ts';
+import type { ArgumentsOf, CommandDefinition } from '../../cli/command.ts';
+import { type CliEnvironment, untilInterrupted } from '../../cli/environment.ts';
+import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
+import { integerOption, invalidOption, JOBS_MAX, SEED_MAX } from '../../cli/option-values.ts';
+import { ProgressLine } from '../../cli/progress-line.ts';
 import { buildDigest } from '../../lab/fuzz/build-digest.ts';
 import { packageFolder } from '../../lab/package.ts';
 import { formatCount, formatCounted } from '../../lab/report/quantities.ts';

@@ -1,4 +1,4 @@
-import { messageOf } from '../../lab/cli/environment.ts';
+import { messageOf } from '../../cli/environment.ts';
 import { RUN_LIMITS, watchdogChecker } from '../../lab/fuzz/worker-pool.ts';
 import { ThreadLimitExceeded, WorkerThreads } from '../../lab/worker-threads.ts';
 import type { MutatedRun, runMutated } from './worker.ts';

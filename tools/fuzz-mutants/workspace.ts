@@ -1,6 +1,6 @@
 import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { scratchFolder } from '../../lab/cli/scratch-folder.ts';
+import { scratchFolder } from '../../cli/scratch-folder.ts';
 import type { GeneratedMutant } from './generate.ts';
 import { withSwitches } from './switches.ts';
 

@@ -1,10 +1,10 @@
 import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import type { CommandDefinition } from '../../lab/cli/command.ts';
-import { messageOf, untilInterrupted } from '../../lab/cli/environment.ts';
-import { exitCode } from '../../lab/cli/exit-code.ts';
-import { durationOption } from '../../lab/cli/option-values.ts';
-import { scratchFolder } from '../../lab/cli/scratch-folder.ts';
+import type { CommandDefinition } from '../../cli/command.ts';
+import { messageOf, untilInterrupted } from '../../cli/environment.ts';
+import { exitCode } from '../../cli/exit-code.ts';
+import { durationOption } from '../../cli/option-values.ts';
+import { scratchFolder } from '../../cli/scratch-folder.ts';
 import { formatCount } from '../../lab/report/quantities.ts';
 import { refuseInput, runTool } from '../tool.ts';
 import { Guide } from './guide.ts';

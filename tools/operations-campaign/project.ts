@@ -4,8 +4,8 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { CliEnvironment } from '../../lab/cli/environment.ts';
-import { initCommand } from '../../lab/cli/starting/init.ts';
+import type { CliEnvironment } from '../../cli/environment.ts';
+import { initCommand } from '../../cli/lab/starting/init.ts';
 import { packageFolder } from '../../lab/package.ts';
 
 /** The time after which a command or a wait counts as stuck. */
@@ -31,7 +31,7 @@ export class Project {
     const modules = join(folder, 'node_modules');
     mkdirSync(join(modules, '.bin'), { recursive: true });
     symlinkSync(packageFolder, join(modules, 'kontiki'));
-    const launcher = '#!/bin/sh\nexec node node_modules/kontiki/dist/lab/cli/kontiki.js "$@"\n';
+    const launcher = '#!/bin/sh\nexec node node_modules/kontiki/dist/cli/main.js "$@"\n';
     writeFileSync(join(modules, '.bin', 'kontiki'), launcher, { mode: 0o755 });
     const project = new Project(folder, await freePorts(), env, signal);
     project.edit('members.mjs', (text) => text);

@@ -1,6 +1,11 @@
 import { expect, it } from 'vitest';
-import type { CliEnvironment } from '../../../lab/cli/environment.ts';
-import { drainCommand, listCommand, rebalanceCommand, replaceCommand } from '../../../lab/cli/hosts/hosts.ts';
+import type { CliEnvironment } from '../../../cli/environment.ts';
+import {
+  drainCommand,
+  listCommand,
+  rebalanceCommand,
+  replaceCommand,
+} from '../../../cli/operate/hosts/hosts.ts';
 import { PlacementCluster } from '../../../lab/world/simulated/placement/placement-cluster.ts';
 import { outcomeOf } from './cluster/operator.ts';
 import { testMachine } from './test-machine.ts';

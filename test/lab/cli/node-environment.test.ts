@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { FileRefused } from '../../../lab/cli/environment.ts';
-import { nodeEnvironment, supportsColour } from '../../../lab/cli/node-environment.ts';
+import { FileRefused } from '../../../cli/environment.ts';
+import { nodeEnvironment, supportsColour } from '../../../cli/node-environment.ts';
 import { skipOnWindows } from '../../windows.ts';
 import { temporaryFolder } from './test-machine.ts';
 

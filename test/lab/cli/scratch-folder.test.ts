@@ -1,7 +1,7 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { scratchFolder } from '../../../lab/cli/scratch-folder.ts';
+import { scratchFolder } from '../../../cli/scratch-folder.ts';
 import { SandboxUnavailable } from '../../../lab/world/processes/sandbox-unavailable.ts';
 import { temporaryFolder } from './test-machine.ts';
 

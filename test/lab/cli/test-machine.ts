@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { CliEnvironment } from '../../../lab/cli/environment.ts';
-import { nodeEnvironment } from '../../../lab/cli/node-environment.ts';
+import type { CliEnvironment } from '../../../cli/environment.ts';
+import { nodeEnvironment } from '../../../cli/node-environment.ts';
 
 /** A CLI environment for tests. It uses real files and captures all output; `interrupt` simulates Ctrl-C. */
 export interface TestEnvironment extends CliEnvironment {

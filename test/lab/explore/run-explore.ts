@@ -1,4 +1,4 @@
-import { runProgram } from '../../../lab/cli/program.ts';
+import { runProgram } from '../../../cli/program.ts';
 import { type TestEnvironment, testMachine } from '../cli/test-machine.ts';
 
 /** Runs `kontiki explore` in this process, and returns its exit code and output. */

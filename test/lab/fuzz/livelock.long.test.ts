@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { scratchFolder } from '../../../lab/cli/scratch-folder.ts';
+import { scratchFolder } from '../../../cli/scratch-folder.ts';
 import { packageFolder } from '../../../lab/package.ts';
 import type { Mutant } from '../../../lab/zoo/mutant.ts';
 import { livelockMutants } from '../../../lab/zoo/mutants/livelocks.ts';
@@ -19,7 +19,7 @@ function mutatedCli(mutant: Mutant, file: string, limit: RegExp, lowered: string
   expect(code).toMatch(limit);
   writeFileSync(join(copy, file), code.replace(limit, lowered));
   const kontiki = (line: string) =>
-    spawnSync(process.execPath, ['lab/cli/kontiki.js', ...line.split(' ')], { cwd: copy, encoding: 'utf8' });
+    spawnSync(process.execPath, ['cli/main.js', ...line.split(' ')], { cwd: copy, encoding: 'utf8' });
   return { copy, kontiki };
 }
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { runProgram } from '../../../lab/cli/program.ts';
+import { runProgram } from '../../../cli/program.ts';
 import { Toxiproxy } from '../../../lab/toxiproxy/server.ts';
 import { temporaryFolder, testMachine } from '../cli/test-machine.ts';
 

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { onTestFinished } from 'vitest';
-import { scratchFolder } from '../../../lab/cli/scratch-folder.ts';
+import { scratchFolder } from '../../../cli/scratch-folder.ts';
 import { packageFolder } from '../../../lab/package.ts';
 import { mutants } from '../../../lab/zoo/mutants.ts';
 import { plant } from '../../../lab/zoo/plant.ts';

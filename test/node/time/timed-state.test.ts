@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { formatFoundEntry } from '../../../lab/cli/offline/entry-line.ts';
+import { formatFoundEntry } from '../../../cli/operate/offline/entry-line.ts';
 import { CommandRefused, hooks, type StateMachineHooks, type TimedMeta } from '../../../src/index.ts';
 import { AppliedVersions } from '../../../src/node/state/applied-versions.ts';
 import { validateVersioning } from '../../../src/node/state/support.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { formatFoundEntry } from '../../../lab/cli/offline/entry-line.ts';
+import { formatFoundEntry } from '../../../cli/operate/offline/entry-line.ts';
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
 import { AppliedVersions } from '../../../src/node/state/applied-versions.ts';

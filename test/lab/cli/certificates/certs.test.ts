@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { runProgram } from '../../../../lab/cli/program.ts';
+import { runProgram } from '../../../../cli/program.ts';
 import { connectAdmin } from '../../../../src/client/index.ts';
 import { ServedCluster } from '../../../client/served-cluster.ts';
 import { type TestEnvironment, temporaryFolder, testMachine } from '../test-machine.ts';

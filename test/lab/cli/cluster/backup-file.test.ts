@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { withBackupFile } from '../../../../lab/cli/cluster/backup-file.ts';
-import { Output } from '../../../../lab/cli/cluster/output.ts';
+import { withBackupFile } from '../../../../cli/operate/cluster/backup-file.ts';
+import { Output } from '../../../../cli/operate/cluster/output.ts';
 import { VirtualCluster } from '../../../node/virtual-cluster.ts';
 import { temporaryFolder, testMachine } from '../test-machine.ts';
 

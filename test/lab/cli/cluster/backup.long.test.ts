@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { runProgram } from '../../../../lab/cli/program.ts';
+import { runProgram } from '../../../../cli/program.ts';
 import { ServedCluster } from '../../../client/served-cluster.ts';
 import { Total } from '../../../node/nodes.ts';
 import { type TestEnvironment, temporaryFolder, testMachine } from '../test-machine.ts';

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { type ConnectionArguments, resolveConnection } from '../../../../lab/cli/cluster/connection.ts';
+import { type ConnectionArguments, resolveConnection } from '../../../../cli/operate/cluster/connection.ts';
 import { temporaryFolder, testMachine } from '../test-machine.ts';
 
 async function resolve(args: ConnectionArguments, variables: Record<string, string> = {}) {

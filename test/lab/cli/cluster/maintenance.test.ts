@@ -4,7 +4,7 @@ import {
   snapshotCommand,
   transferLeaderCommand,
   upgradeCommand,
-} from '../../../../lab/cli/cluster/maintenance.ts';
+} from '../../../../cli/operate/cluster/maintenance.ts';
 import { hooks } from '../../../../src/index.ts';
 import { Total } from '../../../node/nodes.ts';
 import { Operator } from './operator.ts';

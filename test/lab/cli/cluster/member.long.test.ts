@@ -6,7 +6,7 @@ import {
   memberPromoteCommand,
   memberRemoveCommand,
   memberReplaceCommand,
-} from '../../../../lab/cli/cluster/member.ts';
+} from '../../../../cli/operate/cluster/member.ts';
 import { Operator } from './operator.ts';
 
 /** Starts the server `d`, which cannot catch up until the returned function is called. */

@@ -1,4 +1,4 @@
-import type { CliEnvironment } from '../../../../lab/cli/environment.ts';
+import type { CliEnvironment } from '../../../../cli/environment.ts';
 import type { Options } from '../../../node/nodes.ts';
 import { VirtualCluster } from '../../../node/virtual-cluster.ts';
 import { type TestEnvironment, testMachine } from '../test-machine.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Output, table } from '../../../../lab/cli/cluster/output.ts';
+import { Output, table } from '../../../../cli/operate/cluster/output.ts';
 import { testMachine } from '../test-machine.ts';
 
 const HOSTILE = 'a\x1b[2J\x9b\x7f\r\n\u202e\u2028é';

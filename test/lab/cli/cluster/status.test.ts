@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { clusterViewOf } from '../../../../lab/cli/cluster/cluster-view.ts';
-import { diagnose } from '../../../../lab/cli/cluster/diagnosis.ts';
-import { statusCommand } from '../../../../lab/cli/cluster/status.ts';
+import { clusterViewOf } from '../../../../cli/operate/cluster/cluster-view.ts';
+import { diagnose } from '../../../../cli/operate/cluster/diagnosis.ts';
+import { statusCommand } from '../../../../cli/operate/cluster/status.ts';
 import type { NodeStatus } from '../../../../src/index.ts';
 import { Operator } from './operator.ts';
 

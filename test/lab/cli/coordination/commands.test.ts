@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runProgram } from '../../../../lab/cli/program.ts';
+import { runProgram } from '../../../../cli/program.ts';
 import { Cluster } from '../../../coordination/cluster.ts';
 import { testMachine } from '../test-machine.ts';
 

@@ -1,8 +1,8 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { exitCode } from '../../../../lab/cli/exit-code.ts';
-import { runProgram } from '../../../../lab/cli/program.ts';
+import { exitCode } from '../../../../cli/exit-code.ts';
+import { runProgram } from '../../../../cli/program.ts';
 import { temporaryFolder, testMachine } from '../test-machine.ts';
 
 const noRunner = () => Promise.reject(new Error('this test must not run a scenario'));

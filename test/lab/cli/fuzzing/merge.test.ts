@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { runProgram } from '../../../../lab/cli/program.ts';
+import { runProgram } from '../../../../cli/program.ts';
 import {
   type Counterexample,
   formatShardResult,

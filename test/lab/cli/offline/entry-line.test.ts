@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { formatCommand, formatFoundEntry } from '../../../../lab/cli/offline/entry-line.ts';
+import { formatCommand, formatFoundEntry } from '../../../../cli/operate/offline/entry-line.ts';
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
 import { encodeSessionRecord } from '../../../../src/common/sessions/session-record.ts';
 

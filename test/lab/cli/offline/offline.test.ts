@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { offlineCommand } from '../../../../lab/cli/offline/offline-command.ts';
-import { runProgram } from '../../../../lab/cli/program.ts';
+import { offlineCommand } from '../../../../cli/operate/offline/offline-command.ts';
+import { runProgram } from '../../../../cli/program.ts';
 import { GroupRegistry } from '../../../../src/host/group-registry.ts';
 import { nodeDisk } from '../../../../src/platform/files/node-disk.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';

@@ -18,8 +18,8 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { readOnlyCommand } from '../../../../lab/cli/offline/read-only-command.ts';
-import { runProgram } from '../../../../lab/cli/program.ts';
+import { readOnlyCommand } from '../../../../cli/operate/offline/read-only-command.ts';
+import { runProgram } from '../../../../cli/program.ts';
 import { nodeDisk } from '../../../../src/platform/files/node-disk.ts';
 import { readIdentity, writeIdentity } from '../../../../src/storage/disk/metadata/identity-file.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';

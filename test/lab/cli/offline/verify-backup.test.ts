@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { runProgram } from '../../../../lab/cli/program.ts';
+import { runProgram } from '../../../../cli/program.ts';
 import { packageVersion } from '../../../../lab/package.ts';
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
 import { crc32 } from '../../../../src/platform/checksum.ts';

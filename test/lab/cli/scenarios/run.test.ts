@@ -5,9 +5,9 @@ import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { runCommand } from '../../../../lab/cli/scenarios/run.ts';
-import type { RunArguments } from '../../../../lab/cli/scenarios/run-request.ts';
-import type { Runner } from '../../../../lab/cli/scenarios/world.ts';
+import { runCommand } from '../../../../cli/lab/scenarios/run.ts';
+import type { RunArguments } from '../../../../cli/lab/scenarios/run-request.ts';
+import type { Runner } from '../../../../cli/lab/scenarios/world.ts';
 import { quote } from '../../../../lab/report/replay.ts';
 import type { RunResult } from '../../../../lab/world/results/run-result.ts';
 import { runScenario } from '../../../../lab/world/simulated/run-scenario.ts';
@@ -16,7 +16,7 @@ import { passedRun, undecidedRun, violatedRun } from '../../report/run-results.t
 import { type TestEnvironment, temporaryFolder, testMachine } from '../test-machine.ts';
 
 /** The compiled CLI, which tests of worker threads need. */
-const built = fileURLToPath(new URL('../../../../dist/lab/cli/kontiki.js', import.meta.url));
+const built = fileURLToPath(new URL('../../../../dist/cli/main.js', import.meta.url));
 
 /** Returns a runner that finishes immediately, with a violation for the given seeds. */
 function runnerWith(violatedSeeds: readonly number[] = []): { runner: Runner; ran: string[] } {

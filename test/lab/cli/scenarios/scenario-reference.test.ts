@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { scenarioReference } from '../../../../lab/cli/scenarios/schema.ts';
+import { scenarioReference } from '../../../../cli/lab/scenarios/schema.ts';
 import { faultKeys } from '../../../../lab/scenario/fault-settings.ts';
 import { parseScenario } from '../../../../lab/scenario/parse.ts';
 

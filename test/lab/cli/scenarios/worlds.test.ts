@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
-import { exitCodeOf } from '../../../../lab/cli/exit-code.ts';
-import { runProgram } from '../../../../lab/cli/program.ts';
+import { exitCodeOf } from '../../../../cli/exit-code.ts';
+import { runProgram } from '../../../../cli/program.ts';
 import { onPlatform, temporaryDirectoryVariable } from '../../../windows.ts';
 import { passedRun, violatedRun } from '../../report/run-results.ts';
 import { temporaryFolder, testMachine } from '../test-machine.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
-import { initCommand } from '../../../../lab/cli/starting/init.ts';
+import { initCommand } from '../../../../cli/lab/starting/init.ts';
 import { temporaryFolder, testMachine } from '../test-machine.ts';
 
 const project = [

@@ -9,7 +9,7 @@ import { firstRelease, noHistory } from '../../../promises/first-release.ts';
 import { isWindows, temporaryDirectoryVariable } from '../../../windows.ts';
 import { temporaryFolder } from '../../cli/test-machine.ts';
 
-const PROGRAM = join(import.meta.dirname, '../../../../dist/lab/cli/kontiki.js');
+const PROGRAM = join(import.meta.dirname, '../../../../dist/cli/main.js');
 /** Signal 0 would also find a zombie, but Windows has none. */
 function isAlive(pid: number): boolean {
   if (!isWindows) return startTimeOf(pid) !== null;

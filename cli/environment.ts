@@ -1,0 +1,144 @@
+import { statSync } from 'node:fs';
+import type { ClientOptions } from '../src/client/index.ts';
+import { type ExitCode, exitCode } from './exit-code.ts';
+
+/**
+ * A command's access to its process: output, files, time and signals. Tests substitute their own
+ * implementation.
+ */
+export interface CliEnvironment {
+  /**
+   * Writes to stdout. Use it for output that the user may want to keep, such as the results of runs and
+   * schemas.
+   */
+  print(text: string): void;
+  /** Writes to stderr. Use it for progress and error messages. */
+  printError(text: string): void;
+  /**
+   * The width of the terminal on which a progress line can be redrawn, or null if there is no such terminal.
+   */
+  readonly terminalColumns: number | null;
+  /** Whether stdout is a terminal whose screen can be cleared. */
+  readonly isOutputTerminal: boolean;
+  /** Whether output may be coloured. */
+  readonly colour: boolean;
+  /** The number of CPU cores available. */
+  readonly cores: number;
+  /** The environment variables. */
+  readonly variables: Readonly<Record<string, string | undefined>>;
+  /** Replaces the clock and the network of the commands for a running cluster. Default: the real ones. */
+  readonly clientPlatform?: ClientOptions<unknown, unknown, unknown, unknown>['platform'];
+  /** Wall time in milliseconds. The results of a run never depend on it. */
+  now(): number;
+  /**
+   * Returns the contents of a text file.
+   *
+   * @param format - The format that error messages ask for. Default: a scenario in YAML.
+   * @throws FileRefused if the file cannot be read.
+   */
+  readText(path: string, format?: 'yaml' | 'json' | 'text'): string;
+  /**
+   * Checks that a file can be written, so that a command can fail early, before the work that produces the
+   * file's contents. An existing file is unchanged until `commit` is called on the returned object.
+   *
+   * @throws FileRefused
+   */
+  prepareFile(path: string): PreparedFile;
+  /**
+   * Writes the text to a new file, creating the folder if needed. If the name is taken, a number is appended.
+   *
+   * @returns The path of the file.
+   * @throws FileRefused
+   */
+  writeNewFile(folder: string, name: string, text: string): string;
+  /**
+   * Calls back on the first Ctrl-C or other termination signal; a second signal kills the process. Returns a
+   * function that removes the listener.
+   */
+  onInterrupt(callback: () => void): () => void;
+}
+
+/** Returns the text of the regular file that an output would replace, or null if there is no such text. */
+export function existingText(path: string, env: CliEnvironment): string | null {
+  try {
+    // Reading a pipe or a device could block.
+    return statSync(path).isFile() ? env.readText(path, 'text') : null;
+  } catch {
+    return null;
+  }
+}
+
+export interface PreparedFile {
+  /**
+   * Writes `text` atomically to the output file that `prepareFile` checked.
+   *
+   * @throws FileRefused if the file cannot be written.
+   */
+  commit(text: string): void;
+  /**
+   * Cancels the writing of an output file, and deletes the temporary file that `prepareFile` created for it.
+   * Does nothing after `commit`.
+   */
+  abandon(): void;
+}
+
+/**
+ * The error for a file that cannot be read or written. The message names the file, the reason and the remedy.
+ */
+export class FileRefused extends Error {
+  constructor(message: string, options?: { cause?: unknown }) {
+    super(message, options);
+    this.name = 'FileRefused';
+  }
+}
+
+/** Runs `work` with a signal that Ctrl-C aborts. */
+export async function interruptible<T>(
+  env: CliEnvironment,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const interrupt = new AbortController();
+  const stopListening = env.onInterrupt(() => interrupt.abort());
+  try {
+    return await work(interrupt.signal);
+  } finally {
+    stopListening();
+  }
+}
+
+/**
+ * Prints why a command's input is invalid, one problem per line, and returns the exit code for invalid input.
+ *
+ * @param verb - The last word of the printed sentence "Nothing was ...", such as `run` or `created`.
+ */
+export function refuse(
+  env: CliEnvironment,
+  command: string,
+  problems: readonly string[],
+  verb = 'run',
+): ExitCode {
+  env.printError(
+    `${problems.join('\n')}\nNothing was ${verb}. See \`kontiki ${command} --help\` for usage.\n`,
+  );
+  return exitCode.badInput;
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/**
+ * Runs `work` with a signal that Ctrl-C aborts. If `work` throws after Ctrl-C, returns `exitCode.interrupted`
+ * instead of rethrowing.
+ */
+export function untilInterrupted(
+  env: CliEnvironment,
+  work: (signal: AbortSignal) => Promise<ExitCode>,
+): Promise<ExitCode> {
+  return interruptible(env, (signal) =>
+    work(signal).catch((error: unknown) => {
+      if (signal.aborted) return exitCode.interrupted;
+      throw error;
+    }),
+  );
+}

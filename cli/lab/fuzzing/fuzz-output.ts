@@ -1,0 +1,105 @@
+import { existsSync, mkdirSync } from 'node:fs';
+import { join, relative, sep } from 'node:path';
+import type { Violation } from '../../../lab/checkers/checker.ts';
+import { counterexampleFile } from '../../../lab/fuzz/counterexample-file.ts';
+import type { Counterexample } from '../../../lab/fuzz/shard-result.ts';
+import { packageFolder } from '../../../lab/package.ts';
+import { formatCount, formatCounted } from '../../../lab/report/quantities.ts';
+import { replayCommand } from '../../../lab/report/replay.ts';
+import { type CliEnvironment, FileRefused, type PreparedFile } from '../../environment.ts';
+
+export function formatRuns(runs: number, inconclusive: number): string {
+  return `${formatCounted(runs, 'run')}, ${formatCount(inconclusive)} inconclusive`;
+}
+
+export function formatInjected(injected: ReadonlyMap<string, number>): string {
+  const kinds = [...injected]
+    .sort((a, b) => b[1] - a[1])
+    .map(([kind, times]) => `${formatCount(times)} ${kind}`);
+  return `faults injected: ${kinds.join(', ') || 'none'}`;
+}
+
+export function printViolation(
+  { checker, message }: Violation,
+  frequency: string,
+  env: CliEnvironment,
+): void {
+  env.print(`\nVIOLATION ${checker}, ${frequency}\n  ${message.split('\n')[0]}\n`);
+}
+
+/**
+ * Saves a failing scenario in `folder`, and prints `note` with the command that reproduces the violation. If the
+ * file cannot be written, prints its text instead.
+ */
+export function saveCounterexample(
+  found: Pick<Counterexample, 'candidate' | 'violation' | 'failureRate'>,
+  note: string,
+  folder: string,
+  env: CliEnvironment,
+): void {
+  const { candidate, violation, failureRate } = found;
+  const name = unusedName(folder, `${violation.checker}-${candidate.seed}`);
+  const file = join(folder, `${name}.yaml`);
+  const schema = relative(folder, join(packageFolder, 'schema', 'scenario.schema.json')).replaceAll(sep, '/');
+  const text = counterexampleFile(found, { name, schema, failureRate });
+  try {
+    mkdirSync(folder, { recursive: true });
+    env.prepareFile(file).commit(text);
+    env.print(`  ${note}: ${replayCommand({ file, seed: candidate.seed })}\n`);
+  } catch (error) {
+    const reason = error instanceof FileRefused ? error.message : `${folder}: ${String(error)}`;
+    env.printError(`${reason}; the scenario is:\n${text}`);
+  }
+}
+
+/**
+ * Returns `wanted`, with a number appended if the folder already has a scenario file of that name. This keeps
+ * the failing scenarios saved by earlier fuzzing, which the user may have edited, from being overwritten.
+ */
+function unusedName(folder: string, wanted: string): string {
+  let name = wanted;
+  for (let count = 2; existsSync(join(folder, `${name}.yaml`)); count += 1) name = `${wanted}-${count}`;
+  return name;
+}
+
+export interface OutputFile extends Pick<PreparedFile, 'abandon'> {
+  /** Writes the file and returns true, or prints why that failed and returns false. */
+  write(text: string): boolean;
+}
+
+/**
+ * Prepares the file that an option names, before the work that produces its text. Returns null if the option
+ * was not given, or if the file cannot be written, in which case an error is appended to `problems`.
+ */
+export function prepareOutput(
+  option: string,
+  path: string | undefined,
+  env: CliEnvironment,
+  problems: string[],
+): OutputFile | null {
+  if (path === undefined) return null;
+  const messageFor = (error: unknown): string => {
+    if (!(error instanceof FileRefused)) throw error;
+    return `${option} ${error.message}`;
+  };
+  try {
+    if (path === '-')
+      throw new FileRefused('-: expected the name of a file, because stdout is used for the report');
+    const file = env.prepareFile(path);
+    return {
+      abandon: () => file.abandon(),
+      write(text) {
+        try {
+          file.commit(text);
+          return true;
+        } catch (error) {
+          env.printError(`${messageFor(error)}\n`);
+          return false;
+        }
+      },
+    };
+  } catch (error) {
+    problems.push(messageFor(error));
+    return null;
+  }
+}

@@ -1,0 +1,46 @@
+import { availableParallelism } from 'node:os';
+import type { ArgumentsOf } from '../../command.ts';
+import type { CliEnvironment } from '../../environment.ts';
+import { durationOption, integerOption, invalidOption, JOBS_MAX, SEED_MAX } from '../../option-values.ts';
+import type { fuzz } from './commands.ts';
+
+export type FuzzArguments = ArgumentsOf<typeof fuzz>;
+
+export interface FuzzRequest {
+  readonly timeMs: number;
+  readonly seed: number;
+  readonly jobs: number;
+  /** The maximum number of runs, or null to run until the time is up. */
+  readonly runs: number | null;
+  readonly shard: { readonly part: number; readonly of: number };
+  readonly failFast: boolean;
+}
+
+/**
+ * Parses the arguments of `kontiki fuzz`, and appends any errors to `problems`. The returned settings are
+ * valid only if no error was appended.
+ */
+export function readFuzzRequest(args: FuzzArguments, env: CliEnvironment, problems: string[]): FuzzRequest {
+  const timeMs = durationOption('--time', args.time, problems);
+  if (timeMs === 0)
+    problems.push('--time: found a duration of zero, expected a positive duration such as 60s');
+  const randomSeed = Math.floor(env.now() * 1000) % 1_000_000;
+  const seed = integerOption('--seed', args.seed ?? String(randomSeed), 0, SEED_MAX, problems);
+  const cores = Math.min(availableParallelism(), JOBS_MAX);
+  const jobs = integerOption('--jobs', args.jobs ?? String(cores), 1, JOBS_MAX, problems);
+  const runs =
+    args.runs === undefined ? null : integerOption('--runs', args.runs, 1, 1_000_000_000, problems);
+  const shard = shardOption(args.shard, problems);
+  if (shard.of > 1 && args.json !== undefined && args.seed === undefined)
+    problems.push(
+      '--seed: required with --shard and --json, because only shards with the same seed can be merged',
+    );
+  return { timeMs, seed, jobs, runs, shard, failFast: args.failFast ?? false };
+}
+
+/** Parses `--shard`, and appends an error to `problems` if it is invalid. */
+export function shardOption(text: string | undefined, problems: string[]): FuzzRequest['shard'] {
+  const [, part = 0, of = 0] = (/^(\d{1,6})\/(\d{1,6})$/.exec(text ?? '1/1') ?? []).map(Number);
+  if (part < 1 || part > of) problems.push(invalidOption('--shard', text, '<part>/<total>, such as 1/4'));
+  return { part, of };
+}

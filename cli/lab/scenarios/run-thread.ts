@@ -1,0 +1,11 @@
+import type { Scenario } from '../../../lab/scenario/scenario.ts';
+import { serveRequests } from '../../../lab/worker-threads.ts';
+import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
+
+/** Runs one scenario in a worker thread of `kontiki run --jobs`. This file is the thread's entry point. */
+export const runInThread = (
+  { scenario, seed }: { readonly scenario: Scenario; readonly seed: number },
+  onProgress: (progress: { readonly virtualMs: number; readonly operations: number }) => void,
+) => runScenario(scenario, { seed, onProgress });
+
+serveRequests(runInThread);

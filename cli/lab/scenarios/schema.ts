@@ -1,0 +1,163 @@
+import { faultKeys } from '../../../lab/scenario/fault-settings.ts';
+import { scenarioJsonSchema } from '../../../lab/scenario/json-schema.ts';
+import type { ArgumentsOf } from '../../command.ts';
+import type { CliEnvironment } from '../../environment.ts';
+import { type ExitCode, exitCode } from '../../exit-code.ts';
+import type { schema } from './commands.ts';
+
+/** `kontiki schema`: prints the scenario format, as JSON Schema or as a Markdown reference. */
+export function schemaCommand({ markdown }: ArgumentsOf<typeof schema>, env: CliEnvironment): ExitCode {
+  env.print(markdown ? scenarioReference() : scenarioJsonSchema());
+  return exitCode.ok;
+}
+
+/** The subset of JSON Schema that the scenario schema uses. */
+interface Schema {
+  readonly description?: string;
+  readonly deprecated?: boolean;
+  readonly type?: string | readonly string[];
+  readonly default?: unknown;
+  readonly enum?: readonly string[];
+  readonly const?: string;
+  readonly pattern?: string;
+  readonly minimum?: number;
+  readonly maximum?: number;
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly required?: readonly string[];
+  readonly items?: Schema;
+  readonly anyOf?: readonly Schema[];
+}
+
+/**
+ * An example value for each kind of fault, for the sample timeline steps in the Markdown reference of
+ * scenario settings.
+ */
+const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
+  partition: '{on: leader, from: one follower, direction: outgoing}',
+  network: '{on: all, latency: 50ms..200ms, loss: 5%}',
+  disk: '{on: one follower, hang: true}',
+  clock: '{on: leader, offset: 5s}',
+  crash: '{on: 2 random, power: true}',
+  close: 'leader',
+  pause: 'leader',
+  suspend: 'leader',
+  wipe: '{on: one follower, joins: true}',
+  unmount: 'all',
+  'state-machine': '{on: leader, latency: 50ms}',
+  'transfer-leadership': 'one follower',
+  membership: '{add: n4, remove: leader}',
+  group: '{name: g2, do: close, on: n1}',
+  drill: '{on: 2 random, do: recover, client: follow}',
+  upgrade: '{on: n1, do: deploy, version: 2}',
+  consistency: '{on: n1, do: repair, from: n2}',
+};
+
+/** Renders the Markdown reference of all scenario settings from the schema that validates scenario files. */
+export function scenarioReference(): string {
+  const schema = JSON.parse(scenarioJsonSchema()) as Schema;
+  const { timeline, ...rest } = schema.properties ?? {};
+  const step = timeline?.items?.properties ?? {};
+  const others = Object.entries(step).filter(
+    ([name, { deprecated }]) => !(name in faultExamples) && !deprecated,
+  );
+  const single = Object.entries(rest).filter(([, { properties }]) => properties === undefined);
+  const sections = Object.entries(rest).filter(([, { properties }]) => properties !== undefined);
+  return [
+    '# Scenario reference',
+    '',
+    'Every setting of a scenario file. `npm run schema` generates this page from the schema that validates the files.',
+    '[Scenarios](scenarios.md) explains how the settings combine, and which replicas selectors such as `leader` or `2 random` select.',
+    '',
+    ...table(single, schema),
+    ...sections.flatMap(([name, one]) => [
+      `## ${name}`,
+      '',
+      one.description ?? '',
+      '',
+      ...table(rows(one), one),
+    ]),
+    '## timeline',
+    '',
+    'A list of steps. Each step has exactly one fault, and these settings:',
+    '',
+    ...table(others, timeline?.items ?? {}),
+    ...faultKeys.flatMap((kind) => faultSection(kind, step[kind] ?? {})),
+  ]
+    .join('\n')
+    .replace(/\n+$/, '\n');
+}
+
+function faultSection(name: (typeof faultKeys)[number], fault: Schema): string[] {
+  const settings = fault.properties === undefined ? fault.anyOf?.find(({ properties }) => properties) : fault;
+  const example = `  - {at: 5s, ${name}: ${faultExamples[name]}}`;
+  const head = [`### ${name}`, '', fault.description ?? '', '', '```yaml', 'timeline:', example, '```', ''];
+  // Omit the table of settings for a fault whose only setting is `on` (the replicas to inject it into).
+  return Object.keys(settings?.properties ?? {}).length < 2 || settings === undefined
+    ? head
+    : [...head, ...table(rows(settings), settings)];
+}
+
+/** Flattens nested settings into rows with dotted names, such as `snapshots.entries`. */
+function rows({ properties = {} }: Schema): [name: string, schema: Schema][] {
+  return Object.entries(properties).flatMap(([name, schema]) =>
+    schema.properties === undefined
+      ? [[name, schema] as [string, Schema]]
+      : rows(schema).map(([inner, one]): [string, Schema] => [`${name}.${inner}`, one]),
+  );
+}
+
+function table(settings: readonly [name: string, schema: Schema][], { required = [] }: Schema): string[] {
+  return [
+    '| setting | value | default | meaning |',
+    '|---|---|---|---|',
+    ...settings.map(([name, schema]) => {
+      const defaultValue = schema.default === undefined || schema.default === '' ? '' : code(schema.default);
+      const meaning = schema.description ?? (name === 'on' ? 'The replicas to inject the fault into.' : '');
+      return `| \`${name}\` | ${exampleOf(schema)} | ${required.includes(name) ? 'required' : defaultValue} | ${meaning} |`;
+    }),
+    '',
+  ];
+}
+
+function code(value: unknown): string {
+  return `\`${typeof value === 'string' ? value : JSON.stringify(value)}\``;
+}
+
+/**
+ * Returns an example value that shows the syntax of a setting. For a string setting, the example is chosen by
+ * the regular expression in its schema.
+ */
+function exampleOf(schema: Schema): string {
+  if (schema.const !== undefined) return code(schema.const);
+  if (schema.enum !== undefined) return schema.enum.map(code).join(', ');
+  if (schema.anyOf !== undefined)
+    return schema.anyOf
+      .filter(({ type }) => type !== 'null')
+      .map(exampleOf)
+      .join(' or ');
+  if (schema.items?.enum !== undefined) return `a list of ${exampleOf(schema.items)}`;
+  if (schema.type === 'array') return '`[n1, n3]`';
+  if (schema.type === 'object') return '`{n1: n4}`';
+  if (schema.type === 'boolean') return '`true`';
+  if (schema.type === 'integer') return numbersOf(schema);
+  if (schema.type === 'number') return '`1.1`';
+  if (schema.type === undefined) return '`leader`, `[n1, n3]`';
+  const pattern = schema.pattern ?? '';
+  if (pattern.includes('bridge')) return '`leader`, `bridge`';
+  if (pattern.startsWith('^n[1-9]')) return '`n4`';
+  if (pattern.includes('%')) return '`5%`';
+  if (pattern.includes('[bB]')) return '`64KiB`';
+  if (pattern.includes('\\.\\.')) return '`10ms..50ms`';
+  if (pattern.includes('ms')) return '`5s`';
+  return 'text';
+}
+
+/**
+ * The scenario reference does not show a setting's upper bound if it is above this value, since users are
+ * unlikely to reach it.
+ */
+const BOUND_MAX = 1_000;
+
+function numbersOf({ minimum = 0, maximum = Number.POSITIVE_INFINITY }: Schema): string {
+  return maximum > BOUND_MAX ? `${minimum} or more` : `${minimum} to ${maximum}`;
+}

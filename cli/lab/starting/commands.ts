@@ -1,0 +1,24 @@
+import type { CommandDefinition } from '../../command.ts';
+
+export const demo = {
+  name: 'demo',
+  description: 'Watch three replicas survive a partition and a crash.',
+} as const satisfies CommandDefinition;
+
+export const playground = {
+  name: 'playground',
+  description: 'Step through a cluster in your browser, running the real Raft core.',
+} as const satisfies CommandDefinition;
+
+export const init = {
+  name: 'init',
+  description: 'Create a small working project with three servers and a test.',
+  parameters: {
+    '[folder]': { help: 'project directory; created if it does not exist', default: '.' },
+    '--template <name>': 'counters (the default) or coordination',
+  },
+  help: `
+Templates:
+  counters      a state machine of your own, with a fault-injection test
+  coordination  a job that runs on one instance at a time, and watched configuration`,
+} as const satisfies CommandDefinition;

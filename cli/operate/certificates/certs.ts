@@ -1,0 +1,215 @@
+import { generateKeyPairSync, type KeyObject, type X509Certificate } from 'node:crypto';
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import type { ArgumentsOf } from '../../command.ts';
+import { type CliEnvironment, FileRefused, interruptible, messageOf, refuse } from '../../environment.ts';
+import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { integerOption } from '../../option-values.ts';
+import { readCertificate, readPrivateKey } from '../../pem-file.ts';
+import { ProgressLine } from '../../progress-line.ts';
+import type { certs } from './commands.ts';
+import { type Authority, issueCertificate, pemOf } from './openssl.ts';
+import { authorityProfile, fitsProfile, leafProfiles, memberIdProblems, type Profile } from './profiles.ts';
+
+const AUTHORITY_DAYS = 3650;
+
+/** A certificate and its key. Each is null if its file does not exist. */
+interface Pair {
+  readonly profile: Profile;
+  readonly certificatePath: string;
+  readonly keyPath: string;
+  readonly certificate: X509Certificate | null;
+  readonly key: KeyObject | null;
+}
+
+interface Outcome extends Pair {
+  readonly certificate: X509Certificate;
+  /** `renewed` means a new certificate for an existing key. */
+  readonly action: 'created' | 'renewed' | 'kept';
+}
+
+/** `kontiki certs`: creates the certificates and keys that a directory does not hold yet. */
+export async function certsCommand(args: ArgumentsOf<typeof certs>, env: CliEnvironment): Promise<ExitCode> {
+  const { directory } = args;
+  const ids = args.members.flatMap((list) => list.split(',')).map((id) => id.trim());
+  const problems = memberIdProblems(ids);
+  const days = integerOption('--days', args.days, 1, AUTHORITY_DAYS, problems);
+  if (problems.length > 0) return refuse(env, 'certs', problems, 'created');
+  return interruptible(env, async (signal) => {
+    try {
+      const pairs = readPairs(env, directory, ids);
+      const outcomes = await withDirectory(directory, async () => {
+        const issued = await issueMissing(pairs, { directory, days, env, signal });
+        writeNewFiles(issued);
+        return issued;
+      });
+      env.print(args.json ? formatJson(outcomes) : formatText(outcomes));
+      return exitCode.ok;
+    } catch (error) {
+      if (error instanceof FileRefused) return refuse(env, 'certs', [error.message], 'created');
+      env.printError(`${signal.aborted ? 'Interrupted.' : messageOf(error)}\nNothing was created.\n`);
+      return signal.aborted ? exitCode.interrupted : exitCode.machineFailed;
+    }
+  });
+}
+
+/**
+ * Reads the existing files, those of the authority first.
+ *
+ * @throws FileRefused if they could not be used together with the new files.
+ */
+function readPairs(env: CliEnvironment, directory: string, ids: readonly string[]): Pair[] {
+  if (existsSync(directory) && !statSync(directory).isDirectory()) {
+    throw new FileRefused(`${directory}: found a file, expected a directory`);
+  }
+  const authority = readPair(env, directory, authorityProfile());
+  const leaves = leafProfiles(ids).map((profile) => readPair(env, directory, profile));
+  const problems = problemsOf(authority, leaves);
+  if (problems.length > 0) throw new FileRefused(problems.join('\n'));
+  return [authority, ...leaves];
+}
+
+function readPair(env: CliEnvironment, directory: string, profile: Profile): Pair {
+  const certificatePath = join(directory, `${profile.name}.pem`);
+  const keyPath = join(directory, `${profile.name}.key`);
+  const certificate = existsSync(certificatePath) ? readCertificate(env, certificatePath) : null;
+  const key = existsSync(keyPath) ? readPrivateKey(env, keyPath) : null;
+  if (certificate !== null && !fitsProfile(certificate, profile)) {
+    const owner = profile.role === 'member' ? `member ${profile.name}` : `the ${profile.role}`;
+    throw new FileRefused(`${certificatePath} is not a certificate for ${owner}. Move it away.`);
+  }
+  if (certificate !== null && key !== null && !certificate.checkPrivateKey(key)) {
+    throw new FileRefused(`${keyPath} is not the key of ${certificatePath}. Move the wrong file away.`);
+  }
+  return { profile, certificatePath, keyPath, certificate, key };
+}
+
+function problemsOf(authority: Pair, leaves: readonly Pair[]): string[] {
+  const { certificate: ca, certificatePath, keyPath, key } = authority;
+  if (ca === null) {
+    const isInUse = key !== null || leaves.some(({ certificate }) => certificate !== null);
+    const why = 'a new authority would not match the existing files';
+    return isInUse ? [`${certificatePath} is missing, and ${why}. Put it back, or use a new directory.`] : [];
+  }
+  const problems = leaves
+    .filter(({ certificate }) => certificate !== null && !certificate.verify(ca.publicKey))
+    .map((leaf) => `${leaf.certificatePath} is not signed by ${certificatePath}. Move it away.`);
+  if (hasExpired(ca))
+    problems.push(`${certificatePath} has expired. Create an authority in a new directory.`);
+  if (key === null && leaves.some(({ certificate }) => certificate === null)) {
+    problems.push(`${keyPath} is missing, so no certificate can be signed. Put it back.`);
+  }
+  return problems;
+}
+
+/** Creates the directory if necessary, and removes it again if `work` fails and leaves it empty. */
+async function withDirectory<T>(directory: string, work: () => Promise<T>): Promise<T> {
+  const isNew = mkdirSync(directory, { recursive: true }) !== undefined;
+  try {
+    return await work();
+  } catch (error) {
+    if (isNew && readdirSync(directory).length === 0) rmdirSync(directory);
+    throw error;
+  }
+}
+
+async function issueMissing(
+  pairs: readonly Pair[],
+  context: { directory: string; days: number; env: CliEnvironment; signal: AbortSignal },
+): Promise<Outcome[]> {
+  // The scratch folder holds copies of keys, so it stays on the disk that the user chose for them.
+  const scratch = mkdtempSync(join(context.directory, '.kontiki-certs-'));
+  const progressLine = new ProgressLine(context.env);
+  const outcomes: Outcome[] = [];
+  let issuer: Authority | null = null;
+  try {
+    for (const pair of pairs) {
+      const isAuthority = pair.profile.role === 'authority';
+      let { certificate, key } = pair;
+      const action = certificate !== null ? 'kept' : key === null ? 'created' : 'renewed';
+      if (certificate === null) {
+        progressLine.update(() => `creating certificate ${outcomes.length + 1} of ${pairs.length}`);
+        key ??= generateKeyPairSync('ec', { namedCurve: 'prime256v1' }).privateKey;
+        const days = isAuthority ? AUTHORITY_DAYS : context.days;
+        certificate = await issueCertificate({ ...pair.profile, days, key, issuer }, scratch, context.signal);
+      }
+      if (isAuthority && key !== null) issuer = { certificate, key };
+      outcomes.push({ ...pair, certificate, key, action });
+    }
+    return outcomes;
+  } finally {
+    progressLine.clear();
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+/** Writes all new files or none. A file that has appeared in the meantime is an error, and is not replaced. */
+function writeNewFiles(outcomes: readonly Outcome[]): void {
+  const written: string[] = [];
+  const write = (path: string, text: string, mode: number): void => {
+    const handle = openSync(path, 'wx', mode);
+    written.push(path);
+    try {
+      writeFileSync(handle, text);
+      fsyncSync(handle);
+    } finally {
+      closeSync(handle);
+    }
+  };
+  try {
+    for (const { action, key, keyPath, certificate, certificatePath } of outcomes) {
+      if (action === 'created' && key !== null) write(keyPath, pemOf(key), 0o600);
+      if (action !== 'kept') write(certificatePath, certificate.toString(), 0o644);
+    }
+  } catch (error) {
+    for (const path of written) rmSync(path, { force: true });
+    throw error;
+  }
+}
+
+function formatText(outcomes: readonly Outcome[]): string {
+  const width = Math.max(...outcomes.map(({ certificatePath }) => certificatePath.length));
+  const lines = outcomes.map(({ action, certificatePath, profile, certificate }) => {
+    const day = expiryOf(certificate).slice(0, 10);
+    const validity = hasExpired(certificate)
+      ? `EXPIRED on ${day}; to renew it, delete it and run this command again`
+      : `valid until ${day}`;
+    return `${action.padEnd(7)}  ${certificatePath.padEnd(width)}  ${profile.role.padEnd(9)}  ${validity}\n`;
+  });
+  return (
+    `${lines.join('')}\nGive each member, client and admin ca.pem and its own .pem and .key files.\n` +
+    'Keep ca.key off the servers and out of version control: it can sign any certificate.\n'
+  );
+}
+
+function formatJson(outcomes: readonly Outcome[]): string {
+  const certificates = outcomes.map(({ profile, action, certificate, certificatePath, key, keyPath }) => ({
+    name: profile.name,
+    role: profile.role,
+    action,
+    cert: certificatePath,
+    key: key === null ? null : keyPath,
+    validTo: expiryOf(certificate),
+  }));
+  return `${JSON.stringify({ certificates }, null, 2)}\n`;
+}
+
+function expiryOf({ validTo }: X509Certificate): string {
+  return new Date(validTo).toISOString();
+}
+
+function hasExpired({ validTo }: X509Certificate): boolean {
+  return Date.parse(validTo) <= Date.now();
+}

@@ -1,0 +1,200 @@
+import type { CommandDefinition } from '../../command.ts';
+import { connectionHelp, connectionParameters } from './connection.ts';
+
+/** The end of the help of a command that asks the cluster to do something. */
+const operationHelp = `${connectionHelp}
+
+Exit codes:
+  0    done
+  1    refused, or failed
+  2    invalid input
+  3    the cluster was not reached, did not accept the caller, or timed out
+  4    the operation may or may not have taken effect
+  130  interrupted`;
+
+export const status = {
+  name: 'status',
+  description: 'Show the members of a running cluster, and its problems.',
+  parameters: {
+    '--watch': 'refresh until Ctrl-C; with --json, print one line per refresh',
+    '--interval <duration>': { help: 'time between refreshes', default: '2s' },
+    ...connectionParameters,
+  },
+  help: `
+Asks every member, so it also works without a quorum. LAG is the number of
+committed entries that a member has not applied. VERSION is the active version
+of the state machine, followed by the versions that the member supports.
+
+  kontiki status --endpoints n1=10.0.0.1:7001
+${connectionHelp}
+
+Exit codes:
+  0    healthy
+  1    degraded: the cluster serves requests, but has a problem
+  2    invalid input
+  3    unavailable: there is no leader, or no member answered the call
+  130  interrupted`,
+} as const satisfies CommandDefinition;
+
+export const member = {
+  name: 'member',
+  description: 'Add, remove, replace, promote or demote members.',
+} as const satisfies CommandDefinition;
+
+const changeParameters = {
+  '--force': 'start the change even if a majority of the new voters is down',
+  ...connectionParameters,
+} as const;
+
+const changeHelp = `
+The change is atomic. The leader refuses it if the voters that are up would not
+form a quorum afterwards. With --force, it waits for the missing voters instead,
+and aborts the change if they stay away.
+
+Without --timeout, the command waits a minute for the change to start, and then
+for as long as the change runs. Ctrl-C and a timeout only end the wait. To stop
+a change that has started, run \`kontiki member abort\`.
+${operationHelp}`;
+
+const newMemberHelp = `
+Start the new server first, with an empty directory, so that it asks to join.
+Its address comes from that request, unless you write ID=HOST:PORT. It gets
+a vote only once it has caught up.
+`;
+
+export const memberAdd = {
+  name: 'member add',
+  description: 'Add servers to the cluster.',
+  parameters: {
+    '<ids...>': 'the new servers, each as ID or ID=HOST:PORT',
+    '--learner': 'add them as learners, which receive the log but do not vote',
+    ...changeParameters,
+  },
+  help: `${newMemberHelp}${changeHelp}`,
+} as const satisfies CommandDefinition;
+
+export const memberRemove = {
+  name: 'member remove',
+  description: 'Remove members from the cluster.',
+  parameters: { '<ids...>': 'the members to remove; they may be down', ...changeParameters },
+  help: changeHelp,
+} as const satisfies CommandDefinition;
+
+export const memberReplace = {
+  name: 'member replace',
+  description: 'Replace a member with a new server, in one step.',
+  parameters: {
+    '<id>': 'the member to replace; it may be down',
+    '[by]': 'the new server, as ID or ID=HOST:PORT; omit it if it has the same id',
+    ...changeParameters,
+  },
+  help: `${newMemberHelp}${changeHelp}`,
+} as const satisfies CommandDefinition;
+
+export const memberPromote = {
+  name: 'member promote',
+  description: 'Turn learners into voters.',
+  parameters: { '<ids...>': 'the learners to promote', ...changeParameters },
+  help: changeHelp,
+} as const satisfies CommandDefinition;
+
+export const memberDemote = {
+  name: 'member demote',
+  description: 'Turn voters into learners.',
+  parameters: { '<ids...>': 'the voters to demote', ...changeParameters },
+  help: changeHelp,
+} as const satisfies CommandDefinition;
+
+export const memberAbort = {
+  name: 'member abort',
+  description: 'Abort the membership change that is waiting for a server to catch up.',
+  parameters: connectionParameters,
+  help: operationHelp,
+} as const satisfies CommandDefinition;
+
+export const transferLeader = {
+  name: 'transfer-leader',
+  description: 'Make another voter the leader.',
+  parameters: {
+    '[to]': 'the new leader (default: the current leader chooses)',
+    ...connectionParameters,
+  },
+  help: operationHelp,
+} as const satisfies CommandDefinition;
+
+export const snapshot = {
+  name: 'snapshot',
+  description: 'Make a member take a snapshot, so that it can compact its log.',
+  parameters: { '--member <id>': 'the member (default: the leader)', ...connectionParameters },
+  help: operationHelp,
+} as const satisfies CommandDefinition;
+
+export const backup = {
+  name: 'backup',
+  description: 'Write a verified backup of a running cluster to a file.',
+  parameters: {
+    '<file>': 'the file to create',
+    '--member <id>': 'the member that takes the backup (default: the leader)',
+    '--local': 'back up what --member has applied; needs no quorum',
+    '--overwrite': 'replace an existing file, once the new backup is verified',
+    ...connectionParameters,
+  },
+  help: `
+Unless you pass --local, the backup contains every command that the cluster
+acknowledged before it began. The file appears only once it is complete, synced
+and verified, and only its owner can read it. \`kontiki restore\` turns it into a
+new cluster.
+${operationHelp}`,
+} as const satisfies CommandDefinition;
+
+export const check = {
+  name: 'check',
+  description: 'Compare the states of all members at one log index.',
+  parameters: connectionParameters,
+  help: `
+Members compare the digest() of their state machines or, without that hook,
+their snapshots. If they differ, use \`kontiki repair\`.
+${connectionHelp}
+
+Exit codes:
+  0    all members agree
+  1    members have diverged, or the check was refused
+  2    invalid input
+  3    the cluster was not reached, did not accept the caller, or has no leader
+  4    unknown, for example because a member is down
+  130  interrupted`,
+} as const satisfies CommandDefinition;
+
+export const repair = {
+  name: 'repair',
+  description: "Replace a diverged member's state with that of another member.",
+  parameters: {
+    '<member>': 'the member whose state is wrong',
+    '--from <id>': { help: 'the member whose state is right', required: true },
+    '--save <file>': { help: 'new file for a backup of the state that is replaced', required: true },
+    ...connectionParameters,
+  },
+  help: `
+Nothing changes until the old state is saved and verified. The member does not
+vote while it restores, so repair one member at a time, while the others are up.
+
+  kontiki repair n3 --from n1 --save n3-before-repair.backup
+${operationHelp}`,
+} as const satisfies CommandDefinition;
+
+export const upgrade = {
+  name: 'upgrade',
+  description: 'Activate a version of the state machine that every member supports.',
+  parameters: {
+    '<version>': 'the version to activate',
+    '--dry-run': 'check the members and try the migration, but activate nothing',
+    ...connectionParameters,
+  },
+  help: `
+Deploy the new code on every member first. An activation cannot be undone: code
+that lacks the active version can no longer run in the cluster.
+
+If the state machine can try its migration, the leader does so first, also with
+--dry-run. Writes wait meanwhile, and a migration that fails changes nothing.
+${operationHelp}`,
+} as const satisfies CommandDefinition;

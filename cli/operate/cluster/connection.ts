@@ -1,0 +1,151 @@
+import { dirname, resolve } from 'node:path';
+import type { ConnectOptions, TlsOptions } from '../../../src/client/index.ts';
+import { type CliEnvironment, FileRefused, messageOf } from '../../environment.ts';
+import { durationOption } from '../../option-values.ts';
+
+/** The options that every command for a running cluster takes. Spread them into its `parameters`. */
+export const connectionParameters = {
+  '--endpoints <list>': 'members as ID=HOST:PORT, separated by commas; one is enough',
+  '--group <name>': 'Raft group (default: "default")',
+  '--ca <file>': "certificate of the cluster's authority",
+  '--cert <file>': 'certificate to present',
+  '--key <file>': 'private key of that certificate',
+  '--config <file>': 'YAML or JSON file with endpoints, group, ca, cert and key',
+  '--timeout <duration>': 'how long to wait for the cluster, such as 30s or 5m',
+  '--json': 'print the result or the error as JSON',
+} as const;
+
+/** The paragraph of `--help` that explains `connectionParameters`. */
+export const connectionHelp = `
+Each connection setting comes from its flag, or else from its environment
+variable (KONTIKI_ENDPOINTS, KONTIKI_GROUP, KONTIKI_CA, KONTIKI_CERT,
+KONTIKI_KEY, KONTIKI_CONFIG, KONTIKI_TIMEOUT), or else from the config file.
+Paths in the config file are relative to that file.`;
+
+const FILE_SETTINGS = ['endpoints', 'group', 'ca', 'cert', 'key'] as const;
+type Setting = (typeof FILE_SETTINGS)[number] | 'config' | 'timeout';
+
+/** The parsed values of `connectionParameters`. */
+export type ConnectionArguments = { readonly [Name in Setting]?: string | undefined } & {
+  readonly json?: boolean | undefined;
+};
+
+/** Options that both `connect` and `connectAdmin` accept. */
+export interface ConnectionOptions {
+  readonly members: readonly string[];
+  readonly group?: string | undefined;
+  readonly tls?: TlsOptions | undefined;
+  /** Undefined unless the user set a timeout, so that a long operation can choose a longer default. */
+  readonly requestTimeoutMs?: number | undefined;
+  readonly platform?: ConnectOptions<unknown, unknown, unknown, unknown>['platform'];
+}
+
+/** A setting's value, and the flag, variable or file that it came from, for error messages. */
+interface Found {
+  readonly value: string;
+  readonly source: string;
+}
+
+/**
+ * Resolves each connection setting from its flag, its `KONTIKI_*` variable or the config file, in that order.
+ * There is no default endpoint, so that a command never changes a cluster that the user did not name.
+ *
+ * Appends a message to `problems` for each invalid setting. The result is usable only if there is none.
+ */
+export async function resolveConnection(
+  args: ConnectionArguments,
+  env: CliEnvironment,
+  problems: string[],
+): Promise<ConnectionOptions> {
+  const given = (name: Setting): Found | undefined => {
+    const [flag, variable] = [args[name], `KONTIKI_${name.toUpperCase()}`];
+    if (flag !== undefined) return { value: flag, source: `--${name}` };
+    const value = env.variables[variable];
+    return value ? { value, source: variable } : undefined;
+  };
+  const configFile = given('config');
+  const problemsBefore = problems.length;
+  const config = configFile === undefined ? {} : await readConfig(configFile, env, problems);
+  if (problems.length > problemsBefore) return { members: [] };
+  const [endpoints, group, ca, cert, key] = FILE_SETTINGS.map((name) => given(name) ?? config[name]);
+  const members = (endpoints?.value ?? '').split(/[\s,]+/).filter((member) => member !== '');
+  if (members.length === 0) {
+    problems.push(
+      'found no endpoints: name a member with --endpoints ID=HOST:PORT, with KONTIKI_ENDPOINTS, or in a --config file',
+    );
+  }
+  const timeout = given('timeout');
+  const timeoutMs = timeout && durationOption(timeout.source, timeout.value, problems);
+  if (timeoutMs === 0) problems.push(`${timeout?.source}: expected a duration greater than 0`);
+  return {
+    members,
+    group: group?.value,
+    tls: readTls({ ca, cert, key }, env, problems),
+    requestTimeoutMs: timeoutMs && Math.ceil(timeoutMs),
+    platform: env.clientPlatform,
+  };
+}
+
+async function readConfig(
+  file: Found,
+  env: CliEnvironment,
+  problems: string[],
+): Promise<Partial<Record<Setting, Found>>> {
+  const text = readFile(file, env, problems);
+  if (text === null) return {};
+  // The parser is loaded only when needed, because `kontiki --help` imports this module.
+  const { parse } = await import('yaml');
+  let content: unknown;
+  try {
+    // The failsafe schema reads every scalar as a string, so that a group named 007 keeps its name.
+    content = parse(text, { schema: 'failsafe', logLevel: 'error' });
+  } catch (error) {
+    // Later lines of the message quote the file, which could be a private key that was named by mistake.
+    problems.push(`${file.value}: ${messageOf(error).split('\n')[0]?.replace(/:$/, '')}`);
+    return {};
+  }
+  const expected = FILE_SETTINGS.join(', ');
+  if (typeof content !== 'object' || content === null || Array.isArray(content)) {
+    problems.push(`${file.value}: expected a mapping with the keys ${expected}`);
+    return {};
+  }
+  const config: Partial<Record<Setting, Found>> = {};
+  for (const [key, found] of Object.entries(content)) {
+    const name = FILE_SETTINGS.find((setting) => setting === key);
+    const isList =
+      name === 'endpoints' && Array.isArray(found) && found.every((item) => typeof item === 'string');
+    const value: unknown = isList ? found.join(',') : found;
+    const source = `${file.value}: ${key}`;
+    if (name === undefined) problems.push(`${source}: unknown key, expected one of ${expected}`);
+    else if (typeof value !== 'string' || value === '') {
+      problems.push(`${source}: expected ${name === 'endpoints' ? 'a list of ID=HOST:PORT' : 'a string'}`);
+    } else {
+      const isPath = name !== 'endpoints' && name !== 'group';
+      config[name] = { value: isPath ? resolve(dirname(file.value), value) : value, source };
+    }
+  }
+  return config;
+}
+
+function readTls(
+  files: Readonly<Record<'ca' | 'cert' | 'key', Found | undefined>>,
+  env: CliEnvironment,
+  problems: string[],
+): TlsOptions | undefined {
+  const missing = Object.entries(files).flatMap(([name, file]) => (file === undefined ? [`--${name}`] : []));
+  if (missing.length === 3) return undefined;
+  if (missing.length > 0)
+    problems.push(`TLS needs --ca, --cert and --key, but found no ${missing.join(' and no ')}`);
+  const read = (file: Found | undefined): string => (file && readFile(file, env, problems)) ?? '';
+  return { ca: read(files.ca), cert: read(files.cert), key: read(files.key) };
+}
+
+function readFile({ value, source }: Found, env: CliEnvironment, problems: string[]): string | null {
+  try {
+    return env.readText(value, 'text');
+  } catch (error) {
+    if (!(error instanceof FileRefused)) throw error;
+    problems.push(`${source}: ${error.message}`);
+    return null;
+  }
+}

@@ -1,0 +1,123 @@
+import { formatCount } from '../../../lab/report/quantities.ts';
+import { TransferFailed } from '../../../src/client/index.ts';
+import { VERSION_MAX } from '../../../src/storage/library-format.ts';
+import type { ArgumentsOf } from '../../command.ts';
+import type { CliEnvironment } from '../../environment.ts';
+import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { integerOption } from '../../option-values.ts';
+import { adminCommand } from './admin-command.ts';
+import { type SavedBackup, withBackupFile } from './backup-file.ts';
+import type { backup, check, repair, snapshot, transferLeader, upgrade } from './commands.ts';
+import { divergenceOf } from './diagnosis.ts';
+import { InvalidInput } from './failures.ts';
+import { formatBytes } from './formats.ts';
+
+export function transferLeaderCommand(
+  args: ArgumentsOf<typeof transferLeader>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
+  return adminCommand('transfer-leader', args, env, async (admin, { output, signal }) => {
+    const { id } = await admin.transferLeadership(args.to ?? null, { signal }).catch((error: unknown) => {
+      // The goal is already met, so a script can run the command without looking up the leader first.
+      if (args.to !== undefined && error instanceof TransferFailed && error.reason === 'already-leader')
+        return { id: args.to };
+      throw error;
+    });
+    output.result({ leader: id }, [`${id} is the leader.`]);
+    return exitCode.ok;
+  });
+}
+
+export function snapshotCommand(args: ArgumentsOf<typeof snapshot>, env: CliEnvironment): Promise<ExitCode> {
+  return adminCommand('snapshot', args, env, async (admin, { output, signal }) => {
+    output.step('taking a snapshot');
+    const taken = await admin.snapshot({ member: args.member, signal });
+    const member = args.member ?? 'The leader';
+    if (taken === null) {
+      output.result({ snapshot: null }, [`${member} has applied no entry yet, so it needs no snapshot.`]);
+    } else {
+      const { index, term, size } = taken;
+      const line = `${member} has a snapshot of ${formatBytes(size)} at index ${formatCount(index)}.`;
+      output.result({ snapshot: { index, term, size } }, [line]);
+    }
+    return exitCode.ok;
+  });
+}
+
+export function backupCommand(args: ArgumentsOf<typeof backup>, env: CliEnvironment): Promise<ExitCode> {
+  const { file: path, member, local, overwrite = false } = args;
+  return adminCommand('backup', args, env, async (admin, context) => {
+    const { output, signal } = context;
+    if (local && member === undefined)
+      throw new InvalidInput('--local needs --member, the member to back up');
+    const saved = await withBackupFile({ path, overwrite }, context, (save) => {
+      output.step('taking a snapshot');
+      return save(admin.backup({ member, consistency: local ? 'local' : 'linearizable', signal }));
+    });
+    output.result(saved, [describeBackup(saved)]);
+    return exitCode.ok;
+  });
+}
+
+const describeBackup = ({ file, bytes, group, index }: SavedBackup): string =>
+  `Wrote and verified ${file}: ${formatBytes(bytes)}, group ${group} at index ${formatCount(index)}.`;
+
+export function checkCommand(args: ArgumentsOf<typeof check>, env: CliEnvironment): Promise<ExitCode> {
+  return adminCommand('check', args, env, async (admin, { output, signal }) => {
+    output.step('comparing the members');
+    const result = await admin.checkConsistency({ signal });
+    switch (result.verdict) {
+      case 'agreed':
+        output.result(result, [`All members agree: ${result.reason}.`]);
+        return exitCode.ok;
+      case 'diverged': {
+        const { message, advice } = divergenceOf(result);
+        output.result(result, [message, advice]);
+        return exitCode.degraded;
+      }
+      default:
+        output.result(result, [`It is unknown whether the members agree: ${result.reason}.`]);
+        return exitCode.outcomeUnknown;
+    }
+  });
+}
+
+export function repairCommand(args: ArgumentsOf<typeof repair>, env: CliEnvironment): Promise<ExitCode> {
+  const { member, from, save: path } = args;
+  return adminCommand('repair', args, env, (admin, context) =>
+    withBackupFile({ path, overwrite: false }, context, async (save) => {
+      const { output, signal } = context;
+      let saved: SavedBackup | null = null;
+      output.step(`saving the state of ${member}`);
+      const { index } = await admin.repairState({
+        member,
+        from,
+        signal,
+        save: async (chunks) => {
+          saved = await save(chunks);
+          // The file stays even if the repair fails from here on, so the operator must learn of it now.
+          output.note(describeBackup(saved));
+          output.step(`copying the state of ${from} to ${member}`);
+        },
+      });
+      const line = `${member} now has the state of ${from} from index ${formatCount(index)}. Run \`kontiki check\` to confirm.`;
+      output.result({ member, from, index, saved }, [line]);
+      return exitCode.ok;
+    }),
+  );
+}
+
+export function upgradeCommand(args: ArgumentsOf<typeof upgrade>, env: CliEnvironment): Promise<ExitCode> {
+  return adminCommand('upgrade', args, env, async (admin, { output, signal }) => {
+    const problems: string[] = [];
+    const version = integerOption('version', args.version, 1, VERSION_MAX, problems);
+    if (problems.length > 0) throw new InvalidInput(...problems);
+    const { dryRun = false } = args;
+    output.step(`${dryRun ? 'trying' : 'activating'} version ${version}`);
+    await admin.activateVersion(version, { signal, dryRun });
+    if (dryRun)
+      output.result({ version, dryRun }, [`Version ${version} passed the dry run. Nothing was changed.`]);
+    else output.result({ version }, [`Version ${version} is active.`]);
+    return exitCode.ok;
+  });
+}

@@ -1,0 +1,95 @@
+import type { CliEnvironment } from '../../environment.ts';
+import { ProgressLine } from '../../progress-line.ts';
+
+/** The characters with which text could control a terminal, start a forged line or reorder what is shown. */
+const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+
+const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+
+/** Returns `text` as one line that is safe to print: control characters become `\u001b` and the like. */
+export function printable(text: string): string {
+  return text.replace(UNSAFE, escaped);
+}
+
+/**
+ * Returns JSON that is safe to print, and that parses to the original strings. A bigint becomes a string. With
+ * an `indent` of 0, the result is one line.
+ */
+export function printableJson(value: unknown, indent = 2): string {
+  const json = JSON.stringify(
+    value ?? null,
+    (_, field) => (typeof field === 'bigint' ? `${field}` : field),
+    indent,
+  );
+  // JSON.stringify escapes line breaks in strings, so those that remain are its own formatting.
+  return json.split('\n').map(printable).join('\n');
+}
+
+/** Returns the lines of a table with left-aligned columns. The first row is normally the heading. */
+export function table(rows: readonly (readonly (string | number)[])[]): string[] {
+  const cells = rows.map((row) => row.map((cell) => printable(String(cell))));
+  const widths: number[] = [];
+  for (const row of cells) {
+    for (const [column, cell] of row.entries()) widths[column] = Math.max(widths[column] ?? 0, cell.length);
+  }
+  return cells.map((row) =>
+    row
+      .map((cell, column) => (column === row.length - 1 ? cell : cell.padEnd(widths[column] ?? 0)))
+      .join('  ')
+      .trimEnd(),
+  );
+}
+
+/**
+ * The output of a command for a running cluster. Any text may come from the cluster, so every method escapes it.
+ * Results go to stdout, and everything else to stderr.
+ */
+export class Output {
+  /** Whether `--json` was given. */
+  readonly isJson: boolean;
+  readonly #env: CliEnvironment;
+  readonly #progress: ProgressLine;
+
+  constructor(env: CliEnvironment, isJson: boolean) {
+    this.isJson = isJson;
+    this.#env = env;
+    this.#progress = new ProgressLine(env);
+  }
+
+  /** Prints the command's result: `json` with `--json`, and otherwise `lines`. */
+  result(json: unknown, lines: readonly string[]): void {
+    this.#print(this.isJson ? `${printableJson(json)}\n` : textOf(lines));
+  }
+
+  /** Like `result`, for one of a series of results. With `--json`, each is one line. */
+  record(json: unknown, lines: readonly string[]): void {
+    this.#print(this.isJson ? `${printableJson(json, 0)}\n` : textOf(lines));
+  }
+
+  /** Prints lines to stderr. */
+  note(...lines: readonly string[]): void {
+    this.clearProgress();
+    this.#env.printError(textOf(lines));
+  }
+
+  /** Announces a step of a long operation at once. On a terminal, the next progress text replaces it. */
+  step(text: string): void {
+    this.#progress.begin(printable(text));
+  }
+
+  /** Shows progress within a step, unless some was shown recently. */
+  progress(text: () => string): void {
+    this.#progress.update(() => printable(text()));
+  }
+
+  clearProgress(): void {
+    this.#progress.clear();
+  }
+
+  #print(text: string): void {
+    this.clearProgress();
+    this.#env.print(text);
+  }
+}
+
+const textOf = (lines: readonly string[]): string => lines.map((line) => `${printable(line)}\n`).join('');

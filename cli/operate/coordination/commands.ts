@@ -1,0 +1,119 @@
+import type { CommandDefinition } from '../../command.ts';
+import { connectionHelp, connectionParameters } from '../cluster/connection.ts';
+
+const exitCodes = (refused: string, ...others: readonly string[]): string =>
+  [
+    '\n\nExit codes:',
+    '  0    done',
+    `  1    ${refused}`,
+    '  2    invalid input, or the group does not run kontiki/coordination',
+    '  3    the cluster cannot be reached, or has no leader',
+    ...others,
+    '  130  interrupted',
+  ].join('\n');
+
+const OUTCOME_UNKNOWN = '  4    the write may or may not have taken effect';
+const ifRevision = {
+  '--if-revision <n>': "write only if the key's last put has this revision, or for 0 if it does not exist",
+} as const;
+
+// The argument for a key is called `name`, because `key` is the option for the private key.
+export const kv = {
+  name: 'kv',
+  description: 'Read, write and watch the keys of a cluster that runs kontiki/coordination.',
+} as const satisfies CommandDefinition;
+
+export const kvGet = {
+  name: 'kv get',
+  description: 'Print the value of a key, or a table of keys.',
+  usage: '<name> | --prefix <text> | --all [options]',
+  parameters: {
+    '[name]': 'the key to read',
+    '--prefix <text>': 'read the keys that start with this text',
+    '--all': 'read all keys',
+    '--revision <n>': 'read the store as it was at this revision',
+    ...connectionParameters,
+  },
+  help: `
+A string is printed as it is, with its control characters escaped, and any
+other value as JSON. Use --json to get a string exactly.
+
+  kontiki kv get config/limit --endpoints n1=10.0.0.1:7001
+  kontiki kv get --prefix config/ --json
+${connectionHelp}${exitCodes('the key does not exist, or the revision is not in the history')}`,
+} as const satisfies CommandDefinition;
+
+export const kvPut = {
+  name: 'kv put',
+  description: 'Set a key.',
+  usage: '<name> <value> [options]',
+  parameters: {
+    '<name>': 'the key to set',
+    '<value>': 'the value, which is a string unless --parse is given',
+    '--parse': 'parse the value as JSON',
+    ...ifRevision,
+    ...connectionParameters,
+  },
+  help: `
+A put detaches the key from its lease. Put -- before a key or value that
+starts with a dash. For an empty string, pass '""' with --parse.
+
+  kontiki kv put config/greeting 'Good morning'
+  kontiki kv put config/limit 100 --parse --if-revision 7
+${connectionHelp}${exitCodes('the write was refused, and changed nothing', OUTCOME_UNKNOWN)}`,
+} as const satisfies CommandDefinition;
+
+export const kvDel = {
+  name: 'kv del',
+  description: 'Delete a key, or the keys with a prefix.',
+  usage: '<name> | --prefix <text> [options]',
+  parameters: {
+    '[name]': 'the key to delete',
+    '--prefix <text>': 'delete the keys that start with this text, if there are at most 10,000',
+    ...ifRevision,
+    ...connectionParameters,
+  },
+  help: `
+Deleting a key that does not exist is not an error.
+
+  kontiki kv del config/limit
+${connectionHelp}${exitCodes('the write was refused, and changed nothing', OUTCOME_UNKNOWN)}`,
+} as const satisfies CommandDefinition;
+
+export const kvWatch = {
+  name: 'kv watch',
+  description: 'Print each change of a key, or of a range of keys, until Ctrl-C.',
+  usage: '<name> | --prefix <text> | --all [options]',
+  parameters: {
+    '[name]': 'the key to watch',
+    '--prefix <text>': 'watch the keys that start with this text',
+    '--all': 'watch all keys',
+    '--initial': 'print the existing keys first',
+    '--from-revision <n>': 'start at this revision (default: the next one)',
+    ...connectionParameters,
+  },
+  help: `
+Each change is one line, also with --json. --timeout limits only the first
+contact with the cluster. After that, the watch waits through outages, and
+misses no change.
+
+  kontiki kv watch --prefix config/ --initial
+${connectionHelp}${exitCodes('the next revision is no longer in the history')}`,
+} as const satisfies CommandDefinition;
+
+export const locks = {
+  name: 'locks',
+  description: 'List the holders and waiters of the locks and elections of kontiki/coordination.',
+  usage: '[name] [options]',
+  parameters: {
+    '[name]': 'list only this lock',
+    '--prefix <text>': 'list only the locks whose names start with this text',
+    ...connectionParameters,
+  },
+  help: `
+The holders of each lock come first, and then its waiters, in the order in
+which they will get it.
+
+  kontiki locks --endpoints n1=10.0.0.1:7001
+${connectionHelp}${exitCodes('the cluster refused the read')}`,
+} as const satisfies CommandDefinition;

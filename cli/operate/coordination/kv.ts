@@ -1,0 +1,125 @@
+import type { Entry } from '../../../src/coordination/index.ts';
+import type { ArgumentsOf } from '../../command.ts';
+import { type CliEnvironment, messageOf } from '../../environment.ts';
+import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { integerOption } from '../../option-values.ts';
+import { table } from '../cluster/output.ts';
+import type { kvDel, kvGet, kvPut, kvWatch } from './commands.ts';
+import { coordinatorCommand, selectorOf } from './coordinator-command.ts';
+
+const ONE_SELECTOR = 'exactly one of a key, --prefix and --all';
+
+export function kvGetCommand(args: ArgumentsOf<typeof kvGet>, env: CliEnvironment): Promise<ExitCode> {
+  return coordinatorCommand('kv get', args, env, (problems) => {
+    const selector = selectorOf(args, ONE_SELECTOR, problems);
+    const at = revisionOption('--revision', args.revision, 1, problems);
+    return async ({ kv }, { output, signal }) => {
+      const { revision, entries } = await kv.list({ ...selector, revision: at, signal });
+      const json = { revision, entries: entries.map(withJsonValue) };
+      if (entries.length === 0) {
+        output.note(args.name === undefined ? 'No key matches.' : `The key ${args.name} does not exist.`);
+        output.result(json, []);
+        return args.name === undefined ? exitCode.ok : exitCode.refused;
+      }
+      output.result(
+        json,
+        args.name === undefined ? tableOf(entries) : entries.map(({ value }) => textOf(value)),
+      );
+      return exitCode.ok;
+    };
+  });
+}
+
+export function kvPutCommand(args: ArgumentsOf<typeof kvPut>, env: CliEnvironment): Promise<ExitCode> {
+  return coordinatorCommand('kv put', args, env, (problems) => {
+    const value = args.parse ? parsed(args.value, problems) : args.value;
+    const ifRevision = revisionOption('--if-revision', args.ifRevision, 0, problems);
+    return async ({ kv }, { output, signal }) => {
+      const { revision } = await kv.put(args.name, value, { ifRevision, signal });
+      output.result({ revision }, [`Set ${args.name} at revision ${revision}.`]);
+      return exitCode.ok;
+    };
+  });
+}
+
+export function kvDelCommand(args: ArgumentsOf<typeof kvDel>, env: CliEnvironment): Promise<ExitCode> {
+  return coordinatorCommand('kv del', args, env, (problems) => {
+    const selector = selectorOf(args, 'either a key or --prefix', problems);
+    const ifRevision = revisionOption('--if-revision', args.ifRevision, 0, problems);
+    if (ifRevision !== undefined && args.prefix !== undefined)
+      problems.push('--if-revision: expected a key instead of --prefix');
+    return async ({ kv }, { output, signal }) => {
+      const { revision, deleted } = await kv.delete(selector, { ifRevision, signal });
+      const keys = deleted === 1 ? '1 key' : `${deleted} keys`;
+      output.result({ revision, deleted }, [
+        deleted === 0 ? 'No key matches.' : `Deleted ${keys} at revision ${revision}.`,
+      ]);
+      return exitCode.ok;
+    };
+  });
+}
+
+export function kvWatchCommand(args: ArgumentsOf<typeof kvWatch>, env: CliEnvironment): Promise<ExitCode> {
+  return coordinatorCommand('kv watch', args, env, (problems) => {
+    const selector = selectorOf(args, ONE_SELECTOR, problems);
+    const fromRevision = revisionOption('--from-revision', args.fromRevision, 1, problems);
+    if (fromRevision !== undefined && args.initial)
+      problems.push('expected only one of --initial and --from-revision');
+    return async ({ kv }, { output, signal }) => {
+      const watch = kv.watch({ ...selector, fromRevision, initial: args.initial, signal });
+      await watch.ready();
+      output.note('Watching. Press Ctrl-C to stop.');
+      for await (const change of watch) {
+        const line = `${change.revision} ${change.type} ${change.key}`;
+        if (change.type === 'delete') output.record(change, [line]);
+        else output.record(withJsonValue(change), [`${line} ${textOf(change.value)}`]);
+      }
+      return exitCode.ok;
+    };
+  });
+}
+
+function revisionOption(
+  option: string,
+  text: string | undefined,
+  min: number,
+  problems: string[],
+): number | undefined {
+  return text === undefined ? undefined : integerOption(option, text, min, Number.MAX_SAFE_INTEGER, problems);
+}
+
+function parsed(text: string, problems: string[]): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    problems.push(`--parse: the value is not JSON: ${messageOf(error)}`);
+    return null;
+  }
+}
+
+function tableOf(entries: readonly Entry<unknown>[]): string[] {
+  const rows = entries.map(({ key, modRevision, lease, value }) => [
+    key,
+    modRevision,
+    lease ?? '-',
+    textOf(value),
+  ]);
+  return table([['KEY', 'REVISION', 'LEASE', 'VALUE'], ...rows]);
+}
+
+const withJsonValue = (entry: Entry<unknown>): Entry<unknown> => ({ ...entry, value: jsonOf(entry.value) });
+const textOf = (value: unknown): string =>
+  typeof value === 'string' ? value : JSON.stringify(jsonOf(value));
+
+/** Converts the values of the default codec that `JSON.stringify` would drop, garble or refuse. */
+function jsonOf(value: unknown): unknown {
+  if (value === undefined || value === null) return null;
+  if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return value;
+  if (typeof value !== 'object' || value instanceof RegExp || value instanceof Error) return String(value);
+  if (value instanceof Date) return value.toJSON();
+  if (value instanceof ArrayBuffer) return jsonOf(new Uint8Array(value));
+  if (ArrayBuffer.isView(value))
+    return { base64: Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('base64') };
+  if (Array.isArray(value) || value instanceof Set) return Array.from(value, jsonOf);
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, jsonOf(field)]));
+}

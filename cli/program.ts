@@ -1,0 +1,153 @@
+import { Command, CommanderError } from 'commander';
+import { packageVersion } from '../lab/package.ts';
+import { SandboxUnavailable } from '../lab/world/processes/sandbox-unavailable.ts';
+import {
+  type ArgumentsOf,
+  addCommand,
+  addParentCommand,
+  type CommandDefinition,
+  findCommand,
+} from './command.ts';
+import type { CliEnvironment } from './environment.ts';
+import { type ExitCode, exitCode } from './exit-code.ts';
+import { explore } from './lab/exploring/commands.ts';
+import { fuzz, merge, soak, zoo } from './lab/fuzzing/commands.ts';
+import { list, parity, replay, run, schema } from './lab/scenarios/commands.ts';
+import type { Runner } from './lab/scenarios/world.ts';
+import { demo, init, playground } from './lab/starting/commands.ts';
+import { completion, help, toxiproxy } from './lab/tools/commands.ts';
+import { certs } from './operate/certificates/commands.ts';
+import * as cluster from './operate/cluster/commands.ts';
+import * as coordination from './operate/coordination/commands.ts';
+import * as hosts from './operate/hosts/commands.ts';
+import { adopt, checkReport, inspect, recover, restore, verify } from './operate/offline/commands.ts';
+
+/** The code that runs a command. `simulate` runs one scenario in the simulator. */
+type Implementation<Args> = (
+  args: Args,
+  env: CliEnvironment,
+  simulate: Runner,
+) => ExitCode | Promise<ExitCode>;
+
+/** Runs the `kontiki` CLI with the given arguments (without the program name), and returns the exit code. */
+export async function runProgram(
+  args: readonly string[],
+  env: CliEnvironment,
+  loadRunner: () => Promise<Runner>,
+): Promise<ExitCode> {
+  let code: ExitCode = exitCode.ok;
+  const program = new Command('kontiki')
+    .description("Kontiki's fault-injection lab for Raft clusters, and its tools for operators.")
+    .version(packageVersion(), '-V, --version', 'print the version')
+    .helpOption('-h, --help', 'show this help')
+    .configureHelp({ subcommandTerm: (command) => command.name() })
+    .showHelpAfterError('See `kontiki --help` for usage.')
+    .exitOverride()
+    .configureOutput({
+      writeOut: (text) => env.print(text),
+      writeErr: (text) => env.printError(text),
+    });
+  const simulate: Runner = async (scenario, options) => (await loadRunner())(scenario, options);
+  // Each command imports its implementation only when it runs, which keeps the start-up short.
+  const add = <Definition extends CommandDefinition>(
+    definition: Definition,
+    load: (args: ArgumentsOf<Definition>) => Promise<Implementation<ArgumentsOf<Definition>>>,
+  ): void =>
+    addCommand(program, definition, async (args) => {
+      code = await (await load(args))(args, env, simulate);
+    });
+  program.commandsGroup('Getting started:');
+  add(demo, async () => (await import('./lab/starting/demo.ts')).demoCommand);
+  add(playground, async () => (await import('./lab/starting/playground.ts')).playgroundCommand);
+  add(init, async () => (await import('./lab/starting/init.ts')).initCommand);
+  add(certs, async () => (await import('./operate/certificates/certs.ts')).certsCommand);
+  program.commandsGroup('Fault injection:');
+  add(run, async () => (await import('./lab/scenarios/run.ts')).runCommand);
+  add(list, async () => (await import('./lab/scenarios/list.ts')).listCommand);
+  add(replay, async () => (await import('./lab/scenarios/replay.ts')).replayCommand);
+  add(schema, async () => (await import('./lab/scenarios/schema.ts')).schemaCommand);
+  program.commandsGroup('Fuzzing:');
+  add(fuzz, async ({ machine }) =>
+    machine === undefined
+      ? (await import('./lab/fuzzing/fuzz.ts')).fuzzCommand
+      : (await import('./lab/fuzzing/fuzz-machine.ts')).fuzzMachineCommand,
+  );
+  add(merge, async () => (await import('./lab/fuzzing/merge.ts')).mergeCommand);
+  add(zoo, async () => (await import('./lab/fuzzing/zoo.ts')).zooCommand);
+  add(explore, async () => (await import('./lab/exploring/explore.ts')).exploreCommand);
+  program.commandsGroup('Testing with real processes and networks:');
+  add(parity, async () => (await import('./lab/scenarios/parity.ts')).parityCommand);
+  add(soak, async () => (await import('./lab/fuzzing/soak.ts')).soakCommand);
+  add(toxiproxy, async () => (await import('./lab/tools/toxiproxy.ts')).toxiproxyCommand);
+  program.commandsGroup('Tools for a running cluster:');
+  const members = () => import('./operate/cluster/member.ts');
+  const maintenance = () => import('./operate/cluster/maintenance.ts');
+  add(cluster.status, async () => (await import('./operate/cluster/status.ts')).statusCommand);
+  addParentCommand(program, cluster.member);
+  add(cluster.memberAdd, async () => (await members()).memberAddCommand);
+  add(cluster.memberRemove, async () => (await members()).memberRemoveCommand);
+  add(cluster.memberReplace, async () => (await members()).memberReplaceCommand);
+  add(cluster.memberPromote, async () => (await members()).memberPromoteCommand);
+  add(cluster.memberDemote, async () => (await members()).memberDemoteCommand);
+  add(cluster.memberAbort, async () => (await members()).memberAbortCommand);
+  add(cluster.transferLeader, async () => (await maintenance()).transferLeaderCommand);
+  add(cluster.snapshot, async () => (await maintenance()).snapshotCommand);
+  add(cluster.backup, async () => (await maintenance()).backupCommand);
+  add(cluster.check, async () => (await maintenance()).checkCommand);
+  add(cluster.repair, async () => (await maintenance()).repairCommand);
+  add(cluster.upgrade, async () => (await maintenance()).upgradeCommand);
+  addParentCommand(program, hosts.hosts);
+  add(hosts.hostsList, async () => (await import('./operate/hosts/hosts.ts')).listCommand);
+  add(hosts.hostsBalance, async () => (await import('./operate/hosts/hosts.ts')).balanceCommand);
+  add(hosts.hostsDrain, async () => (await import('./operate/hosts/hosts.ts')).drainCommand);
+  add(hosts.hostsReplace, async () => (await import('./operate/hosts/hosts.ts')).replaceCommand);
+  add(hosts.hostsRebalance, async () => (await import('./operate/hosts/hosts.ts')).rebalanceCommand);
+  const kv = () => import('./operate/coordination/kv.ts');
+  addParentCommand(program, coordination.kv);
+  add(coordination.kvGet, async () => (await kv()).kvGetCommand);
+  add(coordination.kvPut, async () => (await kv()).kvPutCommand);
+  add(coordination.kvDel, async () => (await kv()).kvDelCommand);
+  add(coordination.kvWatch, async () => (await kv()).kvWatchCommand);
+  add(coordination.locks, async () => (await import('./operate/coordination/locks.ts')).locksCommand);
+  program.commandsGroup('Tools for stopped replicas:');
+  add(inspect, async () => (await import('./operate/offline/inspect.ts')).inspectCommand);
+  add(verify, async () => (await import('./operate/offline/verify.ts')).verifyCommand);
+  add(checkReport, async () => (await import('./operate/offline/check-report.ts')).checkReportCommand);
+  add(restore, async () => (await import('./operate/offline/restore.ts')).restoreCommand);
+  add(recover, async () => (await import('./operate/offline/recover.ts')).recoverCommand);
+  add(adopt, async () => (await import('./operate/offline/adopt.ts')).adoptCommand);
+  program.commandsGroup('Help:');
+  addCommand(program, help, async ({ command }) => printHelp(program, command));
+  add(completion, async () => {
+    const { completionCommand } = await import('./lab/tools/completion.ts');
+    return ({ shell }) => completionCommand(shell, program, env);
+  });
+
+  try {
+    if (args.length === 0) {
+      program.outputHelp({ error: true });
+      return exitCode.badInput;
+    }
+    const empty = args.indexOf('');
+    if (empty >= 0) {
+      const where = empty === 0 ? '' : ` after ${args[empty - 1]}`;
+      env.printError(`found an empty argument${where}. Is a shell variable in the command unset?\n`);
+      return exitCode.badInput;
+    }
+    await program.parseAsync([...args], { from: 'user' });
+    return code;
+  } catch (error) {
+    if (error instanceof SandboxUnavailable) {
+      env.printError(`${error.message}\n`);
+      return exitCode.labFailed;
+    }
+    if (!(error instanceof CommanderError)) throw error;
+    return error.exitCode === 0 ? exitCode.ok : exitCode.badInput;
+  }
+}
+
+function printHelp(program: Command, words: readonly string[]): void {
+  const command = findCommand(program, words);
+  if (command === undefined) program.error(`error: unknown command '${words.join(' ')}'`);
+  command.outputHelp();
+}
