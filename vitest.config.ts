@@ -16,7 +16,7 @@ const long = [
   'test/examples/members.e2e.test.ts',
   'test/examples/paused-leader.e2e.test.ts',
   'test/examples/recovery.e2e.test.ts',
-  'test/lab/cli/fuzzing/fuzz.test.ts',
+  'test/cli/lab/fuzzing/fuzz.test.ts',
   'test/lab/faults/legal-change.test.ts',
   'test/lab/state-machines/private-state.test.ts',
   'test/lab/state-machines/under-faults.test.ts',

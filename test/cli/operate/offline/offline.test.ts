@@ -6,6 +6,7 @@ import { runProgram } from '../../../../cli/program.ts';
 import { GroupRegistry } from '../../../../src/host/group-registry.ts';
 import { nodeDisk } from '../../../../src/platform/files/node-disk.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
+import { type TestEnvironment, temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 import {
   backupOf,
   CLUSTER,
@@ -14,7 +15,6 @@ import {
   platformOn,
   writeReplica,
 } from '../../../storage/offline/replicas.ts';
-import { type TestEnvironment, temporaryFolder, testMachine } from '../test-machine.ts';
 
 const platform = platformOn(nodeDisk());
 const noRunner = async (): Promise<never> => {

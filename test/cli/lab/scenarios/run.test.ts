@@ -11,9 +11,9 @@ import type { Runner } from '../../../../cli/lab/scenarios/world.ts';
 import { quote } from '../../../../lab/report/replay.ts';
 import type { RunResult } from '../../../../lab/world/results/run-result.ts';
 import { runScenario } from '../../../../lab/world/simulated/run-scenario.ts';
+import { type TestEnvironment, temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
+import { passedRun, undecidedRun, violatedRun } from '../../../lab/report/run-results.ts';
 import { skipOnWindows } from '../../../windows.ts';
-import { passedRun, undecidedRun, violatedRun } from '../../report/run-results.ts';
-import { type TestEnvironment, temporaryFolder, testMachine } from '../test-machine.ts';
 
 /** The compiled CLI, which tests of worker threads need. */
 const built = fileURLToPath(new URL('../../../../dist/cli/main.js', import.meta.url));

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { exitCodeOf } from '../../../../cli/exit-code.ts';
 import { runProgram } from '../../../../cli/program.ts';
+import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
+import { passedRun, violatedRun } from '../../../lab/report/run-results.ts';
 import { onPlatform, temporaryDirectoryVariable } from '../../../windows.ts';
-import { passedRun, violatedRun } from '../../report/run-results.ts';
-import { temporaryFolder, testMachine } from '../test-machine.ts';
 
 async function kontiki(...args: string[]) {
   const machine = testMachine();

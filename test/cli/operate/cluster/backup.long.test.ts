@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../../../cli/program.ts';
 import { ServedCluster } from '../../../client/served-cluster.ts';
+import { type TestEnvironment, temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 import { Total } from '../../../node/nodes.ts';
-import { type TestEnvironment, temporaryFolder, testMachine } from '../test-machine.ts';
 import { type Outcome, outcomeOf, served } from './operator.ts';
 
 /** Starts a single node on a real port, because virtual time would not wait for the files. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Output, table } from '../../../../cli/operate/cluster/output.ts';
-import { testMachine } from '../test-machine.ts';
+import { testMachine } from '../../../lab/cli/test-machine.ts';
 
 const HOSTILE = 'a\x1b[2J\x9b\x7f\r\n\u202e\u2028é';
 const ESCAPED = 'a\\u001b[2J\\u009b\\u007f\\u000d\\u000a\\u202e\\u2028é';

@@ -2,12 +2,12 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { Runner } from '../../../cli/lab/scenarios/world.ts';
-import { runProgram } from '../../../cli/program.ts';
-import { scenarioJsonSchema } from '../../../lab/scenario/json-schema.ts';
-import { skipOnWindows } from '../../windows.ts';
-import { passedRun } from '../report/run-results.ts';
-import { temporaryFolder, testMachine } from './test-machine.ts';
+import type { Runner } from '../../cli/lab/scenarios/world.ts';
+import { runProgram } from '../../cli/program.ts';
+import { scenarioJsonSchema } from '../../lab/scenario/json-schema.ts';
+import { temporaryFolder, testMachine } from '../lab/cli/test-machine.ts';
+import { passedRun } from '../lab/report/run-results.ts';
+import { skipOnWindows } from '../windows.ts';
 
 async function kontiki(
   ...args: string[]
@@ -41,7 +41,7 @@ describe('the command line', () => {
 
   it('prints the package version', async () => {
     const manifest: { version: string } = JSON.parse(
-      readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'),
+      readFileSync(new URL('../../package.json', import.meta.url), 'utf8'),
     );
     expect((await kontiki('--version')).out).toBe(`${manifest.version}\n`);
   });
@@ -107,7 +107,7 @@ describe('the command line', () => {
 
   it('lists the built-in scenarios, one per line', async () => {
     const { out } = await kontiki('list');
-    const shipped = readdirSync(new URL('../../../scenarios', import.meta.url)).filter(
+    const shipped = readdirSync(new URL('../../scenarios', import.meta.url)).filter(
       (name) => name !== 'found',
     );
     const names = out

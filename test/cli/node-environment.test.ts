@@ -1,10 +1,10 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { FileRefused } from '../../../cli/environment.ts';
-import { nodeEnvironment, supportsColour } from '../../../cli/node-environment.ts';
-import { skipOnWindows } from '../../windows.ts';
-import { temporaryFolder } from './test-machine.ts';
+import { FileRefused } from '../../cli/environment.ts';
+import { nodeEnvironment, supportsColour } from '../../cli/node-environment.ts';
+import { temporaryFolder } from '../lab/cli/test-machine.ts';
+import { skipOnWindows } from '../windows.ts';
 
 describe('whether output is coloured, given', () => {
   it.each([

@@ -11,6 +11,7 @@ import { crc32 } from '../../../../src/platform/checksum.ts';
 import { nodeDisk } from '../../../../src/platform/files/node-disk.ts';
 import { inspectBackup } from '../../../../src/storage/offline/backup-inspection.ts';
 import { writeReplicaContent } from '../../../fixtures/replica-content.ts';
+import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 import {
   backupOf,
   CLUSTER,
@@ -19,7 +20,6 @@ import {
   platformOn,
   writeReplica,
 } from '../../../storage/offline/replicas.ts';
-import { temporaryFolder, testMachine } from '../test-machine.ts';
 
 async function kontiki(...args: string[]): Promise<{ code: number; out: string; err: string }> {
   const machine = testMachine();

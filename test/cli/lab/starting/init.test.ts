@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeF
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { initCommand } from '../../../../cli/lab/starting/init.ts';
-import { temporaryFolder, testMachine } from '../test-machine.ts';
+import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 
 const project = [
   '.gitignore',

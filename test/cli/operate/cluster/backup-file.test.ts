@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { withBackupFile } from '../../../../cli/operate/cluster/backup-file.ts';
 import { Output } from '../../../../cli/operate/cluster/output.ts';
+import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 import { VirtualCluster } from '../../../node/virtual-cluster.ts';
-import { temporaryFolder, testMachine } from '../test-machine.ts';
 
 let backup: Buffer;
 beforeAll(async () => {

@@ -24,8 +24,8 @@ import { nodeDisk } from '../../../../src/platform/files/node-disk.ts';
 import { readIdentity, writeIdentity } from '../../../../src/storage/disk/metadata/identity-file.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
 import { writeReplicaContent } from '../../../fixtures/replica-content.ts';
+import { type TestEnvironment, temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 import { skipOnWindows, temporaryDirectoryVariable } from '../../../windows.ts';
-import { type TestEnvironment, temporaryFolder, testMachine } from '../test-machine.ts';
 
 const backends = ['files', 'level'] as const;
 const noRunner = async (): Promise<never> => {

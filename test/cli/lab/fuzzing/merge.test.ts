@@ -7,7 +7,7 @@ import {
   formatShardResult,
   type ShardResult,
 } from '../../../../lab/fuzz/shard-result.ts';
-import { temporaryFolder, testMachine } from '../test-machine.ts';
+import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 
 const noRunner = () => Promise.reject(new Error('this test must not run a scenario'));
 

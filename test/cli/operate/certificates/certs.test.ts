@@ -15,7 +15,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { runProgram } from '../../../../cli/program.ts';
 import { connectAdmin } from '../../../../src/client/index.ts';
 import { ServedCluster } from '../../../client/served-cluster.ts';
-import { type TestEnvironment, temporaryFolder, testMachine } from '../test-machine.ts';
+import { type TestEnvironment, temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 
 const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { exitCode } from '../../../../cli/exit-code.ts';
 import { runProgram } from '../../../../cli/program.ts';
-import { temporaryFolder, testMachine } from '../test-machine.ts';
+import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 
 const noRunner = () => Promise.reject(new Error('this test must not run a scenario'));
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { runProgram } from '../../../../cli/program.ts';
 import { Cluster } from '../../../coordination/cluster.ts';
-import { testMachine } from '../test-machine.ts';
+import { testMachine } from '../../../lab/cli/test-machine.ts';
 
 /** Starts a command. Its arguments are the words of `line`. */
 async function start(cluster: Cluster, line: string) {
