@@ -10,32 +10,7 @@ const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url
  * The slow tests of `npm run test:long`: thousands of crashed and damaged disks, clusters under every
  * kind of fault, and mutants that the lab must detect.
  */
-const long = [
-  'test/**/*.long.test.ts',
-  'test/examples/kv.e2e.test.ts',
-  'test/examples/members.e2e.test.ts',
-  'test/examples/paused-leader.e2e.test.ts',
-  'test/examples/recovery.e2e.test.ts',
-  'test/cli/lab/fuzzing/fuzz.test.ts',
-  'test/lab/faults/legal-change.test.ts',
-  'test/lab/state-machines/private-state.test.ts',
-  'test/lab/state-machines/under-faults.test.ts',
-  'test/lab/zoo/detection.test.ts',
-  'test/lab/zoo/no-planted-bug.test.ts',
-  'test/lab/certification/certified-storages.test.ts',
-  'test/lab/faults/more-faults.test.ts',
-  'test/lab/world/situations.test.ts',
-  'test/lab/world/simulated/run-scenario.test.ts',
-  'test/lab/world/simulated/verdicts.test.ts',
-  'test/lab/world/processes/cluster.test.ts',
-  'test/node/storage/lost-storage.test.ts',
-  'test/raft/random-cluster.test.ts',
-  'test/raft/membership/random-membership.test.ts',
-  'test/storage/disk/recovery/recover-exhaustive.test.ts',
-  'test/storage/disk/log/compaction-crash.test.ts',
-  'test/storage/disk/recovery/damage.test.ts',
-  'test/storage/disk/storm.test.ts',
-];
+const long = ['test/**/*.long.test.ts'];
 /** Tests that measure the memory of their process, and so must not share it with other tests. */
 const alone = ['test/transport/hostile-frames.test.ts'];
 

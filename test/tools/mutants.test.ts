@@ -149,7 +149,7 @@ describe('testing mutants with test files', () => {
     const files = [...readTestFiles(packageFolder).keys()];
     expect(files).toContain('test/raft/traces.test.ts');
     expect(files).not.toContain('test/lab/zoo.test.ts');
-    expect(files).not.toContain('test/cli/lab/fuzzing/fuzz.test.ts');
+    expect(files).not.toContain('test/cli/lab/fuzzing/fuzz.long.test.ts');
   });
 
   /** Each file behaves as its name says. */

@@ -4,7 +4,7 @@ import { runs } from '../../runs.ts';
 import { firstViolation } from './first-violation.ts';
 import * as scenarios from './scenarios.ts';
 
-// The control for detection.test.ts: its violations must come from the mutants, not from the scenarios.
+// The control for detection.long.test.ts: its violations must come from the mutants, not from the scenarios.
 it.each(Object.entries(scenarios))(
   'scenario %s has no violation in the unmodified build',
   async (_name, text) => {
