@@ -1,4 +1,4 @@
-import { parseDuration } from '../lab/scenario/values/durations.ts';
+import { parseDuration } from '../src/tooling/durations.ts';
 
 export const SEED_MAX = 2 ** 32 - 1;
 export const JOBS_MAX = 256;

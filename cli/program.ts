@@ -1,6 +1,6 @@
 import { Command, CommanderError } from 'commander';
-import { packageVersion } from '../lab/package.ts';
-import { SandboxUnavailable } from '../lab/world/processes/sandbox-unavailable.ts';
+import { packageVersion } from '../src/tooling/package.ts';
+import { SandboxUnavailable } from '../src/tooling/sandbox-unavailable.ts';
 import {
   type ArgumentsOf,
   addCommand,

@@ -1,6 +1,6 @@
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { SandboxUnavailable } from '../lab/world/processes/sandbox-unavailable.ts';
+import { SandboxUnavailable } from '../src/tooling/sandbox-unavailable.ts';
 import { messageOf } from './environment.ts';
 
 /**

@@ -4,7 +4,7 @@ import { SourceMap } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ESTree, parseSync } from 'rolldown/utils';
-import { packageFolder } from '../lab/package.ts';
+import { packageFolder } from '../src/tooling/package.ts';
 
 /** The compiled JavaScript of one source file. */
 export interface BuiltFile {

@@ -1,6 +1,6 @@
+import { parseDuration, parseDurationRange } from '../../src/tooling/durations.ts';
 import { MIN_VOTERS } from '../faults/legal-change.ts';
 import { isRedundant } from '../scenario/fault-traits.ts';
-import { parseDuration, parseDurationRange } from '../scenario/values/durations.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 
 /** The clock drift bound, in percent, that is configured for replicas that use leases. */

@@ -1,5 +1,5 @@
+import { formatCount, formatCounted, formatMoment, formatWall } from '../../src/tooling/quantities.ts';
 import type { RunResult } from '../world/results/run-result.ts';
-import { formatCount, formatCounted, formatMoment, formatWall } from './quantities.ts';
 import { rerunCommand } from './replay.ts';
 import type { Style } from './style.ts';
 import { formatVerdict, operationsLine, row, titleOf } from './terminal.ts';

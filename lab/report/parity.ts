@@ -1,6 +1,6 @@
+import { formatMoment } from '../../src/tooling/quantities.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { wasMachineTooBusy } from './machine-too-busy.ts';
-import { formatMoment } from './quantities.ts';
 import type { Style } from './style.ts';
 
 /** The results of one scenario in the simulator and on real processes. */

@@ -1,6 +1,6 @@
-import { formatDuration } from '../scenario/values/durations.ts';
+import { formatDuration } from '../../src/tooling/durations.ts';
+import { formatCount, formatCounted, formatMoment, formatWall } from '../../src/tooling/quantities.ts';
 import type { Injection, RunResult } from '../world/results/run-result.ts';
-import { formatCount, formatCounted, formatMoment, formatWall } from './quantities.ts';
 import { rerunCommand } from './replay.ts';
 import type { Style } from './style.ts';
 

@@ -9,8 +9,8 @@ import {
   parseDuration,
   parseDurationRange,
   parseOffset,
-} from './values/durations.ts';
-import type { Parsed } from './values/parsed.ts';
+} from '../../src/tooling/durations.ts';
+import type { Parsed } from '../../src/tooling/parsed.ts';
 import { parsePercentage, percentageExpected, percentagePattern } from './values/percentages.ts';
 import {
   parsePartition,

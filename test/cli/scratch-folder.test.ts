@@ -2,7 +2,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { scratchFolder } from '../../cli/scratch-folder.ts';
-import { SandboxUnavailable } from '../../lab/world/processes/sandbox-unavailable.ts';
+import { SandboxUnavailable } from '../../src/tooling/sandbox-unavailable.ts';
 import { temporaryFolder } from '../lab/cli/test-machine.ts';
 
 it('scratchFolder creates missing parent directories, and its error names the parent directory and what the folder was for', () => {

@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { packageFolder } from '../../lab/package.ts';
+import { packageFolder } from '../../src/tooling/package.ts';
 import { temporaryFolder } from '../lab/cli/test-machine.ts';
 
 // These tests execute the commands of examples/ci, and play the part of the CI system around them.

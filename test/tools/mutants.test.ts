@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
 import { nodeEnvironment } from '../../cli/node-environment.ts';
 import type { CandidateRequest } from '../../lab/fuzz/run-candidate.ts';
-import { packageFolder } from '../../lab/package.ts';
+import { packageFolder } from '../../src/tooling/package.ts';
 import { visitSyntax } from '../../tools/built-files.ts';
 import { killByFuzzing } from '../../tools/fuzz-mutants/fuzz-stage.ts';
 import { type GeneratedMutant, mutantsOf, sampleOf } from '../../tools/fuzz-mutants/generate.ts';

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { packageFolder } from '../../lab/package.ts';
+import { packageFolder } from '../../src/tooling/package.ts';
 import { vitestIn } from '../../tools/fuzz-mutants/vitest.ts';
 import { temporaryFolder } from '../lab/cli/test-machine.ts';
 

@@ -1,4 +1,4 @@
-import { formatCount } from '../../lab/report/quantities.ts';
+import { formatCount } from '../../src/tooling/quantities.ts';
 import type { BuiltFile } from '../built-files.ts';
 import type { BlockCoverage } from './covered-pool.ts';
 import { reachedOffsets, statementOffsets } from './statements.ts';

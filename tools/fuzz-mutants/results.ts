@@ -2,7 +2,7 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { type CliEnvironment, messageOf } from '../../cli/environment.ts';
-import { formatCounted } from '../../lab/report/quantities.ts';
+import { formatCounted } from '../../src/tooling/quantities.ts';
 import { describeMutant, type GeneratedMutant } from './generate.ts';
 
 const schema = z.object({

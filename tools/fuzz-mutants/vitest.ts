@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { packageFolder } from '../../lab/package.ts';
+import { packageFolder } from '../../src/tooling/package.ts';
 import type { GeneratedMutant } from './generate.ts';
 import type { TestEvent } from './reporter.ts';
 import { ENABLED_VARIABLE } from './switches.ts';

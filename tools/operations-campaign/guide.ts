@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { packageFolder } from '../../lab/package.ts';
+import { packageFolder } from '../../src/tooling/package.ts';
 
 /** The text of docs/operations.md. It records which shell commands were taken, so that none goes untested. */
 export class Guide {

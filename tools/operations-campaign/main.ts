@@ -5,7 +5,7 @@ import { messageOf, untilInterrupted } from '../../cli/environment.ts';
 import { exitCode } from '../../cli/exit-code.ts';
 import { durationOption } from '../../cli/option-values.ts';
 import { scratchFolder } from '../../cli/scratch-folder.ts';
-import { formatCount } from '../../lab/report/quantities.ts';
+import { formatCount } from '../../src/tooling/quantities.ts';
 import { refuseInput, runTool } from '../tool.ts';
 import { Guide } from './guide.ts';
 import { expectWrites, Load } from './load.ts';

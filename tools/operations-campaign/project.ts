@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CliEnvironment } from '../../cli/environment.ts';
 import { initCommand } from '../../cli/lab/starting/init.ts';
-import { packageFolder } from '../../lab/package.ts';
+import { packageFolder } from '../../src/tooling/package.ts';
 
 /** The time after which a command or a wait counts as stuck. */
 const STEP_MS_MAX = 180_000;

@@ -6,7 +6,7 @@ import {
   type Scope,
 } from '../../../lab/explore/scope.ts';
 import type { Search } from '../../../lab/explore/search.ts';
-import { formatCount, formatCounted, formatWall } from '../../../lab/report/quantities.ts';
+import { formatCount, formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
 
 /** Why a search ended before it had checked every execution. */
 export type Stop = 'time limit' | 'state limit' | 'memory limit' | 'interruption';

@@ -1,10 +1,10 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { formatCounted, formatWall } from '../../../lab/report/quantities.ts';
 import { StateMachineAtFault } from '../../../lab/state-machines/fault.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/state-machines/options.ts';
 import { underFaults } from '../../../lab/state-machines/under-faults.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
+import { formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
 import { type CliEnvironment, messageOf, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { ProgressLine } from '../../progress-line.ts';

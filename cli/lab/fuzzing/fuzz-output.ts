@@ -3,9 +3,9 @@ import { join, relative, sep } from 'node:path';
 import type { Violation } from '../../../lab/checkers/checker.ts';
 import { counterexampleFile } from '../../../lab/fuzz/counterexample-file.ts';
 import type { Counterexample } from '../../../lab/fuzz/shard-result.ts';
-import { packageFolder } from '../../../lab/package.ts';
-import { formatCount, formatCounted } from '../../../lab/report/quantities.ts';
 import { replayCommand } from '../../../lab/report/replay.ts';
+import { packageFolder } from '../../../src/tooling/package.ts';
+import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import { type CliEnvironment, FileRefused, type PreparedFile } from '../../environment.ts';
 
 export function formatRuns(runs: number, inconclusive: number): string {

@@ -5,7 +5,7 @@ import type { FailureRate } from '../../../lab/fuzz/counterexample-file.ts';
 import { type Counterexample, formatShardResult } from '../../../lab/fuzz/shard-result.ts';
 import { type Shrunk, shrink } from '../../../lab/fuzz/shrink.ts';
 import { type WorkerPool, watchdogChecker, workerPool } from '../../../lab/fuzz/worker-pool.ts';
-import { formatCounted, formatMoment } from '../../../lab/report/quantities.ts';
+import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import { type CliEnvironment, interruptible, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { ProgressLine } from '../../progress-line.ts';

@@ -2,7 +2,7 @@ import { sizeOf } from '../../../lab/fuzz/campaign.ts';
 import { counterexampleFile } from '../../../lab/fuzz/counterexample-file.ts';
 import { type Counterexample, parseShardResult, type ShardResult } from '../../../lab/fuzz/shard-result.ts';
 import { formatJunit, type JunitCase } from '../../../lab/report/junit.ts';
-import { formatCounted, formatMoment } from '../../../lab/report/quantities.ts';
+import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, existingText, FileRefused, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';

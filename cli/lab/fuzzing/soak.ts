@@ -1,14 +1,14 @@
 import { toYaml } from '../../../lab/fuzz/candidate.ts';
-import { formatCounted, formatMoment } from '../../../lab/report/quantities.ts';
 import { quote } from '../../../lab/report/replay.ts';
 import { findGrowth, formatResources } from '../../../lab/report/resources.ts';
 import { style } from '../../../lab/report/style.ts';
 import { formatVerdict } from '../../../lab/report/terminal.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
-import { parseDuration } from '../../../lab/scenario/values/durations.ts';
 import { soakDocument } from '../../../lab/soak/soak-document.ts';
 import { runOnProcesses } from '../../../lab/world/processes/run-scenario.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { parseDuration } from '../../../src/tooling/durations.ts';
+import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, FileRefused, interruptible, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode, exitCodeOf } from '../../exit-code.ts';

@@ -1,5 +1,5 @@
-import { formatCount, formatCounted } from '../../../lab/report/quantities.ts';
 import type { Detection } from '../../../lab/zoo/detection.ts';
+import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 
 /**
  * The heading of the table that `kontiki zoo` prints, with one row per mutant (a build with one deliberate

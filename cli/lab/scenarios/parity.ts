@@ -1,8 +1,8 @@
 import { comparisonOf, formatPair, type ParityResult } from '../../../lab/report/parity.ts';
-import { formatCounted, formatMoment } from '../../../lab/report/quantities.ts';
 import { style } from '../../../lab/report/style.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { whyNotRunnable } from '../../../lab/world/processes/unsupported-features.ts';
+import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, interruptible, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';

@@ -1,13 +1,13 @@
 import { formatAggregate } from '../../../lab/report/aggregate.ts';
 import type { RecordedRun } from '../../../lab/report/page/page.ts';
-import { formatCount, formatCounted } from '../../../lab/report/quantities.ts';
 import { replayCommand } from '../../../lab/report/replay.ts';
 import { type Style, style } from '../../../lab/report/style.ts';
 import { formatVerdict, titleOf } from '../../../lab/report/terminal.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { WorkerThreads } from '../../../lab/worker-threads.ts';
-import { SandboxUnavailable } from '../../../lab/world/processes/sandbox-unavailable.ts';
 import type { RunResult } from '../../../lab/world/results/run-result.ts';
+import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
+import { SandboxUnavailable } from '../../../src/tooling/sandbox-unavailable.ts';
 import { type CliEnvironment, interruptible, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode, exitCodeOf } from '../../exit-code.ts';
 import { ProgressLine } from '../../progress-line.ts';

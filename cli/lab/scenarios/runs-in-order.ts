@@ -1,6 +1,6 @@
 import { once } from 'node:events';
-import { formatCount, formatCounted, formatMoment } from '../../../lab/report/quantities.ts';
 import type { RunResult } from '../../../lab/world/results/run-result.ts';
+import { formatCount, formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import type { ProgressLine } from '../../progress-line.ts';
 import type { RunRequest } from './run-request.ts';

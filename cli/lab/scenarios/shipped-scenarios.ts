@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { packageFolder } from '../../../lab/package.ts';
 import { didYouMean } from '../../../lab/scenario/did-you-mean.ts';
+import { packageFolder } from '../../../src/tooling/package.ts';
 
 const folder = join(packageFolder, 'scenarios');
 const EXTENSION = '.yaml';

@@ -1,10 +1,10 @@
 import type { WorldObservation } from '../../../lab/checkers/checker.ts';
-import { formatCount } from '../../../lab/report/quantities.ts';
 import { type Style, style } from '../../../lab/report/style.ts';
 import { formatVerdict } from '../../../lab/report/terminal.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import type { Injection, RunResult } from '../../../lab/world/results/run-result.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
+import { formatCount } from '../../../src/tooling/quantities.ts';
 import { type CliEnvironment, untilInterrupted } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { packageFolder } from '../../../lab/package.ts';
+import { packageFolder } from '../../../src/tooling/package.ts';
 
 /** The npm dependency with which a new project installs this copy of Kontiki. */
 export interface DependencySpecifier {

@@ -1,8 +1,8 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, relative, resolve } from 'node:path';
-import { packageFolder } from '../../../lab/package.ts';
 import { quote } from '../../../lab/report/replay.ts';
+import { packageFolder } from '../../../src/tooling/package.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, messageOf } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';

@@ -1,5 +1,5 @@
-import { formatCounted } from '../../../lab/report/quantities.ts';
 import type { AdminProgress } from '../../../src/client/index.ts';
+import { formatCounted } from '../../../src/tooling/quantities.ts';
 
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 

@@ -1,6 +1,6 @@
-import { formatCount } from '../../../lab/report/quantities.ts';
 import { TransferFailed } from '../../../src/client/index.ts';
 import { VERSION_MAX } from '../../../src/storage/library-format.ts';
+import { formatCount } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';

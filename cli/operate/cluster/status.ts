@@ -1,5 +1,5 @@
-import { formatCount } from '../../../lab/report/quantities.ts';
 import { AdminRefused } from '../../../src/client/index.ts';
+import { formatCount } from '../../../src/tooling/quantities.ts';
 import { dateOf } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';

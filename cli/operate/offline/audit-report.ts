@@ -1,5 +1,5 @@
 import { createHash, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
-import { packageVersion } from '../../../lab/package.ts';
+import { packageVersion } from '../../../src/tooling/package.ts';
 import { FileRefused } from '../../environment.ts';
 
 /**

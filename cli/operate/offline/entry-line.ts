@@ -1,4 +1,3 @@
-import { formatCount, formatCounted } from '../../../lab/report/quantities.ts';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import { parseSessionRecord } from '../../../src/common/sessions/session-record.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
@@ -6,6 +5,7 @@ import { encodeEntryPayload } from '../../../src/raft/log/entry-codec.ts';
 import { parseActivation } from '../../../src/storage/library-format.ts';
 import type { FoundEntry } from '../../../src/storage/offline/found-entries.ts';
 import { parseTimeRecord } from '../../../src/storage/time-record.ts';
+import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 
 const TEXT_SHOWN = 200;
 const HEX_BYTES_SHOWN = 64;

@@ -1,4 +1,3 @@
-import { formatCount, formatCounted } from '../../../lab/report/quantities.ts';
 import type { HardState } from '../../../src/raft/effect.ts';
 import { members } from '../../../src/raft/membership/configuration.ts';
 import type { BackupHeader } from '../../../src/storage/backup-format.ts';
@@ -8,6 +7,7 @@ import type { BlockSummary } from '../../../src/storage/offline/block-summary.ts
 import type { Finding } from '../../../src/storage/offline/finding.ts';
 import type { GroupInspection, Inspection } from '../../../src/storage/offline/inspection.ts';
 import type { SnapshotSummary } from '../../../src/storage/offline/snapshot-summary.ts';
+import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import { printable } from '../cluster/output.ts';
 
 /**

@@ -1,10 +1,10 @@
 import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { formatCount } from '../../../lab/report/quantities.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { InspectionRefused } from '../../../src/storage/errors.ts';
 import type { ReadingOptions } from '../../../src/storage/offline/stopped-directory.ts';
+import { formatCount } from '../../../src/tooling/quantities.ts';
 import { type CliEnvironment, interruptible, messageOf } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { ProgressLine } from '../../progress-line.ts';

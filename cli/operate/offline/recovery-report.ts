@@ -1,5 +1,5 @@
-import { formatCount, formatCounted } from '../../../lab/report/quantities.ts';
 import type { RecoveryAccount } from '../../../src/storage/index.ts';
+import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 
 type Survivor = RecoveryAccount['survivors'][number];
 

@@ -1,5 +1,5 @@
-import { formatCounted } from '../../../lab/report/quantities.ts';
 import { restoreBackup } from '../../../src/storage/index.ts';
+import { formatCounted } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';

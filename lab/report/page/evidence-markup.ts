@@ -1,4 +1,4 @@
-import { formatMoment } from '../quantities.ts';
+import { formatMoment } from '../../../src/tooling/quantities.ts';
 import { element, escapeHtml } from './markup.ts';
 import type { EvidenceOperation, ExcerptEntry, LogExcerpt, ViolationEvidence } from './timeline.ts';
 

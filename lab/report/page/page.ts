@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { deflateSync } from 'node:zlib';
-import { packageFolder } from '../../package.ts';
+import { packageFolder } from '../../../src/tooling/package.ts';
+import { formatCount, formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import { type RunResult, verdicts } from '../../world/results/run-result.ts';
 import { wasMachineTooBusy } from '../machine-too-busy.ts';
-import { formatCount, formatCounted, formatMoment } from '../quantities.ts';
 import { rerunCommand } from '../replay.ts';
 import { operationsLine } from '../terminal.ts';
 import { evidenceMarkup } from './evidence-markup.ts';

@@ -1,5 +1,5 @@
+import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import type { TimelineData } from '../page/timeline.ts';
-import { formatCounted, formatMoment } from '../quantities.ts';
 import type { Operations } from './operations.ts';
 import type { Span } from './span.ts';
 

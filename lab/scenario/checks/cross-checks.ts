@@ -1,6 +1,6 @@
+import { formatDuration } from '../../../src/tooling/durations.ts';
 import { failsWrites, whyEndsByItself } from '../fault-traits.ts';
 import type { Expectations, PartitionShape, Selector, TimelineStep } from '../scenario.ts';
-import { formatDuration } from '../values/durations.ts';
 import type { Path } from '../yaml-document.ts';
 import { checkCoordination } from './coordination-checks.ts';
 import { checkGroups } from './group-checks.ts';

@@ -1,5 +1,5 @@
-import { expected, type Parsed, parsed } from './parsed.ts';
-import { numberPattern, scaleExactly } from './quantities.ts';
+import { numberPattern, scaleExactly } from '../../../src/tooling/decimals.ts';
+import { expected, type Parsed, parsed } from '../../../src/tooling/parsed.ts';
 
 export const percentageExpected = 'a percentage from 0% to 100% with at most one decimal, such as 5% or 0.1%';
 export const percentagePattern = `^(?:0|(${numberPattern})\\s*%)$`;

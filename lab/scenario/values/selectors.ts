@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
+import { expected, type Parsed, parsed } from '../../../src/tooling/parsed.ts';
 import { spellingHint } from '../did-you-mean.ts';
 import type { Selector } from '../scenario.ts';
-import { expected, type Parsed, parsed } from './parsed.ts';
 
 export const selectorWords = [
   'leader',

@@ -1,5 +1,5 @@
-import { expected, type Parsed, parsed } from './parsed.ts';
-import { numberPattern, scaleExactly } from './quantities.ts';
+import { numberPattern, scaleExactly } from '../../../src/tooling/decimals.ts';
+import { expected, type Parsed, parsed } from '../../../src/tooling/parsed.ts';
 
 export const sizeExpected = 'a size with its unit, such as 4096B, 256KiB or 2MiB';
 export const sizePattern = `^(?:0|(${numberPattern})\\s*(?:([kKmMgG])([iI])?)?[bB])$`;

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
+import { SandboxUnavailable } from '../../../src/tooling/sandbox-unavailable.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { SimulatedRandom } from '../simulated/engine/random.ts';
@@ -15,7 +16,6 @@ import { ProxiedLinks } from './faults/proxied-links.ts';
 import { freePorts } from './free-ports.ts';
 import { Guardian } from './guardian.ts';
 import type { SchedulingDelay } from './recording/scheduling-delay.ts';
-import { SandboxUnavailable } from './sandbox-unavailable.ts';
 
 export interface SandboxOptions {
   readonly scenario: Scenario;

@@ -15,8 +15,8 @@ import {
 } from '../../../lab/explore/scope.ts';
 import { scopes } from '../../../lab/explore/scopes.ts';
 import { Search } from '../../../lab/explore/search.ts';
-import { packageFolder } from '../../../lab/package.ts';
 import { mutants } from '../../../lab/zoo/mutants.ts';
+import { packageFolder } from '../../../src/tooling/package.ts';
 import { type Audit, auditModel, compare } from './equal-successors.ts';
 import { scopeNamed } from './scope-named.ts';
 

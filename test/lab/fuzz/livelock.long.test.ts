@@ -3,10 +3,10 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { scratchFolder } from '../../../cli/scratch-folder.ts';
-import { packageFolder } from '../../../lab/package.ts';
 import type { Mutant } from '../../../lab/zoo/mutant.ts';
 import { livelockMutants } from '../../../lab/zoo/mutants/livelocks.ts';
 import { plant } from '../../../lab/zoo/plant.ts';
+import { packageFolder } from '../../../src/tooling/package.ts';
 
 const storm = livelockMutants.find(({ name }) => name === 'heartbeat-storm') as Mutant;
 

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { onTestFinished } from 'vitest';
 import { scratchFolder } from '../../../cli/scratch-folder.ts';
-import { packageFolder } from '../../../lab/package.ts';
 import { mutants } from '../../../lab/zoo/mutants.ts';
 import { plant } from '../../../lab/zoo/plant.ts';
+import { packageFolder } from '../../../src/tooling/package.ts';
 
 /** The exports of a mutated build that tests use. */
 export type MutatedBuild = typeof import('../../../lab/index.ts') &

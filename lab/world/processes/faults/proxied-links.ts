@@ -1,12 +1,12 @@
 import { type ICreateToxicBody, type Proxy as Proxied, type Toxic, Toxiproxy } from 'toxiproxy-node-client';
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import { SandboxUnavailable } from '../../../../src/tooling/sandbox-unavailable.ts';
 import type { Link, LinkDegradation } from '../../../faults/world.ts';
 import type { DurationRange, NetworkSpec } from '../../../scenario/scenario.ts';
 import type { Links } from '../../cluster.ts';
 import type { SimulatedRandom } from '../../simulated/engine/random.ts';
 import { rangeUs } from '../../simulated/machine.ts';
 import type { Routes } from '../ipc/messages.ts';
-import { SandboxUnavailable } from '../sandbox-unavailable.ts';
 
 export interface ProxiedLinksOptions {
   /** The URL of the HTTP API of Toxiproxy, the TCP proxy server that injects network faults. */

@@ -5,11 +5,11 @@ import { join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { runProgram } from '../../../../cli/program.ts';
-import { packageVersion } from '../../../../lab/package.ts';
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
 import { crc32 } from '../../../../src/platform/checksum.ts';
 import { nodeDisk } from '../../../../src/platform/files/node-disk.ts';
 import { inspectBackup } from '../../../../src/storage/offline/backup-inspection.ts';
+import { packageVersion } from '../../../../src/tooling/package.ts';
 import { writeReplicaContent } from '../../../fixtures/replica-content.ts';
 import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 import {

@@ -8,7 +8,7 @@ import {
   parseDuration,
   parseDurationRange,
   parseOffset,
-} from '../../../../lab/scenario/values/durations.ts';
+} from '../../src/tooling/durations.ts';
 
 describe('a duration', () => {
   it.each([

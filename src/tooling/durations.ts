@@ -1,6 +1,5 @@
-import type { DurationRange } from '../scenario.ts';
+import { numberPattern, scaleExactly } from './decimals.ts';
 import { expected, type Parsed, parsed } from './parsed.ts';
-import { numberPattern, scaleExactly } from './quantities.ts';
 
 export const durationExpected = 'a duration with its unit, such as 150ms, 1.5s, 30s or 2m';
 export const durationRangeExpected = 'a duration such as 5ms, or a range such as 150ms..300ms';
@@ -50,7 +49,7 @@ export function parseDuration(text: string, msMax = DURATION_MAX_MS): Parsed<num
  * Parses a range such as `150ms..300ms`, with both ends inclusive. A single duration is a range with equal
  * ends.
  */
-export function parseDurationRange(text: string): Parsed<DurationRange> {
+export function parseDurationRange(text: string): Parsed<{ readonly fromMs: number; readonly toMs: number }> {
   const ends = text.split('..');
   const [first = '', second = first] = ends;
   // `1s...5s` could end at 5s or at 0.5s.

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { formatCount, formatCounted, formatMoment, formatWall } from '../../../lab/report/quantities.ts';
+import { formatCount, formatCounted, formatMoment, formatWall } from '../../src/tooling/quantities.ts';
 
 describe('formatting quantities', () => {
   it.each([
