@@ -32,9 +32,36 @@ export {
   TransferFailed,
   ValueRefused,
 } from './common/errors.ts';
+export type { MembershipOptions, RequestedChange, RequestedMember } from './common/requests/membership.ts';
 export type { ReadConsistency, ReadOptions } from './common/requests/read-options.ts';
 export type { ProposeOptions, RequestOptions } from './common/requests/request.ts';
 export type { SessionOutcome, SessionRefusal } from './common/sessions/session-outcome.ts';
+export type {
+  BootstrapWaiting,
+  DifferingList,
+  KnownBy,
+  Obstacle,
+  ObstacleReason,
+} from './common/status/bootstrap.ts';
+export type {
+  ConsistencyCheck,
+  ConsistencyStatus,
+  ConsistencyVerdict,
+  Divergence,
+  RepairStateOptions,
+  StateRepaired,
+} from './common/status/consistency.ts';
+export type {
+  DamageStatus,
+  NewcomerStatus,
+  NodeStatus,
+  PeerStatus,
+  QuorumStatus,
+  RepairFailure,
+  TimerStatus,
+  VersionRange,
+  VersionStatus,
+} from './common/status/node-status.ts';
 export { Compacted, ForeignCursor } from './common/subscriptions/cursor-errors.ts';
 export type {
   Cursor,
@@ -53,6 +80,7 @@ export {
   metricCatalogue,
 } from './metrics/catalogue.ts';
 export type { HistogramValue } from './metrics/histogram.ts';
+export type { AdminCallEvent, AdminCaller, AdminRefusedEvent } from './node/base/admin-events.ts';
 export type {
   ApplyMessage,
   EventMessage,
@@ -64,8 +92,14 @@ export type {
 } from './node/base/channels.ts';
 export type { LogRepaired, RaftNodeEvents } from './node/base/events.ts';
 export type { Observation, Observer } from './node/base/observation.ts';
-export type { Persistence, StateCommit, StatePosition, StoredState } from './node/base/persistence.ts';
-export type { QuorumStatus } from './node/base/quorum-status.ts';
+export type {
+  Persistence,
+  StateCommit,
+  StateOrphaned,
+  StatePosition,
+  StateRebuilt,
+  StoredState,
+} from './node/base/persistence.ts';
 export {
   type ApplyMeta,
   hooks,
@@ -75,7 +109,6 @@ export {
   type StateMachine,
   type StateMachineHooks,
   type TimedMeta,
-  type VersionRange,
 } from './node/base/state-machine.ts';
 export type {
   EmitOptions,
@@ -83,33 +116,18 @@ export type {
   TimeAndEvents,
   TimedHooks,
   Timer,
+  TimerRefused,
   Timers,
 } from './node/base/timed-hooks.ts';
-export type { BootstrapWaiting, DifferingList } from './node/cluster/bootstrap-coordinator.ts';
-export type { KnownBy } from './node/cluster/existing-cluster-detector.ts';
-export type { Obstacle, ObstacleReason } from './node/cluster/peer-reports.ts';
 export type { BootstrapMember, RaftNodeOptions } from './node/options.ts';
-export type { ConsistencyCheck } from './node/peers/consistency/checks.ts';
-export type { RepairStateOptions } from './node/peers/consistency/state-repair.ts';
-export type {
-  ConsistencyStatus,
-  ConsistencyVerdict,
-  Divergence,
-  StateRepaired,
-} from './node/peers/consistency/verdict.ts';
 export type { ActivationOptions } from './node/peers/versions/activation-request.ts';
 export { RaftNode } from './node/raft-node.ts';
-export type { MembershipOptions } from './node/requests/membership-requests.ts';
-export type { RequestedChange, RequestedMember } from './node/requests/requested-change.ts';
 export { ClientSession, type RetryOptions } from './node/requests/sessions/client-session.ts';
 export type { SessionOptions } from './node/requests/sessions/node-sessions.ts';
 export type { SessionToken } from './node/requests/sessions/session-token.ts';
-export type { AdminCallEvent, AdminCaller, AdminRefusedEvent } from './node/serving/admin/admin-events.ts';
 export type { ServeAdmin } from './node/serving/admin/admin-option.ts';
 export type { Leadership, WhileLeaderOptions } from './node/serving/leader-tasks.ts';
 export type { SessionSettings } from './node/sessions/session-limits.ts';
-export type { VersionStatus } from './node/state/applied-versions.ts';
-export type { StateOrphaned, StateRebuilt } from './node/state/persistence/stored-state.ts';
 export {
   type ScalingSnapshotPolicyOptions,
   scalingSnapshotPolicy,
@@ -120,10 +138,6 @@ export {
   type SnapshotPolicyOptions,
   snapshotPolicy,
 } from './node/state/snapshots/snapshot-policy.ts';
-export type { TimerRefused, TimerStatus } from './node/state/time/timed-state.ts';
-export type { NewcomerStatus, NodeStatus, PeerStatus } from './node/status/status.ts';
-export type { DamageStatus } from './node/storage/log-repair.ts';
-export type { RepairFailure } from './node/storage/repairer.ts';
 export type { MissingEntries } from './raft/effect.ts';
 export type { MembershipProgress, Stalled } from './raft/event.ts';
 export type { ClusterId, GroupId, Incarnation, NodeId } from './raft/identity.ts';

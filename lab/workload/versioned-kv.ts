@@ -1,3 +1,4 @@
+import type { VersionRange } from '../../src/common/status/node-status.ts';
 import {
   type ApplyMeta,
   hooks,
@@ -5,7 +6,6 @@ import {
   type RestoreMeta,
   type StateMachineHooks,
   type TimedMeta,
-  type VersionRange,
 } from '../../src/node/base/state-machine.ts';
 import { isChosen } from './digest.ts';
 import type { KvResult } from './history.ts';

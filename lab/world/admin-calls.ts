@@ -1,5 +1,5 @@
 import { Closed, OutcomeUnknown, TransferFailed } from '../../src/common/errors.ts';
-import type { RequestedChange } from '../../src/node/requests/requested-change.ts';
+import type { RequestedChange } from '../../src/common/requests/membership.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Configuration, ConfigurationId } from '../../src/raft/membership/configuration.ts';
 import type { ResolvedChange } from '../faults/world.ts';

@@ -9,6 +9,7 @@ import type { Emit } from './base/events.ts';
 import { Instruments } from './base/instruments.ts';
 import { hooks, type StateMachine } from './base/state-machine.ts';
 import { OwnAddress } from './cluster/own-address.ts';
+import { hostingOf } from './hosting.ts';
 import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
 import { Consistency } from './peers/consistency/consistency.ts';
 import { LeadershipRequests } from './requests/leadership-requests.ts';
@@ -38,9 +39,6 @@ import { DiskSpace } from './storage/disk-space.ts';
 export const REQUEST_TIMEOUT_MS = 10_000;
 /** The default limit on pending proposals. The same limit applies separately to pending reads. */
 export const PENDING_REQUESTS_MAX = 65_536;
-
-/** The parts of any node, as seen by components that do not depend on its command and query types. */
-export type AnyNodeParts = NodeParts<unknown, unknown, unknown, unknown>;
 
 /**
  * The components of a `RaftNode`, wired together but not started. Components keep a reference to this object
@@ -98,6 +96,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       clock,
       random: platform.random,
       observer,
+      isHosted: hostingOf(options) !== undefined,
       storageStallMs: options.storageStallMs ?? 2 * raft.electionTimeoutMaxMs,
       applyStallMs: options.applyStallMs ?? 10 * raft.electionTimeoutMaxMs,
       versionActivation: options.versionActivation ?? 'explicit',

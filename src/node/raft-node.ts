@@ -1,8 +1,11 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
 import { BackupFailed, InvalidOptions, type LeaderAddress, NotLeader } from '../common/errors.ts';
+import type { MembershipOptions, RequestedChange } from '../common/requests/membership.ts';
 import { type Anything, type ReadOptions, validateReadConsistency } from '../common/requests/read-options.ts';
 import type { ProposeOptions, RequestLimits, RequestOptions } from '../common/requests/request.ts';
+import type { ConsistencyCheck, RepairStateOptions, StateRepaired } from '../common/status/consistency.ts';
+import type { NodeStatus } from '../common/status/node-status.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
 import type { Metrics } from '../metrics/catalogue.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
@@ -13,17 +16,11 @@ import type { RaftOptions } from '../raft/options.ts';
 import { NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
 import { channels } from './base/channels.ts';
 import type { EventName, RaftNodeEvents } from './base/events.ts';
-import { hostingOf } from './base/hosting.ts';
 import { changedAddressCheck } from './cluster/address-checks.ts';
+import { hostingOf } from './hosting.ts';
 import { type RaftNodeOptions, resolveRaftOptions } from './options.ts';
-import type { ConsistencyCheck } from './peers/consistency/checks.ts';
-import type { RepairStateOptions } from './peers/consistency/state-repair.ts';
-import type { StateRepaired } from './peers/consistency/verdict.ts';
 import type { ActivationOptions } from './peers/versions/activation-request.ts';
 import { LeaderWait } from './requests/leader-wait.ts';
-import type { MembershipOptions } from './requests/membership-requests.ts';
-import { waitUntilReady } from './requests/ready-wait.ts';
-import type { RequestedChange } from './requests/requested-change.ts';
 import type { ClientSession } from './requests/sessions/client-session.ts';
 import type { SessionOptions } from './requests/sessions/node-sessions.ts';
 import { validateChange } from './requests/validate-change.ts';
@@ -36,7 +33,8 @@ import { streamBackup } from './state/snapshots/backup.ts';
 import { validateVersion } from './state/support.ts';
 import { EventReporter } from './status/event-reporter.ts';
 import { countEvent, metricsOf, newCounters } from './status/metrics.ts';
-import { type NodeStatus, statusOf } from './status/status.ts';
+import { waitUntilReady } from './status/ready-wait.ts';
+import { statusOf } from './status/status.ts';
 
 /**
  * One replica of a replicated state machine, running in this process. Create it with `RaftNode.open`.

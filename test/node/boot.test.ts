@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
 import { Retired, StateMachineFailed } from '../../src/common/errors.ts';
-import { type BootSettings, openBoot } from '../../src/node/base/boot.ts';
+import { type BootSettings, openBoot } from '../../src/node/runtime/open-boot.ts';
 import { AppliedSessions } from '../../src/node/sessions/applied-sessions.ts';
 import { Applier } from '../../src/node/state/applier.ts';
 import { PendingRequests } from '../../src/node/state/pending-requests.ts';

@@ -1,5 +1,5 @@
+import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import type { Metrics } from '../../../src/metrics/catalogue.ts';
-import type { NodeStatus } from '../../../src/node/status/status.ts';
 import type { ClusterSpec, Scenario } from '../../scenario/scenario.ts';
 
 /**

@@ -1,5 +1,5 @@
+import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import type { Metrics } from '../../../src/metrics/catalogue.ts';
-import type { NodeStatus } from '../../../src/node/status/status.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 
 /** A reported value, and the value that is expected. */

@@ -1,7 +1,7 @@
+import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import { type Metrics, metricCatalogue } from '../../../src/metrics/catalogue.ts';
 import type { RaftNodeEvents } from '../../../src/node/base/events.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
-import type { NodeStatus } from '../../../src/node/status/status.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import { type Claim, gaugesOf } from './gauges.ts';
 

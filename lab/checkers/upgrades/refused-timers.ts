@@ -1,4 +1,5 @@
-import type { TimeAdvanced, TimerRefused } from '../../../src/node/state/time/timed-state.ts';
+import type { TimerRefused } from '../../../src/node/base/timed-hooks.ts';
+import type { TimeAdvanced } from '../../../src/node/state/time/timed-state.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import { describeTimer, type KvTimers } from '../../workload/kv-timers.ts';

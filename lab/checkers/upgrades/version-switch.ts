@@ -1,4 +1,4 @@
-import type { VersionRange } from '../../../src/node/base/state-machine.ts';
+import type { VersionRange } from '../../../src/common/status/node-status.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
 import { members } from '../../../src/raft/membership/configuration.ts';

@@ -1,6 +1,6 @@
 import { asRefusal } from '../../../src/common/apply-outcome.ts';
 import { hooks, type RestoreMeta } from '../../../src/node/base/state-machine.ts';
-import type { TimerRefused } from '../../../src/node/state/time/timed-state.ts';
+import type { TimerRefused } from '../../../src/node/base/timed-hooks.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';

@@ -1,7 +1,8 @@
 import { StateMachineFailed } from '../../../src/common/errors.ts';
 import { type ApplyMeta, hooks, type StateMachineHooks } from '../../../src/node/base/state-machine.ts';
+import type { TimerRefused } from '../../../src/node/base/timed-hooks.ts';
 import type { Row } from '../../../src/node/state/tables/library-table.ts';
-import { TimedState, type TimerRefused } from '../../../src/node/state/time/timed-state.ts';
+import { TimedState } from '../../../src/node/state/time/timed-state.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import { initialVersions, TIME_FORMAT } from '../../../src/storage/library-format.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';

@@ -1,10 +1,10 @@
+import type { VersionRange } from '../../../src/common/status/node-status.ts';
 import {
   type ApplyMeta,
   hooks,
   type QueryContext,
   type RestoreMeta,
   type StateMachineHooks,
-  type VersionRange,
 } from '../../../src/node/base/state-machine.ts';
 
 /** The user's state machine with its command, query and result types erased. */

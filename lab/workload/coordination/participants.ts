@@ -1,5 +1,5 @@
+import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import type { CoordinationCluster } from '../../../src/coordination/index.ts';
-import type { NodeStatus } from '../../../src/node/status/status.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { Random } from '../../../src/platform/random.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';

@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { OutcomeUnknown } from '../../../src/common/errors.ts';
-import type { NodeStatus } from '../../../src/node/status/status.ts';
+import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import { Holds } from '../holds.ts';
 import type { Guardian } from './guardian.ts';
 import type {

@@ -9,7 +9,10 @@ import {
   RepairFailed,
 } from '../../common/errors.ts';
 import { isId } from '../../common/option-checks.ts';
+import type { MembershipOptions, RequestedChange } from '../../common/requests/membership.ts';
 import type { RequestOptions } from '../../common/requests/request.ts';
+import type { ConsistencyCheck, RepairStateOptions, StateRepaired } from '../../common/status/consistency.ts';
+import type { NodeStatus } from '../../common/status/node-status.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
@@ -20,14 +23,6 @@ import { type ConnectOptions, clientSettings } from '../options.ts';
 import { AdminServers, isUnreachable, resultOf } from './admin-servers.ts';
 import { type ClusterStatus, clusterStatusOf } from './cluster-status.ts';
 import { type CallPlan, GroupCaller } from './group-caller.ts';
-import type {
-  ConsistencyCheck,
-  MembershipOptions,
-  NodeStatus,
-  RepairStateOptions,
-  RequestedChange,
-  StateRepaired,
-} from './node-types.ts';
 
 /** The options of `connectAdmin`. They have the same meaning as in `connect`. */
 export type AdminOptions = Pick<

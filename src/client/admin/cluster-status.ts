@@ -1,7 +1,7 @@
 import { AdminFailed } from '../../common/admin/errors.ts';
+import type { NodeStatus } from '../../common/status/node-status.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import { members } from '../../raft/membership/configuration.ts';
-import type { NodeStatus } from './node-types.ts';
 import type { Survey } from './survey.ts';
 
 /** The result of `Admin.status`. */

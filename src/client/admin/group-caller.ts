@@ -8,6 +8,7 @@ import {
   ProposalDropped,
 } from '../../common/errors.ts';
 import { type RequestOptions, refusalOf } from '../../common/requests/request.ts';
+import type { NodeStatus } from '../../common/status/node-status.ts';
 import type { ClusterId, GroupId, NodeId } from '../../raft/identity.ts';
 import { members } from '../../raft/membership/configuration.ts';
 import { backoffMs } from '../../transport/backoff.ts';
@@ -15,7 +16,6 @@ import type { DialledReplica } from '../../transport/client-channel.ts';
 import type { Exchange } from './admin-link.ts';
 import { type AdminServers, isUnreachable } from './admin-servers.ts';
 import { CallScope } from './call-scope.ts';
-import type { NodeStatus } from './node-types.ts';
 import { type Answered, Survey } from './survey.ts';
 
 /** How to make one admin call, over all its attempts. */

@@ -1,11 +1,11 @@
 import { AdminRefused } from '../../common/admin/errors.ts';
 import type { KontikiError } from '../../common/errors.ts';
+import type { NodeStatus } from '../../common/status/node-status.ts';
 import type { ClusterId, GroupId, NodeId } from '../../raft/identity.ts';
 import { members } from '../../raft/membership/configuration.ts';
 import type { DialledReplica } from '../../transport/client-channel.ts';
 import { type AdminServers, isUnreachable, keyOf, resultOf } from './admin-servers.ts';
 import { CallScope } from './call-scope.ts';
-import type { NodeStatus } from './node-types.ts';
 
 /** The answer from one address. Both `status` and `error` are null while the answer is outstanding. */
 export interface Reply extends DialledReplica {

@@ -1,3 +1,5 @@
+import type { BootstrapWaiting } from '../../common/status/bootstrap.ts';
+import type { ConsistencyStatus, StateRepaired } from '../../common/status/consistency.ts';
 import type { ClockAnomaly, RaftEvent, Role, Stalled } from '../../raft/event.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
@@ -7,11 +9,9 @@ import type { JoinOutcome } from '../../raft/message.ts';
 import type { CoveredDamage, LogDamage, Quarantine, StorageSpace } from '../../storage/contract.ts';
 import type { ActiveVersions } from '../../storage/library-format.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
-import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
-import type { ConsistencyStatus, StateRepaired } from '../peers/consistency/verdict.ts';
-import type { AdminCallEvent, AdminRefusedEvent } from '../serving/admin/admin-events.ts';
-import type { StateOrphaned, StateRebuilt } from '../state/persistence/stored-state.ts';
-import type { TimerRefused } from '../state/time/timed-state.ts';
+import type { AdminCallEvent, AdminRefusedEvent } from './admin-events.ts';
+import type { StateOrphaned, StateRebuilt } from './persistence.ts';
+import type { TimerRefused } from './timed-hooks.ts';
 
 /** The payload of a core event: the event without its `kind`. */
 type CoreEventPayload<Kind extends RaftEvent['kind']> = Omit<

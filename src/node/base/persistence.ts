@@ -68,3 +68,27 @@ export interface Persistence {
    */
   close(): void | Promise<void>;
 }
+
+/** Explains why a persistent state machine's stored state was replaced. */
+export interface StateRebuilt {
+  /**
+   * - `damaged`: `open` threw `StateDamaged`, or the position or one of Kontiki's records is corrupt.
+   * - `other-cluster`: the state belongs to another cluster, for example after a restore from a backup.
+   * - `empty-storage`: the replica's storage is new, wiped or quarantined.
+   * - `behind`: the state is empty, or older than the latest snapshot.
+   */
+  readonly reason: 'damaged' | 'other-cluster' | 'empty-storage' | 'behind';
+  /** The position of the replaced state, or null if it had none or was damaged. */
+  readonly position: StatePosition | null;
+  readonly why: string;
+  /** Where the replaced state is kept, or null if it was not quarantined. */
+  readonly quarantinedIn: string | null;
+}
+
+/** Reports a stored state beside an empty storage. The replica leaves it unchanged until a cluster admits it. */
+export interface StateOrphaned {
+  /** The position of the state, or null if it is damaged. */
+  readonly position: StatePosition | null;
+  /** What was found, and what the operator can do. */
+  readonly report: string;
+}

@@ -1,8 +1,7 @@
 import type { LeaderAddress } from '../../common/errors.ts';
-import type { RequestId } from '../../raft/identity.ts';
+import type { NodeId, RequestId } from '../../raft/identity.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RaftState } from '../../raft/state.ts';
-import type { WaitingBoot } from '../requests/why-no-leader.ts';
 import type { Boot } from './boot.ts';
 import type { RequestKind } from './instruments.ts';
 
@@ -24,4 +23,16 @@ export interface ReplicaHandle {
   requestRead(lease: boolean): RequestId | null;
   cancelRead(readId: RequestId): void;
   staleness(): number | null;
+}
+
+/**
+ * The inputs for explaining, in an error message, why a request is still waiting: the Raft core's state, and
+ * the replica's progress in bootstrapping or joining a cluster.
+ */
+export interface WaitingBoot {
+  readonly state: RaftState;
+  readonly startup: {
+    readonly diagnostics: { whyNotAdmitted(): string; whySilent(ids: readonly NodeId[]): string[] };
+  };
+  readonly agreement?: { readonly whyProposalsAreHeld: string | null };
 }

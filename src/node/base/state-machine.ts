@@ -1,3 +1,4 @@
+import type { VersionRange } from '../../common/status/node-status.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
 import type { Persistence, StatePosition } from './persistence.ts';
 import type { TimeAndEvents, TimedHooks } from './timed-hooks.ts';
@@ -77,12 +78,6 @@ export interface StateMachineHooks extends TimedHooks<TimedMeta> {
   readonly longQueries?: boolean | ((query: any) => boolean);
   /** Declares that the state machine keeps its state on disk, so that a restart does not rebuild it. */
   readonly persistence?: Persistence;
-}
-
-/** An inclusive range of versions. */
-export interface VersionRange {
-  readonly min: number;
-  readonly max: number;
 }
 
 /** A change of the state machine's active version, and the log position of the entry that makes it. */

@@ -1,3 +1,6 @@
+import type { CommandRefused } from '../../common/errors.ts';
+import type { Index } from '../../raft/log/entry.ts';
+
 /**
  * The hooks that give a state machine the log's time, timers and events. If it declares `timers`, `events` or
  * `clusterChanged`, its `apply` receives a `TimedMeta`.
@@ -76,4 +79,11 @@ export interface EmitOptions {
   readonly keys?: readonly string[] | undefined;
   /** The event's sequence, which must exceed the stream's last. Default: the last plus 1. */
   readonly sequence?: number | undefined;
+}
+
+/** A timer for which `timers.fire` threw `CommandRefused`. The call was undone, and the timer does not fire again. */
+export interface TimerRefused extends Timer {
+  /** The entry at which the timer fired. */
+  readonly index: Index;
+  readonly error: CommandRefused;
 }

@@ -1,10 +1,10 @@
+import type { BootstrapWaiting, DifferingList } from '../../common/status/bootstrap.ts';
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { GroupId, Incarnation, NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Configuration, Member, Metadata } from '../../raft/membership/configuration.ts';
 import { MEMBER_BYTES_MAX, memberBytes } from '../../raft/membership/membership-plan.ts';
 import type { BootstrapAnswer, BootstrapMember, Envelope, Message } from '../../raft/message.ts';
-import type { KnownBy } from './existing-cluster-detector.ts';
-import { type Obstacle, REPORT_VALID_MS } from './peer-reports.ts';
+import { REPORT_VALID_MS } from './peer-reports.ts';
 
 export const QUERY_INTERVAL_MS = 200;
 /**
@@ -12,39 +12,6 @@ export const QUERY_INTERVAL_MS = 200;
  * cluster id and an empty log repeats the report, in its join requests, several times within this period.
  */
 const EMPTY_LOG_REPORT_VALID_MS = 1_000;
-
-/** The reasons why a cluster cannot be bootstrapped yet. */
-export interface BootstrapWaiting {
-  /**
-   * The members of the bootstrap list that have not responded to this replica's bootstrap query. Empty if
-   * another replica coordinates the bootstrap.
-   */
-  readonly unanswered: readonly NodeId[];
-  /**
-   * The members of the bootstrap list that cannot take part in a new cluster, because they already belong to
-   * one or are configured to join one.
-   */
-  readonly notEmpty: readonly NodeId[];
-  /** This replica's own bootstrap list. */
-  readonly members: readonly BootstrapMember[];
-  /**
-   * The members that were given a different bootstrap list, with that list. Bootstrap waits until all lists
-   * are the same.
-   */
-  readonly differing: readonly DifferingList[];
-  /**
-   * Members of an existing cluster that lists a server with this replica's id. This means that the replica
-   * lost its disk, so it asks to join that cluster. Absent if no cluster is known to list it.
-   */
-  readonly knownBy?: readonly KnownBy[];
-  /** The known causes for the members in `unanswered` and `notEmpty`. Absent if none is known. */
-  readonly obstacles?: readonly Obstacle[];
-}
-
-export interface DifferingList {
-  readonly id: NodeId;
-  readonly members: readonly BootstrapMember[];
-}
 
 interface CoordinatingReplica extends ReplicaId {
   readonly group: GroupId;

@@ -1,3 +1,4 @@
+import type { BootstrapWaiting, DifferingList } from '../../common/status/bootstrap.ts';
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { GroupId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
@@ -10,13 +11,7 @@ import type {
 } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import type { Transport } from '../../transport/contract.ts';
-import {
-  BootstrapCoordinator,
-  type BootstrapWaiting,
-  type DifferingList,
-  QUERY_INTERVAL_MS,
-  sameList,
-} from './bootstrap-coordinator.ts';
+import { BootstrapCoordinator, QUERY_INTERVAL_MS, sameList } from './bootstrap-coordinator.ts';
 import { ExistingClusterDetector, reportsEmptyLog } from './existing-cluster-detector.ts';
 import { REPORT_VALID_MS } from './peer-reports.ts';
 

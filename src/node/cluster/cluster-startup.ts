@@ -1,4 +1,5 @@
 import { Removed, Retired } from '../../common/errors.ts';
+import type { BootstrapWaiting } from '../../common/status/bootstrap.ts';
 import type { Random } from '../../platform/random.ts';
 import { isRaftMessage } from '../../raft/admission.ts';
 import { envelopeOf } from '../../raft/context.ts';
@@ -14,7 +15,6 @@ import type { Peer, Transport } from '../../transport/contract.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { latestConfiguration } from '../base/leader.ts';
 import { AddressAnnouncer } from './address-announcer.ts';
-import type { BootstrapWaiting } from './bootstrap-coordinator.ts';
 import { Bootstrapping } from './bootstrapping.ts';
 import { isCreatedBy, newClusterId } from './cluster-id.ts';
 import { Contacts } from './contacts.ts';

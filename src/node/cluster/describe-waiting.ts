@@ -1,7 +1,12 @@
+import type {
+  BootstrapWaiting,
+  DifferingList,
+  Obstacle,
+  ObstacleReason,
+} from '../../common/status/bootstrap.ts';
 import type { ClusterId, NodeId } from '../../raft/identity.ts';
 import type { BootstrapMember, JoinOutcome } from '../../raft/message.ts';
-import type { BootstrapWaiting, DifferingList } from './bootstrap-coordinator.ts';
-import type { Obstacle, ObstacleReason, PeerReports } from './peer-reports.ts';
+import type { PeerReports } from './peer-reports.ts';
 
 /** The situation of a replica that no cluster has admitted, as far as that replica knows it. */
 export interface Situation {

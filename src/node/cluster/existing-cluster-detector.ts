@@ -1,14 +1,9 @@
+import type { KnownBy } from '../../common/status/bootstrap.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { type ClusterId, type NodeId, type ReplicaId, sameMember } from '../../raft/identity.ts';
 import type { Envelope, Message } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import type { Transport } from '../../transport/contract.ts';
-
-/** A member of an existing cluster that lists a server with this replica's id. */
-export interface KnownBy {
-  readonly id: NodeId;
-  readonly clusterId: ClusterId;
-}
 
 type CallerSource = Pick<Transport, 'callers' | 'callsAgainWithinMs'>;
 

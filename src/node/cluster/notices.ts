@@ -1,3 +1,4 @@
+import { type NoticeReason, noticeReasons } from '../../common/status/bootstrap.ts';
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import { envelopeOf } from '../../raft/context.ts';
 import type { NodeId } from '../../raft/identity.ts';
@@ -19,29 +20,6 @@ export interface Notice {
   readonly ids: readonly NodeId[];
 }
 
-const reasons = [
-  /** The replica serves the group that the envelope names. */
-  'other-group',
-  /** The sender is a `RaftHost` on which the group is not open. */
-  'group-not-open',
-  /** The replica lost its durable state, and waits to be readmitted. */
-  'quarantined',
-  /** The replica's storage is empty, but its state machine holds a stored state. */
-  'orphaned-state',
-  /** The replica has no data, but `ids` belong to an existing cluster and have contacted it. */
-  'known-to-cluster',
-  /** The replica has no data, and was opened with `join`. */
-  'joining',
-  /** The replica has no data, and was opened with neither `bootstrap` nor `join`. */
-  'unconfigured',
-  /** The replica coordinates a bootstrap, and waits for `ids`. */
-  'bootstrapping',
-  /** The replica waits for `ids[0]` to bootstrap the cluster. */
-  'awaiting-bootstrap',
-] as const;
-
-export type NoticeReason = (typeof reasons)[number];
-
 const NOTICE_BOOT = Number.MAX_SAFE_INTEGER;
 /** A requester repeats its request several times within this period. */
 const SWEEP_INTERVAL_MS = 1_000;
@@ -51,7 +29,7 @@ const REQUESTERS_MAX = 32;
 export function noticeIn(message: Message): Notice | null {
   if (message.kind !== 'JoinAnswer' || message.boot !== NOTICE_BOOT || message.leader === null) return null;
   const { id, address } = message.leader;
-  const reason = reasons.find((known) => known === id);
+  const reason = noticeReasons.find((known) => known === id);
   return reason === undefined ? null : { reason, ids: address.split(' ').filter((one) => one !== '') };
 }
 

@@ -1,3 +1,4 @@
+import type { Obstacle } from '../../common/status/bootstrap.ts';
 import type { Clock } from '../../platform/clock.ts';
 import {
   type ClusterId,
@@ -8,21 +9,7 @@ import {
 } from '../../raft/identity.ts';
 import type { Envelope, JoinOutcome } from '../../raft/message.ts';
 import type { Transport } from '../../transport/contract.ts';
-import { type Notice, type NoticeReason, noticeIn } from './notices.ts';
-
-/** The reason why a peer does not take part in a bootstrap, or does not admit this replica. */
-export interface Obstacle {
-  readonly id: NodeId;
-  readonly reason: ObstacleReason;
-  /** The cause, in words. */
-  readonly message: string;
-}
-
-/**
- * `unreachable`: the transport cannot connect to the peer. `in-cluster`: the peer belongs to an existing
- * cluster. The peer itself reports the other reasons; see docs/identity.md.
- */
-export type ObstacleReason = NoticeReason | 'unreachable' | 'in-cluster';
+import { type Notice, noticeIn } from './notices.ts';
 
 export interface LastJoinAnswer {
   readonly from: NodeId;

@@ -1,3 +1,4 @@
+import type { BootstrapWaiting } from '../../common/status/bootstrap.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { isRaftMessage } from '../../raft/admission.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
@@ -5,7 +6,6 @@ import { logIsEmpty } from '../../raft/membership/bootstrap.ts';
 import type { BootstrapMember, Envelope } from '../../raft/message.ts';
 import type { Transport } from '../../transport/contract.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
-import type { BootstrapWaiting } from './bootstrap-coordinator.ts';
 import type { Bootstrapping } from './bootstrapping.ts';
 import { obstaclesOf, obstaclesToBootstrap, whyNotAdmitted } from './describe-waiting.ts';
 import type { Joining } from './joining.ts';

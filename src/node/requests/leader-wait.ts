@@ -4,7 +4,7 @@ import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
 import { type GiveUp, type RequestLimits, refusalOf } from '../../common/requests/request.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { RaftNodeEvents } from '../base/events.ts';
-import type { Replica } from '../runtime/replica.ts';
+import type { ReplicaHandle } from '../base/replica-handle.ts';
 import { whyNoLeader } from './why-no-leader.ts';
 
 /**
@@ -13,11 +13,11 @@ import { whyNoLeader } from './why-no-leader.ts';
  */
 export class LeaderWait {
   readonly #node: EventEmitter<RaftNodeEvents>;
-  readonly #replica: Replica;
+  readonly #replica: ReplicaHandle;
   readonly #clock: Clock;
   readonly #waiting = new Set<AwaitedRequest<LeaderAddress>>();
 
-  constructor(node: EventEmitter<RaftNodeEvents>, replica: Replica, clock: Clock) {
+  constructor(node: EventEmitter<RaftNodeEvents>, replica: ReplicaHandle, clock: Clock) {
     this.#node = node;
     this.#replica = replica;
     this.#clock = clock;

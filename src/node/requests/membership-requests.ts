@@ -6,6 +6,7 @@ import {
   ProposalDropped,
 } from '../../common/errors.ts';
 import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
+import type { MembershipOptions, RequestedChange } from '../../common/requests/membership.ts';
 import {
   type GiveUp,
   type Interruption,
@@ -22,21 +23,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { leaderOf } from '../base/leader.ts';
 import type { AdmissionObstacle } from '../peers/versions/version-admission.ts';
-import { type RequestedChange, resolveChange } from './requested-change.ts';
-
-/** The options of `changeMembership`. */
-export interface MembershipOptions extends RequestOptions {
-  /**
-   * Compare-and-set: the change is refused unless the current configuration has this id
-   * (`status().configuration.id`). Default: no check.
-   */
-  readonly expected?: ConfigurationId | undefined;
-  /**
-   * Called each time the change makes progress. An exception that it throws is rethrown as an uncaught
-   * exception.
-   */
-  readonly onProgress?: ((progress: MembershipProgress) => void) | undefined;
-}
+import { resolveChange } from './requested-change.ts';
 
 /**
  * Runs `act` immediately on the current Raft core and returns its result. Returns null if no core is running.

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isId } from '../../common/option-checks.ts';
+import type { RequestedChange } from '../../common/requests/membership.ts';
 import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
-import type { RequestedChange } from './requested-change.ts';
 
 const INCARNATION = /^[0-9a-f]{16}$/;
 

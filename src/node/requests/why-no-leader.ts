@@ -3,8 +3,8 @@ import type { Index } from '../../raft/log/entry.ts';
 import { isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { quorumOf } from '../base/quorum-status.ts';
-import type { ClusterStartup } from '../cluster/cluster-startup.ts';
+import type { WaitingBoot } from '../base/replica-handle.ts';
+import { quorumOf } from './quorum-status.ts';
 
 /**
  * Explains why reads are not being granted, for error messages. `running` is null while the storage is being
@@ -38,16 +38,6 @@ export function whyProposalsWait(running: WaitingBoot | null): string | null {
 export function whyNotAnswered({ stall, log }: RaftState, index: Index): string | null {
   if (!stall.diskNearlyFull || index <= log.lastIndex) return null;
   return `its disk is nearly full, so it accepts no entries and lacks those after ${log.lastIndex}; try another replica`;
-}
-
-/**
- * The inputs for explaining, in an error message, why a request is still waiting: the Raft core's state, and
- * the replica's progress in bootstrapping or joining a cluster.
- */
-export interface WaitingBoot {
-  readonly state: RaftState;
-  readonly startup: Pick<ClusterStartup, 'diagnostics'>;
-  readonly agreement?: { readonly whyProposalsAreHeld: string | null };
 }
 
 /**

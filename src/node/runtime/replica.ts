@@ -9,7 +9,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { Storage } from '../../storage/contract.ts';
 import type { Transport } from '../../transport/contract.ts';
-import type { Boot, BootSettings } from '../base/boot.ts';
+import type { Boot } from '../base/boot.ts';
 import { type Emit, emitRaftEvent } from '../base/events.ts';
 import type { RequestKind } from '../base/instruments.ts';
 import { leaderOf } from '../base/leader.ts';
@@ -26,6 +26,7 @@ import { whyNotAnswered } from '../requests/why-no-leader.ts';
 import type { SessionStamps } from '../sessions/session-stamps.ts';
 import type { DiskSpace } from '../storage/disk-space.ts';
 import type { StallLimits } from '../storage/stall-watch.ts';
+import type { BootSettings } from './open-boot.ts';
 import type { RunningBoot, RunningBootParts } from './running-boot.ts';
 
 export interface ReplicaSettings
@@ -35,6 +36,7 @@ export interface ReplicaSettings
   readonly storage: Storage;
   readonly transport: Transport;
   readonly observer: Observer | null;
+  readonly isHosted: boolean;
   readonly versionActivation: 'explicit' | 'automatic';
 }
 

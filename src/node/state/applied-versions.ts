@@ -1,4 +1,5 @@
 import { messageOf, StateMachineFailed } from '../../common/errors.ts';
+import type { Support } from '../../common/status/node-status.ts';
 import type { Index, Position, SessionEntry } from '../../raft/log/entry.ts';
 import {
   type ActiveVersions,
@@ -9,15 +10,7 @@ import {
   type Versions,
 } from '../../storage/library-format.ts';
 import type { ApplyMeta, RestoreMeta, StateMachineHooks } from '../base/state-machine.ts';
-import { type Support, supportOf, whyUnsupported } from './support.ts';
-
-/** The versions of a replica, as `status()` reports them. */
-export interface VersionStatus {
-  /** The versions in effect at `appliedIndex`. */
-  readonly active: ActiveVersions;
-  /** The versions that this replica's code supports. */
-  readonly supported: Support;
-}
+import { supportOf, whyUnsupported } from './support.ts';
 
 /** The result that the applier reports for an activation entry. */
 export interface Activated {

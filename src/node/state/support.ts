@@ -1,17 +1,11 @@
 import { validateMethods } from '../../common/option-checks.ts';
+import type { Support, VersionRange } from '../../common/status/node-status.ts';
 import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
 import { TABLES_FORMAT, TIME_FORMAT, VERSION_MAX, type Versions } from '../../storage/library-format.ts';
-import { hooks, type StateMachineHooks, type VersionRange } from '../base/state-machine.ts';
-import type { Features } from '../peers/negotiation/feature-report.ts';
-import type { Negotiation } from '../peers/negotiation/negotiation.ts';
+import { hooks, type StateMachineHooks } from '../base/state-machine.ts';
 import { hasTimedHooks, validateTimedHooks } from './time/hook-validation.ts';
 
-/** The versions that one replica's code supports. */
-export type Support = { readonly [Name in keyof Versions]: VersionRange };
-
-const onlyFirst: VersionRange = { min: 1, max: 1 };
-const FORMAT = 'format';
-const STATE_MACHINE = 'state-machine';
+export const onlyFirst: VersionRange = { min: 1, max: 1 };
 
 /** A state machine without `TimedHooks` could not fire timers, so its replica does not support their format. */
 export function supportOf(given: StateMachineHooks): Support {
@@ -19,19 +13,6 @@ export function supportOf(given: StateMachineHooks): Support {
   return {
     format: { min: 1, max: hasTimedHooks(given) ? TIME_FORMAT : TABLES_FORMAT },
     stateMachine: { min, max },
-  };
-}
-
-export function offerSupport(negotiation: Negotiation, support: Support): void {
-  negotiation.offer(FORMAT, support.format);
-  negotiation.offer(STATE_MACHINE, support.stateMachine);
-}
-
-/** Returns the versions that a peer reported. A peer that names none supports only the first. */
-export function supportIn(features: Features): Support {
-  return {
-    format: features.get(FORMAT) ?? onlyFirst,
-    stateMachine: features.get(STATE_MACHINE) ?? onlyFirst,
   };
 }
 

@@ -6,9 +6,9 @@ import { describeImpairment } from '../../raft/election/stall.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
+import { describeAdminCall, describeCaller } from '../base/admin-events.ts';
 import type { RaftNodeEvents } from '../base/events.ts';
 import { describeWaiting, needsAttention } from '../cluster/describe-waiting.ts';
-import { describeAdminCall, describeCaller } from '../serving/admin/admin-events.ts';
 import { describeRebuild } from '../state/persistence/stored-state.ts';
 
 /**

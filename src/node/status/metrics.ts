@@ -5,9 +5,9 @@ import { isJoint } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { Progress } from '../../raft/replication/progress.ts';
 import type { CertificateStatus } from '../../transport/contract.ts';
-import type { AnyNodeParts } from '../assembly.ts';
 import type { EventName } from '../base/events.ts';
 import type { RequestTally } from '../base/instruments.ts';
+import type { AnyNodeParts } from '../serving/served-parts.ts';
 
 /** Counts of a node's events since it was opened. They survive a reopening of the storage. */
 export interface EventCounters {

@@ -1,121 +1,15 @@
-import type { LeaderAddress } from '../../common/errors.ts';
-import type { MembershipProgress, Role } from '../../raft/event.ts';
-import type { ClusterId, Incarnation, NodeId, RequestId } from '../../raft/identity.ts';
+import type { NewcomerStatus, NodeStatus, PeerStatus } from '../../common/status/node-status.ts';
 import { sameMember } from '../../raft/identity.ts';
-import type { Index, Term } from '../../raft/log/entry.ts';
 import { progressOfChange } from '../../raft/membership/active-change.ts';
-import {
-  type Configuration,
-  emptyConfiguration,
-  isMember,
-  type Metadata,
-  members,
-} from '../../raft/membership/configuration.ts';
+import { emptyConfiguration, isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
-import type { JoinOutcome } from '../../raft/message.ts';
 import { isFreshnessSuspended } from '../../raft/quiescence.ts';
 import type { RaftState } from '../../raft/state.ts';
-import type { StorageSpace } from '../../storage/contract.ts';
-import type { CertificateStatus } from '../../transport/contract.ts';
-import type { AnyNodeParts } from '../assembly.ts';
 import { latestConfiguration, leaderOf } from '../base/leader.ts';
-import { noQuorum, type QuorumStatus, quorumOf } from '../base/quorum-status.ts';
-import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
-import type { ConsistencyStatus } from '../peers/consistency/verdict.ts';
+import { noQuorum, quorumOf } from '../requests/quorum-status.ts';
 import { whyNoLeader } from '../requests/why-no-leader.ts';
 import type { Replica } from '../runtime/replica.ts';
-import type { VersionStatus } from '../state/applied-versions.ts';
-import type { TimerStatus } from '../state/time/timed-state.ts';
-import type { DamageStatus } from '../storage/log-repair.ts';
-
-/** A replica's view of its own state at one moment, as plain data. */
-export interface NodeStatus {
-  readonly id: NodeId;
-  readonly incarnation: Incarnation;
-  readonly boot: number;
-  /** The cluster's id, or null until this replica has bootstrapped or joined one. */
-  readonly clusterId: ClusterId | null;
-  /**
-   * The replica's lifecycle state. `reopening` means that a write failed and the storage is being reopened.
-   */
-  readonly state: 'running' | 'reopening' | 'stopped';
-  readonly role: Role;
-  readonly term: Term;
-  readonly leader: LeaderAddress | null;
-  readonly commitIndex: Index;
-  readonly appliedIndex: Index;
-  readonly lastIndex: Index;
-  /** The index up to which entries are on disk and survive a crash. */
-  readonly durableIndex: Index;
-  /**
-   * The floor (compaction point). The log starts after this index, and a snapshot covers everything up to it.
-   */
-  readonly floorIndex: Index;
-  /** The latest durable local snapshot, or null if there is none. `size` is in bytes. */
-  readonly snapshot: { readonly index: Index; readonly term: Term; readonly size: number } | null;
-  /** The number of client sessions that are open as of `appliedIndex`. */
-  readonly sessions: number;
-  /** The active and the supported versions, of the state machine and of Kontiki's replicated format. */
-  readonly versions: VersionStatus;
-  /** The log's time and the pending timers. Present only if the state machine has timers or events. */
-  readonly timers?: TimerStatus;
-  readonly configuration: Configuration;
-  /**
-   * An upper bound, in milliseconds, on how stale this replica's state machine is: it reflects every command
-   * that was acknowledged anywhere in the cluster at least that long ago. Null if no bound is known.
-   */
-  readonly stalenessMs: number | null;
-  /** Whether a quorum of voters is in contact, and which voters are not. */
-  readonly quorum: QuorumStatus;
-  /** The membership change that this replica is carrying out as leader, or null if there is none. */
-  readonly change: { readonly id: RequestId; readonly progress: MembershipProgress } | null;
-  /** The non-members that recently asked this replica to admit them, oldest first. */
-  readonly newcomers: readonly NewcomerStatus[];
-  /** The replication progress of every other member. Empty unless this replica is the leader. */
-  readonly peers: readonly PeerStatus[];
-  /** Details of damage to the log. Null if no damage is known or the storage is not open. */
-  readonly damage: DamageStatus | null;
-  /** Whether all members are known to have the same state. See docs/consistency.md. */
-  readonly consistency: ConsistencyStatus;
-  /**
-   * The free disk space that the storage last reported, or null if unknown. The storage checks it when it
-   * writes, so the figure was at most a second old at the last write.
-   */
-  readonly disk: StorageSpace | null;
-  /**
-   * The reason why this replica is not ready, or null if it is. Ready means a caught-up member, so that
-   * another replica can safely be stopped (see `RaftNode.ready`).
-   */
-  readonly notReady: string | null;
-  /**
-   * The reasons why bootstrap is blocked. Present only while the replica is waiting to bootstrap a cluster.
-   */
-  readonly bootstrap?: BootstrapWaiting;
-  /** The TLS certificates that the transport uses for new connections. Absent without TLS. */
-  readonly certificates?: readonly CertificateStatus[];
-}
-
-export interface PeerStatus {
-  readonly id: NodeId;
-  readonly incarnation: Incarnation;
-  readonly mode: RaftState['progress'][number]['mode'];
-  readonly matchIndex: Index;
-  /**
-   * The milliseconds since the leader sent the latest heartbeat that this peer answered, or null if it has
-   * answered none.
-   */
-  readonly contactMsAgo: number | null;
-}
-
-export interface NewcomerStatus {
-  readonly id: NodeId;
-  readonly incarnation: Incarnation;
-  readonly address: string;
-  readonly metadata: Metadata;
-  /** The answer that this non-member received to its request to join the cluster. */
-  readonly answer: JoinOutcome;
-  readonly askedMsAgo: number;
-}
+import type { AnyNodeParts } from '../serving/served-parts.ts';
 
 export function statusOf({
   replica,

@@ -1,44 +1,23 @@
+import type { DamageStatus } from '../../common/status/node-status.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Random } from '../../platform/random.ts';
 import { envelopeOf } from '../../raft/context.ts';
-import type { MissingEntries } from '../../raft/effect.ts';
-import type { NodeId } from '../../raft/identity.ts';
+import type { GroupId, NodeId } from '../../raft/identity.ts';
 import { members } from '../../raft/membership/configuration.ts';
 import type { Envelope, RepairAnswer, RepairRequest } from '../../raft/message.ts';
-import type { LogHole } from '../../storage/contract.ts';
 import type { Peer } from '../../transport/contract.ts';
-import type { Boot, BootActions, BootSettings } from '../base/boot.ts';
+import type { Boot, BootActions } from '../base/boot.ts';
 import type { Instruments } from '../base/instruments.ts';
 import type { ClusterStartup } from '../cluster/cluster-startup.ts';
 import { RepairSource } from './repair-source.ts';
-import { Repairer, type RepairFailure } from './repairer.ts';
+import { Repairer } from './repairer.ts';
 
-/** Describes what is missing from a replica's log and the progress of its repair. See docs/damage.md. */
-export interface DamageStatus {
-  /**
-   * A description of the damage to the log. Null if the damage was found before the storage was last opened,
-   * so that its details are no longer known.
-   */
-  readonly report: string | null;
-  /**
-   * The missing ranges that peers have not supplied. Replication from a leader may since have overwritten
-   * them.
-   */
-  readonly holes: readonly LogHole[];
-  /**
-   * The log position up to which this replica may have acknowledged entries, some of which it no longer has.
-   */
-  readonly missing: MissingEntries | null;
-  /**
-   * True while the missing entries are requested from peers. False if they are left to normal replication
-   * from a leader.
-   */
-  readonly repairing: boolean;
-  /** The number of entries that peers have supplied since the storage was opened. */
-  readonly repairedEntries: number;
-  /** For each peer, the reason why the last repair request to it returned no entries. */
-  readonly failures: readonly { readonly peer: NodeId; readonly reason: RepairFailure }[];
+interface LogRepairSettings {
+  readonly group: GroupId;
+  readonly clock: Clock;
+  readonly random: Random;
 }
 
-type LogRepairSettings = Pick<BootSettings, 'group' | 'clock' | 'random'>;
 type LogRepairActions = Pick<BootActions, 'input' | 'send' | 'emit' | 'storageFailed'>;
 
 /**

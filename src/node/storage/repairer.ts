@@ -1,15 +1,13 @@
+import type { RepairFailure } from '../../common/status/node-status.ts';
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { Random } from '../../platform/random.ts';
 import type { NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Entry } from '../../raft/log/entry.ts';
 import { entryBytes } from '../../raft/log/entry-size.ts';
-import type { RepairAnswer, RepairRefusal, RepairRequest } from '../../raft/message.ts';
+import type { RepairAnswer, RepairRequest } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { LogHole, LogStorage, RecoveredLog } from '../../storage/contract.ts';
 import { fillsEnd } from './hole-filling.ts';
-
-/** The reason why a repair request to a peer returned no usable entries. */
-export type RepairFailure = RepairRefusal | 'no-answer' | 'wrong-answer';
 
 /**
  * How many of the latest repair requests are remembered, so that late responses to them are still accepted.

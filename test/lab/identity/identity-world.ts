@@ -4,7 +4,7 @@ import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { allAgree } from '../../../lab/world/agreement.ts';
 import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts';
 import type { SimulatedCluster } from '../../../lab/world/simulated/cluster.ts';
-import type { NodeStatus } from '../../../src/node/status/status.ts';
+import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import type { RaftEvent } from '../../../src/raft/event.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { JoinOutcome } from '../../../src/raft/message.ts';

@@ -1,5 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
-import { type WaitingBoot, whyReadsWait } from '../../../src/node/requests/why-no-leader.ts';
+import type { WaitingBoot } from '../../../src/node/base/replica-handle.ts';
+import { whyReadsWait } from '../../../src/node/requests/why-no-leader.ts';
 import { Single } from '../../raft/single.ts';
 import { Nodes, next } from '../nodes.ts';
 

@@ -2,8 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { formatFoundEntry } from '../../../cli/operate/offline/entry-line.ts';
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
+import { offerSupport } from '../../../src/node/peers/versions/reported-support.ts';
 import { AppliedVersions } from '../../../src/node/state/applied-versions.ts';
-import { offerSupport, supportOf } from '../../../src/node/state/support.ts';
+import { supportOf } from '../../../src/node/state/support.ts';
 import {
   readSnapshotHead,
   type SnapshotHead,

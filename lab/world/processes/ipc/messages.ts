@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../../../src/node/status/status.ts';
+import type { NodeStatus } from '../../../../src/common/status/node-status.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../../src/raft/message.ts';
 import type { DiskOperation, DurationRange, Scenario } from '../../../scenario/scenario.ts';

@@ -9,7 +9,7 @@ import {
   StepDownRefused,
   TransferFailed,
 } from '../../../../src/common/errors.ts';
-import type { NodeStatus } from '../../../../src/node/status/status.ts';
+import type { NodeStatus } from '../../../../src/common/status/node-status.ts';
 import { type Configuration, type Member, members } from '../../../../src/raft/membership/configuration.ts';
 import type { Caller } from './caller.ts';
 

@@ -10,7 +10,7 @@ import {
   ReadFailed,
   TransferFailed,
 } from '../../../../src/common/errors.ts';
-import type { RequestedChange } from '../../../../src/node/requests/requested-change.ts';
+import type { RequestedChange } from '../../../../src/common/requests/membership.ts';
 import { groupOperations } from '../../../../src/node/serving/admin/group-operations.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
 import {

@@ -1,5 +1,5 @@
-import type { ConsistencyCheck } from '../../../../src/node/peers/consistency/checks.ts';
-import type { NodeStatus } from '../../../../src/node/status/status.ts';
+import type { ConsistencyCheck } from '../../../../src/common/status/consistency.ts';
+import type { NodeStatus } from '../../../../src/common/status/node-status.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { isVoter, members } from '../../../../src/raft/membership/configuration.ts';
 import { TrueVerdicts } from '../../../checkers/upgrades/true-verdicts.ts';

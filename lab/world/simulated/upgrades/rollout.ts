@@ -1,5 +1,5 @@
 import { ActivationRefused, NotLeader, StateMachineFailed } from '../../../../src/common/errors.ts';
-import type { VersionRange } from '../../../../src/node/base/state-machine.ts';
+import type { VersionRange } from '../../../../src/common/status/node-status.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { type Versioned, VersionSwitch } from '../../../checkers/upgrades/version-switch.ts';
 import { isDocumented, type OperatorOptions, persist } from './persist.ts';

@@ -1,17 +1,11 @@
 import { ReadFailed } from '../../../common/errors.ts';
 import type { GiveUp, RequestLimits } from '../../../common/requests/request.ts';
+import type { ConsistencyCheck, ConsistencyStatus } from '../../../common/status/consistency.ts';
 import type { MemberId } from '../../../raft/identity.ts';
 import type { Index, Position } from '../../../raft/log/entry.ts';
 import { idsOf, type Peer } from './comparison.ts';
 import type { Monitor } from './monitor.ts';
 import type { PeerChannel } from './peer-channel.ts';
-import type { ConsistencyStatus } from './verdict.ts';
-
-/** The result of `RaftNode.checkConsistency`. */
-export interface ConsistencyCheck extends ConsistencyStatus {
-  /** The index at which the replicas were compared, or null if no check entry could be appended. */
-  readonly index: Index | null;
-}
 
 /** One call of `checkConsistency`. `entry` is null until the leader has appended its check entry. */
 interface Check {

@@ -1,5 +1,10 @@
 import { RepairFailed } from '../../../common/errors.ts';
 import type { RequestLimits } from '../../../common/requests/request.ts';
+import type {
+  ConsistencyStatus,
+  RepairStateOptions,
+  StateRepaired,
+} from '../../../common/status/consistency.ts';
 import { type MemberId, type ReplicaId, sameMember } from '../../../raft/identity.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
 import type { Observer } from '../../base/observation.ts';
@@ -9,9 +14,9 @@ import type { AnyStateMachine, FingerprinterParts } from './fingerprinter.ts';
 import { type ConsistencyMessage, parseMessage, TOPIC } from './messages.ts';
 import { Monitor } from './monitor.ts';
 import { type ConsistencyBoot, PeerChannel, type PeerChannelParts } from './peer-channel.ts';
-import { type RepairStateOptions, StateRepair, type StateRepairParts } from './state-repair.ts';
+import { StateRepair, type StateRepairParts } from './state-repair.ts';
 import { StateSource } from './state-source.ts';
-import type { ConsistencyStatus, Finding, StateRepaired } from './verdict.ts';
+import type { Finding } from './verdict.ts';
 
 type ConsistencyParts = PeerChannelParts &
   FingerprinterParts &

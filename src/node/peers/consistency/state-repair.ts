@@ -1,38 +1,21 @@
 import { Closed, InvalidOptions, RepairFailed } from '../../../common/errors.ts';
-import {
-  type GiveUp,
-  type RequestLimits,
-  type RequestOptions,
-  refusalOf,
-} from '../../../common/requests/request.ts';
+import { type GiveUp, type RequestLimits, refusalOf } from '../../../common/requests/request.ts';
+import type { RepairStateOptions, StateRepaired } from '../../../common/status/consistency.ts';
 import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
-import type { MemberId, NodeId } from '../../../raft/identity.ts';
+import type { MemberId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { type SnapshotMeta, sameSnapshot } from '../../../raft/log/snapshot.ts';
 import { members } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import { formatValue, unknownOptions } from '../../../raft/option-validation.ts';
 import { SnapshotMismatch } from '../../../storage/errors.ts';
-import type { LeadershipRequests } from '../../requests/leadership-requests.ts';
 import { streamBackup } from '../../state/snapshots/backup.ts';
 import type { StateAnswer, StateChunk } from './messages.ts';
 import type { ConsistencyBoot, PeerChannel } from './peer-channel.ts';
 import type { StateSourceParts } from './state-source.ts';
-import type { StateRepaired } from './verdict.ts';
-
-/** The options of `RaftNode.repairState`. `timeoutMs` limits each wait for the source, not the whole repair. */
-export interface RepairStateOptions extends RequestOptions {
-  /** The member whose state replaces this replica's. */
-  readonly from: NodeId;
-  /**
-   * Stores this replica's old state, which arrives in the format of `RaftNode.backup`. The repair goes on only
-   * once this function has read all chunks and its promise has resolved.
-   */
-  save(backup: AsyncIterable<Uint8Array>): Promise<unknown>;
-}
 
 export interface StateRepairParts extends StateSourceParts {
-  readonly leadership: Pick<LeadershipRequests, 'relinquishLeadership'>;
+  readonly leadership: { relinquishLeadership(withinMs: number): Promise<void> };
 }
 
 /** How long a repair waits for the storage to reopen and the state machine to restore the snapshot: one day. */

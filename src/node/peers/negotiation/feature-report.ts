@@ -1,8 +1,8 @@
+import type { VersionRange } from '../../../common/status/node-status.ts';
 import type { RequestId } from '../../../raft/identity.ts';
 import { MalformedFrame } from '../../../transport/errors.ts';
 import { HeaderReader } from '../../../transport/wire/header-reader.ts';
 import { HeaderWriter } from '../../../transport/wire/header-writer.ts';
-import type { VersionRange } from '../../base/state-machine.ts';
 
 /** The versions that a replica supports of each feature, by the feature's name. */
 export type Features = ReadonlyMap<string, VersionRange>;

@@ -1,9 +1,9 @@
+import type { VersionRange } from '../../../common/status/node-status.ts';
 import { envelopeOf } from '../../../raft/context.ts';
 import { type MemberId, type ReplicaId, sameMember } from '../../../raft/identity.ts';
 import type { Envelope } from '../../../raft/message.ts';
 import { bootOf } from '../../../raft/replication/boots.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import type { VersionRange } from '../../base/state-machine.ts';
 import { extensionIn, wrapExtension } from './extension-message.ts';
 import { encodeFeatureReport, type Features, parseFeatureReport } from './feature-report.ts';
 

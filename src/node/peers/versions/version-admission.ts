@@ -7,8 +7,9 @@ import type { RaftState } from '../../../raft/state.ts';
 import { initialVersions, TIME_FORMAT } from '../../../storage/library-format.ts';
 import type { BootActions } from '../../base/boot.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
-import { supportIn, whyUnsupported } from '../../state/support.ts';
+import { whyUnsupported } from '../../state/support.ts';
 import type { Negotiation, PeerReport } from '../negotiation/negotiation.ts';
+import { supportIn } from './reported-support.ts';
 import type { VersionAgreement } from './version-agreement.ts';
 
 /** Why a server cannot be added now. */

@@ -10,10 +10,11 @@ import { encodeActivation, TIME_FORMAT, type Versions } from '../../../storage/l
 import type { BootActions } from '../../base/boot.ts';
 import { leaderOf } from '../../base/leader.ts';
 import type { PendingRequests } from '../../state/pending-requests.ts';
-import { offerSupport, supportIn, whyUnsupported } from '../../state/support.ts';
+import { whyUnsupported } from '../../state/support.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
 import { type ActivationOptions, ActivationRequest } from './activation-request.ts';
 import { MigrationTrial, type TrialOutcome, type TrialParts } from './migration-trial.ts';
+import { offerSupport, supportIn } from './reported-support.ts';
 import { TrialNotices } from './trial-notices.ts';
 
 export interface VersionAgreementParts extends TrialParts {

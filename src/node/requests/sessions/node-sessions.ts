@@ -19,11 +19,9 @@ import type { Random } from '../../../platform/random.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { Allocate } from '../../../transport/wire/byte-writer.ts';
 import type { Emit } from '../../base/events.ts';
-import { hostingOf } from '../../base/hosting.ts';
 import type { ReplicaHandle } from '../../base/replica-handle.ts';
-import type { RaftNodeOptions } from '../../options.ts';
 import { AppliedSessions } from '../../sessions/applied-sessions.ts';
-import { resolveSessionLimits } from '../../sessions/session-limits.ts';
+import { resolveSessionLimits, type SessionSettings } from '../../sessions/session-limits.ts';
 import { SessionStamps } from '../../sessions/session-stamps.ts';
 import type { ProposalLimits, ProposalQueue } from '../proposal-queue.ts';
 import { ClientSession, newSessionToken, type SessionPort } from './client-session.ts';
@@ -37,9 +35,14 @@ export interface SessionOptions extends ProposeOptions {
   readonly resume?: SessionToken | undefined;
 }
 
+interface NodeSessionsOptions<Result> extends SessionSettings {
+  readonly codec?: object | undefined;
+  readonly resultCodec?: CommandCodec<Result> | undefined;
+}
+
 interface NodeSessionsParts<Command, Result> {
   readonly clock: Clock;
-  readonly settings: { readonly random: Random };
+  readonly settings: { readonly random: Random; readonly isHosted: boolean };
   readonly queue: ProposalQueue<Command, Result>;
   readonly replica: ReplicaHandle & {
     readonly running: { readonly agreement: { readonly isTrying: boolean } } | null;
@@ -67,7 +70,7 @@ export class NodeSessions<Command, Result> {
 
   constructor(
     { clock, settings, queue, replica, emit }: NodeSessionsParts<Command, Result>,
-    options: RaftNodeOptions<Command, Result, unknown, unknown>,
+    options: NodeSessionsOptions<Result>,
     defaults: ProposalLimits,
     codec: CommandCodec<Command>,
   ) {
@@ -98,7 +101,7 @@ export class NodeSessions<Command, Result> {
     this.stamps = new SessionStamps(
       clock,
       { table: () => this.applied.table, append, isHeld: () => replica.running?.agreement.isTrying === true },
-      { defers: hostingOf(options) !== undefined },
+      { defers: settings.isHosted },
     );
     this.#port = {
       encode: (command) => queue.encode(command),

@@ -21,9 +21,9 @@ import type {
 } from '../../../transport/client-channel.ts';
 import type { Transport } from '../../../transport/contract.ts';
 import { MalformedFrame } from '../../../transport/errors.ts';
+import type { AdminCallEvent, AdminCaller } from '../../base/admin-events.ts';
 import type { Emit } from '../../base/events.ts';
 import { AdminCall, type AdminOperation, type AdminOperations } from './admin-call.ts';
-import type { AdminCallEvent, AdminCaller } from './admin-events.ts';
 import type { ServeAdmin } from './admin-option.ts';
 import type { AdminTarget } from './admin-target.ts';
 import { groupOperations } from './group-operations.ts';

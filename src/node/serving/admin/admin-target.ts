@@ -1,17 +1,16 @@
 import type { LeaderAddress } from '../../../common/errors.ts';
+import type { MembershipOptions, RequestedChange } from '../../../common/requests/membership.ts';
 import type { RequestOptions } from '../../../common/requests/request.ts';
-import type { Clock } from '../../../platform/clock.ts';
+import type {
+  ConsistencyCheck,
+  RepairStateOptions,
+  StateRepaired,
+} from '../../../common/status/consistency.ts';
 import type { NodeId } from '../../../raft/identity.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
 import type { Configuration } from '../../../raft/membership/configuration.ts';
-import type { ConsistencyCheck } from '../../peers/consistency/checks.ts';
-import type { Consistency } from '../../peers/consistency/consistency.ts';
-import type { RepairStateOptions } from '../../peers/consistency/state-repair.ts';
-import type { StateRepaired } from '../../peers/consistency/verdict.ts';
 import type { ActivationOptions } from '../../peers/versions/activation-request.ts';
-import type { MembershipOptions } from '../../requests/membership-requests.ts';
-import type { RequestedChange } from '../../requests/requested-change.ts';
-import type { Replica, ReplicaParts } from '../../runtime/replica.ts';
+import type { AnyNodeParts } from '../served-parts.ts';
 
 /** The replica that an admin call operates on. */
 export interface AdminTarget {
@@ -27,9 +26,5 @@ export interface AdminTarget {
     checkConsistency(options: RequestOptions): Promise<ConsistencyCheck>;
     repairState(options: RepairStateOptions): Promise<StateRepaired>;
   };
-  readonly parts: Pick<ReplicaParts, 'reads' | 'settings' | 'applier'> & {
-    readonly clock: Clock;
-    readonly replica: Replica;
-    readonly consistency: Pick<Consistency, 'isolation'>;
-  };
+  readonly parts: AnyNodeParts;
 }

@@ -1,3 +1,4 @@
+import type { NamedMember, RequestedChange } from '../../../common/requests/membership.ts';
 import { type NodeId, sameMember } from '../../../raft/identity.ts';
 import {
   type Configuration,
@@ -6,7 +7,6 @@ import {
   members,
   membersWithId,
 } from '../../../raft/membership/configuration.ts';
-import type { NamedMember, RequestedChange } from '../../requests/requested-change.ts';
 
 const idOf = (named: NamedMember): NodeId => (typeof named === 'string' ? named : named.id);
 const lists = (set: readonly Member[], id: NodeId): boolean => set.some((member) => member.id === id);

@@ -1,8 +1,8 @@
 import { BackupFailed, InvalidOptions, type LeaderAddress, ReadFailed } from '../../../common/errors.ts';
 import { AwaitedRequest } from '../../../common/requests/awaited-request.ts';
+import type { StateRepaired } from '../../../common/status/consistency.ts';
 import type { NodeId } from '../../../raft/identity.ts';
 import { formatValue } from '../../../raft/option-validation.ts';
-import type { StateRepaired } from '../../peers/consistency/verdict.ts';
 import { activateVersion } from './activation-operation.ts';
 import type { AdminCall, AdminOperations } from './admin-call.ts';
 import type { AdminTarget } from './admin-target.ts';

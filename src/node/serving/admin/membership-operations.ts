@@ -1,5 +1,6 @@
 import type { AdminProgress } from '../../../common/admin/progress.ts';
 import { InvalidOptions, MembershipRefused, OutcomeUnknown } from '../../../common/errors.ts';
+import type { RequestedChange } from '../../../common/requests/membership.ts';
 import { sameRequest } from '../../../common/requests/request.ts';
 import type { TimerHandle } from '../../../platform/clock.ts';
 import { isInstance } from '../../../platform/thrown-value.ts';
@@ -12,7 +13,6 @@ import { formatValue, isOptions } from '../../../raft/option-validation.ts';
 import { isInContact } from '../../../raft/replication/presence.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { changedAddressCheck } from '../../cluster/address-checks.ts';
-import type { RequestedChange } from '../../requests/requested-change.ts';
 import { validateChange } from '../../requests/validate-change.ts';
 import type { AdminCall } from './admin-call.ts';
 import type { AdminTarget } from './admin-target.ts';

@@ -3,14 +3,20 @@ import { type CommandCodec, remoteCodec } from '../../../common/codec/command-co
 import { isPackedBytes } from '../../../common/codec/value-packer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { ClientChannel } from '../../../transport/client-channel.ts';
-import type { AnyNodeParts } from '../../assembly.ts';
-import { hooks } from '../../base/state-machine.ts';
-import type { RaftNodeOptions } from '../../options.ts';
+import { hooks, type StateMachineHooks } from '../../base/state-machine.ts';
 import type { ServedReadOptions } from '../../requests/read-queue.ts';
+import type { AnyNodeParts } from '../served-parts.ts';
 
 /** The public methods of `RaftNode` that serve clients. Importing the class would form a cycle. */
 interface NodeApi extends Pick<AnyNodeParts['sessions'], 'session'> {
   read(query: unknown, options: ServedReadOptions): Promise<unknown>;
+}
+
+interface ServingOptions {
+  readonly stateMachine: { readonly [hooks]?: StateMachineHooks | undefined };
+  readonly codec?: CommandCodec<unknown> | undefined;
+  readonly queryCodec?: CommandCodec<unknown> | undefined;
+  readonly answerCodec?: CommandCodec<unknown> | undefined;
 }
 
 /** The components, codecs and counters that all client connections of one node share. */
@@ -31,11 +37,7 @@ export class ServingNode {
   readonly #commands: CommandCodec<unknown>;
   readonly #usesDefaultCodec: boolean;
 
-  constructor(
-    api: NodeApi,
-    parts: AnyNodeParts,
-    options: RaftNodeOptions<unknown, unknown, unknown, unknown>,
-  ) {
+  constructor(api: NodeApi, parts: AnyNodeParts, options: ServingOptions) {
     this.api = api;
     this.clock = parts.clock;
     this.reads = parts.reads;

@@ -8,7 +8,7 @@ import type { Envelope } from '../../../raft/message.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { RecoveredLog, StorageInstance } from '../../../storage/contract.ts';
 import { initialVersions } from '../../../storage/library-format.ts';
-import type { Persistence, StatePosition } from '../../base/persistence.ts';
+import type { Persistence, StateOrphaned, StatePosition, StateRebuilt } from '../../base/persistence.ts';
 import type { RestoreMeta } from '../../base/state-machine.ts';
 import { unsettledAfter } from '../../base/unsettled.ts';
 import type { LibraryState } from '../tables/library-state.ts';
@@ -23,8 +23,6 @@ import {
   orphanOf,
   type RebuildCause,
   readStoredState,
-  type StateOrphaned,
-  type StateRebuilt,
   whyRebuild,
 } from './stored-state.ts';
 

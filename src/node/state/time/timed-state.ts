@@ -1,6 +1,7 @@
 import { asRefusal, blameValue } from '../../../common/apply-outcome.ts';
 import { eventCodec } from '../../../common/codec/command-codec.ts';
 import { type CommandRefused, messageOf, StateMachineFailed, ValueRefused } from '../../../common/errors.ts';
+import type { TimerStatus } from '../../../common/status/node-status.ts';
 import { isPromiseLike } from '../../../platform/promise-like.ts';
 import type { ClusterId } from '../../../raft/identity.ts';
 import type { Index, Position } from '../../../raft/log/entry.ts';
@@ -8,21 +9,12 @@ import { formatValue } from '../../../raft/option-validation.ts';
 import { TIME_FORMAT } from '../../../storage/library-format.ts';
 import { FIRINGS_MAX, type TimeRecord } from '../../../storage/time-record.ts';
 import type { ApplyMeta, StateMachine, StateMachineHooks, TimedMeta } from '../../base/state-machine.ts';
-import type { EmitOptions, Timer, Timers } from '../../base/timed-hooks.ts';
+import type { EmitOptions, TimerRefused, Timers } from '../../base/timed-hooks.ts';
 import type { AppliedVersions } from '../applied-versions.ts';
 import type { StoredEvent } from '../events/event-history.ts';
 import { EventTable } from '../events/event-table.ts';
 import { hasTimedHooks } from './hook-validation.ts';
 import { TimerTable } from './timer-table.ts';
-
-/** The time and the timers of a replica at its applied index, as `status()` reports them. */
-export interface TimerStatus {
-  /** The log's time in milliseconds. It does not advance while there are no commands and no pending timers. */
-  readonly time: number;
-  readonly pending: number;
-  /** The `dueAt` of the next timer, or null if none is pending. */
-  readonly nextDueAt: number | null;
-}
 
 /** A change that the state machine has requested. It takes effect only if the call succeeds. */
 type Change =
@@ -35,13 +27,6 @@ export interface TimeAdvanced {
   readonly kind: 'time-advanced';
   /** Whether `timers.fire` refused a timer. Consistency checks then count the record as a refused entry. */
   readonly isRefused?: true;
-}
-
-/** A timer for which `timers.fire` threw `CommandRefused`. The call was undone, and the timer does not fire again. */
-export interface TimerRefused extends Timer {
-  /** The entry at which the timer fired. */
-  readonly index: Index;
-  readonly error: CommandRefused;
 }
 
 const TIME_ADVANCED: TimeAdvanced = Object.freeze({ kind: 'time-advanced' });

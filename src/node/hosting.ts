@@ -1,5 +1,5 @@
-import type { AdminService } from '../serving/admin/admin-service.ts';
-import type { RaftNodeEvents } from './events.ts';
+import type { RaftNodeEvents } from './base/events.ts';
+import type { AdminService } from './serving/admin/admin-service.ts';
 
 /** The key of the internal node option that a `RaftHost` passes to its nodes. */
 export const HOSTING = Symbol('hosting');

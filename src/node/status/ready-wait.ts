@@ -2,8 +2,8 @@ import { Closed, ReadFailed } from '../../common/errors.ts';
 import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
 import { type GiveUp, type RequestLimits, refusalOf } from '../../common/requests/request.ts';
 import type { TimerHandle } from '../../platform/clock.ts';
-import type { AnyNodeParts } from '../assembly.ts';
-import { statusOf } from '../status/status.ts';
+import type { AnyNodeParts } from '../serving/served-parts.ts';
+import { statusOf } from './status.ts';
 
 /** How often readiness is polled. A node can be unready for many reasons, and no event covers them all. */
 const POLL_INTERVAL_MS = 50;

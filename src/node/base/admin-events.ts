@@ -1,5 +1,5 @@
-import type { AdminRefusal } from '../../../common/admin/errors.ts';
-import type { GroupId } from '../../../raft/identity.ts';
+import type { AdminRefusal } from '../../common/admin/errors.ts';
+import type { GroupId } from '../../raft/identity.ts';
 
 /** The identity of the caller of an admin operation. */
 export interface AdminCaller {

@@ -1,23 +1,10 @@
-import { type NodeId, sameMember } from '../../raft/identity.ts';
+import type { QuorumStatus } from '../../common/status/node-status.ts';
+import { sameMember } from '../../raft/identity.ts';
 import { isVoter, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import { isQuorum } from '../../raft/membership/quorum.ts';
 import { knownBoot } from '../../raft/replication/boots.ts';
 import type { RaftState } from '../../raft/state.ts';
-
-/** Whether the cluster has a quorum, as seen from one replica. */
-export interface QuorumStatus {
-  /**
-   * True if a quorum of voters has been in contact recently. A joint configuration needs a quorum of both
-   * sets.
-   */
-  readonly reachable: boolean;
-  /**
-   * The voters without recent contact. `sinceMs` is the time in milliseconds since the last contact, or null
-   * if there has been none.
-   */
-  readonly missing: readonly { readonly id: NodeId; readonly sinceMs: number | null }[];
-}
 
 export const noQuorum: QuorumStatus = { reachable: false, missing: [] };
 

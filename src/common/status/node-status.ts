@@ -1,0 +1,172 @@
+import type { MissingEntries } from '../../raft/effect.ts';
+import type { MembershipProgress, Role } from '../../raft/event.ts';
+import type { ClusterId, Incarnation, NodeId, RequestId } from '../../raft/identity.ts';
+import type { Index, Term } from '../../raft/log/entry.ts';
+import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
+import type { JoinOutcome, RepairRefusal } from '../../raft/message.ts';
+import type { RaftState } from '../../raft/state.ts';
+import type { LogHole, StorageSpace } from '../../storage/contract.ts';
+import type { ActiveVersions, Versions } from '../../storage/library-format.ts';
+import type { CertificateStatus } from '../../transport/contract.ts';
+import type { LeaderAddress } from '../errors.ts';
+import type { BootstrapWaiting } from './bootstrap.ts';
+import type { ConsistencyStatus } from './consistency.ts';
+
+/** A replica's view of its own state at one moment, as plain data. */
+export interface NodeStatus {
+  readonly id: NodeId;
+  readonly incarnation: Incarnation;
+  readonly boot: number;
+  /** The cluster's id, or null until this replica has bootstrapped or joined one. */
+  readonly clusterId: ClusterId | null;
+  /**
+   * The replica's lifecycle state. `reopening` means that a write failed and the storage is being reopened.
+   */
+  readonly state: 'running' | 'reopening' | 'stopped';
+  readonly role: Role;
+  readonly term: Term;
+  readonly leader: LeaderAddress | null;
+  readonly commitIndex: Index;
+  readonly appliedIndex: Index;
+  readonly lastIndex: Index;
+  /** The index up to which entries are on disk and survive a crash. */
+  readonly durableIndex: Index;
+  /**
+   * The floor (compaction point). The log starts after this index, and a snapshot covers everything up to it.
+   */
+  readonly floorIndex: Index;
+  /** The latest durable local snapshot, or null if there is none. `size` is in bytes. */
+  readonly snapshot: { readonly index: Index; readonly term: Term; readonly size: number } | null;
+  /** The number of client sessions that are open as of `appliedIndex`. */
+  readonly sessions: number;
+  /** The active and the supported versions, of the state machine and of Kontiki's replicated format. */
+  readonly versions: VersionStatus;
+  /** The log's time and the pending timers. Present only if the state machine has timers or events. */
+  readonly timers?: TimerStatus;
+  readonly configuration: Configuration;
+  /**
+   * An upper bound, in milliseconds, on how stale this replica's state machine is: it reflects every command
+   * that was acknowledged anywhere in the cluster at least that long ago. Null if no bound is known.
+   */
+  readonly stalenessMs: number | null;
+  /** Whether a quorum of voters is in contact, and which voters are not. */
+  readonly quorum: QuorumStatus;
+  /** The membership change that this replica is carrying out as leader, or null if there is none. */
+  readonly change: { readonly id: RequestId; readonly progress: MembershipProgress } | null;
+  /** The non-members that recently asked this replica to admit them, oldest first. */
+  readonly newcomers: readonly NewcomerStatus[];
+  /** The replication progress of every other member. Empty unless this replica is the leader. */
+  readonly peers: readonly PeerStatus[];
+  /** Details of damage to the log. Null if no damage is known or the storage is not open. */
+  readonly damage: DamageStatus | null;
+  /** Whether all members are known to have the same state. See docs/consistency.md. */
+  readonly consistency: ConsistencyStatus;
+  /**
+   * The free disk space that the storage last reported, or null if unknown. The storage checks it when it
+   * writes, so the figure was at most a second old at the last write.
+   */
+  readonly disk: StorageSpace | null;
+  /**
+   * The reason why this replica is not ready, or null if it is. Ready means a caught-up member, so that
+   * another replica can safely be stopped (see `RaftNode.ready`).
+   */
+  readonly notReady: string | null;
+  /**
+   * The reasons why bootstrap is blocked. Present only while the replica is waiting to bootstrap a cluster.
+   */
+  readonly bootstrap?: BootstrapWaiting;
+  /** The TLS certificates that the transport uses for new connections. Absent without TLS. */
+  readonly certificates?: readonly CertificateStatus[];
+}
+
+export interface PeerStatus {
+  readonly id: NodeId;
+  readonly incarnation: Incarnation;
+  readonly mode: RaftState['progress'][number]['mode'];
+  readonly matchIndex: Index;
+  /**
+   * The milliseconds since the leader sent the latest heartbeat that this peer answered, or null if it has
+   * answered none.
+   */
+  readonly contactMsAgo: number | null;
+}
+
+export interface NewcomerStatus {
+  readonly id: NodeId;
+  readonly incarnation: Incarnation;
+  readonly address: string;
+  readonly metadata: Metadata;
+  /** The answer that this non-member received to its request to join the cluster. */
+  readonly answer: JoinOutcome;
+  readonly askedMsAgo: number;
+}
+
+/** Whether the cluster has a quorum, as seen from one replica. */
+export interface QuorumStatus {
+  /**
+   * True if a quorum of voters has been in contact recently. A joint configuration needs a quorum of both
+   * sets.
+   */
+  readonly reachable: boolean;
+  /**
+   * The voters without recent contact. `sinceMs` is the time in milliseconds since the last contact, or null
+   * if there has been none.
+   */
+  readonly missing: readonly { readonly id: NodeId; readonly sinceMs: number | null }[];
+}
+
+/** The versions of a replica, as `status()` reports them. */
+export interface VersionStatus {
+  /** The versions in effect at `appliedIndex`. */
+  readonly active: ActiveVersions;
+  /** The versions that this replica's code supports. */
+  readonly supported: Support;
+}
+
+/** The versions that one replica's code supports. */
+export type Support = { readonly [Name in keyof Versions]: VersionRange };
+
+/** An inclusive range of versions. */
+export interface VersionRange {
+  readonly min: number;
+  readonly max: number;
+}
+
+/** The time and the timers of a replica at its applied index, as `status()` reports them. */
+export interface TimerStatus {
+  /** The log's time in milliseconds. It does not advance while there are no commands and no pending timers. */
+  readonly time: number;
+  readonly pending: number;
+  /** The `dueAt` of the next timer, or null if none is pending. */
+  readonly nextDueAt: number | null;
+}
+
+/** Describes what is missing from a replica's log and the progress of its repair. See docs/damage.md. */
+export interface DamageStatus {
+  /**
+   * A description of the damage to the log. Null if the damage was found before the storage was last opened,
+   * so that its details are no longer known.
+   */
+  readonly report: string | null;
+  /**
+   * The missing ranges that peers have not supplied. Replication from a leader may since have overwritten
+   * them.
+   */
+  readonly holes: readonly LogHole[];
+  /**
+   * The log position up to which this replica may have acknowledged entries, some of which it no longer has.
+   */
+  readonly missing: MissingEntries | null;
+  /**
+   * True while the missing entries are requested from peers. False if they are left to normal replication
+   * from a leader.
+   */
+  readonly repairing: boolean;
+  /** The number of entries that peers have supplied since the storage was opened. */
+  readonly repairedEntries: number;
+  /** For each peer, the reason why the last repair request to it returned no entries. */
+  readonly failures: readonly { readonly peer: NodeId; readonly reason: RepairFailure }[];
+}
+
+/** The reason why a repair request to a peer returned no usable entries. */
+export type RepairFailure = RepairRefusal | 'no-answer' | 'wrong-answer';

@@ -1,0 +1,14 @@
+import type { Clock } from '../../platform/clock.ts';
+import type { NodeSessions } from '../requests/sessions/node-sessions.ts';
+import type { ObservedStorage } from '../runtime/observed-storage.ts';
+import type { Replica, ReplicaParts } from '../runtime/replica.ts';
+import type { SubscriptionHub } from './subscriptions/subscription-hub.ts';
+
+/** The parts of any node, as seen by those that serve or report it, whatever its command and query types. */
+export interface AnyNodeParts extends ReplicaParts {
+  readonly clock: Clock;
+  readonly replica: Replica;
+  readonly storage: ObservedStorage;
+  readonly sessions: NodeSessions<unknown, unknown>;
+  readonly subscriptions: SubscriptionHub;
+}
