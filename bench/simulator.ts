@@ -3,9 +3,9 @@
 
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
-import { parseScenario } from '../lab/scenario/parse.ts';
+import { parseScenario } from '../lab/parser/parse.ts';
+import { runScenario } from '../lab/runner/run-scenario.ts';
 import type { Scenario } from '../lab/scenario/scenario.ts';
-import { runScenario } from '../lab/world/simulated/run-scenario.ts';
 import { median } from './support/percentile.ts';
 import { row } from './support/table.ts';
 

@@ -15,7 +15,7 @@ for (const output of [process.stdout, process.stderr]) {
 tuneV8ForShortRuns();
 try {
   process.exitCode = await runProgram(process.argv.slice(2), nodeEnvironment(), async () => {
-    const { runScenario } = await import('../lab/world/simulated/run-scenario.ts');
+    const { runScenario } = await import('../lab/runner/run-scenario.ts');
     return runScenario;
   });
 } catch (error) {

@@ -20,8 +20,9 @@ export type { DamageKind } from './certification/faults/damage.ts';
 export type { Verdict } from './certification/verification/check-recovery.ts';
 export type { WorldObservation } from './checkers/checker.ts';
 export type { Checker, ReportedViolation, Violation } from './checkers/public-types.ts';
-export { scenarioJsonSchema } from './scenario/json-schema.ts';
-export { parseScenario } from './scenario/parse.ts';
+export { scenarioJsonSchema } from './parser/json-schema.ts';
+export { parseScenario } from './parser/parse.ts';
+export { type RunOptions, runScenario } from './runner/run-scenario.ts';
 export { type Mistake, ScenarioError, type ScenarioProblem } from './scenario/problems.ts';
 export type {
   ClusterSpec,
@@ -52,4 +53,3 @@ export type {
 export { underFaults } from './state-machines/under-faults.ts';
 export type { KvCall, KvResult, Operation, OperationOutcome } from './workload/history.ts';
 export type { Injection, RunResult } from './world/results/run-result.ts';
-export { type RunOptions, runScenario } from './world/simulated/run-scenario.ts';

@@ -1,5 +1,6 @@
 import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
+import { MetadataKept } from '../features/calls/metadata-kept.ts';
 import { staysWithinDrift } from '../scenario/checks/lease-checks.ts';
 import { corruptsState } from '../scenario/fault-traits.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -7,7 +8,6 @@ import { usesClientProtocol } from '../workload/external-clients.ts';
 import type { History } from '../workload/history.ts';
 import type { KvCommand } from '../workload/kv.ts';
 import type { Checker } from './checker.ts';
-import { MetadataKept } from './history/metadata-kept.ts';
 import { MonotonicReads } from './history/monotonic-reads.ts';
 import { SessionLifetime } from './history/session-lifetime.ts';
 import { LogBounded } from './liveness/log-bounded.ts';

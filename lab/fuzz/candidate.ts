@@ -1,5 +1,5 @@
 import { stringify } from 'yaml';
-import { scenarioOf } from '../scenario/parse.ts';
+import { scenarioOf } from '../parser/parse.ts';
 import { ScenarioError } from '../scenario/problems.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 

@@ -1,20 +1,20 @@
+import { withAdminCalls, withCalls } from '../features/calls/generate.ts';
+import { withCoordination } from '../features/coordination/generate.ts';
+import { withDrills } from '../features/drills/generate.ts';
+import { withFailover } from '../features/failover/generate.ts';
+import { withHosts } from '../features/hosts/generate.ts';
+import { withLongQueries } from '../features/long-queries/generate.ts';
+import { withPersistence } from '../features/persistence/generate.ts';
+import { withTcp } from '../features/tcp/generate.ts';
+import { withUpgrades } from '../features/upgrades/generate.ts';
+import { type Family, families, pick, themes, timingFaults } from '../generators/families.ts';
+import { driftPercent, restrictToFaultModel } from '../generators/fault-model.ts';
+import { withDamage } from '../generators/generate-damage.ts';
+import { withDivergence } from '../generators/generate-divergence.ts';
+import { withSmallLimits } from '../generators/generate-limits.ts';
+import { generateStep, generateSteps, type StepLimits } from '../generators/generate-steps.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
-import { type Family, families, pick, themes, timingFaults } from './families.ts';
-import { driftPercent, restrictToFaultModel } from './fault-model.ts';
-import { withAdminCalls, withCalls } from './generate-calls.ts';
-import { withCoordination } from './generate-coordination.ts';
-import { withDamage } from './generate-damage.ts';
-import { withDivergence } from './generate-divergence.ts';
-import { withDrills } from './generate-drills.ts';
-import { withFailover } from './generate-failover.ts';
-import { withHosts } from './generate-hosts.ts';
-import { withSmallLimits } from './generate-limits.ts';
-import { withLongQueries } from './generate-long-queries.ts';
-import { withPersistence } from './generate-persistence.ts';
-import { generateStep, generateSteps, type StepLimits } from './generate-steps.ts';
-import { withTcp } from './generate-tcp.ts';
-import { withUpgrades } from './generate-upgrades.ts';
 
 /**
  * Generates a random scenario. Each scenario uses only a random subset of the kinds of fault (swarm testing),

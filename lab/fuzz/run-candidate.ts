@@ -1,6 +1,6 @@
 import type { Violation } from '../checkers/checker.ts';
+import { runScenario } from '../runner/run-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { runScenario } from '../world/simulated/run-scenario.ts';
 
 /** A scenario and seed to run. Plain data, so that it can be sent to a worker thread. */
 export interface CandidateRequest {

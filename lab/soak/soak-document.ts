@@ -1,6 +1,6 @@
 import type { ScenarioDocument, StepDocument } from '../fuzz/candidate.ts';
-import { families, pick } from '../fuzz/families.ts';
-import { losesServer } from '../fuzz/fault-model.ts';
+import { families, pick } from '../generators/families.ts';
+import { losesServer } from '../generators/fault-model.ts';
 import { isUnavailableFault } from '../world/processes/unsupported-features.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 

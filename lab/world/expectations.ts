@@ -1,9 +1,9 @@
-import { callProperties } from '../checkers/call-properties.ts';
 import { LeadershipBounds } from '../checkers/liveness/leadership-bounds.ts';
 import { overloadRefused } from '../checkers/liveness/overload-refused.ts';
 import { serviceChecker } from '../checkers/liveness/service-obligations.ts';
 import { settlingChecker } from '../checkers/liveness/settling.ts';
 import { vacuousRunChecker } from '../checkers/liveness/vacuous-run.ts';
+import { callProperties } from '../features/calls/call-properties.ts';
 import { scrubFindsAllRot } from '../scenario/fault-traits.ts';
 import type { Fault, Scenario } from '../scenario/scenario.ts';
 import { Cluster } from './cluster.ts';

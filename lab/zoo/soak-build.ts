@@ -1,7 +1,7 @@
 import { toYaml } from '../fuzz/candidate.ts';
-import { parseScenario } from '../scenario/parse.ts';
+import { parseScenario } from '../parser/parse.ts';
+import { runOnProcesses } from '../runner/run-on-processes.ts';
 import { soakDocument } from '../soak/soak-document.ts';
-import { runOnProcesses } from '../world/processes/run-scenario.ts';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Detection } from './detection.ts';
 

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import type { Page } from 'playwright-core';
 import { expect, it } from 'vitest';
 import { playgroundCommand } from '../../cli/lab/starting/playground.ts';
-import { parseScenario } from '../../lab/scenario/parse.ts';
+import { parseScenario } from '../../lab/parser/parse.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { itInBrowser } from './browser.ts';
 

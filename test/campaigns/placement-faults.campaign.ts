@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runPlacement } from '../../lab/world/simulated/placement/run-placement.ts';
+import { runPlacement } from '../../lab/features/placement/run-placement.ts';
 import { placementMutants } from '../../lab/zoo/mutants/placement.ts';
 import { firstPlacementViolation } from '../lab/zoo/placement-search.ts';
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../lab/scenario/parse.ts';
-import type * as built from '../../lab/world/processes/run-scenario.ts';
+import { parseScenario } from '../../lab/parser/parse.ts';
+import type * as built from '../../lab/runner/run-on-processes.ts';
 import { builtRelease, noHistory, releaseNames } from '../promises/releases.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -14,7 +14,7 @@ it.each(releaseNames)(
     if (release === null) throw new Error(noHistory);
     // Import from the build, because the replica processes run compiled code.
     const { runOnProcesses } = (await import(
-      join(root, 'dist/lab/world/processes/run-scenario.js')
+      join(root, 'dist/lab/runner/run-on-processes.js')
     )) as typeof built;
     const file = join(root, 'scenarios/rolling-upgrade.yaml');
     const released = join(release, 'dist');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { PlacementCluster } from '../../lab/features/placement/placement-cluster.ts';
 import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
-import { PlacementCluster } from '../../lab/world/simulated/placement/placement-cluster.ts';
 import { AdminServers, resultOf } from '../../src/client/admin/admin-servers.ts';
 import { CallScope } from '../../src/client/admin/call-scope.ts';
 import { connectAdmin, type Placement, PlacementIncomplete } from '../../src/client/index.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { toYaml } from '../../lab/fuzz/candidate.ts';
-import { parseScenario } from '../../lab/scenario/parse.ts';
+import { parseScenario } from '../../lab/parser/parse.ts';
 import { soakDocument } from '../../lab/soak/soak-document.ts';
 import { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
 import { onPlatform } from '../windows.ts';

@@ -10,7 +10,7 @@ session.connect();
 await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 const { runCandidate } = await import('../../lab/fuzz/run-candidate.ts');
-const { runPlacement } = await import('../../lab/world/simulated/placement/run-placement.ts');
+const { runPlacement } = await import('../../lab/features/placement/run-placement.ts');
 const build = new URL('../../', import.meta.url).href;
 
 /** Runs a scenario, or the placement simulation of a seed. For null, returns the coverage since the last null. */

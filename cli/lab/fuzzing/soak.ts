@@ -1,11 +1,11 @@
 import { toYaml } from '../../../lab/fuzz/candidate.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
 import { quote } from '../../../lab/report/replay.ts';
 import { findGrowth, formatResources } from '../../../lab/report/resources.ts';
 import { style } from '../../../lab/report/style.ts';
 import { formatVerdict } from '../../../lab/report/terminal.ts';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
+import { runOnProcesses } from '../../../lab/runner/run-on-processes.ts';
 import { soakDocument } from '../../../lab/soak/soak-document.ts';
-import { runOnProcesses } from '../../../lab/world/processes/run-scenario.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 import { parseDuration } from '../../../src/tooling/durations.ts';
 import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';

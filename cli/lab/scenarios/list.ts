@@ -1,4 +1,4 @@
-import { parseScenario } from '../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { shippedScenarioFile, shippedScenarios } from './shipped-scenarios.ts';

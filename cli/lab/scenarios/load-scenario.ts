@@ -1,4 +1,4 @@
-import { parseScenario } from '../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
 import { ScenarioError } from '../../../lab/scenario/problems.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { type CliEnvironment, FileRefused } from '../../environment.ts';

@@ -1,8 +1,8 @@
 import type { WorldObservation } from '../../../lab/checkers/checker.ts';
 import { describeChanges, parseStateParts } from '../../../lab/report/state-parts.ts';
+import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { describeObservation } from '../../../lab/world/results/describe-observation.ts';
 import type { Injection } from '../../../lab/world/results/run-result.ts';
-import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 import { describeState } from '../../../src/raft/describe.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, refuse, untilInterrupted } from '../../environment.ts';

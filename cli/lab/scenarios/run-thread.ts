@@ -1,6 +1,6 @@
+import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { serveRequests } from '../../../lab/worker-threads.ts';
-import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 
 /** Runs one scenario in a worker thread of `kontiki run --jobs`. This file is the thread's entry point. */
 export const runInThread = (

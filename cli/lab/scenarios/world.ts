@@ -80,7 +80,7 @@ export async function chooseWorld(
     ...(toxiproxy === undefined ? [] : ['--toxiproxy', toxiproxy]),
     ...replica.flatMap((text) => ['--replica', text]),
   ];
-  const { runOnProcesses } = await import('../../../lab/world/processes/run-scenario.ts');
+  const { runOnProcesses } = await import('../../../lab/runner/run-on-processes.ts');
   return {
     time: 'real',
     options: repeatOptions,

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
-import { isCoordinationCommand } from '../../workload/coordination/coordinated-kv.ts';
+import { isCoordinationCommand } from '../../features/coordination/coordinated-kv.ts';
 import { describeOperation } from '../../workload/describe-operation.ts';
 import type { History } from '../../workload/history.ts';
 import { isKvCommand } from '../../workload/kv.ts';

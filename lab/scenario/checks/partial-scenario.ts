@@ -1,6 +1,7 @@
 import type { z } from 'zod';
-import { type FlatIssue, valueAt } from '../explain-issues.ts';
-import { acceptedFaultKeys, step as stepSchema } from '../fault-settings.ts';
+import { type FlatIssue, valueAt } from '../../parser/explain-issues.ts';
+import { acceptedFaultKeys, step as stepSchema } from '../../parser/fault-settings.ts';
+import { clusterSettings, networkSettings, sections, workloadSettings } from '../../parser/schema.ts';
 import type {
   DurationRange,
   Expectations,
@@ -9,7 +10,6 @@ import type {
   TimelineStep,
   WorkloadSpec,
 } from '../scenario.ts';
-import { clusterSettings, networkSettings, sections, workloadSettings } from '../schema.ts';
 import type { Path } from '../yaml-document.ts';
 
 /**

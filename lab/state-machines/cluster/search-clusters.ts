@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { parseScenario } from '../../scenario/parse.ts';
+import { parseScenario } from '../../parser/parse.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Subject } from '../instance/subject.ts';

@@ -9,6 +9,9 @@ import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import type { Targets } from '../../faults/active-fault.ts';
 import type { LinkDegradation, OperatorStep } from '../../faults/world.ts';
+import { SimulatedFailover } from '../../features/failover/simulated-failover.ts';
+import type { StateDisks } from '../../features/persistence/state-disk.ts';
+import { TcpNetwork } from '../../features/tcp/tcp-network.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import { hasDrills } from '../../scenario/fault-traits.ts';
 import type { Drill, GroupAction, RotPlaces, RotTarget, Scenario } from '../../scenario/scenario.ts';
@@ -17,11 +20,8 @@ import { Cluster, type Links } from '../cluster.ts';
 import type { MachineHooks, StartupFlags } from '../machine.ts';
 import type { SimulatedProcess } from './engine/process.ts';
 import type { Simulation } from './engine/simulation.ts';
-import { SimulatedFailover } from './failover.ts';
 import { type DiskCopy, type GroupOnMachines, rangeUs, SimulatedMachine } from './machine.ts';
 import { type EnvelopeCodec, type LinkQuality, SimulatedNetwork, wireCodec } from './network/network.ts';
-import { TcpNetwork } from './network/tcp/tcp-network.ts';
-import type { StateDisks } from './persistence/state-disk.ts';
 
 export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly simulation: Simulation;

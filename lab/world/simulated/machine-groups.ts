@@ -1,6 +1,6 @@
 import type { Disk } from '../../../src/platform/disk.ts';
 import type { GroupId } from '../../../src/raft/identity.ts';
-import { groupOfLog, logOfPath } from '../../checkers/hosts/log-files.ts';
+import { groupOfLog, logOfPath } from '../../checkers/liveness/log-files.ts';
 import { deviceError } from './disk/device.ts';
 import type { SimulatedDisk } from './disk/disk.ts';
 import type { SimulatedProcess } from './engine/process.ts';

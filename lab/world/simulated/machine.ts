@@ -9,8 +9,11 @@ import type { GroupId, Incarnation, NodeId } from '../../../src/raft/identity.ts
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { REGISTRY } from '../../../src/storage/log-records.ts';
-import type { HostUsage } from '../../checkers/hosts/hosts-at-rest.ts';
+import type { HostUsage } from '../../checkers/liveness/hosts-at-rest.ts';
 import { healAll } from '../../faults/active-fault.ts';
+import { serveAdminOn } from '../../features/calls/intruder.ts';
+import type { SimulatedFailover } from '../../features/failover/simulated-failover.ts';
+import { type TcpNetwork, tcpAddress } from '../../features/tcp/tcp-network.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import type {
   ClusterSpec,
@@ -23,7 +26,6 @@ import type {
 import type { Machine, MachineHooks, StartupFlags } from '../machine.ts';
 import { nodeSettings, storageSettings } from '../node-settings.ts';
 import { isRotTarget } from '../rot-target.ts';
-import { serveAdminOn } from './calls/intruder.ts';
 import { Closing } from './closing.ts';
 import { type DatabasesCopy, SimulatedDatabases } from './database/databases.ts';
 import { SimulatedDevice } from './disk/device.ts';
@@ -34,10 +36,8 @@ import { SimulatedProcess } from './engine/process.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
 import type { Simulation } from './engine/simulation.ts';
 import { simulatedWork } from './engine/work.ts';
-import type { SimulatedFailover } from './failover.ts';
 import { MachineGroups } from './machine-groups.ts';
 import type { SimulatedNetwork } from './network/network.ts';
-import { type TcpNetwork, tcpAddress } from './network/tcp/tcp-network.ts';
 import { simulatedTransport } from './network/transport.ts';
 import { firstGroup, Program, type ProgramGroup } from './program.ts';
 import { startupOptions } from './startup-options.ts';

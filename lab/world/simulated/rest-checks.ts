@@ -1,6 +1,6 @@
 import type { GroupId } from '../../../src/raft/identity.ts';
-import { findExcess, findLeftovers } from '../../checkers/hosts/hosts-at-rest.ts';
 import { findUnfinishedWork } from '../../checkers/liveness/cluster-at-rest.ts';
+import { findExcess, findLeftovers } from '../../checkers/liveness/hosts-at-rest.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { KvCluster } from './checked-group.ts';
 import { firstGroup } from './program.ts';

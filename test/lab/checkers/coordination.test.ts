@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { CheckerSet } from '../../../lab/checkers/checker-set.ts';
-import { coordinationCheckers } from '../../../lab/checkers/coordination/coordination-checkers.ts';
-import { CoordinationHistory } from '../../../lab/checkers/coordination/coordination-history.ts';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
-import type { CoordinationRecord, Transition } from '../../../lab/workload/coordination/records.ts';
+import { coordinationCheckers } from '../../../lab/features/coordination/checkers/coordination-checkers.ts';
+import { CoordinationHistory } from '../../../lab/features/coordination/checkers/coordination-history.ts';
+import type { CoordinationRecord, Transition } from '../../../lab/features/coordination/records.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
 
 type Step = readonly [atMs: number, record: CoordinationRecord | Partial<Transition>];
 

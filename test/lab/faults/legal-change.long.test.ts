@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { legalPart, randomChange } from '../../../lab/faults/legal-change.ts';
 import { namedIn } from '../../../lab/faults/membership.ts';
 import type { ResolvedChange } from '../../../lab/faults/world.ts';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
+import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
-import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 import { planMembership } from '../../../src/raft/membership/membership-plan.ts';
 
 const emptyChange: ResolvedChange = {

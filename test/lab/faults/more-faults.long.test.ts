@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
 import { injectFault, resolveTargets } from '../../../lab/faults/fault.ts';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
+import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts';
-import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 
 const run = (text: string, seed = 2) =>
   runScenario(parseScenario({ file: 'more.yaml', text: `duration: 14s\n${text}` }), { seed });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { injectFault } from '../../../lab/faults/fault.ts';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
 import type { Fault } from '../../../lab/scenario/scenario.ts';
 import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts';
 

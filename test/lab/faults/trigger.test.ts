@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { WorldObservation } from '../../../lab/checkers/checker.ts';
 import { bindTriggerReplica } from '../../../lab/faults/trigger.ts';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
-import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
+import { runScenario } from '../../../lab/runner/run-scenario.ts';
 
 const run = (timeline: string, observe?: (observation: WorldObservation) => void) =>
   runScenario(

@@ -9,12 +9,12 @@ import {
   toYaml,
 } from '../../../lab/fuzz/candidate.ts';
 import { counterexampleFile } from '../../../lab/fuzz/counterexample-file.ts';
-import { restrictToFaultModel } from '../../../lab/fuzz/fault-model.ts';
 import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
 import type { CandidateOutcome, CandidateRequest } from '../../../lab/fuzz/run-candidate.ts';
 import { shrink } from '../../../lab/fuzz/shrink.ts';
 import { inlinePool, type WorkerPool } from '../../../lab/fuzz/worker-pool.ts';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
+import { restrictToFaultModel } from '../../../lab/generators/fault-model.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 
 const violation = { checker: 'log-matching', message: 'n1 and n3 differ at entry 12', atMs: 5 };

@@ -5,9 +5,9 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { runCampaign } from '../../../lab/fuzz/campaign.ts';
 import type { CandidateOutcome, CandidateRequest, runCandidate } from '../../../lab/fuzz/run-candidate.ts';
 import { poolOf, type WorkerPool } from '../../../lab/fuzz/worker-pool.ts';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
+import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { WorkerThreads, type WorkerThreadsOptions } from '../../../lab/worker-threads.ts';
-import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 import { temporaryFolder } from '../cli/test-machine.ts';
 
 const scenario = parseScenario({ text: 'duration: 1s', file: 'short.yaml' });

@@ -80,7 +80,7 @@ describe('the limits and timeouts of the library', () => {
       const constant = numericOptions(source, name).filter(
         (path) => new Set(given.map((options) => valueAt(options, path))).size === 1,
       );
-      // To fuzz a new option, add it to lab/scenario/option-settings.ts and lab/fuzz/generate-limits.ts.
+      // To fuzz a new option, add it to lab/parser/option-settings.ts and lab/generators/generate-limits.ts.
       expect(constant).toEqual(Object.keys(exempt));
     },
   );

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { WorldObservation } from '../../../lab/checkers/checker.ts';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
 import { allAgree } from '../../../lab/world/agreement.ts';
 import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts';
 import type { SimulatedCluster } from '../../../lab/world/simulated/cluster.ts';

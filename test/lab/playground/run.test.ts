@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { parseScenario } from '../../../lab/parser/parse.ts';
 import type { Action } from '../../../lab/playground/action.ts';
 import { asScenario } from '../../../lab/playground/as-scenario.ts';
 import { explain, traceOf } from '../../../lab/playground/explain.ts';
 import { decodeLink, encodeLink } from '../../../lab/playground/permalink.ts';
 import { Run } from '../../../lab/playground/run.ts';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
-import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
+import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { checkInvariants } from '../../../src/raft/invariants.ts';
 import { runs } from '../../runs.ts';
 

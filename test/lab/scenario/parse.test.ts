@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
 import { ScenarioError } from '../../../lab/scenario/problems.ts';
 import type { Fault, Scenario } from '../../../lab/scenario/scenario.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
 import { ScenarioError } from '../../../lab/scenario/problems.ts';
 
 const selectorExpected =

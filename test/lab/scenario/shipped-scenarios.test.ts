@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { parseScenario } from '../../../lab/parser/parse.ts';
 import { idsUpTo } from '../../../lab/scenario/checks/membership-checks.ts';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
 import type { Fault, Scenario } from '../../../lab/scenario/scenario.ts';
 
 const folder = new URL('../../../scenarios/', import.meta.url);

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { expect, it } from 'vitest';
 import type { WorldObservation } from '../../../lab/checkers/checker.ts';
-import { parseScenario } from '../../../lab/scenario/parse.ts';
-import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
+import { runScenario } from '../../../lab/runner/run-scenario.ts';
 
 const text = `
 cluster: {backend: level, codec: gzip, snapshots: {entries: 20, keep-entries: 5}}
@@ -20,8 +20,8 @@ const build = new URL('../../../dist', import.meta.url).href;
 const program = `
   const { parentPort, workerData: { build, text } } = require('node:worker_threads');
   (async () => {
-    const { parseScenario } = await import(build + '/lab/scenario/parse.js');
-    const { runScenario } = await import(build + '/lab/world/simulated/run-scenario.js');
+    const { parseScenario } = await import(build + '/lab/parser/parse.js');
+    const { runScenario } = await import(build + '/lab/runner/run-scenario.js');
     const { digest } = await runScenario(parseScenario({ text, file: 'worker.yaml' }), { seed: 7 });
     parentPort.postMessage(digest);
   })();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runPlacement } from '../../../lab/world/simulated/placement/run-placement.ts';
+import { runPlacement } from '../../../lab/features/placement/run-placement.ts';
 import { firstPlacementViolation } from './placement-search.ts';
 
 it('operations on hosts under faults violate nothing, and the same seed gives the same run', async () => {

@@ -1,10 +1,10 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { Checker, Violation, WorldObservation } from '../../../checkers/checker.ts';
 import { CheckerSet } from '../../../checkers/checker-set.ts';
-import { coordinationCheckers } from '../../../checkers/coordination/coordination-checkers.ts';
-import { CoordinationHistory } from '../../../checkers/coordination/coordination-history.ts';
 import type { StateDigest } from '../../../checkers/raft/replica-equality.ts';
 import { clusterCheckers } from '../../../checkers/scenario-checkers.ts';
+import { coordinationCheckers } from '../../../features/coordination/checkers/coordination-checkers.ts';
+import { CoordinationHistory } from '../../../features/coordination/checkers/coordination-history.ts';
 import type { Scenario } from '../../../scenario/scenario.ts';
 import type { History } from '../../../workload/history.ts';
 import type { ResourceSample } from '../../results/run-result.ts';

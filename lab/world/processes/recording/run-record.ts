@@ -3,7 +3,7 @@ import type { Observation } from '../../../../src/node/base/observation.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 import type { Violation } from '../../../checkers/checker.ts';
 import type { StateDigest } from '../../../checkers/raft/replica-equality.ts';
-import type { CoordinationRecord } from '../../../workload/coordination/records.ts';
+import type { CoordinationRecord } from '../../../features/coordination/records.ts';
 import type { ResourceSample } from '../../results/run-result.ts';
 import { appendFrame, readFrames } from './frames.ts';
 import { type RecordedObservation, toRecorded } from './observation-record.ts';

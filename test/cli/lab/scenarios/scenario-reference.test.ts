@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { scenarioReference } from '../../../../cli/lab/scenarios/schema.ts';
-import { faultKeys } from '../../../../lab/scenario/fault-settings.ts';
-import { parseScenario } from '../../../../lab/scenario/parse.ts';
+import { faultKeys } from '../../../../lab/parser/fault-settings.ts';
+import { parseScenario } from '../../../../lab/parser/parse.ts';
 
 it('docs/scenario-reference.md matches the output of `npm run schema`', () => {
   const page = readFileSync(new URL('../../../../docs/scenario-reference.md', import.meta.url), 'utf8');

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { CoreInvariants } from '../../../../lab/checkers/raft/core-invariants.ts';
-import { parseScenario } from '../../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../../lab/parser/parse.ts';
 import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 

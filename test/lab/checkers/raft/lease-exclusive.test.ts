@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { CheckerSet } from '../../../../lab/checkers/checker-set.ts';
 import { LeaseExclusive } from '../../../../lab/checkers/raft/lease-exclusive.ts';
+import { parseScenario } from '../../../../lab/parser/parse.ts';
 import { staysWithinDrift } from '../../../../lab/scenario/checks/lease-checks.ts';
-import { parseScenario } from '../../../../lab/scenario/parse.ts';
 import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../../lab/parser/parse.ts';
 import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
 import type { RaftNodeEvents } from '../../../../src/node/base/events.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { WorldObservation } from '../../../../lab/checkers/checker.ts';
-import { parseScenario } from '../../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../../lab/parser/parse.ts';
 import { ScenarioRun } from '../../../../lab/world/scenario-run.ts';
 import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
 

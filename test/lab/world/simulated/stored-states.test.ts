@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../../lab/scenario/parse.ts';
+import { StateDisk } from '../../../../lab/features/persistence/state-disk.ts';
+import { parseScenario } from '../../../../lab/parser/parse.ts';
+import { runScenario } from '../../../../lab/runner/run-scenario.ts';
 import { Simulation } from '../../../../lab/world/simulated/engine/simulation.ts';
-import { StateDisk } from '../../../../lab/world/simulated/persistence/state-disk.ts';
-import { runScenario } from '../../../../lab/world/simulated/run-scenario.ts';
 
 /** Runs a scenario, which must pass, and returns its faults and the incarnations with which n1 opened its storage. */
 async function run(cluster: string, steps: string): Promise<{ faults: string[]; incarnations: string[] }> {

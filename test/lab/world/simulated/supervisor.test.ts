@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../../lab/parser/parse.ts';
 import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
 
 const scenario = parseScenario({ text: 'duration: 1m', file: 'supervisor.yaml' });

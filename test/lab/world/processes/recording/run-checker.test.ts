@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { findVacuousRun } from '../../../../../lab/checkers/liveness/vacuous-run.ts';
-import { parseScenario } from '../../../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../../../lab/parser/parse.ts';
 import { History } from '../../../../../lab/workload/history.ts';
 import { RunChecker } from '../../../../../lab/world/processes/recording/run-checker.ts';
 import { RunLog } from '../../../../../lab/world/processes/recording/run-log.ts';

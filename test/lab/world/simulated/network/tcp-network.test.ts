@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { parseScenario } from '../../../../../lab/scenario/parse.ts';
+import { parseScenario } from '../../../../../lab/parser/parse.ts';
+import { runScenario } from '../../../../../lab/runner/run-scenario.ts';
 import { CheckedCluster } from '../../../../../lab/world/simulated/checked-cluster.ts';
-import { runScenario } from '../../../../../lab/world/simulated/run-scenario.ts';
 
 const parse = (text: string) => parseScenario({ text, file: 'tcp.yaml' });
 

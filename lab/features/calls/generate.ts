@@ -1,0 +1,42 @@
+import type { ScenarioDocument } from '../../fuzz/candidate.ts';
+import { pick } from '../../generators/families.ts';
+import { callKinds } from '../../scenario/scenario.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+
+/** The share of scenarios, in thousandths, whose workload has `calls`. */
+const CALLS_PER_MILLE = 400;
+
+/** Adds calls of the whole public API to a share of the scenarios. Each uses a random subset of the kinds. */
+export function withCalls(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
+  const random = parent.stream(`calls of ${JSON.stringify(document)}`);
+  if (!random.chance(CALLS_PER_MILLE)) return document;
+  const { cluster, workload, timeline } = document;
+  const changesMembers = timeline.some(({ fault }) => 'membership' in fault);
+  const kinds = callKinds.filter((kind) => {
+    if (kind === 'visit') return 'outside' in workload;
+    if (kind === 'abort-change') return random.chance(changesMembers ? 800 : 100);
+    return random.chance(kind === 'set-up' ? 200 : 600);
+  });
+  if (kinds.length === 0) return document;
+  return {
+    ...document,
+    // With a latency, the state machine awaits in the middle of every command.
+    cluster: { ...cluster, ...(random.chance(250) ? { 'apply-latency': '0ms..4ms' } : {}) },
+    workload: { ...workload, calls: { 'per-second': pick(random, [3, 5, 10]), kinds } },
+    expect: { ...document.expect, ...(random.chance(400) ? { telemetry: true } : {}) },
+  };
+}
+
+/** The share of the scenarios with `calls`, in thousandths, that also use the admin API. */
+const ADMIN_PER_MILLE = 400;
+
+export function withAdminCalls(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  const { workload } = document;
+  if (
+    !('calls' in workload) ||
+    !parent.stream(`admin of ${JSON.stringify(document)}`).chance(ADMIN_PER_MILLE)
+  )
+    return document;
+  return { ...document, workload: { ...workload, calls: { ...Object(workload.calls), admin: true } } };
+}

@@ -1,0 +1,73 @@
+import type { RequestOptions } from '../../../src/common/requests/request.ts';
+import { type ExternalClient, hasExternalClients } from '../../workload/external-clients.ts';
+import type { KvResult } from '../../workload/history.ts';
+import { hasPadding, paddingOf } from '../../workload/kv.ts';
+import type { Caller } from './caller.ts';
+import { readErrors, sessionErrors } from './request-calls.ts';
+
+/**
+ * The transport sends payloads above 16 KiB as separate pieces. The two larger sizes exceed the small
+ * `commandBytesMax` and `frameBytesMax` that the fuzzer sets.
+ */
+const sizes = [17_000, 17_000, 17_000, 32_000, 40_000, 100_000];
+/** Large calls are rare, so that they do not saturate the network. */
+const LARGE_PER_MILLE = 400;
+
+/** Sends a large command or asks for a large answer, on a replica or through a new external client. */
+export async function large(caller: Caller): Promise<void> {
+  if (!caller.chance(LARGE_PER_MILLE)) return;
+  const { scenario, clients, connect } = caller.options;
+  const call = clients.nextCall();
+  const bytes = caller.pick(sizes);
+  const { timeoutMs } = scenario.workload;
+  const send = async (to: Omit<ExternalClient, 'close'>, options: RequestOptions): Promise<KvResult> => {
+    if (call.kind !== 'read') return to.propose({ ...call, padding: paddingOf(call.value, bytes) }, options);
+    const { padding, ...answer }: KvResult & { padding?: Uint8Array } = await to.read(
+      { ...call, paddingBytes: bytes },
+      options,
+    );
+    if (padding?.length !== bytes || !hasPadding(bytes, padding))
+      caller.report('outcome-is-true', `an answer of ${bytes} bytes did not arrive intact`);
+    return answer;
+  };
+  const contract = {
+    name: `a large ${call.kind}`,
+    errors: call.kind === 'read' ? readErrors : sessionErrors,
+    endsWithinMs: timeoutMs,
+  };
+  if (!hasExternalClients(scenario.workload) || caller.chance(300)) {
+    const options = { timeoutMs, ...(call.kind === 'read' ? {} : { forward: true }) };
+    await caller.record(call, () =>
+      caller.call(caller.mostlyLeader(), contract, (node) => send(node, options)),
+    );
+    return;
+  }
+  const client = connect(clients.newClientNumber());
+  await caller.record(call, () => caller.callClient(contract, () => send(client, { timeoutMs })));
+  await client.close();
+}
+
+/** The time for one attempt. The answer needs many round trips if the socket buffers are small. */
+const ATTEMPT_MS = 4_000;
+
+/** Called when the faults end. Checks that a client that keeps reading gets a large answer. */
+export async function awaitLargeAnswer(caller: Caller): Promise<void> {
+  const { scenario, clients, connect } = caller.options;
+  if (!hasExternalClients(scenario.workload)) return;
+  const withinMs = scenario.expect.recoveryWithinMs;
+  const endsAtMs = caller.nowMs + withinMs;
+  const client = connect(clients.newClientNumber());
+  const query = { kind: 'read', key: '', paddingBytes: 17_000 } as const;
+  const contract = { name: 'a large read', errors: readErrors };
+  for (;;) {
+    const ending = await caller.callClient(contract, () => client.read(query, { timeoutMs: ATTEMPT_MS }));
+    if ('value' in ending) break;
+    if (caller.nowMs >= endsAtMs) {
+      const message = `no large answer reached a client within ${withinMs} ms after the faults: ${ending.error}`;
+      caller.report('serves-own-callers', message);
+      break;
+    }
+    await caller.sleep(scenario.cluster.heartbeatMs);
+  }
+  await client.close();
+}

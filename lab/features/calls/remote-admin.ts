@@ -1,0 +1,216 @@
+import { type Admin, type AdminOptions, connectAdmin } from '../../../src/client/index.ts';
+import { AdminFailed, AdminRefused } from '../../../src/common/admin/errors.ts';
+import { decodeAdminAnswer } from '../../../src/common/admin/protocol.ts';
+import {
+  BackupFailed,
+  Closed,
+  MembershipAborted,
+  MembershipRefused,
+  OutcomeUnknown,
+  ReadFailed,
+  TransferFailed,
+} from '../../../src/common/errors.ts';
+import type { RequestedChange } from '../../../src/common/requests/membership.ts';
+import { groupOperations } from '../../../src/node/serving/admin/group-operations.ts';
+import type { Index } from '../../../src/raft/log/entry.ts';
+import {
+  type Configuration,
+  type ConfigurationId,
+  members,
+} from '../../../src/raft/membership/configuration.ts';
+import type { Dial } from '../../../src/transport/client-channel.ts';
+import type { WorldObservation } from '../../checkers/checker.ts';
+import type { CallsSpec } from '../../scenario/scenario.ts';
+import type { RemoteOperator } from '../../world/admin-calls.ts';
+import { mayDepose } from './admin-calls.ts';
+import { type Caller, type Contract, type Ending, hadNoEffect } from './caller.ts';
+import { intrude } from './intruder.ts';
+import { problemInBackup } from './snapshot-calls.ts';
+
+const TIMEOUT_MS = 2000;
+/** The chance, in thousandths, that a connection breaks just before the result of a call arrives. */
+const BREAKS_PER_MILLE = 150;
+/** The client numbers of the operator's processes start here, far above those of the workload. */
+const FIRST_CLIENT = 1_000_000;
+const OPERATIONS = Object.keys(groupOperations(() => null as never));
+const CHANGE_ERRORS = [MembershipRefused, MembershipAborted, OutcomeUnknown];
+
+/** An operator that works through the admin API, with a new client for each call, as the command line does. */
+export class RemoteAdmin implements RemoteOperator {
+  readonly #caller: Caller;
+  readonly #calls: readonly (() => Promise<void>)[];
+  #clients = 0;
+  /** The last entry that any replica has applied. Every acknowledged command is at or before it. */
+  #appliedIndex: Index = 0;
+  /** Each update writes a new mark into a member's metadata. */
+  #marks = 0;
+  readonly #committedMarks = new Set<string>();
+  /** The errors of the updates that were reported to have had no effect, by mark. */
+  readonly #deniedMarks = new Map<string, unknown>();
+
+  constructor(caller: Caller, { kinds }: CallsSpec) {
+    this.#caller = caller;
+    this.#calls = [
+      () => this.#status(),
+      () => this.#backup(),
+      () => this.#backup(),
+      () => this.#update(),
+      () => this.#update(),
+      () => this.#intrude(),
+      ...(kinds.includes('transfer') ? [() => this.#transfer()] : []),
+    ];
+  }
+
+  /** Makes a random call, and checks its outcome. */
+  call(): Promise<void> {
+    return this.#caller.pick(this.#calls)();
+  }
+
+  changeMembership(change: RequestedChange, expected: ConfigurationId): Promise<Configuration> | null {
+    if (!this.#caller.chance(500)) return null;
+    return this.#make('changeMembership', CHANGE_ERRORS, (admin) =>
+      admin.changeMembership(change, { expected, timeoutMs: TIMEOUT_MS }),
+    ).then((ending) => ('value' in ending ? ending.value : Promise.reject(ending.error)));
+  }
+
+  observe(world: WorldObservation): void {
+    if (world.kind !== 'replica' || world.observation.kind !== 'applied') return;
+    const { entry } = world.observation;
+    this.#appliedIndex = Math.max(this.#appliedIndex, entry.index);
+    if (entry.kind !== 'configuration') return;
+    for (const mark of marksIn(entry.configuration)) {
+      this.#committedMarks.add(mark);
+      this.#checkDenial(mark);
+    }
+  }
+
+  async #status(): Promise<void> {
+    const ending = await this.#make('status', [], (admin) => admin.status());
+    const wrong =
+      'value' in ending &&
+      ending.value.members.find(({ id, status, error }) => (status ? status.id !== id : error === null));
+    if (wrong) this.#caller.report('outcome-is-true', `admin.status() lists ${JSON.stringify(wrong)}`);
+  }
+
+  async #backup(): Promise<void> {
+    const caller = this.#caller;
+    const member = caller.chance(700) ? caller.anyMember() : undefined;
+    const indexMin = this.#appliedIndex;
+    const read = async (admin: Admin): Promise<Buffer | null> => {
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of admin.backup({ member })) {
+        if (caller.chance(50)) return null;
+        chunks.push(chunk);
+      }
+      return Buffer.concat(chunks);
+    };
+    // A backup has no time limit once it has begun.
+    const ending = await this.#make('backup', [BackupFailed, ReadFailed, Closed], read, {});
+    if ('error' in ending || ending.value === null) return;
+    const problem = await problemInBackup(caller, ending.value, indexMin).catch(String);
+    if (problem !== null)
+      caller.report(
+        'outcome-is-true',
+        `the linearizable backup of ${member ?? 'the leader'} is wrong: ${problem}`,
+      );
+  }
+
+  async #update(): Promise<void> {
+    const caller = this.#caller;
+    const { configuration } = caller.options.replicas;
+    if (configuration === null) return;
+    this.#marks += 1;
+    const mark = String(this.#marks);
+    const { id, incarnation } = caller.pick(members(configuration));
+    const change = { update: [{ id, incarnation, metadata: { mark } }] };
+    const ending = await this.#make('changeMembership', CHANGE_ERRORS, (admin) =>
+      admin.changeMembership(change, { expected: configuration.id, timeoutMs: TIMEOUT_MS }),
+    );
+    if ('value' in ending) {
+      if (!marksIn(ending.value).includes(mark))
+        caller.report(
+          'outcome-is-true',
+          `the admin API's update ${mark} resolved with ${JSON.stringify(ending.value)}`,
+        );
+      return;
+    }
+    const { error } = ending;
+    if (hadNoEffect(error)) this.#deniedMarks.set(mark, error);
+    this.#checkDenial(mark);
+    // A refusal names the leader's configuration. If that one holds the update, the retry had to succeed.
+    const refusal =
+      error instanceof OutcomeUnknown && error.cause instanceof MembershipRefused ? error.cause : null;
+    const latest = caller.options.replicas.configuration;
+    if (latest !== null && marksIn(latest).includes(mark) && refusal?.message.includes(`is ${latest.id},`))
+      caller.report(
+        'outcome-is-true',
+        `the retry of the admin API's update ${mark} did not recognise its success: ${error}`,
+      );
+  }
+
+  #checkDenial(mark: string): void {
+    if (!this.#committedMarks.has(mark) || !this.#deniedMarks.has(mark)) return;
+    const message = `the admin API's update ${mark} was committed, but reported as having no effect: ${this.#deniedMarks.get(mark)}`;
+    this.#caller.report('outcome-is-true', message);
+  }
+
+  async #transfer(): Promise<void> {
+    const caller = this.#caller;
+    if (!mayDepose(caller)) return;
+    const to = caller.chance(500) ? caller.anyMember() : null;
+    caller.disruptedAtMs.push(caller.nowMs);
+    const ending = await this.#make('transferLeadership', [TransferFailed, OutcomeUnknown], (admin) =>
+      admin.transferLeadership(to),
+    );
+    // The request may have reached the leader at any time during the call.
+    caller.disruptedAtMs.push(caller.nowMs);
+    if ('value' in ending && to !== null && ending.value.id !== to)
+      caller.report('outcome-is-true', `admin.transferLeadership(${to}) resolved with ${ending.value.id}`);
+  }
+
+  async #intrude(): Promise<void> {
+    const operation = this.#caller.pick(OPERATIONS);
+    const revealed = await intrude(this.#options(), operation, TIMEOUT_MS);
+    if (revealed !== null)
+      this.#caller.report(
+        'admin-right',
+        `a caller without the admin right called ${operation}, and got ${revealed}`,
+      );
+  }
+
+  #make<T>(
+    name: string,
+    errors: Contract['errors'],
+    make: (admin: Admin) => Promise<T>,
+    limit: Pick<Contract, 'endsWithinMs'> = { endsWithinMs: TIMEOUT_MS },
+  ): Promise<Ending<T>> {
+    const admin = connectAdmin(this.#options());
+    const contract = { name: `admin.${name}()`, errors: [AdminFailed, AdminRefused, ...errors], ...limit };
+    return this.#caller.callClient(contract, () => make(admin).finally(() => admin.close()));
+  }
+
+  /** Returns the options of a client in a new process, which knows one or two members. */
+  #options(): AdminOptions {
+    const caller = this.#caller;
+    const { addressOf, group, platformOf } = caller.options;
+    this.#clients += 1;
+    const platform = platformOf(FIRST_CLIENT + this.#clients);
+    const dial: Dial = (to, hello, owner) => {
+      const receive = (message: Uint8Array): void => {
+        if (decodeAdminAnswer(message).kind === 'result' && caller.chance(BREAKS_PER_MILLE))
+          channel.close('the connection broke');
+        else owner.receive(message);
+      };
+      const channel = platform.dial(to, hello, { ...owner, receive });
+      return channel;
+    };
+    const known = [...new Set([caller.anyMember(), caller.anyMember()])].map((id) => ({
+      id,
+      address: addressOf(id),
+    }));
+    return { members: known, group, requestTimeoutMs: TIMEOUT_MS, platform: { ...platform, dial } };
+  }
+}
+
+const marksIn = (configuration: Configuration): string[] =>
+  members(configuration).flatMap(({ metadata }) => metadata?.mark ?? []);

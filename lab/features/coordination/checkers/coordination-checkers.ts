@@ -1,0 +1,37 @@
+import type { Checker } from '../../../checkers/checker.ts';
+import type { Scenario } from '../../../scenario/scenario.ts';
+import { clockBoundsOf } from './clock-bounds.ts';
+import type { CoordinationHistory } from './coordination-history.ts';
+import { FencedLocks } from './fenced-locks.ts';
+import { HoldersStop } from './holders-stop.ts';
+import { LeaderWork } from './leader-work.ts';
+import { LeaseExpiry } from './lease-expiry.ts';
+import { WatchesEqualLog } from './watches-equal-log.ts';
+
+/** Creates the checkers of `workload.coordination`, which all judge the history at the end of the run. */
+export function coordinationCheckers(scenario: Scenario, history: CoordinationHistory): Checker[] {
+  const spec = scenario.workload.coordination;
+  if (spec === undefined) return [];
+  const clocks = clockBoundsOf(scenario);
+  // A slow clock only delays an expiry, unless it is also the clock of a holder.
+  const isWithinDrift =
+    Math.round(1000 * clocks.fastest) <= 1000 + spec.driftPerMille &&
+    (Math.round(1000 * clocks.slowest) >= 1000 - spec.driftPerMille || spec.members === 0);
+  const outcomes: Checker = {
+    name: 'coordination-errors',
+    property: 'The calls of a coordinator fail only with documented errors (docs/coordination.md).',
+    watches: [],
+    finish: () =>
+      history.findViolation(outcomes.name, (record) =>
+        record.kind === 'misbehaved' ? `in the participant ${record.by}, ${record.message}` : null,
+      ),
+  };
+  return [
+    new FencedLocks(history),
+    new LeaseExpiry(history, clocks),
+    ...(isWithinDrift ? [new HoldersStop(history)] : []),
+    new WatchesEqualLog(history, spec.historyRevisions),
+    new LeaderWork(history),
+    outcomes,
+  ];
+}

@@ -1,0 +1,38 @@
+import type { ScenarioDocument } from '../../fuzz/candidate.ts';
+import { pick } from '../../generators/families.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { withReplacedCluster } from '../drills/generate.ts';
+
+/** The share, in thousandths, of the scenarios whose state machine has no other hooks. It is a tenth of all. */
+const COORDINATION_PER_MILLE = 150;
+
+/** Adds the coordination workload, with short leases and often with small limits, to a share of the scenarios. */
+export function withCoordination(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
+  const random = parent.stream(`coordination of ${JSON.stringify(document)}`);
+  const { cluster, workload } = document;
+  if ('hooks' in cluster || 'persistence' in cluster || !random.chance(COORDINATION_PER_MILLE))
+    return document;
+  const clients = random.integer(0, 3);
+  // Large values would not fit small limits, and would take too long in frequent snapshots or on a slow link.
+  const hasRoom = !/"(snapshots|limits|options|bandwidth|tcp)"/.test(JSON.stringify(document));
+  const coordination = {
+    clients,
+    members: 2 - clients,
+    ttl: pick(random, ['500ms', '1s', '1s', '2s']),
+    drift: pick(random, ['5%', '10%', '25%']),
+    ...(random.chance(600) ? { 'history-revisions': pick(random, [1, 3, 8, 20]) } : {}),
+    ...(hasRoom && random.chance(500) ? { 'value-size': '64KiB' } : {}),
+    ...(random.chance(200) ? { 'watchers-max': random.integer(1, 3) } : {}),
+  };
+  const options = Object(cluster.options);
+  const node = { ...options.node, subscriptionsMax: pick(random, [1, 2, 4]) };
+  const rate = Math.min(Number(workload['operations-per-second']), 10);
+  const coordinated = {
+    ...document,
+    cluster: random.chance(200) ? { ...cluster, options: { ...options, node } } : cluster,
+    // The participants take the place of some of the key-value load.
+    workload: { ...workload, 'operations-per-second': rate, coordination },
+  };
+  return withReplacedCluster(random, coordinated);
+}

@@ -1,0 +1,37 @@
+import { duration, integer, percentage, section, size } from '../../scenario/settings.ts';
+
+const settings = section({
+  clients: integer(0, 100).default(2).describe('The number of participants that run in external clients.'),
+  members: integer(0, 100).default(1).describe('The number of participants that run inside random members.'),
+  ttl: duration({ positive: true, least: '100ms' })
+    .prefault('1s')
+    .describe('The time to live of the leases.'),
+  drift: percentage()
+    .prefault('5%')
+    .refine((perMille) => perMille <= 250, { error: 'a percentage of at most 25%' })
+    .describe(
+      'The `clockDriftMaxRatio` of the coordinators. The clocks of external clients run this much too fast or too slow.',
+    ),
+  'history-revisions': integer(1, 1_000_000).default(10_000).describe('The option `historyRevisions`.'),
+  'watchers-max': integer(1, 1_000_000)
+    .default(10_000)
+    .describe('The option `watchersMax`. A participant tries to keep three watchers open.'),
+  'value-size': size()
+    .prefault('0B')
+    .describe('The padding of the written values. With large values, a slow watcher runs out of credit.'),
+}).transform((given) => ({
+  clients: given.clients,
+  members: given.members,
+  ttlMs: given.ttl,
+  driftPerMille: given.drift,
+  historyRevisions: given['history-revisions'],
+  watchersMax: given['watchers-max'],
+  valueBytes: given['value-size'],
+}));
+
+/** The schema of `workload.coordination`. */
+export const coordination = settings
+  .optional()
+  .describe(
+    'Runs `kontiki/coordination` in the first group, beside the key-value workload. Participants take locks, campaign, write and watch, and are paused for longer than their leases.',
+  );

@@ -1,0 +1,45 @@
+import { z } from 'zod';
+import type { Fault } from '../../scenario/scenario.ts';
+import { expecting, flag, keyword, section, selector } from '../../scenario/settings.ts';
+
+const groupExpected = 'the name of a group after the first, such as g2';
+
+/** The schema of a recovery drill. */
+export const drill = section({
+  on: selector.describe('The replicas whose directories are copied, or the replica that takes the backup.'),
+  do: keyword(['verify', 'recover', 'restore', 'empty']).describe(
+    '`verify` checks the copies with `kontiki verify`. `recover` also replaces the cluster with one that `kontiki recover` creates from them. ' +
+      '`restore` replaces it with one that `kontiki restore` creates from the backup. `empty` erases all disks instead, and needs `workload.coordination` and a single group.',
+  ),
+  group: z
+    .string({ error: groupExpected })
+    .regex(/^g([2-9]|[1-9][0-9]+)$/, { error: groupExpected })
+    .optional()
+    .describe(
+      'The group, if there are several. `kontiki adopt` moves it into each host. Default: the first.',
+    ),
+  interrupted: flag()
+    .default(false)
+    .describe('A power loss interrupts each tool at a random moment, and the operator runs it again.'),
+  client: keyword(['fail', 'follow'])
+    .optional()
+    .describe('An external client with this `whenClusterChanges` option outlives the old cluster.'),
+})
+  .refine(
+    (fault) => fault.do !== 'verify' || (fault.client === undefined && !fault.interrupted),
+    expecting('`recover`, `restore` or `empty` together with `client` or `interrupted`', 'do'),
+  )
+  .transform(
+    ({ on, do: action, group = null, interrupted, client = null }): Fault => ({
+      kind: 'drill',
+      on,
+      action,
+      group,
+      interrupted,
+      client,
+    }),
+  )
+  .describe(
+    'Copies data directories as a crash would leave them, or takes a backup. After the run, an operator uses the offline tools on that data. ' +
+      'Only the last `recover`, `restore` or `empty` replaces the cluster. This step takes no `for`.',
+  );

@@ -1,0 +1,78 @@
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { RaftOptions } from '../../../src/raft/options.ts';
+import type { LocalEndpoint, Transport } from '../../../src/transport/contract.ts';
+import type { Link } from '../../faults/world.ts';
+import type { FailoverSpec } from '../../scenario/failover-spec.ts';
+import type { NetworkSpec } from '../../scenario/scenario.ts';
+import type { SimulatedProcess } from '../../world/simulated/engine/process.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import type { SimulatedNetwork } from '../../world/simulated/network/network.ts';
+
+interface OpenEndpoint {
+  readonly process: SimulatedProcess;
+  readonly local: LocalEndpoint;
+}
+
+/**
+ * Implements `cluster.failover`: it calls `peerLost` on the replicas as a transport would, after crashes and also
+ * after partitions. Each report is delivered or dropped at random, so reports can be one-sided as well as false.
+ */
+export class SimulatedFailover {
+  readonly #network: SimulatedNetwork;
+  readonly #spec: FailoverSpec;
+  readonly #links: NetworkSpec;
+  readonly #random: SimulatedRandom;
+  /** The latest endpoint of each machine. */
+  readonly #endpoints = new Map<NodeId, OpenEndpoint>();
+
+  constructor(network: SimulatedNetwork, spec: FailoverSpec, links: NetworkSpec) {
+    this.#network = network;
+    this.#spec = spec;
+    this.#links = links;
+    this.#random = network.simulation.random.stream('failover');
+  }
+
+  /** Returns the options in which this process differs from the rest of the cluster. */
+  optionsOf({ name }: SimulatedProcess): Partial<RaftOptions> {
+    const random = this.#random.stream(name);
+    return {
+      ...(random.chance(this.#spec.disabledPerMille) ? { fastFailover: false } : {}),
+      ...(random.chance(this.#spec.withoutLeasesPerMille) ? { clockDriftMaxRatio: null } : {}),
+    };
+  }
+
+  /** Makes the endpoint that opens `transport` get reports, and be the subject of reports. */
+  watch(transport: Transport, machine: NodeId, process: SimulatedProcess): void {
+    const open = transport.open.bind(transport);
+    transport.open = (local) => {
+      this.#endpoints.set(machine, { process, local });
+      return open(local);
+    };
+    if (this.#links.tcp !== undefined) return;
+    process.onKill((power) => {
+      if (power) return;
+      for (const to of this.#endpoints.keys()) {
+        const link = { from: machine, to };
+        if (!this.#network.isCut(link)) this.#report(link, this.#spec.crashesReportedPerMille);
+      }
+    });
+  }
+
+  onCut(links: readonly Link[]): void {
+    for (const link of links) this.#report(link, this.#spec.cutsReportedPerMille);
+  }
+
+  /** Tells `to` that `from` is gone, after the messages in flight have arrived and a redial has failed. */
+  #report({ from, to }: Link, perMille: number): void {
+    const lost = this.#endpoints.get(from)?.local.identity.id;
+    const told = this.#endpoints.get(to);
+    if (lost === undefined || told === undefined || from === to || !this.#random.chance(perMille)) return;
+    const latencyUs = this.#links.latency.toMs * 1000;
+    const label = `${to} is told that ${lost} is gone`;
+    this.#network.simulation.schedule(
+      this.#random.duration({ fromUs: latencyUs, toUs: 3 * latencyUs }),
+      label,
+      () => told.process.deliver(label, 'input', () => told.local.peerLost?.(lost)),
+    );
+  }
+}

@@ -1,0 +1,188 @@
+import type { GroupId } from '../../../src/raft/identity.ts';
+import type { Checker, Violation } from '../../checkers/checker.ts';
+import { restWithinMs } from '../../checkers/liveness/cluster-at-rest.ts';
+import {
+  findExcess,
+  findLeftovers,
+  type GroupProgress,
+  hostsAtRest,
+  WakesAtRest,
+  watchAtRestMs,
+} from '../../checkers/liveness/hosts-at-rest.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
+import { usesClientProtocol } from '../../workload/external-clients.ts';
+import type { KvCluster } from '../../world/simulated/checked-group.ts';
+import { BACKOFF_MS_MAX } from '../../world/simulated/network/stream.ts';
+import { FreshReplica } from './fresh-replica.ts';
+import { groupName, isBaselineCalm, messageDelayMaxMs, undisturbedForMs } from './group-scenario.ts';
+import { GroupsIsolated } from './groups-isolated.ts';
+import { Quiescence } from './quiescence.ts';
+
+export interface HostChecksOptions {
+  readonly scenario: Scenario;
+  readonly cluster: KvCluster;
+  /** When every group first had a leader, or null until then. No fault is injected earlier. */
+  readonly formedAtMs: () => number | null;
+  readonly found: (violation: Violation, group?: GroupId) => void;
+}
+
+type RunUntil = (atMs: number, when: () => boolean) => Promise<void>;
+
+/** Connects the checkers of hosts to a simulated cluster whose processes run several groups. */
+export class HostChecks {
+  readonly #options: HostChecksOptions;
+  readonly #groups = new Map<GroupId, Quiescence>();
+
+  constructor(options: HostChecksOptions) {
+    this.#options = options;
+  }
+
+  /** Creates the host checkers of one group. */
+  checkersOf(group: GroupId): readonly Checker[] {
+    const { scenario, cluster, formedAtMs } = this.#options;
+    const quiescence = new Quiescence({
+      wakesWithinMs: 2 * scenario.cluster.electionTimeout.toMs + messageDelayMaxMs(scenario),
+      isRunning: (id) => cluster.machine(id).running,
+      keepsTime: (id) => cluster.machine(id).keepsTime,
+      areConnected: (one, other) => cluster.areConnected(one, other),
+    });
+    const forMs = undisturbedForMs(scenario, group);
+    const isolated = new GroupsIsolated({
+      hadStorageFault: (id) => cluster.machine(id).hadStorageFault(group),
+      isUndisturbed: (atMs) => atMs < (formedAtMs() ?? Number.NEGATIVE_INFINITY) + forMs,
+    });
+    this.#groups.set(group, quiescence);
+    return [isolated, new FreshReplica(), quiescence];
+  }
+
+  /** Runs the checks that depend on the passing of time. Call it at short intervals. */
+  sample(): void {
+    const { cluster, found } = this.#options;
+    for (const [group, quiescence] of this.#groups) {
+      const message = quiescence.sample(cluster.nowMs);
+      if (message !== null) found({ checker: quiescence.name, message, atMs: cluster.nowMs }, group);
+    }
+  }
+
+  /** Keeps the cluster running without faults or load, and checks that its hosts come to rest. */
+  async checkAtRest(runUntil: RunUntil): Promise<void> {
+    const { scenario, cluster } = this.#options;
+    // A request that a fault held up is still retransmitted after its client has given up, and wakes its group.
+    const losesData = scenario.timeline.some(
+      ({ fault }) => fault.kind === 'partition' || fault.kind === 'network',
+    );
+    if (losesData && usesClientProtocol(scenario.workload) && this.#mustStayQuiescent)
+      await runUntil(cluster.nowMs + BACKOFF_MS_MAX + messageDelayMaxMs(scenario), () => false);
+    const wakes = new WakesAtRest();
+    let excused: number;
+    do {
+      excused = wakes.excused;
+      if (!(await this.#comesToRest(runUntil)) || !this.#mustStayQuiescent) return;
+      await this.#watch(runUntil, wakes);
+    } while (wakes.excused > excused);
+    if (await this.#closeQuiescentFollower(runUntil)) await this.#comesToRest(runUntil);
+  }
+
+  /**
+   * Closes a follower of the second group until its leader has woken, which `Quiescence` requires. During the
+   * timeline, a request or a fault usually wakes the leader first. Returns false if there is no such follower.
+   */
+  async #closeQuiescentFollower(runUntil: RunUntil): Promise<boolean> {
+    const { scenario, cluster } = this.#options;
+    const group = groupName(1);
+    const follower = [...cluster.machines.values()].find(
+      (machine) => machine.appliesAtFullSpeed && machine.nodeOf(group)?.status().role === 'follower',
+    );
+    if (follower === undefined || this.#awakeIn(group) !== undefined) return false;
+    const reopen = follower.groups.faultsOf(group).keepClosed();
+    const hasWoken = (id: string): boolean =>
+      id !== follower.id && this.#groups.get(group)?.isQuiescent(id) !== true;
+    await runUntil(cluster.nowMs + restWithinMs(scenario), () => cluster.machineIds.some(hasWoken));
+    reopen();
+    return true;
+  }
+
+  async #comesToRest(runUntil: RunUntil): Promise<boolean> {
+    const { scenario, cluster } = this.#options;
+    const withinMs = restWithinMs(scenario);
+    const whyNot = (): string | null => this.#findAwake() ?? this.#findExcess();
+    await runUntil(cluster.nowMs + withinMs, () => whyNot() === null);
+    if (whyNot() !== null && scenario.network.lossPerMille > 0) {
+      // Lost host heartbeats wake groups, so on a lossy network they may never all be quiescent at once.
+      const links = cluster.machineIds.flatMap((from) => cluster.machineIds.map((to) => ({ from, to })));
+      const restoreLoss = cluster.network.override(links, { lossPerMille: 0 });
+      await runUntil(cluster.nowMs + withinMs, () => whyNot() === null);
+      restoreLoss();
+    }
+    const why = whyNot();
+    if (why !== null) this.#report(`${withinMs} ms after the last request, ${why}`);
+    return why === null;
+  }
+
+  /** Lost heartbeats, a failure that awaits the next disk operation, or unread bit rot may still wake a group. */
+  get #mustStayQuiescent(): boolean {
+    const { scenario, cluster } = this.#options;
+    const machines = [...cluster.machines.values()];
+    return isBaselineCalm(scenario) && machines.every((one) => one.device.isHealthy && !one.hasRotted);
+  }
+
+  /** Watches the quiescent groups until one wakes, or for long enough to show that none will. */
+  async #watch(runUntil: RunUntil, wakes: WakesAtRest): Promise<void> {
+    const { scenario, cluster } = this.#options;
+    const before = new Map([...this.#groups.keys()].map((group) => [group, this.#progressOf(group)]));
+    const forMs = watchAtRestMs(scenario.cluster, [...before.values()]);
+    await runUntil(cluster.nowMs + forMs, () => this.#findAwake() !== null);
+    const awake = [...before].filter(([group]) => this.#awakeIn(group) !== undefined);
+    // An entry that woke a group needs a moment to be applied.
+    if (awake.length > 0)
+      await runUntil(cluster.nowMs + scenario.cluster.electionTimeout.fromMs, () => false);
+    for (const [group, progress] of awake) {
+      const message = wakes.check(group, progress, this.#progressOf(group));
+      if (message !== null) this.#report(message, group);
+    }
+  }
+
+  #progressOf(group: GroupId): GroupProgress {
+    const { machineIds } = this.#options.cluster;
+    const statuses = machineIds.flatMap(
+      (id) => this.#options.cluster.machine(id).nodeOf(group)?.status() ?? [],
+    );
+    return {
+      sessions: Math.min(...statuses.map(({ sessions }) => sessions)),
+      lastIndex: Math.max(...statuses.map(({ lastIndex }) => lastIndex)),
+    };
+  }
+
+  #awakeIn(group: GroupId): string | undefined {
+    const quiescence = this.#groups.get(group);
+    return this.#options.cluster.machineIds.find((id) => quiescence?.isQuiescent(id) !== true);
+  }
+
+  #findAwake(): string | null {
+    for (const group of this.#groups.keys()) {
+      const id = this.#awakeIn(group);
+      if (id !== undefined) return `the replica of group ${group} on ${id} is not quiescent`;
+    }
+    return null;
+  }
+
+  #findExcess(): string | null {
+    const { scenario, cluster } = this.#options;
+    const groups = [...this.#groups.keys()];
+    const connections = cluster.tcp === undefined ? 0 : 2 * (cluster.machines.size - 1);
+    for (const machine of cluster.machines.values()) {
+      const { id, hostUsage } = machine;
+      const mayKeepFiles = (group: GroupId): boolean =>
+        scenario.cluster.deletesLogs === false || machine.hadStorageFault(group);
+      const message =
+        findExcess(id, groups, hostUsage, connections) ?? findLeftovers(id, hostUsage, mayKeepFiles);
+      if (message !== null) return message;
+    }
+    return null;
+  }
+
+  #report(message: string, group?: GroupId): void {
+    const { cluster, found } = this.#options;
+    found({ checker: hostsAtRest.name, message, atMs: cluster.nowMs }, group);
+  }
+}

@@ -1,0 +1,80 @@
+import type { ScenarioDocument, Settings } from '../../fuzz/candidate.ts';
+import { pick } from '../../generators/families.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+
+/** The share of scenarios, in thousandths, that run the production TCP transport. */
+const TCP_PER_MILLE = 150;
+/** The share among scenarios with several groups, whose replicas and clients share connections. */
+const HOSTED_PER_MILLE = 300;
+
+/** Makes a share of the generated scenarios run the production TCP transport over simulated byte streams. */
+export function withTcp(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
+  const random = parent.stream(`tcp of ${JSON.stringify(document)}`);
+  if (!random.chance('groups' in document.cluster ? HOSTED_PER_MILLE : TCP_PER_MILLE)) return document;
+  const { network, workload } = document;
+  const hasStalledClient = random.chance(250);
+  const tcp = {
+    buffer: pick(random, ['2KiB', '8KiB', '64KiB']),
+    ...(random.chance(400) ? { resets: pick(random, ['0.1%', '0.5%']) } : {}),
+    ...(random.chance(400) ? { 'old-clients': '50%' } : {}),
+    ...(hasStalledClient ? { 'stalled-clients': 1 } : {}),
+    ...(random.chance(300) ? { queue: pick(random, ['1KiB', '8KiB']) } : {}),
+    ...(random.chance(500) ? { 'keep-alive': pick(random, ['200ms', '500ms']) } : {}),
+    ...(random.chance(500) ? { 'handshake-timeout': pick(random, ['500ms', '1s']) } : {}),
+    ...(random.chance(500) ? { reconnect: '10ms..200ms' } : {}),
+  };
+  // Much of the transport serves clients, so most of these scenarios have some. External clients would
+  // restrict the membership changes.
+  const clients =
+    !('spares' in document.cluster) && random.chance(600)
+      ? { outside: pick(random, ['half', 'all']), 'local-reads': true }
+      : {};
+  const dns = random.chance(300) ? { 'dns-timeout': pick(random, ['1s', '5s']) } : {};
+  const chosen = {
+    ...document,
+    network: { ...network, tcp: { ...tcp, ...dns } },
+    workload: { ...clients, ...workload },
+  };
+  const framed = random.chance(300) ? withSmallFrames(chosen) : chosen;
+  return random.chance(300) ? withFewConnections(framed) : framed;
+}
+
+/**
+ * Sets the smallest `frameBytesMax` that a node accepts for commands of 32 KiB. The `large` calls fill such a
+ * frame, and exceed it.
+ */
+function withSmallFrames(document: ScenarioDocument): ScenarioDocument {
+  const { cluster, workload } = document;
+  const options = Object(cluster.options);
+  const { kinds = [], ...calls } = Object(workload.calls);
+  return {
+    ...withTcpSettings(document, { frame: '96KiB' }),
+    cluster: {
+      ...cluster,
+      limits: { message: '32KiB', ...Object(cluster.limits) },
+      snapshots: { chunk: '32KiB', ...Object(cluster.snapshots) },
+      options: { ...options, node: { commandBytesMax: 32 * 1024, ...options.node } },
+    },
+    workload: { ...workload, calls: { ...calls, kinds: [...new Set([...kinds, 'large'])] } },
+  };
+}
+
+/**
+ * Leaves room for the connections of the permanent clients only. Visitors are refused, and so is a client that
+ * reconnects before the replica has noticed that its old connection is dead.
+ */
+function withFewConnections(document: ScenarioDocument): ScenarioDocument {
+  const { cluster, network, workload } = document;
+  if (!('outside' in workload)) return document;
+  const { 'old-clients': old, 'stalled-clients': stalled = 0 } = Object(network.tcp);
+  const processes = Math.ceil(Number(workload.clients) / (workload.outside === 'half' ? 2 : 1));
+  // A client of protocol version 1001 needs a connection for each group.
+  const each = old === undefined ? 1 : Number(cluster.groups ?? 1);
+  return withTcpSettings(document, { 'client-connections': processes * each + stalled });
+}
+
+function withTcpSettings(document: ScenarioDocument, settings: Settings): ScenarioDocument {
+  const { network } = document;
+  return { ...document, network: { ...network, tcp: { ...Object(network.tcp), ...settings } } };
+}

@@ -1,0 +1,208 @@
+import { dialTiming } from '../../../src/client/options.ts';
+import type { Clock } from '../../../src/platform/clock.ts';
+import type { Resolver } from '../../../src/platform/node-resolver.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import { parseAddress } from '../../../src/transport/address.ts';
+import type { Dial } from '../../../src/transport/client-channel.ts';
+import type { Transport } from '../../../src/transport/contract.ts';
+import { tcpDial } from '../../../src/transport/tcp/dial.ts';
+import { SoleConnection, type TcpDialSettings } from '../../../src/transport/tcp/dialled-connection.ts';
+import { TcpEndpoint } from '../../../src/transport/tcp/transport.ts';
+import { tcpSettings } from '../../../src/transport/tcp-settings.ts';
+import type { Violation } from '../../checkers/checker.ts';
+import type { TcpSpec } from '../../scenario/tcp-spec.ts';
+import { connectionsBounded, framesIntact, namesIsolated } from '../../world/expectations.ts';
+import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
+import type { SimulatedNetwork } from '../../world/simulated/network/network.ts';
+import { FrameCount } from './frame-count.ts';
+import { simulatedResolver } from './name-service.ts';
+import { type NetOptions, type SimulatedNet, TcpStacks } from './net.ts';
+import type { SimulatedSocket, SocketOwner } from './socket.ts';
+
+/** The process of a replica, or of a host with several replicas. */
+export interface ServingProcess {
+  readonly net: SimulatedNet;
+  readonly transport: Transport;
+}
+
+/** A process with external clients. */
+export interface ClientProcess {
+  readonly net: SimulatedNet;
+  readonly clock: Clock;
+  readonly dial: Dial;
+  /** Whether the process is meant to hang instead of closing its clients. */
+  readonly stalls: boolean;
+}
+
+interface ClientOptions extends Partial<Pick<NetOptions, 'bufferBytes' | 'resetsPerMille'>> {
+  readonly machine: NodeId;
+  readonly stalls?: boolean;
+}
+
+/** Returns the address at which the replica on this host listens, if the cluster uses TCP. */
+export const tcpAddress = (host: string): string => `${host}:7001`;
+
+/** Runs the production TCP transport, and the production dial of clients, on a simulated network. */
+export class TcpNetwork {
+  readonly spec: TcpSpec;
+  readonly #network: SimulatedNetwork;
+  readonly #stacks: TcpStacks;
+  readonly #servers: ServingProcess[] = [];
+  readonly #clients = new Map<string, ClientProcess>();
+  readonly #found: (violation: Violation) => void;
+
+  constructor(network: SimulatedNetwork, spec: TcpSpec, found: (violation: Violation) => void) {
+    this.#found = found;
+    this.spec = spec;
+    this.#network = network;
+    this.#stacks = new TcpStacks(network);
+  }
+
+  get servers(): ServingProcess[] {
+    return this.#servers.filter(({ net }) => net.process.alive);
+  }
+
+  get clients(): ClientProcess[] {
+    return [...this.#clients.values()].filter(({ net }) => net.process.alive);
+  }
+
+  /**
+   * Describes a process, live or dead, that has met an invalid frame, or returns null. The network corrupts
+   * nothing, so that is a bug, although the transport hides it by reconnecting.
+   */
+  findBadFrames(): string | null {
+    for (const { net, transport } of this.#servers) {
+      const { badFrames, refusals } = transport.stats();
+      const count = badFrames + (refusals?.['not-kontiki'] ?? 0);
+      if (count > 0)
+        return `${net.process.name} rejected ${count} of its frames as invalid, although the network corrupts nothing`;
+    }
+    return null;
+  }
+
+  transport(process: SimulatedProcess, clock: Clock, machine: NodeId, listen: string): Transport {
+    const { bufferBytes, resetsPerMille, transport: options } = this.spec;
+    const random = process.simulation.random.stream(`transport of ${process.name}`);
+    this.#stacks.powerOn(machine);
+    const resolver = this.#resolverOf(process);
+    const net = this.#stacks.forProcess({ process, machine, bufferBytes, resetsPerMille, resolver });
+    const settings = tcpSettings({ ...options, listen, platform: { clock, random } });
+    const transport = new TcpEndpoint({ ...settings, net });
+    this.#servers.push({ net, transport });
+    net.aroundRead = this.#checkReads({ net, transport });
+    return transport;
+  }
+
+  /**
+   * Returns the client process of this name, and starts it on first use. Its clients share connections. The
+   * table of shared connections belongs to a clock, so no other process or run can see it.
+   */
+  client(name: string, { stalls = false, ...options }: ClientOptions): ClientProcess {
+    const known = this.#clients.get(name);
+    if (known !== undefined) return known;
+    const { simulation } = this.#network;
+    const { bufferBytes, resetsPerMille, oldClientsPerMille } = this.spec;
+    const process = new SimulatedProcess(simulation, name);
+    const clock = new SimulatedClock({ simulation, name }).forProcess(process);
+    const resolver = this.#resolverOf(process);
+    const net = this.#stacks.forProcess({ process, bufferBytes, resetsPerMille, resolver, ...options });
+    const isOld = simulation.random.stream(`protocol of ${name}`).chance(oldClientsPerMille);
+    const settings = { clock, tls: null, net, ...dialTiming };
+    const dial = isOld ? firstVersionDial(settings) : this.#checkSharing(net, tcpDial(settings));
+    const client = { net, clock, dial, stalls };
+    this.#clients.set(name, client);
+    return client;
+  }
+
+  /**
+   * Checks that all clients of a process share one connection to each replica. A client that knows only the
+   * replica's address may get a second one.
+   */
+  #checkSharing(net: SimulatedNet, dial: Dial): Dial {
+    const expectedIds = new Map<string, Set<NodeId>>();
+    return (target, hello, owner) => {
+      const { id, address } = target;
+      const ids = (expectedIds.get(address) ?? new Set()).add(id);
+      expectedIds.set(address, ids);
+      const channel = dial(target, hello, owner);
+      const { length } = [...net.sockets].filter(
+        ({ remoteAddress, isEnding }) => tcpAddress(remoteAddress) === address && !isEnding,
+      );
+      if (length > ids.size)
+        this.#report(
+          connectionsBounded,
+          `${net.process.name} has ${length} connections to ${address}, although its clients can share them`,
+        );
+      return channel;
+    };
+  }
+
+  #resolverOf(process: SimulatedProcess): Resolver | undefined {
+    const timeoutMs = this.spec.dnsTimeoutMs;
+    if (timeoutMs === undefined) return undefined;
+    return simulatedResolver({
+      process,
+      timeoutMs,
+      isUp: (host) => this.#stacks.isListening(tcpAddress(host)),
+      onStarved: (message) => this.#report(namesIsolated, message),
+    });
+  }
+
+  /** Checks that a server delivers every message from a peer, and admits no more clients than its limit. */
+  #checkReads({ net, transport }: ServingProcess): NonNullable<SocketOwner['aroundRead']> {
+    const counts = new WeakMap<SimulatedSocket, FrameCount | null>();
+    const { name } = net.process;
+    const { clientConnectionsMax } = this.spec.transport;
+    return (socket, chunk, read) => {
+      if (!counts.has(socket)) {
+        const isFromPeer = socket.isAccepted && this.#servers.some((one) => one.net === socket.peer.owner);
+        counts.set(socket, isFromPeer ? new FrameCount() : null);
+      }
+      const arrived = counts.get(socket)?.messagesIn(chunk) ?? 0;
+      const before = transport.stats().messagesReceived;
+      read();
+      const { messagesReceived, clientConnections = 0 } = transport.stats();
+      const delivered = messagesReceived - before;
+      if (delivered !== arrived && net.sockets.has(socket))
+        this.#report(
+          framesIntact,
+          `${name} read ${arrived} messages in one chunk, but delivered ${delivered}`,
+        );
+      if (clientConnections > clientConnectionsMax)
+        this.#report(
+          connectionsBounded,
+          `${name} has ${clientConnections} client connections; at most ${clientConnectionsMax} were allowed`,
+        );
+    };
+  }
+
+  #report(checker: string, message: string): void {
+    this.#found({ checker, message, atMs: this.#network.simulation.nowUs / 1000 });
+  }
+}
+
+/** Dials as release `0c3e1e1` does: with protocol version 1001, and one connection for each channel. */
+function firstVersionDial(settings: TcpDialSettings): Dial {
+  const activity = { sends: 0 };
+  return ({ id, address: text }, hello, owner) => {
+    const address = parseAddress(text);
+    if (typeof address === 'string') throw new Error(address);
+    const target = { id, address, settings, credentials: undefined, activity, timeoutsInARow: 0 };
+    const { channel } = new SoleConnection(target, hello, owner);
+    const noteUse = (): void => {
+      activity.sends += 1;
+    };
+    return {
+      get queuedBytes() {
+        return channel.queuedBytes;
+      },
+      send: (message) => {
+        noteUse();
+        channel.send(message);
+      },
+      expectNews: noteUse,
+      close: (reason) => channel.close(reason),
+    };
+  };
+}

@@ -1,0 +1,125 @@
+import { ActivationRefused, NotLeader, StateMachineFailed } from '../../../src/common/errors.ts';
+import type { VersionRange } from '../../../src/common/status/node-status.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import { type Versioned, VersionSwitch } from './checkers/version-switch.ts';
+import { isDocumented, type OperatorOptions, persist } from './persist.ts';
+import type { Trials } from './trials.ts';
+
+/** Deploys and activates versions of the first group's state machine, and completes the upgrade after the faults. */
+export class Rollout {
+  readonly checker: VersionSwitch;
+  readonly #options: OperatorOptions;
+  readonly #stateMachineOf: (machine: NodeId) => Versioned | null;
+  readonly #trials: Trials | undefined;
+  readonly #first: number;
+  /** The highest version that each machine's code supports from its next start on. */
+  readonly #deployed = new Map<NodeId, number>();
+
+  constructor(
+    options: OperatorOptions,
+    stateMachineOf: (machine: NodeId) => Versioned | null,
+    trials: Trials | undefined,
+  ) {
+    this.#trials = trials;
+    this.#options = options;
+    this.#stateMachineOf = stateMachineOf;
+    const { firstVersion = 1, activation } = options.scenario.cluster.hooks ?? {};
+    this.#first = firstVersion;
+    this.checker = new VersionSwitch(stateMachineOf, activation === 'automatic' ? Infinity : firstVersion);
+  }
+
+  versionsOf(machine: NodeId): VersionRange {
+    return { min: this.#first, max: Math.max(this.#first, this.#deployed.get(machine) ?? 1) };
+  }
+
+  deploy(machine: NodeId, version: number): void {
+    this.#deployed.set(machine, version);
+    this.#options.cluster.restartIfAlive(machine);
+  }
+
+  /** Resolves with null if the call succeeds, and otherwise with the reason why it failed. */
+  async activate(machine: NodeId, version: number, dryRun = false): Promise<string | null> {
+    const { cluster, scenario } = this.#options;
+    const timeoutMs = 2 * scenario.cluster.electionTimeout.toMs;
+    const call = cluster.machine(machine).call(async (node) => {
+      const before = this.checker.polledBy(machine);
+      const onEnded = this.#trials?.checker.onCall(machine);
+      if (!dryRun) this.checker.onRequested(version);
+      try {
+        await node.activateVersion(version, { timeoutMs, dryRun });
+      } catch (error) {
+        if (!dryRun && (error instanceof ActivationRefused || error instanceof NotLeader))
+          this.checker.onRefused(version);
+        const polled = [...before, ...this.checker.polledBy(machine)];
+        const named = error instanceof ActivationRefused ? error.members : [];
+        if (named.some((id) => !polled.includes(id)))
+          this.report(
+            `${machine} has only the members ${[...new Set(polled)].join(', ')}, but failed with ${error}`,
+          );
+        throw error;
+      } finally {
+        onEnded?.(cluster.nowMs);
+      }
+      if (!dryRun && this.checker.active < version)
+        this.report(
+          `${machine} reported that version ${version} is active, but no replica has switched to it`,
+        );
+    });
+    if (call === null) return `${machine} is down`;
+    return call.then(
+      () => null,
+      (error: unknown) => {
+        if (!isDocumented(error)) this.report(`activateVersion() threw ${error}`);
+        return `${machine} answered ${error}`;
+      },
+    );
+  }
+
+  /** Whether the replica had to stop because its code is too old. Its next start then gets suitable code. */
+  explainsStop(machine: NodeId, error: unknown): boolean {
+    const { highestWritten } = this.checker;
+    const isTooOld = (this.#stateMachineOf(machine)?.versions.max ?? 1) < highestWritten;
+    if (!(isTooOld && error instanceof StateMachineFailed && error.reason === 'unsupported-version'))
+      return false;
+    this.#deployed.set(machine, Math.max(highestWritten, this.versionsOf(machine).max));
+    return true;
+  }
+
+  /** Requires a leader among the mixed versions, and then upgrades the whole cluster to the highest version. */
+  async finish(): Promise<void> {
+    const { cluster, scenario } = this.#options;
+    const { name } = this.checker;
+    const deployed = scenario.timeline.map(({ fault }) => (fault.kind === 'upgrade' ? fault.version : 1));
+    const last = Math.max(this.#first, ...deployed);
+    if (last === 1) return;
+    this.#upgradeAll(this.checker.highestWritten);
+    await persist(this.#options, name, () =>
+      cluster.leader() === null ? 'replicas of mixed versions have elected no leader' : null,
+    );
+    this.#upgradeAll(last);
+    let failures = 0;
+    await persist(this.#options, name, async () => {
+      const leader = cluster.leader();
+      if (this.checker.active === last) return null;
+      const isAsked = leader !== null && scenario.cluster.hooks?.activation !== 'automatic';
+      const why = isAsked ? await this.activate(leader, last) : `the leader is ${leader}`;
+      // Only a restart makes a leader repeat a failed automatic trial. All machines get the corrected code at once,
+      // because the earlier code would stop at a migration that only the corrected code has passed.
+      if (why !== null && this.#trials !== undefined && this.#trials.checker.failures > failures) {
+        failures = this.#trials.checker.failures;
+        this.#trials.isCorrected = true;
+        for (const id of cluster.machineIds) cluster.restartIfAlive(id);
+      }
+      return why && `all members support version ${last}, but it is not active: ${why}`;
+    });
+  }
+
+  report(message: string): void {
+    this.#options.found({ checker: this.checker.name, message, atMs: this.#options.cluster.nowMs });
+  }
+
+  #upgradeAll(version: number): void {
+    for (const id of this.#options.cluster.machineIds)
+      if (this.versionsOf(id).max < version) this.deploy(id, version);
+  }
+}

@@ -1,0 +1,74 @@
+import type { Migration } from '../../../src/node/base/state-machine.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import { TrialWaits } from '../../checkers/liveness/trial-waits.ts';
+import type { MigrationSpec } from '../../scenario/scenario.ts';
+import { rangeUs } from '../../world/simulated/machine.ts';
+import type { ApplyingProcess } from '../../world/simulated/state-machine-faults.ts';
+import { MigrationTrials } from './checkers/migration-trials.ts';
+import type { OperatorOptions } from './persist.ts';
+import type { TriedMigration } from './versioned-kv.ts';
+
+/** Makes the trials of the first group's migration take time or fail, as `cluster.hooks.migration` says. */
+export class Trials {
+  readonly checker: MigrationTrials;
+  readonly waits = new TrialWaits();
+  /** Whether the code that starts from now on has a migration that cannot fail. */
+  isCorrected = false;
+  readonly #options: OperatorOptions;
+  readonly #spec: MigrationSpec;
+
+  constructor(options: OperatorOptions, spec: MigrationSpec) {
+    const { scenario, cluster } = options;
+    this.#options = options;
+    this.#spec = spec;
+    this.checker = new MigrationTrials(scenario);
+    cluster.awaitsTrial = (id) => this.checker.isTrying(id) || this.waits.isWaiting(id, cluster.nowMs);
+  }
+
+  /** Returns the migration of a state machine that is being created. */
+  migrationFor(machine: NodeId): TriedMigration {
+    const { checker } = this;
+    checker.onStarted(machine);
+    this.#options.cluster.machine(machine).stateMachineFaults.aroundTrial = (migration, process, trial) =>
+      this.#run(machine, migration, process, trial);
+    return {
+      failsPerMille: this.isCorrected ? 0 : this.#spec.failsPerMille,
+      onStep: (migration, state) => this.#report(checker.checkStep(machine, migration, state)),
+      onRead: (call) =>
+        this.#report(checker.isTrying(machine) ? `${machine} called ${call} during a trial` : null),
+    };
+  }
+
+  async #run(
+    machine: NodeId,
+    migration: Migration,
+    process: ApplyingProcess,
+    trial: () => unknown,
+  ): Promise<void> {
+    const { cluster } = this.#options;
+    this.#report(this.checker.checkBegun(machine, migration, cluster.nowMs));
+    const [outcome] = await Promise.allSettled([(async () => trial())()]);
+    await this.#takeTime(machine, process);
+    this.checker.onEnded(machine, migration, outcome.status === 'rejected', cluster.nowMs);
+    if (outcome.status === 'rejected') throw outcome.reason;
+  }
+
+  /** A blocking trial ends as synchronous code does: its caller continues before any timer or message that waited. */
+  #takeTime(id: NodeId, process: ApplyingProcess): Promise<void> {
+    const machine = this.#options.cluster.machine(id);
+    const { simulation } = machine.device;
+    const label = `${process.name} ends a trial at ${simulation.nowUs}`;
+    const resume = this.#spec.blocks ? machine.pause() : null;
+    return new Promise((resolve) => {
+      simulation.schedule(simulation.random.stream(label).duration(rangeUs(this.#spec.takes)), label, () => {
+        process.schedule(0, label, 'timer', resolve);
+        resume?.();
+      });
+    });
+  }
+
+  #report(message: string | null): void {
+    const { found, cluster } = this.#options;
+    if (message !== null) found({ checker: this.checker.name, message, atMs: cluster.nowMs });
+  }
+}

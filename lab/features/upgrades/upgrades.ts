@@ -1,0 +1,102 @@
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Checker, WorldObservation } from '../../checkers/checker.ts';
+import type { Targets } from '../../faults/active-fault.ts';
+import type { OperatorStep } from '../../faults/world.ts';
+import { RefusedTimers } from './checkers/refused-timers.ts';
+import { Divergence } from './divergence.ts';
+import { KvTimers } from './kv-timers.ts';
+import type { OperatorOptions } from './persist.ts';
+import { Rollout } from './rollout.ts';
+import { Trials } from './trials.ts';
+import { VersionedKv } from './versioned-kv.ts';
+
+/** Carries out the `upgrade` and `consistency` steps of a scenario. See docs/upgrade-scenarios.md. */
+export class Upgrades {
+  readonly #options: OperatorOptions;
+  readonly #rollout: Rollout;
+  readonly #divergence: Divergence;
+  readonly #trials: Trials | undefined;
+  readonly #timers: RefusedTimers | undefined;
+  readonly #stateMachines = new Map<NodeId, VersionedKv>();
+
+  constructor(options: OperatorOptions) {
+    const stateMachineOf = (machine: NodeId): VersionedKv | null => this.#stateMachines.get(machine) ?? null;
+    this.#options = options;
+    const { migration, refusedTimersPerMille } = options.scenario.cluster.hooks ?? {};
+    this.#trials = migration && new Trials(options, migration);
+    if (refusedTimersPerMille !== undefined)
+      this.#timers = new RefusedTimers(
+        (machine) => stateMachineOf(machine)?.timers ?? null,
+        (machine) => options.cluster.machine(machine).node,
+      );
+    this.#rollout = new Rollout(options, stateMachineOf, this.#trials);
+    this.#divergence = new Divergence(options, stateMachineOf);
+  }
+
+  get checkers(): Checker[] {
+    return [
+      this.#rollout.checker,
+      this.#divergence.checker,
+      this.#trials?.checker ?? [],
+      this.#timers ?? [],
+    ].flat();
+  }
+
+  newStateMachine(machine: NodeId): VersionedKv {
+    const divergence = this.#divergence;
+    const { scenario, cluster, found } = this.#options;
+    const { digest = false, refusedTimersPerMille = 0 } = scenario.cluster.hooks ?? {};
+    const timers = this.#timers;
+    const stateMachine = new VersionedKv({
+      versions: this.#rollout.versionsOf(machine),
+      hasDigest: digest,
+      migration: this.#trials?.migrationFor(machine),
+      timers:
+        timers &&
+        new KvTimers(refusedTimersPerMille, (message) =>
+          found({ checker: timers.name, message: `on ${machine}, ${message}`, atMs: cluster.nowMs }),
+        ),
+      onWrongVersion: (message) => this.#rollout.report(`on ${machine}, ${message}`),
+      onQuery: () => divergence.report(divergence.checker.checkServing(machine, 'answered a query')),
+    });
+    this.#stateMachines.set(machine, stateMachine);
+    return stateMachine;
+  }
+
+  act(step: OperatorStep, { on, from }: Targets): void {
+    if (step.action === 'corrupt' || step.action === 'misapply') {
+      this.#divergence.corrupt(on, step.action === 'misapply');
+      return;
+    }
+    for (const id of on) {
+      const source = from?.find((other) => other !== id);
+      if (step.action === 'deploy') this.#rollout.deploy(id, step.version);
+      else if (step.action === 'activate') void this.#rollout.activate(id, step.version);
+      else if (step.action === 'dry-run') void this.#rollout.activate(id, step.version, true);
+      else if (step.action === 'check') void this.#divergence.check(id);
+      else if (source !== undefined) void this.#divergence.repair(id, source);
+    }
+  }
+
+  explainsStop(machine: NodeId, error: unknown): boolean {
+    return this.#rollout.explainsStop(machine, error);
+  }
+
+  observe(world: WorldObservation): void {
+    this.#trials?.waits.observe(world);
+    if (world.kind !== 'replica') return;
+    const { replica, observation } = world;
+    if (observation.kind === 'alarm') this.#divergence.tryIsolated(replica);
+    if (observation.kind !== 'raft-event') return;
+    const { event } = observation;
+    if (event.kind === 'snapshot-transfer' && event.phase === 'failed')
+      this.#divergence.onSnapshotNotSent(replica, event.peer);
+  }
+
+  /** Completes the upgrade, and repairs every diverged replica. Call it when all faults have healed. */
+  async finish(): Promise<void> {
+    await this.#rollout.finish();
+    if (this.#options.scenario.timeline.some(({ fault }) => fault.kind === 'consistency'))
+      await this.#divergence.finish();
+  }
+}

@@ -1,0 +1,61 @@
+import type { ScenarioDocument, Settings } from '../fuzz/candidate.ts';
+import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import { pick } from './families.ts';
+
+/** The share of scenarios, in thousandths, that get further small limits. */
+const LIMITED_PER_MILLE = 350;
+/** The chance of each limit in such a scenario. With all of them at once, one would hide another. */
+const EACH_PER_MILLE = 250;
+
+/**
+ * Values that a run of a few seconds reaches, by the path of their setting under `cluster`. A test checks that
+ * every numeric option of the library is varied, here or elsewhere in the generator.
+ */
+const smallValues: Readonly<Record<string, readonly (number | string)[]>> = {
+  'limits.window-messages': [1, 2],
+  'limits.uncommitted': ['256B', '1KiB'],
+  'limits.apply': ['1B', '200B'],
+  'limits.pending-requests': [2, 4],
+  'sessions.timeout': ['1s'],
+  'sessions.result-bytes': ['1B', '64B'],
+  'snapshots.bytes-per-second': [2_000, 10_000],
+  scrub: ['500ms', '2s'],
+  reserve: ['0B', '16KiB'],
+  'options.node.requestTimeoutMs': [20, 300],
+  'options.node.commandBytesMax': [128],
+  'options.node.storageStallMs': [150, 400],
+  'options.node.applyStallMs': [150, 400],
+  'options.node.sessionWindow': [1, 2],
+  'options.raft.electionPriority': [0, 50],
+  'options.raft.clockGapMs': [20, 100],
+  'options.raft.applyEntriesMax': [1, 3],
+  'options.raft.snapshotChunksInflightMax': [1, 2],
+  'options.raft.snapshotPinnedEntriesMax': [0, 5],
+  'options.raft.catchUpTimeoutMs': [1_000, 2_000],
+  'options.snapshots.bytes': [500, 2_000],
+  'options.storage.scrubBytesPerSecond': [1_024],
+  'options.client.requestTimeoutMs': [20, 300],
+  'options.client.pendingRequestsMax': [1, 2],
+  'options.reconnect.fromMs': [1, 10],
+  'options.reconnect.toMs': [50, 200],
+};
+
+/** Makes a random subset of the limits and timeouts small enough to be hit, in a share of the scenarios. */
+export function withSmallLimits(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
+  const random = parent.stream(`limits of ${JSON.stringify(document)}`);
+  if (!random.chance(LIMITED_PER_MILLE)) return document;
+  let cluster: Settings = document.cluster;
+  for (const [path, values] of Object.entries(smallValues)) {
+    if (random.chance(EACH_PER_MILLE)) cluster = withValue(cluster, path.split('.'), pick(random, values));
+  }
+  // The leader appends an entry per time step for as long as a session exists. A small step therefore needs
+  // sessions that expire, or the log would never come to rest.
+  if (Object(cluster.sessions).timeout === '1s' && random.chance(500))
+    cluster = withValue(cluster, ['options', 'node', 'sessionTimeStepMaxMs'], 100);
+  return { ...document, cluster: { ...document.cluster, ...cluster } };
+}
+
+function withValue(settings: Settings, [key = '', ...rest]: readonly string[], value: unknown): Settings {
+  return { ...settings, [key]: rest.length === 0 ? value : withValue(Object(settings[key]), rest, value) };
+}

@@ -1,0 +1,374 @@
+import { z } from 'zod';
+import { drill } from '../features/drills/settings.ts';
+import { group } from '../features/hosts/settings.ts';
+import { consistency, upgrade } from '../features/upgrades/settings.ts';
+import type { Fault, PartitionShape, Selector, TriggerName } from '../scenario/scenario.ts';
+import {
+  duration,
+  durationRange,
+  expecting,
+  flag,
+  integer,
+  keyword,
+  offset,
+  partitionTarget,
+  percentage,
+  rate,
+  replacements,
+  replicaIds,
+  section,
+  selector,
+  size,
+} from '../scenario/settings.ts';
+import { partitionShapes, selectorExpected } from '../scenario/values/selectors.ts';
+import { disk } from './disk-settings.ts';
+import { stateMachine } from './state-machine-settings.ts';
+
+const partitionSettings = section({
+  on: selector.optional(),
+  from: selector
+    .optional()
+    .describe('The replicas from which the selected replicas are cut off. Default: all others.'),
+  direction: keyword(['both', 'outgoing', 'incoming'])
+    .optional()
+    .describe(
+      'Which messages of the selected replicas are dropped: both directions (the default), outgoing only, or incoming only.',
+    ),
+  shape: keyword(partitionShapes)
+    .optional()
+    .describe(
+      '`bridge`: two halves that cannot reach each other, and one replica (`on`; random by default) that reaches both. ' +
+        '`ring`: each replica reaches only its two neighbours. Without a shape, `on` is cut off.',
+    ),
+  flap: durationRange()
+    .optional()
+    .describe(
+      'The links alternate between down and up, and each period is sampled from this range. Default: they stay down until the fault ends.',
+    ),
+})
+  .refine(({ on, shape }) => on !== undefined || shape !== undefined, expecting(selectorExpected, 'on'))
+  .refine(
+    ({ on, shape }) => on === undefined || shape !== 'ring',
+    expecting('no `on`: a ring affects all replicas equally', 'on'),
+  )
+  .refine(
+    ({ from, shape }) => from === undefined || shape === undefined,
+    expecting('no `from`: the shape determines which replicas are connected', 'from'),
+  )
+  .refine(
+    ({ direction, shape }) => direction === undefined || shape === undefined,
+    expecting('no `direction`: a shape cuts links in both directions', 'direction'),
+  )
+  .meta({ anyOf: [{ required: ['on'] }, { required: ['shape'] }] });
+
+const partition = z
+  .union(
+    [
+      partitionTarget.transform((target) =>
+        typeof target === 'string' ? partitionOf({ shape: target }) : partitionOf({ on: target }),
+      ),
+      partitionSettings.transform(partitionOf),
+    ],
+    { error: 'a selector such as leader, a shape such as bridge, or a mapping with `on` or `shape`' },
+  )
+  .describe(
+    'Partitions the network: cuts the selected replicas off from some or all others, or cuts links to form a shape.',
+  );
+
+type PartitionSettings = z.output<typeof partitionSettings>;
+
+function partitionOf({ flap, ...shape }: PartitionSettings): Fault {
+  return { kind: 'partition', ...shapeOf(shape), ...(flap === undefined ? {} : { flap }) };
+}
+
+function shapeOf({ on, from, direction, shape }: PartitionSettings): PartitionShape {
+  if (shape === 'ring') return { shape, on: { kind: 'all' } };
+  if (shape === 'bridge') return { shape, on: on ?? { kind: 'random', count: 1 } };
+  // A partition without a shape must have `on`, which the schema has already checked. The fallback below only
+  // satisfies the type checker.
+  return {
+    shape: 'cut-off',
+    on: on ?? { kind: 'all' },
+    from: from ?? null,
+    direction: direction ?? 'both',
+  };
+}
+
+const network = section({
+  on: selector,
+  from: selector
+    .optional()
+    .describe(
+      'Affect only the links between these replicas and those in `on`, as between two sites. Default: all links of `on`.',
+    ),
+  latency: durationRange().optional().describe('The one-way latency, sampled for each message.'),
+  loss: percentage().optional().describe('The percentage of messages that are dropped.'),
+  duplicate: percentage().optional().describe('The percentage of messages that are duplicated.'),
+  bandwidth: size('1B').optional().describe('The bandwidth of each link, per second.'),
+})
+  .refine(
+    ({ on: _on, from: _from, ...conditions }) => Object.values(conditions).some((one) => one !== undefined),
+    expecting('at least one of latency, loss, duplicate and bandwidth'),
+  )
+  .transform(
+    (fault): Fault => ({
+      kind: 'network',
+      on: fault.on,
+      ...(fault.from === undefined ? {} : { from: fault.from }),
+      latency: fault.latency ?? null,
+      lossPerMille: fault.loss ?? null,
+      duplicatePerMille: fault.duplicate ?? null,
+      ...(fault.bandwidth === undefined ? {} : { bytesPerSecond: fault.bandwidth }),
+    }),
+  )
+  .describe(
+    'Degrades the links to and from the selected replicas. Omitted settings keep their current values.',
+  );
+
+const clock = section({
+  on: selector,
+  offset: offset()
+    .optional()
+    .describe('How far the wall clock and the monotonic clock jump. They jump back when the fault ends.'),
+  rate: rate().optional().describe('The speed of the clocks relative to true time; 1.0 is accurate.'),
+})
+  .refine(
+    (fault) => (fault.offset ?? 0) !== 0 || (fault.rate ?? 1000) !== 1000,
+    expecting('an offset other than 0ms or a rate other than 1.0'),
+  )
+  .transform(
+    (fault): Fault => ({
+      kind: 'clock',
+      on: fault.on,
+      offsetMs: fault.offset ?? 0,
+      ratePerMille: fault.rate ?? 1000,
+    }),
+  )
+  .describe('Shifts the clocks of the selected replicas, or makes them run too fast or too slow.');
+
+const crash = withSelectorShorthand(
+  section({
+    on: selector,
+    power: flag().default(false).describe('Simulate power loss: unsynced writes are lost or torn.'),
+    moves: flag().default(false).describe('The replica restarts at a new, previously unused address.'),
+  }),
+  { power: false, moves: false },
+)
+  .transform(({ moves, ...fault }): Fault => ({ kind: 'crash', ...fault, ...(moves ? { moves } : {}) }))
+  .describe('Kills the process. It restarts when the fault ends.');
+
+const close = faultWithoutSettings('close').describe(
+  'Closes the replica gracefully, as for an upgrade, and requires its process to exit. It restarts when the fault ends.',
+);
+
+const pause = faultWithoutSettings('pause').describe('Pauses the process, as SIGSTOP does.');
+
+const suspend = faultWithoutSettings('suspend').describe(
+  'Suspends the machine: its monotonic clock stops, and its wall clock jumps forward when the fault ends.',
+);
+
+const wipe = withSelectorShorthand(
+  section({
+    on: selector,
+    joins: flag()
+      .default(false)
+      .describe(
+        'The replica restarts with `join` set to the current members, instead of its original options.',
+      ),
+  }),
+  { joins: false },
+)
+  .transform(({ joins, ...fault }): Fault => ({ kind: 'wipe', ...fault, ...(joins ? { joins } : {}) }))
+  .describe(
+    'Kills the process and erases its disk. It restarts with its original options when the fault ends.',
+  );
+
+const unmount = faultWithoutSettings('unmount').describe(
+  'Restarts the process with an empty data directory, and leaves its stored state. When the fault ends, the old directory comes ' +
+    'back, unless the others have begun to readmit the replica. More than a minority needs `cluster.persistence`.',
+);
+
+const transferLeadership = faultWithoutSettings('hand-over').describe(
+  'Asks the leader to transfer leadership to the selected replica. The leader may refuse. This fault ends by itself, so it takes no `for`.',
+);
+
+const membershipKinds = ['add', 'add-learners', 'promote', 'demote', 'remove', 'replace', 'update'] as const;
+
+const membership = section({
+  add: replicaIds().optional().describe('Machines to add as voters. Spares are started at this point.'),
+  'add-learners': replicaIds()
+    .optional()
+    .describe('Machines to add as learners. Spares are started at this point.'),
+  promote: replicaIds().optional().describe('Learners to promote to voters.'),
+  demote: selector.optional().describe('Voters to demote to learners.'),
+  remove: selector.optional().describe('Members to remove.'),
+  replace: replacements()
+    .optional()
+    .describe('Members to remove, each mapped to the machine that replaces it.'),
+  update: selector.optional().describe('Members whose metadata is updated.'),
+  any: integer(1, 10)
+    .optional()
+    .describe(
+      'Instead of the settings above, make this many random steps in one change, chosen from those valid at the time. At least three ' +
+        'voters remain, or all of them if there are fewer.',
+    ),
+})
+  .refine(
+    (change) => change.any !== undefined || membershipKinds.some((kind) => change[kind] !== undefined),
+    expecting(`at least one of ${membershipKinds.join(', ')}, any`),
+  )
+  .refine(
+    (change) => change.any === undefined || membershipKinds.every((kind) => change[kind] === undefined),
+    expecting(`no \`any\` together with ${membershipKinds.join(', ')}`, 'any'),
+  )
+  .transform(
+    (change): Fault => ({
+      kind: 'membership',
+      add: change.add ?? [],
+      addLearners: change['add-learners'] ?? [],
+      promote: change.promote ?? [],
+      demote: change.demote ?? null,
+      remove: change.remove ?? null,
+      replace: change.replace ?? [],
+      ...(change.any === undefined ? {} : { any: change.any }),
+      ...(change.update === undefined ? {} : { update: change.update }),
+    }),
+  )
+  .describe(
+    'Requests one membership change and, as an operator would, retries until it completes. Changes run one at a time. ' +
+      'Parts that are no longer valid by then are skipped. This fault ends by itself, so it takes no `for`.',
+  );
+
+/**
+ * The YAML keys that choose the kind of fault in a timeline step, as listed in error messages and in the
+ * scenario reference.
+ */
+export const faultKeys = [
+  'partition',
+  'network',
+  'disk',
+  'clock',
+  'crash',
+  'close',
+  'pause',
+  'suspend',
+  'wipe',
+  'unmount',
+  'state-machine',
+  'transfer-leadership',
+  'membership',
+  'group',
+  'drill',
+  'upgrade',
+  'consistency',
+] as const;
+
+/** `faultKeys`, plus `hand-over`, the deprecated name of `transfer-leadership`. */
+export const acceptedFaultKeys = [...faultKeys, 'hand-over'] as const;
+
+export const triggers = [
+  'leader-elected',
+  'election-begun',
+  'configuration-changed',
+  'log-truncated',
+  'log-compacted',
+  'snapshot-taken',
+  'snapshot-received',
+  'snapshot-restored',
+  'storage-opened',
+] as const satisfies readonly TriggerName[];
+
+/**
+ * The schema of one step (one fault) of a scenario's timeline. The result lacks the step's line number in the
+ * file, which `parseScenario` adds afterwards.
+ */
+export const step = section({
+  at: duration({ positive: false }).describe(
+    'When the fault starts, measured from the election of the first leader.',
+  ),
+  for: duration({ positive: true })
+    .optional()
+    .describe(
+      'How long the fault lasts. Default: until the end of the run, unless the fault ends by itself.',
+    ),
+  every: duration({ positive: true })
+    .optional()
+    .describe('The interval between the starts of a repeated fault. Requires `times`.'),
+  times: integer(2, 10_000).optional().describe('How many times the fault is injected. Requires `every`.'),
+  when: keyword(triggers)
+    .optional()
+    .describe(
+      'From `at` on, wait for this event on any replica before injecting the fault. The selector `it` means that replica. Each event triggers one fault.',
+    ),
+  burst: integer(1, 10_000)
+    .optional()
+    .describe('Send this many writes to the leader at once, up to 5 ms before the fault is injected.'),
+  partition: partition.optional(),
+  network: network.optional(),
+  disk: disk.optional(),
+  clock: clock.optional(),
+  crash: crash.optional(),
+  close: close.optional(),
+  pause: pause.optional(),
+  suspend: suspend.optional(),
+  wipe: wipe.optional(),
+  unmount: unmount.optional(),
+  'state-machine': stateMachine.optional(),
+  'transfer-leadership': transferLeadership.optional(),
+  'hand-over': transferLeadership
+    .optional()
+    .meta({ deprecated: true, description: 'Deprecated: use `transfer-leadership`.' }),
+  membership: membership.optional(),
+  group: group.optional(),
+  drill: drill.optional(),
+  upgrade: upgrade.optional(),
+  consistency: consistency.optional(),
+})
+  .refine(
+    (item) => acceptedFaultKeys.filter((key) => item[key] !== undefined).length === 1,
+    expecting(`exactly one fault: ${faultKeys.join(', ')}`),
+  )
+  .refine(
+    ({ every, times }) => every === undefined || times !== undefined,
+    expecting('`times` together with `every`', 'every'),
+  )
+  .refine(
+    ({ every, times }) => times === undefined || every !== undefined,
+    expecting('`every` together with `times`', 'times'),
+  )
+  .transform((item) => {
+    const key = acceptedFaultKeys.find((one) => item[one] !== undefined);
+    const fault = key && item[key];
+    // A timeline step without a fault is invalid, and the `refine` above has already reported it.
+    if (fault === undefined) return z.NEVER;
+    const { at: atMs, for: forMs = null, every: everyMs = 0, times = 1, burst, when } = item;
+    return {
+      atMs,
+      forMs,
+      everyMs,
+      times,
+      ...(burst === undefined ? {} : { burst }),
+      ...(when === undefined ? {} : { when }),
+      fault,
+    };
+  })
+  .meta({ oneOf: acceptedFaultKeys.map((key) => ({ required: [key] })) });
+
+/**
+ * Extends a fault's schema with a shorthand that gives only the target replicas and leaves the other settings
+ * at their defaults: `crash: leader` means `crash: {on: leader}`.
+ */
+function withSelectorShorthand<Full extends z.ZodType<{ on: Selector }>, Defaults extends object>(
+  full: Full,
+  defaults: Defaults,
+) {
+  const short = selector.transform((on) => ({ on, ...defaults }));
+  return z.union([short, full], { error: 'a selector such as leader, or a mapping with `on`' });
+}
+
+/** The schema of a fault whose only setting is `on`, the replicas to inject it into. */
+function faultWithoutSettings(kind: 'close' | 'pause' | 'suspend' | 'unmount' | 'hand-over') {
+  return withSelectorShorthand(section({ on: selector }), {}).transform(
+    (fault): Fault => ({ kind, ...fault }),
+  );
+}

@@ -1,0 +1,95 @@
+import { type Contradiction, readPartially } from '../scenario/checks/partial-scenario.ts';
+import { ScenarioError, type ScenarioProblem } from '../scenario/problems.ts';
+import type { Scenario, TimelineStep } from '../scenario/scenario.ts';
+import { type Path, type Position, readYaml, type YamlDocument } from '../scenario/yaml-document.ts';
+import { crossChecks } from './cross-checks.ts';
+import { describeFound, explainIssue, flattenIssues, formatPath, valueAt } from './explain-issues.ts';
+import { scenarioSchema } from './schema.ts';
+
+/** Parses a scenario from YAML text. Messages and reports call its file `scenario`. */
+export function parseScenario(text: string): Scenario;
+/**
+ * Parses a scenario from YAML, fills in all defaults, and sorts the timeline by time.
+ *
+ * @param source.text - The YAML text.
+ * @param source.file - The file name to use in messages and reports. The file is not read.
+ * @param source.charactersMax - The size limit of the text; raise it for generated scenarios. Default:
+ *   262,144.
+ * @throws ScenarioError listing every problem with its line, its column, what was found and what was
+ *   expected.
+ */
+export function parseScenario(source: {
+  readonly text: string;
+  readonly file: string;
+  readonly charactersMax?: number;
+}): Scenario;
+export function parseScenario(
+  source: string | { readonly text: string; readonly file: string; readonly charactersMax?: number },
+): Scenario {
+  const {
+    text,
+    file = 'scenario',
+    charactersMax,
+  } = typeof source === 'string' ? { text: source } : { ...source };
+  if (typeof text !== 'string')
+    throw new TypeError(
+      "parseScenario: expected YAML as a string, or { text, file }; read a file with 'utf8'",
+    );
+  const { document, problems } = readYaml(text, charactersMax);
+  if (document === null) throw new ScenarioError(file, problems);
+  return readScenario(document, problems, file);
+}
+
+/**
+ * Like `parseScenario`, but takes the document as a plain value instead of YAML text. As there are no real
+ * positions, each timeline step's line is its 1-based position in the timeline.
+ *
+ * @throws ScenarioError as `parseScenario` does.
+ */
+export function scenarioOf(value: unknown, file: string): Scenario {
+  const locate = ([, step]: Path): Position => ({ line: Number(step ?? 0) + 1, column: 1 });
+  return readScenario({ value, locate, locateKey: locate }, [], file);
+}
+
+function readScenario(document: YamlDocument, problems: ScenarioProblem[], file: string): Scenario {
+  const checked = scenarioSchema.safeParse(document.value);
+  const issues = checked.success ? [] : flattenIssues(checked.error.issues);
+  for (const issue of issues) problems.push(...explainIssue(document, issue));
+  for (const contradiction of crossChecks(readPartially(document.value, issues))) {
+    problems.push(explainContradiction(document, contradiction));
+  }
+  if (!checked.success || problems.length > 0) throw new ScenarioError(file, problems);
+
+  const { name, duration, timeline, ...rest } = checked.data;
+  return {
+    ...rest,
+    name: name ?? nameOf(file),
+    file,
+    durationMs: duration,
+    timeline: timeline
+      .flatMap(({ everyMs, times, ...item }, index): TimelineStep[] => {
+        const { line } = document.locate(['timeline', index]);
+        return Array.from({ length: times }, (_, at) => ({ ...item, atMs: item.atMs + at * everyMs, line }));
+      })
+      .sort((a, b) => a.atMs - b.atMs),
+  };
+}
+
+function explainContradiction(document: YamlDocument, contradiction: Contradiction): ScenarioProblem {
+  // Report a conflict between settings at the longest prefix of the setting's path that exists in the YAML
+  // file. For example, the shorthand `partition: leader` has no `on` key to point to.
+  const path = contradiction.path.filter(
+    (_, at, all) => valueAt(document.value, all.slice(0, at + 1)) !== undefined,
+  );
+  return {
+    ...document.locate(path),
+    where: formatPath(path),
+    found: describeFound(valueAt(document.value, path)),
+    expected: contradiction.expected,
+  };
+}
+
+function nameOf(file: string): string {
+  const base = file.split(/[\\/]/).at(-1) ?? file;
+  return base.replace(/\.(ya?ml)$/i, '') || 'scenario';
+}
