@@ -1,6 +1,3 @@
-import { wasMachineTooBusy } from '../lab/report/machine-too-busy.ts';
-import type { RunResult } from '../lab/world/results/run-result.ts';
-
 /** The exit codes of `kontiki`. */
 export const exitCode = {
   /** The command succeeded, and all checks passed. */
@@ -45,13 +42,3 @@ export const exitCode = {
 } as const;
 
 export type ExitCode = (typeof exitCode)[keyof typeof exitCode];
-
-/**
- * Returns the exit code for a set of runs: `ok` if all passed, `undecided` if every run that did not pass was
- * on a machine too overloaded to check time bounds, and `violation` otherwise.
- */
-export function exitCodeOf(results: readonly RunResult[]): ExitCode {
-  const notPassed = results.filter(({ verdict }) => verdict !== 'passed');
-  if (notPassed.length === 0) return exitCode.ok;
-  return notPassed.every(wasMachineTooBusy) ? exitCode.undecided : exitCode.violation;
-}

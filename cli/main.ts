@@ -1,5 +1,4 @@
 #!/usr/bin/env node
-import { tuneV8ForShortRuns } from '../lab/short-runs.ts';
 import { exitCode } from './exit-code.ts';
 import { nodeEnvironment } from './node-environment.ts';
 import { runProgram } from './program.ts';
@@ -12,12 +11,14 @@ for (const output of [process.stdout, process.stderr]) {
   });
 }
 
-tuneV8ForShortRuns();
+// The lab is imported only on demand, so that the operators' commands load none of it.
 try {
-  process.exitCode = await runProgram(process.argv.slice(2), nodeEnvironment(), async () => {
-    const { runScenario } = await import('../lab/runner/run-scenario.ts');
-    return runScenario;
-  });
+  process.exitCode = await runProgram(
+    process.argv.slice(2),
+    nodeEnvironment(),
+    async () => (await import('../lab/runner/run-scenario.ts')).runScenario,
+    async () => (await import('../lab/short-runs.ts')).tuneV8ForShortRuns(),
+  );
 } catch (error) {
   // Catch and print any unexpected error. If it went uncaught, Node would exit with code 1, which `kontiki`
   // reserves for a failed check.

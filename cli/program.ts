@@ -29,11 +29,16 @@ type Implementation<Args> = (
   simulate: Runner,
 ) => ExitCode | Promise<ExitCode>;
 
-/** Runs the `kontiki` CLI with the given arguments (without the program name), and returns the exit code. */
+/**
+ * Runs the `kontiki` CLI with the given arguments (without the program name), and returns the exit code.
+ *
+ * @param prepareForLab - Called before the code of a lab command is loaded, to tune the process for it.
+ */
 export async function runProgram(
   args: readonly string[],
   env: CliEnvironment,
   loadRunner: () => Promise<Runner>,
+  prepareForLab: () => Promise<void> = async () => {},
 ): Promise<ExitCode> {
   let code: ExitCode = exitCode.ok;
   const program = new Command('kontiki')
@@ -56,29 +61,34 @@ export async function runProgram(
     addCommand(program, definition, async (args) => {
       code = await (await load(args))(args, env, simulate);
     });
+  const addLab: typeof add = (definition, load) =>
+    add(definition, async (args) => {
+      await prepareForLab();
+      return load(args);
+    });
   program.commandsGroup('Getting started:');
-  add(demo, async () => (await import('./lab/starting/demo.ts')).demoCommand);
-  add(playground, async () => (await import('./lab/starting/playground.ts')).playgroundCommand);
-  add(init, async () => (await import('./lab/starting/init.ts')).initCommand);
+  addLab(demo, async () => (await import('./lab/starting/demo.ts')).demoCommand);
+  addLab(playground, async () => (await import('./lab/starting/playground.ts')).playgroundCommand);
+  addLab(init, async () => (await import('./lab/starting/init.ts')).initCommand);
   add(certs, async () => (await import('./operate/certificates/certs.ts')).certsCommand);
   program.commandsGroup('Fault injection:');
-  add(run, async () => (await import('./lab/scenarios/run.ts')).runCommand);
-  add(list, async () => (await import('./lab/scenarios/list.ts')).listCommand);
-  add(replay, async () => (await import('./lab/scenarios/replay.ts')).replayCommand);
-  add(schema, async () => (await import('./lab/scenarios/schema.ts')).schemaCommand);
+  addLab(run, async () => (await import('./lab/scenarios/run.ts')).runCommand);
+  addLab(list, async () => (await import('./lab/scenarios/list.ts')).listCommand);
+  addLab(replay, async () => (await import('./lab/scenarios/replay.ts')).replayCommand);
+  addLab(schema, async () => (await import('./lab/scenarios/schema.ts')).schemaCommand);
   program.commandsGroup('Fuzzing:');
-  add(fuzz, async ({ machine }) =>
+  addLab(fuzz, async ({ machine }) =>
     machine === undefined
       ? (await import('./lab/fuzzing/fuzz.ts')).fuzzCommand
       : (await import('./lab/fuzzing/fuzz-machine.ts')).fuzzMachineCommand,
   );
-  add(merge, async () => (await import('./lab/fuzzing/merge.ts')).mergeCommand);
-  add(zoo, async () => (await import('./lab/fuzzing/zoo.ts')).zooCommand);
-  add(explore, async () => (await import('./lab/exploring/explore.ts')).exploreCommand);
+  addLab(merge, async () => (await import('./lab/fuzzing/merge.ts')).mergeCommand);
+  addLab(zoo, async () => (await import('./lab/fuzzing/zoo.ts')).zooCommand);
+  addLab(explore, async () => (await import('./lab/exploring/explore.ts')).exploreCommand);
   program.commandsGroup('Testing with real processes and networks:');
-  add(parity, async () => (await import('./lab/scenarios/parity.ts')).parityCommand);
-  add(soak, async () => (await import('./lab/fuzzing/soak.ts')).soakCommand);
-  add(toxiproxy, async () => (await import('./lab/tools/toxiproxy.ts')).toxiproxyCommand);
+  addLab(parity, async () => (await import('./lab/scenarios/parity.ts')).parityCommand);
+  addLab(soak, async () => (await import('./lab/fuzzing/soak.ts')).soakCommand);
+  addLab(toxiproxy, async () => (await import('./lab/tools/toxiproxy.ts')).toxiproxyCommand);
   program.commandsGroup('Tools for a running cluster:');
   const members = () => import('./operate/cluster/member.ts');
   const maintenance = () => import('./operate/cluster/maintenance.ts');

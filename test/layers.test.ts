@@ -20,6 +20,15 @@ const refused = [
   ['lab/faults/a.ts', "import '../world/cluster.ts';"],
   ['lab/world/simulated/a.ts', "import '../../report/terminal.ts';"],
   ['lab/report/a.ts', "import '../index.ts';"],
+  ['lab/world/b.ts', "import '../../cli/exit-code.ts';"],
+  ['lab/a.ts', "import '../cli/exit-code.ts';"],
+  ['lab/cli/a.ts', "import '../../cli/main.ts';"],
+  ['src/tooling/a.ts', "import '../../cli/exit-code.ts';"],
+  ['cli/a.ts', "import type {} from '../lab/index.ts';"],
+  ['cli/b.ts', "import './lab/scenarios/run.ts';"],
+  ['cli/operate/cluster/a.ts', "await import('../../../lab/short-runs.ts');"],
+  ['cli/operate/cluster/b.ts', "import '../../lab/scenarios/run.ts';"],
+  ['cli/operate/cluster/c.ts', "import 'kontiki/lab';"],
 ] as const;
 
 const allowed = [
@@ -30,6 +39,10 @@ const allowed = [
   ['lab/world/a.ts', "import '../faults/fault.ts';"],
   ['lab/checkers/raft/a.ts', "import '../../../src/raft/raft.ts';"],
   ['lab/scenario/a.ts', "import 'zod';"],
+  ['lab/cli/kontiki.ts', "import '../../cli/main.ts';"],
+  ['cli/program.ts', "import './lab/scenarios/commands.ts';"],
+  ['cli/lab/scenarios/a.ts', "import '../../../lab/index.ts';"],
+  ['cli/operate/cluster/d.ts', "import '../../../src/tooling/quantities.ts';"],
 ] as const;
 
 it('the linter refuses exactly the imports that break the layer rules', () => {
@@ -45,7 +58,7 @@ it('the linter refuses exactly the imports that break the layer rules', () => {
     cpSync(new URL(`../${name}`, import.meta.url), join(root, name), { recursive: true });
   }
   const biome = createRequire(import.meta.url).resolve('@biomejs/biome/bin/biome');
-  const args = [biome, 'lint', '--vcs-enabled=false', '--reporter=github', 'src', 'lab'];
+  const args = [biome, 'lint', '--vcs-enabled=false', '--reporter=github', 'src', 'lab', 'cli'];
   const { stdout } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' });
   const reported = [
     ...stdout.replaceAll(sep, '/').matchAll(/file=.*?\/src\/kontiki\/([^,]+),.*breaks the layer rules/g),

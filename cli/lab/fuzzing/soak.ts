@@ -11,9 +11,10 @@ import { parseDuration } from '../../../src/tooling/durations.ts';
 import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, FileRefused, interruptible, refuse } from '../../environment.ts';
-import { type ExitCode, exitCode, exitCodeOf } from '../../exit-code.ts';
+import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { invalidOption } from '../../option-values.ts';
 import { ProgressLine } from '../../progress-line.ts';
+import { exitCodeOf } from '../scenarios/exit-code-of-runs.ts';
 import type { soak } from './commands.ts';
 
 const SECONDS_MIN = 20;

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
-import { exitCodeOf } from '../../../../cli/exit-code.ts';
+import { exitCodeOf } from '../../../../cli/lab/scenarios/exit-code-of-runs.ts';
 import { runProgram } from '../../../../cli/program.ts';
 import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 import { passedRun, violatedRun } from '../../../lab/report/run-results.ts';

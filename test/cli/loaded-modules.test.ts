@@ -1,0 +1,52 @@
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, it } from 'vitest';
+import { temporaryFolder } from '../lab/cli/test-machine.ts';
+
+const dist = new URL('../../dist/', import.meta.url);
+const pathOf = (file: string): string => fileURLToPath(new URL(file, dist));
+
+/** Runs Node.js, and returns its output and the built modules that it loaded, as V8's coverage lists them. */
+function record(...args: string[]): { output: string; loaded: string[] } {
+  const folder = temporaryFolder();
+  const env = { ...process.env, NODE_V8_COVERAGE: folder, KONTIKI_ENDPOINTS: undefined };
+  const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: folder, env, encoding: 'utf8' });
+  const loaded = readdirSync(folder)
+    .flatMap((name): { url: string }[] => JSON.parse(readFileSync(join(folder, name), 'utf8')).result)
+    .filter(({ url }) => url.startsWith(dist.href))
+    .map(({ url }) => url.slice(dist.href.length));
+  return { output: stdout + stderr, loaded };
+}
+
+/** The definitions of the lab's commands are plain data for `--help`, and import nothing. */
+const ofLab = (loaded: string[]): string[] =>
+  loaded.filter((path) => /^(cli\/)?lab\//.test(path) && !/^cli\/lab\/\w+\/commands\.js$/.test(path));
+
+it.each([
+  ['cli/main.js', []],
+  ['lab/cli/kontiki.js', ['lab/cli/kontiki.js']],
+])('`kontiki status` loads nothing of the lab when it is started as %s', (program, expected) => {
+  const { output, loaded } = record(pathOf(program), 'status');
+  expect(output).toContain('--endpoints');
+  expect(loaded).toContain('cli/operate/cluster/status.js');
+  expect(ofLab(loaded)).toEqual(expected);
+});
+
+it("no module of the operators' commands loads anything of the lab", () => {
+  const modules = readdirSync(pathOf('cli/operate'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.js'))
+    .map((name) => `cli/operate/${name.replaceAll('\\', '/')}`);
+  const imports = modules.map((path) => `import '${new URL(path, dist)}';`).join('');
+  const { output, loaded } = record('--input-type=module', '--eval', imports);
+  expect(output).toBe('');
+  expect(loaded).toEqual(expect.arrayContaining([...modules, 'cli/operate/offline/verify.js']));
+  expect(ofLab(loaded)).toEqual([]);
+});
+
+it('a command of the lab loads the V8 tuning before its own code', () => {
+  const { loaded } = record(pathOf('cli/main.js'), 'list');
+  expect(ofLab(loaded)[0]).toBe('lab/short-runs.js');
+  expect(loaded).toContain('cli/lab/scenarios/list.js');
+});
