@@ -15,6 +15,8 @@ import {
   ValueRefused,
 } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
+import { onAbort } from '../platform/on-abort.ts';
+import { sleep } from '../platform/timer.ts';
 import { invalid, type OriginOptions } from './arguments.ts';
 import { type CoordinationRefusal, CoordinationRefused } from './errors.ts';
 import { ASSUMED, type OriginOf, Origins } from './origins.ts';
@@ -199,15 +201,7 @@ export class Connection {
 
   /** Waits before a retry. Resolves early if the signal aborts. */
   pause(signal?: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const finish = (): void => {
-        this.clock.clearTimer(timer);
-        stopListening();
-        resolve();
-      };
-      const timer = this.clock.setTimer(signal?.aborted ? 0 : RETRY_MS, finish);
-      const stopListening = onAbort(signal, finish);
-    });
+    return sleep(this.clock, RETRY_MS, signal);
   }
 
   /** Registers a watch or an observer, until the returned controller, `signal` or `close` aborts it. */
@@ -317,26 +311,4 @@ function translateRefusal(error: unknown): unknown {
   if (!(error instanceof CommandRefused)) return error;
   const reason = (error.details as { coordination?: CoordinationRefusal } | undefined)?.coordination;
   return reason === undefined ? error : new CoordinationRefused(reason, error.message);
-}
-
-const listenersBySignal = new WeakMap<AbortSignal, Set<() => void>>();
-
-/**
- * Calls `listener` when the signal aborts, and returns a function that removes it. All listeners of a signal share
- * one event listener, because Node.js warns about a signal that has more than ten.
- */
-export function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void {
-  if (signal === undefined) return () => {};
-  const listeners = listenersBySignal.get(signal) ?? listenTo(signal);
-  listeners.add(listener);
-  return () => void listeners.delete(listener);
-}
-
-function listenTo(signal: AbortSignal): Set<() => void> {
-  const listeners = new Set<() => void>();
-  signal.addEventListener('abort', () => {
-    for (const listener of listeners) listener();
-  });
-  listenersBySignal.set(signal, listeners);
-  return listeners;
 }

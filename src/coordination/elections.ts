@@ -1,11 +1,11 @@
 import type { ReadOptions } from '../index.ts';
+import { onAbort } from '../platform/on-abort.ts';
 import { checkedText, checkOptions, READ_OPTIONS } from './arguments.ts';
 import {
   abortingOnReturn,
   type Connection,
   cursorOf,
   isTransient,
-  onAbort,
   type Pin,
   unpinned,
 } from './connection.ts';
@@ -64,7 +64,7 @@ export class Elections {
             end();
             return tenure;
           };
-          onAbort(signal, end);
+          onAbort(signal, () => end());
           resolve({ name, token, clusterId, signal, resign, [Symbol.asyncDispose]: resign });
         });
       });

@@ -8,6 +8,7 @@ import {
 } from '../index.ts';
 import type { TimerHandle } from '../platform/clock.ts';
 import { ClockWatch, Stopwatch } from '../platform/clock-watch.ts';
+import { Timer } from '../platform/timer.ts';
 import { type Connection, isClusterChange, type Pin, RETRY_MS, unpinned, wasForeign } from './connection.ts';
 import { LeaseLost } from './errors.ts';
 import { ASSUMED, identifiers } from './origins.ts';
@@ -56,11 +57,12 @@ export class LeaseKeeper {
   readonly #held = new Map<number, HeldLease>();
   readonly #groups = new Map<number, RenewalGroup>();
   readonly #clocks: ClockWatch;
-  #checkTimer: TimerHandle | null = null;
+  readonly #checkTimer: Timer;
 
   constructor(connection: Connection, clockDriftMaxRatio: number) {
     this.connection = connection;
     this.trustedShare = (1 - clockDriftMaxRatio) / (1 + clockDriftMaxRatio);
+    this.#checkTimer = new Timer(connection.clock);
     this.#clocks = new ClockWatch(connection.clock);
     connection.onClusterGone = (clusterId) => {
       for (const lease of [...this.#held.values()])
@@ -156,10 +158,7 @@ export class LeaseKeeper {
   onEnded(lease: HeldLease): void {
     this.#held.delete(lease.id);
     this.connection.grants.note(identifiers.lease(lease.id), lease.clusterId);
-    if (this.#held.size === 0 && this.#checkTimer !== null) {
-      this.connection.clock.clearTimer(this.#checkTimer);
-      this.#checkTimer = null;
-    }
+    if (this.#held.size === 0) this.#checkTimer.stop();
     const group = this.#groups.get(lease.ttlMs);
     if (!group?.leases.delete(lease) || group.leases.size > 0) return;
     this.connection.clock.clearTimer(group.timer);
@@ -182,7 +181,7 @@ export class LeaseKeeper {
     const { id, ttlMs } = lease;
     this.#held.set(id, lease);
     this.connection.grants.note(identifiers.lease(id), lease.clusterId);
-    this.#checkTimer ??= this.#checkLater();
+    this.#checkLater();
     if (!keepAlive) return lease;
     const group = this.#groups.get(ttlMs) ?? { leases: new Set(), timer: this.#renewAfter(ttlMs / 3, ttlMs) };
     this.#groups.set(ttlMs, group);
@@ -190,11 +189,10 @@ export class LeaseKeeper {
     return lease;
   }
 
-  #checkLater(): TimerHandle {
-    const { clock } = this.connection;
-    return clock.setTimer(CHECK_INTERVAL_MS, () => {
-      const gainMs = this.#clocks.divergenceMs(clock.now());
-      this.#checkTimer = this.#checkLater();
+  #checkLater(): void {
+    this.#checkTimer.startIfIdle(CHECK_INTERVAL_MS, () => {
+      const gainMs = this.#clocks.divergenceMs(this.connection.clock.now());
+      this.#checkLater();
       this.connection.currentCluster();
       if (gainMs > 0) this.#onResumed(gainMs);
     });
@@ -238,7 +236,7 @@ export class HeldLease implements Lease {
   readonly #ended = new AbortController();
   /** Started when the latest acknowledged renewal, or the grant, was sent. */
   #renewed: Stopwatch;
-  #timer: TimerHandle;
+  readonly #timer: Timer;
   /** The number of lock callbacks that are running under this lease. */
   #users = 0;
   #onUnused: (() => void) | null = null;
@@ -249,7 +247,8 @@ export class HeldLease implements Lease {
     this.clusterId = clusterId;
     this.ttlMs = ttlMs;
     this.#renewed = sent;
-    this.#timer = this.#watchDeadline();
+    this.#timer = new Timer(keeper.connection.clock);
+    this.#watchDeadline();
   }
 
   /** The pin of every call that names this lease. */
@@ -296,9 +295,9 @@ export class HeldLease implements Lease {
 
   /** Ends the lease if its deadline has passed, and otherwise sets its timer again. */
   checkDeadline(): void {
-    this.#keeper.connection.clock.clearTimer(this.#timer);
+    this.#timer.stop();
     if (this.remainingMs === 0) this.end('not-renewed');
-    else this.#timer = this.#watchDeadline();
+    else this.#watchDeadline();
   }
 
   onRenewed(sent: Stopwatch): void {
@@ -308,7 +307,7 @@ export class HeldLease implements Lease {
 
   end(reason: LeaseLost['reason']): void {
     if (this.signal.aborted) return;
-    this.#keeper.connection.clock.clearTimer(this.#timer);
+    this.#timer.stop();
     this.#keeper.onEnded(this);
     const suspendedMs = reason === 'not-renewed' ? Math.round(this.#renewed.suspendedMs) : 0;
     const detail =
@@ -340,8 +339,8 @@ export class HeldLease implements Lease {
     return Math.max(0, this.ttlMs * this.#keeper.trustedShare - this.#renewed.elapsedMs);
   }
 
-  #watchDeadline(): TimerHandle {
-    return this.#keeper.connection.clock.setTimer(this.#untilDeadline, () => this.checkDeadline());
+  #watchDeadline(): void {
+    this.#timer.start(this.#untilDeadline, () => this.checkDeadline());
   }
 }
 

@@ -1,6 +1,7 @@
-import type { TimerHandle } from '../platform/clock.ts';
+import { onAbort } from '../platform/on-abort.ts';
+import { Timer } from '../platform/timer.ts';
 import { invalid } from './arguments.ts';
-import { isTransient, onAbort } from './connection.ts';
+import { isTransient } from './connection.ts';
 import { LeaseLost } from './errors.ts';
 import { HeldLocks, type Hold } from './held-locks.ts';
 import { HeldLease, type Lease, type LeaseKeeper } from './lease-keeper.ts';
@@ -39,7 +40,7 @@ interface SharedLease {
   readonly granted: Promise<HeldLease>;
   lease: HeldLease | null;
   requests: number;
-  idleTimer: TimerHandle | null;
+  readonly idleTimer: Timer;
 }
 
 /** The reason of a released lock's signal. Creating an error for each release would cost more than the release. */
@@ -125,7 +126,7 @@ export class LockRunner {
     lease.throwIfLost();
     signal?.throwIfAborted();
     const held = new AbortController();
-    const listeners = [signal, lease.signal].map((cause) => onAbort(cause, () => held.abort(cause?.reason)));
+    const listeners = [signal, lease.signal].map((cause) => onAbort(cause, (reason) => held.abort(reason)));
     const ticket = this.#sessionOf(lease).request(request);
     let hold: Hold | null = null;
     // The note of a lock that was held for a long time may have been forgotten when it is needed.
@@ -220,15 +221,16 @@ export class LockRunner {
     let shared = this.#shared.get(ttlMs);
     if (shared === undefined || shared.lease?.remainingMs === 0) shared = this.#grant(ttlMs);
     shared.requests += 1;
-    this.#stopIdleTimer(shared);
+    shared.idleTimer.stop();
     return shared;
   }
 
   #grant(ttlMs: number): SharedLease {
     const granted = this.#keeper.grant(ttlMs, true, {});
-    const shared: SharedLease = { granted, lease: null, requests: 0, idleTimer: null };
+    const idleTimer = new Timer(this.#keeper.connection.clock);
+    const shared: SharedLease = { granted, lease: null, requests: 0, idleTimer };
     const forget = (): void => {
-      this.#stopIdleTimer(shared);
+      shared.idleTimer.stop();
       if (this.#shared.get(ttlMs) === shared) this.#shared.delete(ttlMs);
     };
     this.#shared.set(ttlMs, shared);
@@ -244,14 +246,7 @@ export class LockRunner {
   #revokeWhenIdle(shared: SharedLease): void {
     const { lease, requests } = shared;
     if (lease === null || requests > 0 || lease.signal.aborted) return;
-    shared.idleTimer ??= this.#keeper.connection.clock.setTimer(lease.ttlMs, () =>
-      lease[Symbol.asyncDispose](),
-    );
-  }
-
-  #stopIdleTimer(shared: SharedLease): void {
-    if (shared.idleTimer !== null) this.#keeper.connection.clock.clearTimer(shared.idleTimer);
-    shared.idleTimer = null;
+    shared.idleTimer.startIfIdle(lease.ttlMs, () => lease[Symbol.asyncDispose]());
   }
 }
 
@@ -265,7 +260,7 @@ function isOutage(error: unknown): boolean {
 /** Settles as `promise` does, or rejects with the signal's reason if it aborts first. */
 function unlessAborted<Value>(promise: Promise<Value>, signal: AbortSignal | undefined): Promise<Value> {
   return new Promise((resolve, reject) => {
-    const stopListening = onAbort(signal, () => reject(signal?.reason));
+    const stopListening = onAbort(signal, reject);
     if (signal?.aborted) reject(signal.reason);
     promise.then(resolve, reject).then(stopListening);
   });

@@ -1,4 +1,5 @@
 import { Compacted, type Delivery, type ReadOptions, type Subscription } from '../index.ts';
+import { onAbort } from '../platform/on-abort.ts';
 import {
   boundsOf,
   checkOptions,
@@ -7,15 +8,7 @@ import {
   type OriginOptions,
   SELECTOR_OPTIONS,
 } from './arguments.ts';
-import {
-  type Connection,
-  cursorOf,
-  isTransient,
-  onAbort,
-  type Pin,
-  unpinned,
-  wasForeign,
-} from './connection.ts';
+import { type Connection, cursorOf, isTransient, type Pin, unpinned, wasForeign } from './connection.ts';
 import { contains } from './key-order.ts';
 import { foreignRevision } from './origins.ts';
 import { type Bounds, KEY_STREAM, type KeyEvent, type Stored } from './protocol.ts';
