@@ -1,5 +1,5 @@
 import type { TopologyUpdate } from '../common/client-protocol/client-answer.ts';
-import type { TimerHandle } from '../platform/clock.ts';
+import { Timer } from '../platform/timer.ts';
 import type { ClusterId, NodeId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import {
@@ -46,7 +46,7 @@ export class ClusterView {
   #identity: ClusterIdentity | null = null;
   #generation = 0;
   #obstacle: Obstacle | null = null;
-  #choiceTimer: TimerHandle | null = null;
+  readonly #choiceTimer: Timer;
   #isChoiceDue = false;
   #routeToLeader: ReplicaLink | null = null;
 
@@ -59,6 +59,7 @@ export class ClusterView {
     this.#seeds = seeds.filter(({ id }) => id !== '');
     this.#plainAddresses = seeds.filter(({ id }) => id === '').map(({ address }) => address);
     this.#settings = settings;
+    this.#choiceTimer = new Timer(settings.clock);
     this.#onChange = onChange;
     this.#syncLinks();
     this.#probeIfCutOff();
@@ -156,7 +157,7 @@ export class ClusterView {
   }
 
   close(): void {
-    this.#clearChoiceTimer();
+    this.#choiceTimer.stop();
     for (const link of [...this.#links.values(), ...this.#probes.values()]) link.close();
   }
 
@@ -218,19 +219,14 @@ export class ClusterView {
     const [first] = largest;
     if (first === undefined) return null;
     if (2 * largest.length > links.length || this.#isChoiceDue || !links.some(({ isUnheard }) => isUnheard)) {
-      this.#clearChoiceTimer();
+      this.#choiceTimer.stop();
       return first.identity;
     }
-    this.#choiceTimer ??= this.#settings.clock.setTimer(CHOICE_WAIT_MS, () => {
+    this.#choiceTimer.startIfIdle(CHOICE_WAIT_MS, () => {
       this.#isChoiceDue = true;
       this.#onTopologyUpdate();
     });
     return null;
-  }
-
-  #clearChoiceTimer(): void {
-    if (this.#choiceTimer !== null) this.#settings.clock.clearTimer(this.#choiceTimer);
-    this.#choiceTimer = null;
   }
 
   #admitOrReject(link: ReplicaLink): void {

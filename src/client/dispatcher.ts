@@ -4,6 +4,7 @@ import { Closed, type KontikiError, ProposalDropped, ReadFailed } from '../commo
 import { AwaitedRequest } from '../common/requests/awaited-request.ts';
 import type { GiveUp, Request, RequestLimits } from '../common/requests/request.ts';
 import { SharedTimer } from '../common/requests/shared-timer.ts';
+import { backoffMs } from '../platform/backoff.ts';
 import type { Clock, TimerHandle } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
 import type { BootstrapMember } from '../raft/message.ts';
@@ -134,7 +135,7 @@ export class Dispatcher {
    * retry together.
    */
   afterBackoff(failures: number, callback: () => void): void {
-    this.clock.setTimer(this.#random.integer(1, 2 + Math.min(BACKOFF_MS_MAX, 2 ** failures)), callback);
+    this.clock.setTimer(backoffMs(RETRY_BACKOFF, failures, this.#random), callback);
   }
 
   /**
@@ -229,4 +230,4 @@ export class Dispatcher {
 }
 
 const FORMER_LEADER_GRACE_MS = 250;
-const BACKOFF_MS_MAX = 100;
+const RETRY_BACKOFF = { fromMs: 1, toMs: 100, jitter: 'full' } as const;

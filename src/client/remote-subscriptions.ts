@@ -6,7 +6,7 @@ import { BufferedSubscription, type EventSource } from '../common/subscriptions/
 import { Compacted } from '../common/subscriptions/cursor-errors.ts';
 import { EventDecoder } from '../common/subscriptions/event-decoder.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
-import type { TimerHandle } from '../platform/clock.ts';
+import { Timer } from '../platform/timer.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { Outcome, ReplicaLink, ResponseHandler } from './replica-link.ts';
 
@@ -18,10 +18,11 @@ export class RemoteSubscriptions {
   readonly #dispatcher: Dispatcher;
   readonly #decoder = new EventDecoder(untrustedMsgpackCodec());
   readonly #open = new Set<RemoteSubscription>();
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
 
   constructor(dispatcher: Dispatcher) {
     this.#dispatcher = dispatcher;
+    this.#timer = new Timer(dispatcher.clock);
     dispatcher.onClusterChange = () => {
       for (const remote of this.#open) remote.route();
     };
@@ -33,7 +34,7 @@ export class RemoteSubscriptions {
     if (this.#dispatcher.isClosing) subscription.fail(new Closed(null, 'client'));
     else if (subscription.open(stream, options, remote)) {
       this.#open.add(remote);
-      if (this.#timer === null) this.#checkConnections();
+      if (!this.#timer.isRunning) this.#checkConnections();
       remote.route();
     }
     return subscription as Subscription<Event>;
@@ -45,14 +46,12 @@ export class RemoteSubscriptions {
 
   #remove(remote: RemoteSubscription): void {
     this.#open.delete(remote);
-    if (this.#open.size > 0 || this.#timer === null) return;
-    this.#dispatcher.clock.clearTimer(this.#timer);
-    this.#timer = null;
+    if (this.#open.size === 0) this.#timer.stop();
   }
 
   /** A client that only listens sends nothing, and would not notice a replica that disappears without a word. */
   #checkConnections(): void {
-    this.#timer = this.#dispatcher.clock.setTimer(CHECK_INTERVAL_MS, () => this.#checkConnections());
+    this.#timer.start(CHECK_INTERVAL_MS, () => this.#checkConnections());
     this.#dispatcher.cluster.expectNews();
   }
 }

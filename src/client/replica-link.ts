@@ -14,16 +14,21 @@ import type { AddressedShipment } from '../common/client-protocol/event-message.
 import { decodeNotice, type LongQueries, NOTICE_ID } from '../common/client-protocol/long-queries.ts';
 import { RenewedMap } from '../common/collections/renewed-map.ts';
 import { ReadFailed } from '../common/errors.ts';
-import type { Clock, TimerHandle } from '../platform/clock.ts';
+import { backoffMs } from '../platform/backoff.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { Random } from '../platform/random.ts';
+import { Timer } from '../platform/timer.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { Index } from '../raft/log/entry.ts';
-import { type Backoff, backoffMs } from '../transport/backoff.ts';
 import type { ClientRefusal, ClientWelcome, Dial, DialledChannel } from '../transport/client-channel.ts';
 import { AddressHistory } from './address-history.ts';
 import type { ClusterIdentity } from './cluster-identity.ts';
 import type { Refusal } from './obstacle.ts';
 
-export interface LinkSettings extends Backoff {
+export interface LinkSettings {
+  readonly reconnectFromMs: number;
+  readonly reconnectToMs: number;
+  readonly random: Random;
   readonly clock: Clock;
   readonly dial: Dial;
   readonly group: GroupId;
@@ -93,7 +98,7 @@ export class ReplicaLink {
   #dialledAt = 0;
   /** The cluster of a replica that the owner has rejected, while its connection is being closed. */
   #rejected: ClusterIdentity | null = null;
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   #timerDueAt = 0;
   #disconnectReason = 'no answer yet';
   #closed = false;
@@ -106,6 +111,7 @@ export class ReplicaLink {
   constructor(id: NodeId, settings: LinkSettings, owner: LinkOwner) {
     this.id = id;
     this.#settings = settings;
+    this.#timer = new Timer(settings.clock);
     this.#owner = owner;
   }
 
@@ -160,7 +166,7 @@ export class ReplicaLink {
 
   /** Shortens the wait for the next connection attempt, because a call needs to know whether it is refused. */
   recheck(): void {
-    if (this.#timer === null) return;
+    if (!this.#timer.isRunning) return;
     const pauseMs = Math.max(1, this.#dialledAt + RECHECK_INTERVAL_MS - this.#settings.clock.now());
     if (this.#settings.clock.now() + pauseMs < this.#timerDueAt - 1) this.#dialAfter(pauseMs);
   }
@@ -247,14 +253,14 @@ export class ReplicaLink {
    */
   close(): void {
     this.#closed = true;
-    this.#clearTimer();
+    this.#timer.stop();
     this.#channel?.close('closed by the client');
     // The client is closing, or the replica is no longer a member.
     this.#releaseOrphans(() => true);
   }
 
   #dial(): void {
-    this.#clearTimer();
+    this.#timer.stop();
     const address = this.#history.next();
     if (address === undefined) return;
     this.#address = address;
@@ -326,7 +332,8 @@ export class ReplicaLink {
     this.#rejected = null;
     this.abandonRequests(why);
     if (this.#closed) return;
-    this.#dialAfter(backoffMs(this.#settings, this.#failures));
+    const { reconnectFromMs: fromMs, reconnectToMs: toMs, random } = this.#settings;
+    this.#dialAfter(backoffMs({ fromMs, toMs }, this.#failures, random));
     // Backing off would make it take too long to tell a load balancer from a wrong address.
     if (refusal !== 'other-receiver' || !this.#history.mayBeBalanced) this.#failures += 1;
     this.#owner.onTopologyUpdate();
@@ -370,15 +377,8 @@ export class ReplicaLink {
   }
 
   #dialAfter(pauseMs: number): void {
-    const { clock } = this.#settings;
-    this.#clearTimer();
-    this.#timerDueAt = clock.now() + pauseMs;
-    this.#timer = clock.setTimer(pauseMs, () => this.#dial());
-  }
-
-  #clearTimer(): void {
-    if (this.#timer !== null) this.#settings.clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timerDueAt = this.#settings.clock.now() + pauseMs;
+    this.#timer.start(pauseMs, () => this.#dial());
   }
 }
 

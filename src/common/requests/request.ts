@@ -1,9 +1,9 @@
 import type { TimerHandle } from '../../platform/clock.ts';
+import { onAbort } from '../../platform/on-abort.ts';
 import type { RequestId } from '../../raft/identity.ts';
-import type { ListNode } from '../collections/linked-list.ts';
 import type { InterruptionReason, ReasonOptions, RequestFailureReason } from '../error-reasons.ts';
 import { type KontikiError, OutcomeUnknown, ProposalDropped } from '../errors.ts';
-import { type SignalWatcher, SignalWatchers, validateSignal } from './abort-signal.ts';
+import { validateSignal } from './abort-signal.ts';
 import type { Timers, TimerTarget } from './shared-timer.ts';
 
 /** The timeout and abort signal of one call. */
@@ -61,7 +61,7 @@ export interface RequestOwner<T> {
  * To stay small, it notifies an owner object instead of allocating closures or promises. Size matters because
  * a request has left the CPU cache by the time its result arrives, and must be loaded from memory again.
  */
-export class Request<T> implements TimerTarget, SignalWatcher {
+export class Request<T> implements TimerTarget {
   /**
    * True once the request may have been appended to some replica's Raft log. While false, the request has
    * certainly had no effect.
@@ -75,16 +75,14 @@ export class Request<T> implements TimerTarget, SignalWatcher {
   readonly #timers: Timers;
   readonly #timeoutMs: number;
   readonly #timer: TimerHandle;
-  readonly #watchers: SignalWatchers | null;
-  readonly #watchNode: ListNode<SignalWatcher> | undefined;
+  readonly #stopListening: (() => void) | null;
 
   constructor(timers: Timers, { timeoutMs, signal }: RequestLimits, owner: RequestOwner<T>) {
     this.#owner = owner;
     this.#timers = timers;
     this.#timeoutMs = timeoutMs;
     this.#timer = timers.setTimer(timeoutMs, this);
-    this.#watchers = signal ? SignalWatchers.of(signal) : null;
-    this.#watchNode = this.#watchers?.add(this);
+    this.#stopListening = signal ? onAbort(signal, this.onAborted.bind(this)) : null;
   }
 
   get settled(): boolean {
@@ -122,7 +120,7 @@ export class Request<T> implements TimerTarget, SignalWatcher {
     if (owner === null) return null;
     this.#owner = null;
     this.#timers.clearTimer(this.#timer);
-    if (this.#watchNode !== undefined) this.#watchers?.delete(this.#watchNode);
+    this.#stopListening?.();
     return owner;
   }
 }

@@ -1,7 +1,8 @@
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
-import { LinkedList, type ListNode } from '../collections/linked-list.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { onAbort } from '../../platform/on-abort.ts';
+import { Timer } from '../../platform/timer.ts';
+import { LinkedList } from '../collections/linked-list.ts';
 import { InvalidOptions, ReadFailed } from '../errors.ts';
-import { type SignalWatcher, SignalWatchers } from '../requests/abort-signal.ts';
 import { AwaitingCaller } from '../requests/caller.ts';
 import { type GiveUp, refusalOf } from '../requests/request.ts';
 import { CREDIT_MAX, costOf, type EncodedEvent } from './credit.ts';
@@ -35,7 +36,6 @@ type Next<Event> = IteratorResult<Delivery<Event>, undefined>;
  * consumed, and keeps the position from which another replica can continue.
  */
 export class BufferedSubscription<Event> implements Subscription<Event> {
-  readonly #clock: Clock;
   readonly #decoder: EventDecoder;
   #source: EventSource | null = null;
   #stream = '';
@@ -57,11 +57,11 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
   #failure: { readonly error: unknown } | null = null;
   #isFailureThrown = false;
   #timeoutMs: number | undefined;
-  #timer: TimerHandle | null = null;
-  #watch: { readonly watchers: SignalWatchers; readonly node: ListNode<SignalWatcher> } | null = null;
+  readonly #timer: Timer;
+  #stopListening: (() => void) | null = null;
 
   constructor(clock: Clock, decoder: EventDecoder) {
-    this.#clock = clock;
+    this.#timer = new Timer(clock);
     this.#decoder = decoder;
   }
 
@@ -125,14 +125,9 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
     this.#received = typeof after === 'object' ? after.sequence : (after ?? null);
     this.#timeoutMs = timeoutMs;
     this.setServed(false);
-    if (signal) {
-      const watchers = SignalWatchers.of(signal);
-      const onAborted = (cause: unknown): void => {
-        this.#watch = null;
-        this.interrupt({ error: interrupted(false, 'aborted by the caller', { reason: 'aborted', cause }) });
-      };
-      this.#watch = { watchers, node: watchers.add({ onAborted }) };
-    }
+    this.#stopListening = onAbort(signal, (cause) =>
+      this.interrupt({ error: interrupted(false, 'aborted by the caller', { reason: 'aborted', cause }) }),
+    );
     return true;
   }
 
@@ -173,9 +168,9 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
   setServed(isServed: boolean): void {
     const timeoutMs = this.#timeoutMs;
     if (timeoutMs === undefined || this.#isEnded) return;
-    if (isServed) this.#clearTimer();
+    if (isServed) this.#timer.stop();
     else
-      this.#timer ??= this.#clock.setTimer(timeoutMs, () => {
+      this.#timer.startIfIdle(timeoutMs, () => {
         const why = `no replica could serve it for ${timeoutMs} ms; ${this.#source?.whyUnserved()}`;
         this.fail(interrupted(false, why, { reason: 'timed-out', cause: undefined }));
       });
@@ -198,9 +193,9 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
     if (this.#isEnded) return;
     this.#isEnded = true;
     this.#failure = failure;
-    this.#clearTimer();
-    this.#watch?.watchers.delete(this.#watch.node);
-    this.#watch = null;
+    this.#timer.stop();
+    this.#stopListening?.();
+    this.#stopListening = null;
     this.#source?.release();
     this.#source = null;
     if (this.#start === null) this.#ready?.reject(this.#whyNotReady());
@@ -243,11 +238,6 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
       this.#source?.grant(free);
     }
     return { done: false, value: { event, cursor: { cluster: this.#cluster ?? '', sequence } } };
-  }
-
-  #clearTimer(): void {
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
-    this.#timer = null;
   }
 }
 

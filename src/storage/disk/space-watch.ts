@@ -1,5 +1,6 @@
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { StorageSpace } from '../contract.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 
@@ -33,7 +34,7 @@ export class SpaceWatch {
   #nearlyFull = false;
   #isPolling = false;
   #isStopped = false;
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   /** The time at which the last free-space check finished. */
   #polledAt: number;
   #bytesSince = 0;
@@ -45,6 +46,7 @@ export class SpaceWatch {
   ) {
     this.#disk = settings.platform.disk;
     this.#clock = settings.platform.clock;
+    this.#timer = new Timer(this.#clock);
     this.#directory = settings.directory;
     this.#reserveBytes = settings.reserveBytes;
     this.#onSpace = onSpace;
@@ -63,8 +65,7 @@ export class SpaceWatch {
 
   stop(): void {
     this.#isStopped = true;
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
   }
 
   #poll(): void {
@@ -106,8 +107,7 @@ export class SpaceWatch {
   }
 
   #schedulePoll(): void {
-    this.#timer ??= this.#clock.setTimer(POLL_INTERVAL_MS, () => {
-      this.#timer = null;
+    this.#timer.startIfIdle(POLL_INTERVAL_MS, () => {
       if (!this.#isPolling) this.#poll();
     });
   }

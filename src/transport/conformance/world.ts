@@ -1,5 +1,6 @@
 import { ok } from 'node:assert/strict';
 import { nodeClock } from '../../platform/node-clock.ts';
+import { sleep } from '../../platform/timer.ts';
 import { type Incarnation, type NodeId, sameMember } from '../../raft/identity.ts';
 import type { Envelope, Message } from '../../raft/message.ts';
 import type { Peer, Transport, TransportEvent, TransportIdentity } from '../contract.ts';
@@ -84,7 +85,7 @@ export class World {
     while (!condition()) {
       ok(clock.now() < deadline, `waited ${WAIT_MAX_MS} ms for ${description}`);
       if (this.fixture.settle) await this.fixture.settle();
-      else await new Promise<void>((resolve) => clock.setTimer(1, resolve));
+      else await sleep(clock, 1);
     }
   }
 

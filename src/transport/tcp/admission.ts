@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { Timer } from '../../platform/timer.ts';
 import { formatAddress } from '../address.ts';
 import { encodeFrame } from '../frame.ts';
 import { encodeRefusal, type Refusal } from '../handshake.ts';
@@ -34,16 +35,13 @@ export class TcpAdmission {
       if (isFirst && refusal !== null)
         this.#context.reportRefusal(null, formatAddress({ host, port }), refusal);
     };
-    const timer =
-      tls &&
-      clock.setTimer(handshakeTimeoutMs, () =>
+    const timer = new Timer(clock);
+    if (tls !== null)
+      timer.start(handshakeTimeoutMs, () =>
         pending.drop({ reason: 'timeout', message: `no TLS handshake within ${handshakeTimeoutMs} ms` }),
       );
-    const clearTimer = (): void => {
-      if (timer !== null) clock.clearTimer(timer);
-    };
     const release = (): void => {
-      clearTimer();
+      timer.stop();
       this.#slots.release(pending);
     };
     const pending: Pending = {
@@ -60,7 +58,7 @@ export class TcpAdmission {
     else {
       tls.accept(socket, {
         onReady: (ready) => {
-          clearTimer();
+          timer.stop();
           onReady(ready, release);
         },
         // The other side closes the connection once it has read the refusal. If it does not, the timer does.

@@ -1,5 +1,7 @@
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import { backoffMs } from '../../platform/backoff.ts';
+import type { Clock } from '../../platform/clock.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
 import type {
@@ -65,7 +67,7 @@ abstract class DialledConnection {
   protected readonly socket: FramedSocket;
   readonly #clock: Clock;
   readonly #keepAlive: KeepAlive;
-  #timer: TimerHandle;
+  readonly #timer: Timer;
 
   constructor(
     { id, address, settings, credentials, activity, timeoutsInARow }: DialTarget,
@@ -74,6 +76,7 @@ abstract class DialledConnection {
     const { clock, handshakeTimeoutMs } = settings;
     this.id = id;
     this.#clock = clock;
+    this.#timer = new Timer(clock);
     const sendHello = (): void => this.socket.write(encodeFrame(hello));
     const { socket, explain } = openSocket(address, id, settings, sendHello, credentials);
     // Before the socket connects, a system that lacks this option would fail the connection, as Wine 8 does.
@@ -89,7 +92,7 @@ abstract class DialledConnection {
       onDrain: () => this.onDrain(),
       onMalformed: (reason) => this.socket.destroy(`the server is not a kontiki replica: ${reason}`),
       onClosed: (reason) => {
-        clock.clearTimer(this.#timer);
+        this.#timer.stop();
         this.#keepAlive.stop();
         this.onClosed(explain(reason));
       },
@@ -98,14 +101,17 @@ abstract class DialledConnection {
     // Node accepts one connection per event-loop turn, so at a busy replica a reconnect storm can wait in the
     // kernel's queue for longer than the timeout. If every client then gave up and queued again, the replica would
     // accept only abandoned connections for ever. So each timeout doubles the wait for an established connection.
-    const establishedMs = handshakeTimeoutMs * 2 ** Math.min(timeoutsInARow, DOUBLINGS_MAX);
+    const establishedMs = backoffMs(
+      { fromMs: handshakeTimeoutMs, toMs: TIMEOUT_FACTOR_MAX * handshakeTimeoutMs },
+      timeoutsInARow,
+    );
     const giveUp = (afterMs: number): void => {
       this.timeoutsInARow = timeoutsInARow + (socket.connecting ? 0 : 1);
       this.socket.destroy(`no response within ${afterMs} ms`);
     };
-    this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
+    this.#timer.start(handshakeTimeoutMs, () => {
       if (socket.connecting || timeoutsInARow === 0) giveUp(handshakeTimeoutMs);
-      else this.#timer = clock.setTimer(establishedMs - handshakeTimeoutMs, () => giveUp(establishedMs));
+      else this.#timer.start(establishedMs - handshakeTimeoutMs, () => giveUp(establishedMs));
     });
   }
 
@@ -142,7 +148,7 @@ abstract class DialledConnection {
     } else {
       this.id = answer.id;
       this.isWelcomed = true;
-      this.#clock.clearTimer(this.#timer);
+      this.#timer.stop();
       this.#keepAlive.start();
       this.onWelcome(answer);
     }
@@ -273,7 +279,7 @@ export class SoleConnection extends DialledConnection {
 }
 
 const progressFrame = encodeRecords([{ kind: recordKinds.progress, channel: 0, payload: new Uint8Array(0) }]);
-const DOUBLINGS_MAX = 3;
+const TIMEOUT_FACTOR_MAX = 8;
 const CHANNEL_ID_MAX = 2 ** 32 - 1;
 /**
  * The idle time before TCP keep-alive probes start, so that a NAT or firewall does not drop an unused

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { TimerHandle } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { ClusterId, GroupId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import { formatAddress } from '../address.ts';
 import type { AcceptClient, IdentifyClient } from '../client-channel.ts';
@@ -70,12 +70,13 @@ export class TcpInbound {
   readonly #connection: Socket;
   readonly #address: string;
   readonly #receipts: Receipts;
-  #timer: TimerHandle | null;
+  readonly #timer: Timer;
   #refused = false;
   #identifier: IdentifyClient | null = null;
 
   constructor(context: TcpContext, socket: Socket, owner: InboundOwner) {
     this.#context = context;
+    this.#timer = new Timer(context.settings.clock);
     this.#owner = owner;
     this.#connection = socket;
     this.#address = formatAddress({ host: socket.remoteAddress ?? 'unknown', port: socket.remotePort ?? 0 });
@@ -89,8 +90,8 @@ export class TcpInbound {
       onClosed: (reason) => this.#onClosed(reason),
     });
     this.#receipts = new Receipts(context.settings, () => this.#sendKeepAlive());
-    const { clock, handshakeTimeoutMs } = context.settings;
-    this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
+    const { handshakeTimeoutMs } = context.settings;
+    this.#timer.start(handshakeTimeoutMs, () => {
       this.refuse('timeout', `no handshake within ${handshakeTimeoutMs} ms`);
     });
   }
@@ -137,7 +138,7 @@ export class TcpInbound {
       this.#sendRefusal(sender?.id ?? null, refusal, encodeRefusal(refusal));
       return;
     }
-    this.#clearTimer();
+    this.#timer.stop();
     this.sender = sender;
     this.#from = sender;
     this.#clusterId = sender?.clusterId ?? null;
@@ -163,7 +164,7 @@ export class TcpInbound {
       this.#sendRefusal(null, admitted, encodeRefusal(admitted, version));
       return;
     }
-    this.#clearTimer();
+    this.#timer.stop();
     this.client = new ServedConnection(this.#context, this.#socket, {
       // The certificate is checked again for each channel, because the `tls` option may have changed.
       admit: (named) => this.#checkClientCertificate() ?? this.#acceptorOf(named),
@@ -280,14 +281,9 @@ export class TcpInbound {
   }
 
   #onClosed(reason: string): void {
-    this.#clearTimer();
+    this.#timer.stop();
     this.#owner.onClosed(this);
     this.client?.onClosed(reason);
-  }
-
-  #clearTimer(): void {
-    if (this.#timer) this.#context.settings.clock.clearTimer(this.#timer);
-    this.#timer = null;
   }
 }
 

@@ -1,4 +1,5 @@
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import { keepAliveFrame } from './context.ts';
 import type { FramedSocket } from './framed-socket.ts';
 
@@ -27,7 +28,7 @@ export class KeepAlive {
    * unanswered, no ping is sent, so an idle connection causes no traffic.
    */
   #sends: number;
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   #pings = 0;
   #pongs = 0;
   /** The number of pings sent since the last reply. */
@@ -50,6 +51,7 @@ export class KeepAlive {
   ) {
     this.#socket = socket;
     this.#settings = settings;
+    this.#timer = new Timer(settings.clock);
     this.#activity = activity;
     this.#sends = activity.sends;
   }
@@ -69,8 +71,7 @@ export class KeepAlive {
   }
 
   start(): void {
-    const { clock, keepAliveMs } = this.#settings;
-    this.#timer = clock.setTimer(keepAliveMs, () => this.#tick());
+    this.#timer.start(this.#settings.keepAliveMs, () => this.#tick());
   }
 
   noteSent(): void {
@@ -83,8 +84,7 @@ export class KeepAlive {
   }
 
   stop(): void {
-    if (this.#timer !== null) this.#settings.clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
   }
 
   #tick(): void {

@@ -1,8 +1,8 @@
-import type { TimerHandle } from '../../platform/clock.ts';
+import { backoffMs } from '../../platform/backoff.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { Incarnation, NodeId } from '../../raft/identity.ts';
 import type { Message } from '../../raft/message.ts';
 import { parseAddress } from '../address.ts';
-import { backoffMs } from '../backoff.ts';
 import type { Lane } from '../lane.ts';
 import type { TcpContext } from './context.ts';
 import { type CloseInfo, TcpOutbound } from './outbound.ts';
@@ -50,7 +50,7 @@ export class TcpLink {
    * The timer for the next attempt to open the peer's main (data) connection or, once that is ready, its
    * second connection for urgent messages.
    */
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   /** The number of failed attempts since the last successful handshake. */
   #failures = 0;
   /** The time at which the last connection attempt started. */
@@ -61,6 +61,7 @@ export class TcpLink {
   /** Creates the outbound link to one peer. The link does not dial until `wake` is called. */
   constructor(context: TcpContext, peer: LinkTarget, owner: LinkOwner) {
     this.#context = context;
+    this.#timer = new Timer(context.settings.clock);
     this.peer = peer;
     this.#owner = owner;
   }
@@ -128,7 +129,7 @@ export class TcpLink {
 
   close(): void {
     this.#closed = true;
-    this.#clearTimer();
+    this.#timer.stop();
     this.#urgent?.close('closed by this side');
     this.#data?.close('closed by this side');
   }
@@ -138,7 +139,7 @@ export class TcpLink {
   }
 
   #dial(): void {
-    this.#clearTimer();
+    this.#timer.stop();
     this.#dialledAt = this.#context.settings.clock.now();
     const { id, address } = this.peer;
     const parsed = parseAddress(address);
@@ -171,7 +172,7 @@ export class TcpLink {
    * events, because those messages then simply use the data connection.
    */
   #dialUrgent(): void {
-    this.#clearTimer();
+    this.#timer.stop();
     const { id, address } = this.peer;
     const parsed = parseAddress(address);
     if (typeof parsed === 'string' || this.#urgent || !this.ready) return;
@@ -182,7 +183,7 @@ export class TcpLink {
         onEnded: () => {
           this.#urgent = null;
           if (!this.#closed && this.ready)
-            this.#schedule(this.#context.settings.reconnectToMs, () => this.#dialUrgent());
+            this.#timer.start(this.#context.settings.reconnectToMs, () => this.#dialUrgent());
         },
       },
     );
@@ -195,10 +196,11 @@ export class TcpLink {
     this.failure = `${this.peer.address}: ${reason}`;
     // Schedule the next connection attempt before notifying the link's owner. Its callbacks may close this
     // link, and closing must be able to cancel that attempt.
-    const pauseMs = backoffMs(this.#context.settings, this.#failures);
+    const { reconnectFromMs: fromMs, reconnectToMs: toMs, random } = this.#context.settings;
+    const pauseMs = backoffMs({ fromMs, toMs }, this.#failures, random);
     this.#failures += 1;
     const skipsPause = this.#isSuspected && wasReady;
-    this.#schedule(skipsPause ? 0 : Math.max(0, pauseMs - this.#waitedMs(wasReady)), () => this.#dial());
+    this.#timer.start(skipsPause ? 0 : Math.max(0, pauseMs - this.#waitedMs(wasReady)), () => this.#dial());
     if (!wasReady) {
       // A refused handshake shows that a process is running.
       const isLost = this.#isSuspected && refusal === null;
@@ -226,15 +228,5 @@ export class TcpLink {
   #waitedMs(wasReady: boolean): number {
     const { clock, handshakeTimeoutMs } = this.#context.settings;
     return !wasReady && clock.now() - this.#dialledAt >= handshakeTimeoutMs ? handshakeTimeoutMs : 0;
-  }
-
-  #schedule(delayMs: number, callback: () => void): void {
-    this.#clearTimer();
-    this.#timer = this.#context.settings.clock.setTimer(delayMs, callback);
-  }
-
-  #clearTimer(): void {
-    if (this.#timer) this.#context.settings.clock.clearTimer(this.#timer);
-    this.#timer = null;
   }
 }

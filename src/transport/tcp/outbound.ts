@@ -1,4 +1,4 @@
-import type { TimerHandle } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
 import type { HandshakeRefusal, TransportIdentity } from '../contract.ts';
@@ -57,7 +57,7 @@ export class TcpOutbound {
   #unsolicitedFrames = 0;
   #answeredBy: TransportIdentity | null = null;
   /** The timer for the handshake timeout. */
-  readonly #timer: TimerHandle;
+  readonly #timer: Timer;
   readonly #keepAlive: KeepAlive;
   #refusal: HandshakeRefusal | null = null;
   #malformed: string | null = null;
@@ -76,7 +76,8 @@ export class TcpOutbound {
     });
     this.#keepAlive = new KeepAlive(this.#socket, context.settings);
     const { clock, handshakeTimeoutMs } = context.settings;
-    this.#timer = clock.setTimer(handshakeTimeoutMs, () => this.#onTimeout());
+    this.#timer = new Timer(clock);
+    this.#timer.start(handshakeTimeoutMs, () => this.#onTimeout());
   }
 
   get ready(): boolean {
@@ -142,7 +143,7 @@ export class TcpOutbound {
 
   #onWelcome(identity: TransportIdentity): void {
     this.#answeredBy = identity;
-    this.#context.settings.clock.clearTimer(this.#timer);
+    this.#timer.stop();
     this.#keepAlive.start();
     this.#owner.onReady?.();
   }
@@ -173,7 +174,7 @@ export class TcpOutbound {
   }
 
   #onClosed(reason: string): void {
-    this.#context.settings.clock.clearTimer(this.#timer);
+    this.#timer.stop();
     this.#keepAlive.stop();
     this.#owner.onEnded({ reason, wasReady: this.ready, refusal: this.#refusal, malformed: this.#malformed });
   }

@@ -1,4 +1,4 @@
-import type { TimerHandle } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { ChannelEnd } from '../channel-end.ts';
 import type { AcceptClient } from '../client-channel.ts';
@@ -36,13 +36,14 @@ export class ServedConnection {
   readonly #channels = new Set<ChannelEnd>();
   readonly #multiplexer: Multiplexer;
   #sole: SoleChannel | null = null;
-  #stallTimer: TimerHandle | null = null;
+  readonly #stallTimer: Timer;
   #stalledTicks = 0;
   /** The socket's `flushedBytes` at the previous check for a stalled client. */
   #flushedBytes = 0;
 
   constructor(context: TcpContext, socket: FramedSocket, owner: ServedConnectionOwner) {
     this.#context = context;
+    this.#stallTimer = new Timer(context.settings.clock);
     this.#socket = socket;
     this.#owner = owner;
     this.#multiplexer = new Multiplexer({
@@ -91,7 +92,7 @@ export class ServedConnection {
   }
 
   onClosed(reason: string): void {
-    if (this.#stallTimer !== null) this.#context.settings.clock.clearTimer(this.#stallTimer);
+    this.#stallTimer.stop();
     this.#multiplexer.end(reason);
     isolate(() => this.#sole?.end(reason));
   }
@@ -142,11 +143,11 @@ export class ServedConnection {
 
   #write(frame: Uint8Array): void {
     this.#socket.write(frame);
-    if (this.#stallTimer === null && !this.#socket.isClosed) this.#checkLater();
+    if (!this.#stallTimer.isRunning && !this.#socket.isClosed) this.#checkLater();
   }
 
   #checkLater(): void {
-    this.#stallTimer = this.#context.settings.clock.setTimer(STALL_TICK_MS, () => this.#checkProgress());
+    this.#stallTimer.start(STALL_TICK_MS, () => this.#checkProgress());
   }
 
   /**
@@ -158,7 +159,6 @@ export class ServedConnection {
     const { queuedBytes, flushedBytes } = this.#socket;
     this.#stalledTicks = queuedBytes === 0 || flushedBytes > this.#flushedBytes ? 0 : this.#stalledTicks + 1;
     this.#flushedBytes = flushedBytes;
-    this.#stallTimer = null;
     if (this.#stalledTicks >= STALLED_TICKS_MAX)
       this.#socket.destroy(`the client has read nothing for ${STALLED_TICKS_MAX * STALL_TICK_MS} ms`);
     else if (queuedBytes > 0) this.#checkLater();

@@ -1,6 +1,8 @@
-import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { sleep, Timer } from '../../../platform/timer.ts';
 import type { GroupLog } from './group-log.ts';
 
+/** The pause that keeps the background reads within `bytesPerSecond`. */
 const STEP_MS = 1000;
 
 export interface ScrubPace {
@@ -27,30 +29,28 @@ export class Scrub {
   readonly #clock: Clock;
   readonly #pace: ScrubPace;
   readonly #logs: () => readonly GroupLog[];
-  #timer: TimerHandle | null = null;
-  /** Wakes the background check for corruption early from the pause that limits its read rate. */
-  #resume: () => void = () => {};
+  readonly #timer: Timer;
+  readonly #stop = new AbortController();
   #currentPass: Promise<void> = Promise.resolve();
-  #stopped = false;
 
   constructor(clock: Clock, pace: ScrubPace, logs: () => readonly GroupLog[]) {
     this.#clock = clock;
+    this.#timer = new Timer(clock);
     this.#pace = pace;
     this.#logs = logs;
   }
 
   start(): void {
-    if (this.#stopped || this.#pace.intervalMs === 0) return;
-    this.#timer = this.#clock.setTimer(this.#pace.intervalMs, () => {
+    if (this.#stop.signal.aborted || this.#pace.intervalMs === 0) return;
+    this.#timer.start(this.#pace.intervalMs, () => {
       this.#currentPass = this.#pass().then(() => this.start());
     });
   }
 
   /** Stops the background check for corruption. No read is in flight once the promise resolves. */
   async stop(): Promise<void> {
-    this.#stopped = true;
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
-    this.#resume();
+    this.#stop.abort();
+    this.#timer.stop();
     await this.#currentPass;
   }
 
@@ -58,28 +58,20 @@ export class Scrub {
     let budget = this.#pace.bytesPerSecond;
     for (const log of this.#logs()) {
       for (const piece of log.blocks.held()) {
-        if (this.#stopped) return;
+        if (this.#stop.signal.aborted) return;
         // Verify the block. A corrupt one makes the whole storage unusable, or only this log if several
         // groups share the storage. The next open reports the damage.
         if (!(await log.check(piece))) {
           if (log.isFailedAlone) break;
-          this.#stopped = true;
+          this.#stop.abort();
           return;
         }
         budget -= piece.block.header.bodyLength;
-        while (budget <= 0 && !this.#stopped) {
-          await this.#pause();
+        while (budget <= 0 && !this.#stop.signal.aborted) {
+          await sleep(this.#clock, STEP_MS, this.#stop.signal);
           budget += this.#pace.bytesPerSecond;
         }
       }
     }
-  }
-
-  /** Waits one second, to keep the background reads within `bytesPerSecond`. `stop` ends the wait early. */
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#resume = resolve;
-      this.#timer = this.#clock.setTimer(STEP_MS, resolve);
-    });
   }
 }

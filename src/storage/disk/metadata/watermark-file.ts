@@ -1,5 +1,6 @@
-import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import type { Disk } from '../../../platform/disk.ts';
+import { Timer } from '../../../platform/timer.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { LogPosition } from '../../contract.ts';
 import { SlotFile } from './slot-file.ts';
@@ -62,7 +63,7 @@ interface Slots {
  */
 export class WatermarkFile {
   readonly #file: SlotFile;
-  readonly #clock: Clock;
+  readonly #timer: Timer;
   readonly #onFailed: (error: unknown) => void;
   readonly #slots = new Map<GroupId, Slots>();
   /** The groups whose record is waiting to be written, oldest change first. */
@@ -77,14 +78,13 @@ export class WatermarkFile {
   #written = false;
   /** Whether a watermark was set since the idle timer last synced the file. */
   #needsSync = false;
-  #timer: TimerHandle | null = null;
   #closed = false;
   /** Whether the file held nothing but zeros when it was opened. */
   wasBlank = true;
 
   private constructor(file: SlotFile, clock: Clock, onFailed: (error: unknown) => void) {
     this.#file = file;
-    this.#clock = clock;
+    this.#timer = new Timer(clock);
     this.#onFailed = onFailed;
   }
 
@@ -216,7 +216,7 @@ export class WatermarkFile {
 
   async close(): Promise<void> {
     this.#closed = true;
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
+    this.#timer.stop();
     this.#writeCommitted();
     while (this.#writing !== null) await this.#writing;
     try {
@@ -304,7 +304,7 @@ export class WatermarkFile {
   }
 
   #setTimer(): void {
-    this.#timer ??= this.#clock.setTimer(IDLE_MS, () => this.#onIdle());
+    if (!this.#closed) this.#timer.startIfIdle(IDLE_MS, () => this.#onIdle());
   }
 
   /**
@@ -312,8 +312,6 @@ export class WatermarkFile {
    * written since the timer was set, restarts the timer. Otherwise syncs any watermarks that are not synced.
    */
   #onIdle(): void {
-    this.#timer = null;
-    if (this.#closed) return;
     this.#writeCommitted();
     if (this.#written) {
       this.#written = false;

@@ -1,7 +1,7 @@
 import { Duplex } from 'node:stream';
 import { connect, type TLSSocket } from 'node:tls';
-import type { TimerHandle } from '../../../platform/clock.ts';
 import { isError } from '../../../platform/thrown-value.ts';
+import { Timer } from '../../../platform/timer.ts';
 import type { CertificateProblem } from '../../contract.ts';
 import type { TcpContext } from '../context.ts';
 import { peerChain } from './authorities.ts';
@@ -21,14 +21,15 @@ export class CertificateWatch {
   readonly #tls: TlsLinks;
   readonly #context: TcpContext;
   readonly #address: string;
-  /** Null once the watch is closed. */
-  #timer: TimerHandle | null = null;
+  /** Runs until the watch is closed. */
+  readonly #timer: Timer;
   #tested: Credentials | null = null;
 
   /** @param address - The address of the endpoint, for its events. */
   constructor(tls: TlsLinks, context: TcpContext, address: string) {
     this.#tls = tls;
     this.#context = context;
+    this.#timer = new Timer(context.settings.clock);
     this.#address = address;
   }
 
@@ -39,12 +40,11 @@ export class CertificateWatch {
   }
 
   close(): void {
-    if (this.#timer !== null) this.#context.settings.clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
   }
 
   #schedule(): void {
-    this.#timer = this.#context.settings.clock.setTimer(CHECK_INTERVAL_MS, () => {
+    this.#timer.start(CHECK_INTERVAL_MS, () => {
       this.#schedule();
       this.#tls.certificates.reload();
       this.#checkValidity();
@@ -61,7 +61,7 @@ export class CertificateWatch {
     this.#tested = credentials;
     this.#checkValidity();
     connectToSelf(credentials, (outcome) => {
-      if (this.#timer === null || credentials !== this.#tested) return;
+      if (!this.#timer.isRunning || credentials !== this.#tested) return;
       const refusal = isError(outcome) ? handshakeFailure(outcome) : this.#judge(credentials, outcome);
       const isValid = this.#checkValidity();
       // A certificate that is not valid now has just been reported, and would fail for that reason.
