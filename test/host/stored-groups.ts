@@ -7,6 +7,7 @@ import { fileStorage, type StoragePlatform } from '../../src/storage/index.ts';
 import { type Inspection, inspectDirectory } from '../../src/storage/offline/inspection.ts';
 import { builtRelease } from '../promises/releases.ts';
 import type { BackendName } from '../storage/disk/machine.ts';
+import { commandEntry } from '../support/entries.ts';
 
 type Platform = Pick<StoragePlatform, 'clock' | 'random'>;
 
@@ -62,12 +63,7 @@ export class StoredGroup {
 
   append(text: string, bytes = 0): Promise<void> {
     this.#lastIndex += 1;
-    const entry: Entry = {
-      kind: 'command',
-      index: this.#lastIndex,
-      term: 1,
-      payload: Buffer.from(text.padEnd(bytes)),
-    };
+    const entry: Entry = commandEntry(this.#lastIndex, 1, Buffer.from(text.padEnd(bytes)));
     const first = this.#lastIndex === 1 ? { hardState: { term: 1, votedFor: null } } : {};
     return this.log.write({ writeId, ...first, entries: [entry] });
   }

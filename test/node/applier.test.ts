@@ -10,16 +10,12 @@ import type { Entry } from '../../src/raft/log/entry.ts';
 import type { SnapshotMeta } from '../../src/raft/log/snapshot.ts';
 import { emptyConfiguration } from '../../src/raft/membership/configuration.ts';
 import { StorageRefused } from '../../src/storage/index.ts';
+import { commandEntry } from '../support/entries.ts';
 import { ManualClock } from './manual-clock.ts';
 import { emptyHead } from './sessions/snapshot-bytes.ts';
 
 const codec = msgpackCodec<string>();
-const command = (index: number, text: string): Entry => ({
-  kind: 'command',
-  index,
-  term: 1,
-  payload: codec.encode(text),
-});
+const command = (index: number, text: string): Entry => commandEntry(index, 1, codec.encode(text));
 
 function applierOf(apply: (text: string) => unknown, clock = new ManualClock()) {
   const order: string[] = [];
@@ -138,7 +134,7 @@ describe('applying committed entries to the state machine (Applier.apply)', () =
 
   it('treats an undecodable command as a state machine failure', () => {
     const { applier } = applierOf((text) => text);
-    const garbage: Entry = { kind: 'command', index: 1, term: 1, payload: new Uint8Array([0xdb, 0x00]) };
+    const garbage: Entry = commandEntry(1, 1, new Uint8Array([0xdb, 0x00]));
     expect(() => applier.apply([garbage])).toThrow(StateMachineFailed);
   });
 });

@@ -3,6 +3,13 @@ import { describe, expect, test } from 'vitest';
 import type { DropReason } from '../../src/raft/event.ts';
 import type { Envelope, Message } from '../../src/raft/message.ts';
 import { InvariantViolation } from '../../src/raft/raft.ts';
+import {
+  appendAccepted,
+  appendEntries,
+  appendRejected,
+  heartbeatResponse,
+  requestVote,
+} from '../support/messages.ts';
 import { clusterId, command, logOf, replica, votersOf } from './sample-log.ts';
 import { Single } from './single.ts';
 
@@ -113,45 +120,11 @@ describe('the core drops an envelope', () => {
 });
 
 describe('message validation', () => {
-  const append = {
-    kind: 'AppendEntries',
-    term: 2,
-    prevLogIndex: 1,
-    prevLogTerm: 1,
-    entries: [],
-    leaderCommit: 0,
-  } as const;
-  const accepted = {
-    kind: 'AppendEntriesResponse',
-    accepted: true,
-    term: 2,
-    matchIndex: 1,
-    verifiedIndex: 1,
-  } as const;
-  const rejected = {
-    kind: 'AppendEntriesResponse',
-    accepted: false,
-    term: 2,
-    rejectedIndex: 1,
-    hintIndex: 0,
-    hintTerm: 0,
-  } as const;
-  const answer = {
-    kind: 'HeartbeatResponse',
-    term: 2,
-    round: 1,
-    matchIndex: 1,
-    verifiedIndex: 1,
-    promiseMs: 0,
-    stamp: 0,
-  } as const;
-  const request = {
-    kind: 'RequestVote',
-    term: 2,
-    lastLogIndex: 1,
-    lastLogTerm: 1,
-    leadershipTransfer: false,
-  } as const;
+  const append = appendEntries({ term: 2, prev: [1, 1] });
+  const accepted = appendAccepted({ term: 2, matchIndex: 1 });
+  const rejected = appendRejected({ term: 2, rejectedIndex: 1, hint: [0, 0] });
+  const answer = heartbeatResponse({ term: 2, round: 1, matchIndex: 1, promiseMs: 0 });
+  const request = requestVote({ term: 2, lastLog: [1, 1] });
   test.each<[string, Message]>([
     ['a negative term', { ...heartbeat, term: -1 } as Message],
     ['a non-integer term', { kind: 'VoteResponse', term: 1.5, granted: true }],

@@ -524,6 +524,13 @@ export class Cluster {
     throw new Error(`${id} did not become leader`);
   }
 
+  /** Elects `id`, and then runs the cluster for `ms`. */
+  ledBy(id: string, ms: number): this {
+    this.elect(id);
+    this.run(ms);
+    return this;
+  }
+
   propose(id: string, ...texts: string[]): ReturnType<Raft['propose']> {
     const result = this.core(id).propose(
       this.timeOf(this.replica(id)),

@@ -3,6 +3,7 @@ import { canonical } from '../../lab/explore/canonical.ts';
 import { describeEffect, describeMessage, describeState } from '../../src/raft/describe.ts';
 import type { Effect } from '../../src/raft/effect.ts';
 import type { Message } from '../../src/raft/message.ts';
+import { appendAccepted, appendEntries, appendRejected, requestVote } from '../support/messages.ts';
 import { clusterId, command, logOf, replica, votersOf } from './sample-log.ts';
 import { Single } from './single.ts';
 
@@ -12,33 +13,19 @@ describe("one-line descriptions of the Raft core's messages, effects and state",
     [{ kind: 'PreVoteResponse', term: 2, granted: true }, 'PreVoteResponse term=2 granted'],
     [{ kind: 'VoteResponse', term: 2, granted: false }, 'VoteResponse term=2 refused'],
     [
-      { kind: 'AppendEntries', term: 2, prevLogIndex: 1, prevLogTerm: 1, entries: [], leaderCommit: 1 },
+      appendEntries({ term: 2, prev: [1, 1], leaderCommit: 1 }),
       'AppendEntries term=2 prev=1/1 entries=none leaderCommit=1',
     ],
     [
-      {
-        kind: 'AppendEntries',
-        term: 2,
-        prevLogIndex: 1,
-        prevLogTerm: 1,
-        entries: [command(2, 1), command(3, 2)],
-        leaderCommit: 1,
-      },
+      appendEntries({ term: 2, prev: [1, 1], entries: [command(2, 1), command(3, 2)], leaderCommit: 1 }),
       'AppendEntries term=2 prev=1/1 entries=2/1..3/2 leaderCommit=1',
     ],
     [
-      { kind: 'AppendEntriesResponse', accepted: true, term: 2, matchIndex: 3, verifiedIndex: 4 },
+      appendAccepted({ term: 2, matchIndex: 3, verifiedIndex: 4 }),
       'AppendEntriesResponse term=2 accepted matchIndex=3 verifiedIndex=4',
     ],
     [
-      {
-        kind: 'AppendEntriesResponse',
-        accepted: false,
-        term: 2,
-        rejectedIndex: 9,
-        hintIndex: 4,
-        hintTerm: 1,
-      },
+      appendRejected({ term: 2, rejectedIndex: 9, hint: [4, 1] }),
       'AppendEntriesResponse term=2 rejected at 9 hint=4/1',
     ],
     [
@@ -50,7 +37,7 @@ describe("one-line descriptions of the Raft core's messages, effects and state",
       'Heartbeat term=2 round=5 leaderCommit=3 freshness=700@3',
     ],
     [
-      { kind: 'RequestVote', term: 3, lastLogIndex: 4, lastLogTerm: 2, leadershipTransfer: true },
+      requestVote({ term: 3, lastLog: [4, 2], leadershipTransfer: true }),
       'RequestVote term=3 last=4/2 by transfer',
     ],
     [{ kind: 'TimeoutNow', term: 2 }, 'TimeoutNow term=2'],
@@ -235,14 +222,7 @@ describe('the canonical form used to compare states of the Raft core', () => {
     n1.now = now;
     n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
     for (let count = 0; count < writes; count += 1) {
-      n1.receive('n2', {
-        kind: 'AppendEntries',
-        term: 1,
-        prevLogIndex: 1,
-        prevLogTerm: 1,
-        entries: [command(2, 1)],
-        leaderCommit: 0,
-      });
+      n1.receive('n2', appendEntries({ term: 1, prev: [1, 1], entries: [command(2, 1)] }));
     }
     return n1;
   };

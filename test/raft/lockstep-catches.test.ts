@@ -8,6 +8,7 @@ import type { Envelope, Message } from '../../src/raft/message.ts';
 import type { RaftOptions } from '../../src/raft/options.ts';
 import type { Progress } from '../../src/raft/replication/progress.ts';
 import type { RaftState } from '../../src/raft/state.ts';
+import { appendEntries, requestVote } from '../support/messages.ts';
 import { Cluster } from './cluster.ts';
 import { Lockstep } from './models/lockstep.ts';
 import { Divergence, type Rule, rules } from './models/rules.ts';
@@ -59,13 +60,7 @@ class Sabotage {
    */
   askForVote(id: string, from: string, term: number, lastLogIndex = this.state(id).log.lastIndex): void {
     const lastLogTerm = lastLogIndex === 0 ? 0 : this.state(id).hardState.term;
-    this.deliver(id, from, {
-      kind: 'RequestVote',
-      term,
-      lastLogIndex,
-      lastLogTerm,
-      leadershipTransfer: false,
-    });
+    this.deliver(id, from, requestVote({ term, lastLog: [lastLogIndex, lastLogTerm] }));
   }
 
   falsify(id: string, change: (observed: Observed) => Partial<Observed> | null): void {
@@ -298,14 +293,11 @@ const bugs: readonly {
       const [run] = s.state('a').log.runs.slice(-1);
       if (run === undefined) throw new Error('the log is empty');
       s.state('a').log.runs.push({ term, firstIndex: lastIndex });
-      s.deliver('a', 'b', {
-        kind: 'AppendEntries',
-        term,
-        prevLogIndex: lastIndex,
-        prevLogTerm: term,
-        entries: [command(lastIndex + 1, term)],
-        leaderCommit: 0,
-      });
+      s.deliver(
+        'a',
+        'b',
+        appendEntries({ term, prev: [lastIndex, term], entries: [command(lastIndex + 1, term)] }),
+      );
     },
   },
   {
@@ -634,13 +626,11 @@ const bugs: readonly {
     plant: (s) => {
       const { hardState } = s.state('b');
       s.falsify('b', () => ({ currentTerm: hardState.term + 1, votedFor: 'c/c-incarnation' }));
-      s.deliver('b', 'c', {
-        kind: 'RequestVote',
-        term: hardState.term + 1,
-        lastLogIndex: 1,
-        lastLogTerm: 1,
-        leadershipTransfer: true,
-      });
+      s.deliver(
+        'b',
+        'c',
+        requestVote({ term: hardState.term + 1, lastLog: [1, 1], leadershipTransfer: true }),
+      );
     },
   },
   {

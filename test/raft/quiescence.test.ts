@@ -3,6 +3,7 @@ import type { Message } from '../../src/raft/message.ts';
 import type { RaftOptions } from '../../src/raft/options.ts';
 import { idleStateOf } from '../../src/raft/quiescence.ts';
 import { isInContact, isSilent } from '../../src/raft/replication/presence.ts';
+import { heartbeatResponse, requestVote } from '../support/messages.ts';
 import type { Cluster } from './cluster.ts';
 import { clusterWithLeader } from './cluster-with-leader.ts';
 import { configurationEntry, memberOf, votersOf } from './sample-log.ts';
@@ -63,13 +64,7 @@ test('an idle follower that resumes its suspended timers still refuses to vote f
   // The follower wakes because no host heartbeat has arrived from its leader's host for 500 ms.
   n1.core.wake(5010, 500);
   n1.drain();
-  const request = {
-    kind: 'RequestVote',
-    term: 2,
-    lastLogIndex: 1,
-    lastLogTerm: 1,
-    leadershipTransfer: false,
-  } as const;
+  const request = requestVote({ term: 2, lastLog: [1, 1] });
   n1.now = 5499;
   n1.receive('n3', request);
   expect(n1.state.hardState.term).toBe(1);
@@ -82,15 +77,7 @@ test('a leader does not quiesce while a member with a wiped disk has yet to repl
   const leaderOf = (learners: readonly ReturnType<typeof memberOf>[]): Single => {
     const configuration = { ...votersOf('n1', 'n2', 'n3'), learners };
     const n1 = new Single({ entries: [configurationEntry(configuration)] }).lead();
-    return n1.receive('n2', {
-      kind: 'HeartbeatResponse',
-      term: 2,
-      round: 1,
-      matchIndex: 2,
-      verifiedIndex: 2,
-      promiseMs: 500,
-      stamp: 0,
-    });
+    return n1.receive('n2', heartbeatResponse({ term: 2, round: 1, matchIndex: 2 }));
   };
   expect(idleStateOf(settled(leaderOf([])))).toEqual({ term: 2, index: 2 });
   expect(idleStateOf(settled(leaderOf([{ ...memberOf('n3'), incarnation: 'another' }])))).toBeNull();

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Configuration } from '../../src/raft/membership/configuration.ts';
 import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../../src/raft/options.ts';
 import { InvariantViolation, Raft, type RaftStart } from '../../src/raft/raft.ts';
+import { appendEntries } from '../support/messages.ts';
 import { Cluster } from './cluster.ts';
 import { clusterId, command, configurationEntry, logOf, memberOf, replica, votersOf } from './sample-log.ts';
 import { seeded } from './seeded.ts';
@@ -269,14 +270,11 @@ describe('an AppendEntries that overlaps the floor (compaction point)', () => {
       group: 'main',
       from: replica('n2'),
       to: { id: 'n1', incarnation: 'n1-incarnation' },
-      message: {
-        kind: 'AppendEntries',
+      message: appendEntries({
         term: 3,
-        prevLogIndex,
-        prevLogTerm: 2,
+        prev: [prevLogIndex, 2],
         entries: terms.map((term, position) => command(prevLogIndex + 1 + position, term)),
-        leaderCommit: 0,
-      },
+      }),
     });
     return raft.takeEffects();
   };
@@ -424,28 +422,14 @@ describe('a storage that is reopened while the state machine keeps running', () 
     expect(n1.state).toMatchObject({ commitIndex: 5, appliedIndex: 5, settledIndex: 0 });
     expect(n1.applies).toEqual([]);
     const entries = [command(4, 1), command(5, 1), command(6, 1)];
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 3,
-      prevLogTerm: 1,
-      entries,
-      leaderCommit: 6,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [3, 1], entries, leaderCommit: 6 }));
     expect(n1.applies).toEqual([{ kind: 'apply', from: 6, to: 6 }]);
   });
 
   test('stale entries on disk at already applied indexes are replaced without an error', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1, 1]), appliedIndex: 4 });
     const entries = [command(3, 2), command(4, 2)];
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 2,
-      prevLogIndex: 2,
-      prevLogTerm: 1,
-      entries,
-      leaderCommit: 3,
-    });
+    n1.receive('n2', appendEntries({ term: 2, prev: [2, 1], entries, leaderCommit: 3 }));
     expect(n1.state.log.runs.at(-1)).toEqual({ term: 2, firstIndex: 3 });
     expect(n1.state).toMatchObject({ commitIndex: 4, settledIndex: 3 });
     expect(n1.applies).toEqual([]);

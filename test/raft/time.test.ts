@@ -1,19 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { HeartbeatResponse } from '../../src/raft/message.ts';
 import { earliest, noTimers } from '../../src/raft/timers.ts';
+import { heartbeatResponse, requestVote } from '../support/messages.ts';
 import { votersOf } from './sample-log.ts';
 import { Single } from './single.ts';
 
 const heartbeat = { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null } as const;
-const heartbeatResponse = (round: number, matchIndex = 0): HeartbeatResponse => ({
-  kind: 'HeartbeatResponse',
-  term: 2,
-  round,
-  matchIndex,
-  verifiedIndex: matchIndex,
-  promiseMs: 500,
-  stamp: 0,
-});
+const responseTo = (round: number, matchIndex = 0): HeartbeatResponse =>
+  heartbeatResponse({ term: 2, round, matchIndex });
 
 describe("the deadline at which the Raft core's next timer is due", () => {
   test('a tick before the deadline is a no-op', () => {
@@ -90,13 +84,7 @@ describe('a clock that steps back', () => {
     const n1 = new Single();
     n1.at(400);
     n1.at(100);
-    const request = {
-      kind: 'RequestVote',
-      term: 2,
-      lastLogIndex: 1,
-      lastLogTerm: 1,
-      leadershipTransfer: false,
-    } as const;
+    const request = requestVote({ term: 2, lastLog: [1, 1] });
     n1.now = 599;
     n1.receive('n2', request);
     expect(n1.state.hardState.term).toBe(1);
@@ -136,7 +124,7 @@ describe('a call into the Raft core long after its next timer was due, as after 
 
   test('does not count the delay against the time in which a leader must hear from a quorum', () => {
     const n1 = new Single().lead();
-    n1.receive('n2', heartbeatResponse(1));
+    n1.receive('n2', responseTo(1));
     n1.at(n1.now + 100 + 10_000);
     expect(n1.state.clockAnomalies).toBe(1);
     expect(n1.takeSent().map(({ kind }) => kind)).toContain('Heartbeat');
@@ -153,7 +141,7 @@ describe('a call into the Raft core long after its next timer was due, as after 
     const n1 = new Single().lead();
     const sentAt = n1.state.rounds.at(-1)?.sentAt;
     n1.now += 10_000;
-    n1.receive('n2', heartbeatResponse(1));
+    n1.receive('n2', responseTo(1));
     expect(n1.state.quorumConfirmedAt).toBe(sentAt);
   });
 
@@ -169,7 +157,7 @@ describe('a call into the Raft core long after its next timer was due, as after 
     for (let turn = 0; turn < 100; turn += 1) {
       const { lastRound } = n1.state;
       n1.now += 400;
-      n1.receive('n2', heartbeatResponse(lastRound)).at(n1.now);
+      n1.receive('n2', responseTo(lastRound)).at(n1.now);
     }
     expect(n1.state.clockAnomalies).toBe(100);
     expect(n1.state.role).toBe('leader');
@@ -183,21 +171,21 @@ describe('a divergence between the wall clock and the monotonic clock', () => {
     n1.core.clocksDiverged(n1.now, 251);
     n1.drain();
     expect(n1.events).toContainEqual({ kind: 'clock-anomaly', anomaly: 'wall-divergence', byMs: 251 });
-    n1.receive('n2', heartbeatResponse(before));
+    n1.receive('n2', responseTo(before));
     expect(n1.state.quorumConfirmedAt).toBe(null);
     n1.at(n1.now);
-    n1.receive('n2', heartbeatResponse(before + 1));
+    n1.receive('n2', responseTo(before + 1));
     expect(n1.state.quorumConfirmedAt).toBe(n1.now);
   });
 
   test("below clockGapMs adds the difference to the age of the leader's peer contacts, lease and staleness bound", () => {
     const n1 = new Single({ options: { clockDriftMaxRatio: 0.1 } }).lead();
-    n1.receive('n2', heartbeatResponse(1, 2));
+    n1.receive('n2', responseTo(1, 2));
     for (const index of [1, 2]) {
       n1.core.applied(n1.now, index);
       n1.drain();
     }
-    n1.at(n1.now + 100).receive('n2', heartbeatResponse(2, 2));
+    n1.at(n1.now + 100).receive('n2', responseTo(2, 2));
     const { now } = n1;
     expect(n1.core.staleness(now)).toBe(0);
     for (const byMs of [100, -100, 150]) n1.core.clocksDiverged(now, byMs);
@@ -206,7 +194,7 @@ describe('a divergence between the wall clock and the monotonic clock', () => {
     expect(n1.state.quorumConfirmedAt).toBe(now - 250);
     expect(n1.state.progress[0]).toMatchObject({ contactAt: now - 250, promisedUntil: now + 450 - 250 });
     // The same shift applies to a later response to a round that was sent before the divergence.
-    n1.receive('n3', heartbeatResponse(2, 2));
+    n1.receive('n3', responseTo(2, 2));
     expect(n1.state.progress[1]).toMatchObject({ contactAt: now - 250 });
   });
 

@@ -3,19 +3,17 @@ import type { RequestedChange } from '../../../src/common/requests/membership.ts
 import { resolveChange } from '../../../src/node/requests/requested-change.ts';
 import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
+import { configurationOf } from '../../support/entries.ts';
 
 const member = (id: string, incarnation = `disk-of-${id}`): Member => ({
   id,
   incarnation,
   address: `${id}:1`,
 });
-const configuration: Configuration = {
-  id: '5.1',
-  voters: ['n1', 'n2', 'n3'].map((id) => member(id)),
-  outgoing: [],
-  learners: [member('n4'), member('n3', 'emptied')],
-  retired: [],
-};
+const configuration: Configuration = configurationOf(
+  ['n1', 'n2', 'n3'].map((id) => member(id)),
+  { id: '5.1', learners: [member('n4'), member('n3', 'emptied')] },
+);
 /** The parts of the Raft state that `resolveChange` reads. Server n5 has asked to join. */
 const state = {
   configurations: [{ index: 5, configuration }],

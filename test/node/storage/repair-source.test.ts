@@ -6,14 +6,11 @@ import type { RepairAnswer, RepairRequest } from '../../../src/raft/message.ts';
 import type { LogStorage } from '../../../src/storage/contract.ts';
 import { EntriesGone, StorageFailed } from '../../../src/storage/errors.ts';
 import { memoryStorage, type StorageInstance } from '../../../src/storage/index.ts';
+import { commandEntry } from '../../support/entries.ts';
 import { DamagedStorage } from '../damaged-storage.ts';
 
-const command = (index: number, term: number, bytes = 8): Entry => ({
-  kind: 'command',
-  index,
-  term,
-  payload: new Uint8Array(bytes).fill(index % 256),
-});
+const command = (index: number, term: number, bytes = 8): Entry =>
+  commandEntry(index, term, new Uint8Array(bytes).fill(index % 256));
 /** Entries 1 to 100 with 8-byte payloads. They have term 1 up to index 60, and term 2 after it. */
 const entries = Array.from({ length: 100 }, (_, i) => command(i + 1, i < 60 ? 1 : 2));
 const oneBytes = entryBytes(command(1, 1));

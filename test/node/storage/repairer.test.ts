@@ -7,6 +7,7 @@ import type { RepairAnswer, RepairRefusal, RepairRequest } from '../../../src/ra
 import { defaultRaftOptions } from '../../../src/raft/options.ts';
 import type { LogStorage, RecoveredLog } from '../../../src/storage/contract.ts';
 import { StorageFailed } from '../../../src/storage/errors.ts';
+import { commandEntry } from '../../support/entries.ts';
 import { DamagedStorage } from '../damaged-storage.ts';
 import { ManualClock } from '../manual-clock.ts';
 
@@ -14,12 +15,9 @@ const { electionTimeoutMinMs: timeoutMs, electionTimeoutMaxMs } = defaultRaftOpt
 /** A random source that always picks the lowest value, so the first peer is asked first. */
 const random = { integer: (from: number) => from, bytes: () => new Uint8Array(8) };
 const self = { id: 'n1', incarnation: '00000000000000aa', boot: 2 };
-const entries: Entry[] = Array.from({ length: 30 }, (_, i) => ({
-  kind: 'command',
-  index: i + 1,
-  term: i < 20 ? 1 : 2,
-  payload: Uint8Array.of(i),
-}));
+const entries: Entry[] = Array.from({ length: 30 }, (_, i) =>
+  commandEntry(i + 1, i < 20 ? 1 : 2, Uint8Array.of(i)),
+);
 
 /** Opens a log of entries 1 to 30 whose disk has lost the given ranges. */
 async function damagedLog(...lost: { from: number; to: number }[]): Promise<LogStorage> {

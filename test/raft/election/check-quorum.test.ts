@@ -1,26 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope, HeartbeatResponse } from '../../../src/raft/message.ts';
+import { heartbeatResponse, requestVote } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
-const requestVote = (term: number) =>
-  ({
-    kind: 'RequestVote',
-    term,
-    lastLogIndex: 99,
-    lastLogTerm: term - 1,
-    leadershipTransfer: false,
-  }) as const;
-const heartbeatResponse = (round: number, term = 2): HeartbeatResponse => ({
-  kind: 'HeartbeatResponse',
-  term,
-  round,
-  matchIndex: 2,
-  verifiedIndex: 2,
-  promiseMs: 500,
-  stamp: 0,
-});
+const voteRequest = (term: number) => requestVote({ term, lastLog: [99, term - 1] });
+const responseTo = (round: number, term = 2): HeartbeatResponse =>
+  heartbeatResponse({ term, round, matchIndex: 2 });
 
 describe('the hold-off in which a follower does not vote after contact with a leader (dissertation 4.2.3)', () => {
   test('a follower ignores RequestVote and its term for the minimum election timeout after a heartbeat', () => {
@@ -28,12 +15,12 @@ describe('the hold-off in which a follower does not vote after contact with a le
     n1.now = 700;
     n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).takeSent();
     n1.now = 1199;
-    n1.receive('n3', requestVote(5));
+    n1.receive('n3', voteRequest(5));
     expect(n1.takeSent()).toEqual([]);
     expect(n1.state.hardState.term).toBe(1);
     expect(n1.state.drops).toEqual({ 'promised-to-leader': 1 });
     n1.now = 1200;
-    n1.receive('n3', requestVote(5)).persistAll();
+    n1.receive('n3', voteRequest(5)).persistAll();
     expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
   });
 
@@ -44,14 +31,14 @@ describe('the hold-off in which a follower does not vote after contact with a le
     n1.receive('n3', { kind: 'VoteResponse', term: 4, granted: false });
     expect(n1.state.hardState.term).toBe(4);
     expect(n1.state.leader).toBe(null);
-    n1.receive('n3', requestVote(5));
+    n1.receive('n3', voteRequest(5));
     expect(n1.state.hardState.term).toBe(4);
     expect(n1.state.drops['promised-to-leader']).toBe(1);
   });
 
   test('a leader ignores the higher term in a RequestVote from a non-member', () => {
     const n1 = new Single().lead();
-    n1.receive('n9', requestVote(50));
+    n1.receive('n9', voteRequest(50));
     expect(n1.state.role).toBe('leader');
     expect(n1.state.hardState.term).toBe(2);
   });
@@ -69,7 +56,7 @@ describe('the hold-off in which a follower does not vote after contact with a le
     n1.now = 700;
     n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
     expect(n1.takeSent()).toMatchObject([{ kind: 'HeartbeatResponse', promiseMs: 0 }]);
-    n1.receive('n3', requestVote(5)).persistAll();
+    n1.receive('n3', voteRequest(5)).persistAll();
     expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
   });
 });
@@ -78,13 +65,13 @@ describe('the hold-off in which a replica does not vote after startup', () => {
   test("a replica grants no vote or pre-vote, and ignores the request's term, for the minimum election timeout", () => {
     const n1 = new Single();
     n1.now = 499;
-    n1.receive('n2', requestVote(5));
+    n1.receive('n2', voteRequest(5));
     expect(n1.takeSent()).toEqual([]);
     expect(n1.state.hardState.term).toBe(1);
     n1.receive('n2', { kind: 'RequestPreVote', term: 5, lastLogIndex: 9, lastLogTerm: 4 });
     expect(n1.takeSent()).toEqual([{ kind: 'PreVoteResponse', term: 1, granted: false }]);
     n1.now = 500;
-    n1.receive('n2', requestVote(5)).persistAll();
+    n1.receive('n2', voteRequest(5)).persistAll();
     expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
   });
 
@@ -98,7 +85,7 @@ describe('the hold-off in which a replica does not vote after startup', () => {
       group: 'main',
       from: { id: 'n3', incarnation: 'n3-incarnation', boot: 1 },
       to: { id: 'n2', incarnation: 'n2-incarnation' },
-      message: requestVote(9),
+      message: voteRequest(9),
     });
     expect(cluster.core('n2').state.hardState.term).toBe(2);
     expect(cluster.core('n2').state.drops).toEqual({ 'promised-to-leader': 1 });
@@ -106,13 +93,7 @@ describe('the hold-off in which a replica does not vote after startup', () => {
 
   test('a replica in term 0 votes at once, because it has never followed a leader', () => {
     const n1 = new Single({ entries: [] });
-    n1.receive('n2', {
-      kind: 'RequestVote',
-      term: 2,
-      lastLogIndex: 1,
-      lastLogTerm: 1,
-      leadershipTransfer: false,
-    }).persistAll();
+    n1.receive('n2', requestVote({ term: 2, lastLog: [1, 1] })).persistAll();
     expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
   });
 
@@ -130,7 +111,7 @@ describe('a leader without a quorum (dissertation 6.2)', () => {
     n1.at(elected + 100);
     const round = n1.state.lastRound;
     n1.now = elected + 190;
-    n1.receive('n2', heartbeatResponse(round));
+    n1.receive('n2', responseTo(round));
     expect(n1.state.quorumConfirmedAt).toBe(elected + 100);
     for (let time = 200; time < 600; time += 100) n1.at(elected + time);
     n1.at(elected + 599);
@@ -152,7 +133,7 @@ describe('a leader without a quorum (dissertation 6.2)', () => {
     const elected = n1.now;
     for (let time = 100; time < 500; time += 100) n1.at(elected + time);
     n1.now = elected + 490;
-    n1.receive('n2', heartbeatResponse(1));
+    n1.receive('n2', responseTo(1));
     expect(n1.state.quorumConfirmedAt).toBe(elected);
     n1.at(elected + 500);
     expect(n1.state.role).toBe('follower');
@@ -167,7 +148,7 @@ describe('a leader without a quorum (dissertation 6.2)', () => {
     n1.persistAll();
     const elected = n1.now;
     for (let time = 100; time <= 500; time += 100) {
-      for (let again = 0; again < 3; again += 1) n1.receive('n2', heartbeatResponse(n1.state.lastRound));
+      for (let again = 0; again < 3; again += 1) n1.receive('n2', responseTo(n1.state.lastRound));
       n1.at(elected + time);
     }
     expect(n1.state.role).toBe('follower');

@@ -54,9 +54,7 @@ describe('election priority', () => {
 
   test('a leader that steps down is not re-elected before the other voters can campaign', () => {
     for (const seed of seeds) {
-      const cluster = new Cluster(ids, { seed });
-      cluster.elect('n1');
-      cluster.run(300);
+      const cluster = new Cluster(ids, { seed }).ledBy('n1', 300);
       cluster.stepDown('n1');
       cluster.run(3000);
       expect(leaderOf(cluster), `seed ${seed}`).toMatch(/^n[23]$/);
@@ -64,9 +62,7 @@ describe('election priority', () => {
   });
 
   test('a leader that steps down is re-elected if no other voter can win', () => {
-    const cluster = new Cluster(ids);
-    cluster.elect('n1');
-    cluster.run(300);
+    const cluster = new Cluster(ids).ledBy('n1', 300);
     cluster.propose('n1', 'x');
     cluster.settle(({ from, to }) => from.id !== 'n2' && to.id !== 'n2');
     cluster.crash('n3');

@@ -128,9 +128,10 @@ describe('a false report', () => {
   });
 
   test('to followers without leases breaks no lease, because they gave their leader none', () => {
-    const cluster = new Cluster(['n1', 'n2', 'n3'], { optionsOf: (id) => (id === 'n1' ? LEASES : {}) });
-    cluster.elect('n1');
-    cluster.run(300);
+    const cluster = new Cluster(['n1', 'n2', 'n3'], { optionsOf: (id) => (id === 'n1' ? LEASES : {}) }).ledBy(
+      'n1',
+      300,
+    );
     report(cluster, 'n1', 'n2', 'n3');
     cluster.settle(without('n1'));
     expect(leaders(cluster)).toHaveLength(2);
@@ -145,9 +146,7 @@ describe('a false report', () => {
       const withLeases = new Set(['n1', id]);
       const cluster = new Cluster(['n1', 'n2', 'n3'], {
         optionsOf: (one) => (withLeases.has(one) ? LEASES : {}),
-      });
-      cluster.elect('n1');
-      cluster.run(300);
+      }).ledBy('n1', 300);
       cluster.crash(id);
       withLeases.delete(id);
       cluster.start(id);

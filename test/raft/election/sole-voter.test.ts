@@ -12,9 +12,7 @@ import { memberOf } from '../sample-log.ts';
  * a has not received the acknowledgement yet.
  */
 function clusterAfterLeaderRemoval(): Cluster {
-  const cluster = new Cluster(['a', 'b']);
-  cluster.elect('a');
-  cluster.run(500);
+  const cluster = new Cluster(['a', 'b']).ledBy('a', 500);
   cluster.core('a').proposeMembership(cluster.now, { remove: ['a'] }, null);
   cluster.drain(cluster.replica('a'));
   const configuration = () => currentConfiguration(cluster.core('b').state);

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { entryMemoryBytes } from '../../../src/raft/log/entry-size.ts';
 import { cacheBytes } from '../../../src/raft/log/log.ts';
 import { uncommittedBytes } from '../../../src/raft/log/proposals.ts';
+import { appendEntries } from '../../support/messages.ts';
 import { command, logOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
@@ -12,14 +13,7 @@ const bytes = (size: number) => ({ kind: 'command', payload: new Uint8Array(size
 describe('applying committed entries', () => {
   test('the core emits the next range of entries only after the previous one is fully applied', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1, 1, 1, 1, 1]), options: { applyEntriesMax: 3 } });
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 7,
-      prevLogTerm: 1,
-      entries: [],
-      leaderCommit: 7,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [7, 1], leaderCommit: 7 }));
     expect(n1.applies).toEqual([{ kind: 'apply', from: 1, to: 3 }]);
     n1.core.applied(0, 3);
     n1.drain();
@@ -37,14 +31,7 @@ describe('applying committed entries', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
     n1.core.applied(0, 3);
     expect(n1.drain().state.appliedIndex).toBe(0);
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 2,
-      prevLogTerm: 1,
-      entries: [],
-      leaderCommit: 2,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [2, 1], leaderCommit: 2 }));
     n1.core.applied(0, 3);
     expect(n1.drain().state.appliedIndex).toBe(0);
     n1.core.applied(0, 2);
@@ -54,14 +41,7 @@ describe('applying committed entries', () => {
 
   test('a committed entry is applied while its local write is still pending', () => {
     const n1 = new Single();
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [command(2, 1)],
-      leaderCommit: 2,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [1, 1], entries: [command(2, 1)], leaderCommit: 2 }));
     expect(n1.state.durable.index).toBe(1);
     expect(n1.applies).toEqual([{ kind: 'apply', from: 1, to: 1 }]);
     n1.core.applied(0, 1);
@@ -73,28 +53,14 @@ describe('applying committed entries', () => {
   test('each range of entries to apply is either entirely on disk or entirely in the cache', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]), options: { cacheBytesMax: 0 } });
     const entries = [command(4, 1), command(5, 1)];
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 3,
-      prevLogTerm: 1,
-      entries,
-      leaderCommit: 5,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [3, 1], entries, leaderCommit: 5 }));
     expect(n1.applies).toEqual([{ kind: 'apply', from: 1, to: 3 }]);
     n1.core.applied(0, 3);
     n1.drain();
     expect(n1.applies.at(-1)).toEqual({ kind: 'apply', from: 4, to: 5 });
     expect(n1.core.cachedEntries(4, 5)?.length).toBe(2);
     // Entries 4 and 5 exist only in memory until their write completes, so the cache keeps them until then.
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 5,
-      prevLogTerm: 1,
-      entries: [command(6, 1)],
-      leaderCommit: 5,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [5, 1], entries: [command(6, 1)], leaderCommit: 5 }));
     const [first] = n1.writes;
     if (first === undefined) throw new Error('a write was expected');
     expect(n1.core.cachedEntries(4, 5)?.length).toBe(2);
@@ -208,14 +174,7 @@ test('a large entry leaves the cache as soon as it is applied', () => {
   const size = 2 * 1024 * 1024;
   const n1 = new Single({ appliedIndex: 1 });
   const entries = [{ ...bytes(size), index: 2, term: 1 }];
-  n1.receive('n2', {
-    kind: 'AppendEntries',
-    term: 1,
-    prevLogIndex: 1,
-    prevLogTerm: 1,
-    entries,
-    leaderCommit: 2,
-  });
+  n1.receive('n2', appendEntries({ term: 1, prev: [1, 1], entries, leaderCommit: 2 }));
   expect(cacheBytes(n1.persistAll().state.log)).toBeGreaterThan(size);
   n1.core.applied(0, 2);
   expect(cacheBytes(n1.state.log)).toBe(0);

@@ -7,6 +7,7 @@ import { cacheBytes, lastWithin } from '../../../src/raft/log/log.ts';
 import { uncommittedBytes } from '../../../src/raft/log/proposals.ts';
 import type { AppendEntries } from '../../../src/raft/message.ts';
 import type { RaftOptions } from '../../../src/raft/options.ts';
+import { appendEntries, heartbeatResponse } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { command, logOf, votersOf } from '../sample-log.ts';
 import { seeded } from '../seeded.ts';
@@ -34,7 +35,7 @@ function followerWithHungDisk(options: Partial<RaftOptions> = small): Single {
 
 function append(from: number, to: number, term = 1, prevLogTerm = 1): AppendEntries {
   const entries = Array.from({ length: to - from + 1 }, (_, position) => hundred(from + position, term));
-  return { kind: 'AppendEntries', term, prevLogIndex: from - 1, prevLogTerm, entries, leaderCommit: 0 };
+  return appendEntries({ term, prev: [from - 1, prevLogTerm], entries });
 }
 
 describe('a follower whose disk hangs', () => {
@@ -126,16 +127,8 @@ describe('a leader whose disk is slower than those of a quorum', () => {
 
 describe("the leader's flow-control window of in-flight appends for a follower", () => {
   const one = entryBytes(command(1, 1, 'x'));
-  const heartbeatResponse = (round: number, matchIndex: number, verifiedIndex: number) =>
-    ({
-      kind: 'HeartbeatResponse',
-      term: 2,
-      round,
-      matchIndex,
-      verifiedIndex,
-      promiseMs: 500,
-      stamp: 0,
-    }) as const;
+  const responseTo = (round: number, matchIndex: number, verifiedIndex: number) =>
+    heartbeatResponse({ term: 2, round, matchIndex, verifiedIndex });
   const progressOf = (n1: Single) => {
     const found = n1.state.progress.find(({ member }) => member.id === 'n2');
     if (found === undefined) throw new Error('the leader has no progress for n2');
@@ -144,7 +137,7 @@ describe("the leader's flow-control window of in-flight appends for a follower",
 
   test("still counts the entries that await the follower's disk after a message is lost", () => {
     const n1 = new Single({ options: { messageBytesMax: one, inflightBytesMax: 4 * one } }).lead();
-    n1.receive('n2', heartbeatResponse(1, 2, 2));
+    n1.receive('n2', responseTo(1, 2, 2));
     for (let count = 0; count < 20; count += 1) {
       n1.core.propose(n1.now, [{ kind: 'command', payload: new Uint8Array(1) }]);
       n1.drain();
@@ -154,13 +147,13 @@ describe("the leader's flow-control window of in-flight appends for a follower",
     let verified = 5;
     for (let time = 0; time < 10; time += 1) {
       n1.at(n1.now + 100);
-      n1.receive('n2', heartbeatResponse(n1.state.lastRound, 2, verified));
+      n1.receive('n2', responseTo(n1.state.lastRound, 2, verified));
       const { mode, nextIndex } = progressOf(n1);
       if (mode === 'probe') verified = nextIndex;
     }
     // The leader resends one probe on top of the window, not a full window after each heartbeat round.
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', nextIndex: 7, inflightBytes: 4 * one });
-    n1.receive('n2', heartbeatResponse(n1.state.lastRound, 6, 6));
+    n1.receive('n2', responseTo(n1.state.lastRound, 6, 6));
     expect(progressOf(n1)).toMatchObject({ matchIndex: 6, nextIndex: 11, inflightBytes: 4 * one });
   });
 
@@ -169,12 +162,12 @@ describe("the leader's flow-control window of in-flight appends for a follower",
     const n1 = new Single({ entries, options: { messageBytesMax: one, inflightBytesMax: 2 * one } }).lead();
     // The follower has all entries, but only the first is durable. The leader has not cached them, so it does
     // not know their sizes.
-    n1.receive('n2', { ...heartbeatResponse(1, 1, 10), term: 2 });
+    n1.receive('n2', { ...responseTo(1, 1, 10), term: 2 });
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', nextIndex: 11, inflightBytes: 2 * one });
     n1.core.propose(n1.now, [{ kind: 'command', payload: new Uint8Array(1) }]);
     n1.drain();
     expect(progressOf(n1).nextIndex).toBe(11);
-    n1.receive('n2', heartbeatResponse(1, 10, 10));
+    n1.receive('n2', responseTo(1, 10, 10));
     expect(progressOf(n1)).toMatchObject({ nextIndex: 12, inflightBytes: one });
   });
 

@@ -3,6 +3,7 @@ import { entryOn, latestSnapshot } from '../../../lab/explore/fake-disk.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
 import { InvariantViolation } from '../../../src/raft/raft.ts';
+import { appendAccepted, appendEntries } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { logOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
@@ -20,14 +21,7 @@ function snapshot(index: Index, term = 1, change: Partial<SnapshotMeta> = {}): S
 function follower(applied: Index, committed = applied): Single {
   const n1 = new Single({ entries: logOf(voters, Array(10).fill(1)), options: { applyEntriesMax: 1024 } });
   const commit = (leaderCommit: Index): unknown =>
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 10,
-      prevLogTerm: 1,
-      entries: [],
-      leaderCommit,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [10, 1], leaderCommit }));
   commit(applied);
   n1.core.applied(0, applied);
   commit(committed);
@@ -110,7 +104,7 @@ describe('the floor (compaction point) of the log', () => {
       group: n1.state.group,
       from: { id: 'n2', incarnation: 'n2-incarnation', boot: 1 },
       to: n1.state.self,
-      message: { kind: 'AppendEntries', term: 1, prevLogIndex: 10, prevLogTerm: 1, entries, leaderCommit: 9 },
+      message: appendEntries({ term: 1, prev: [10, 1], entries, leaderCommit: 9 }),
     });
     n1.core.snapshotTaken(0, snapshot(9), 10);
     n1.drain();
@@ -148,14 +142,7 @@ describe("the cluster configuration recorded at the log's floor (compaction poin
       };
     }
     const n1 = new Single({ entries });
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 8,
-      prevLogTerm: 1,
-      entries: [],
-      leaderCommit: 8,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [8, 1], leaderCommit: 8 }));
     n1.core.applied(0, 8);
     return n1.drain();
   };
@@ -203,14 +190,7 @@ describe('entries covered by a stored snapshot count as durable', () => {
   function ahead(): Single {
     const n1 = follower(10);
     const entries = logOf(voters, Array(12).fill(1)).slice(10);
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 10,
-      prevLogTerm: 1,
-      entries,
-      leaderCommit: 12,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [10, 1], entries, leaderCommit: 12 }));
     n1.core.applied(0, 12);
     return n1.drain();
   }
@@ -221,9 +201,7 @@ describe('entries covered by a stored snapshot count as durable', () => {
     n1.takeSent();
     n1.core.snapshotTaken(0, snapshot(11), 12);
     n1.drain();
-    expect(n1.takeSent()).toEqual([
-      { kind: 'AppendEntriesResponse', accepted: true, term: 1, matchIndex: 11, verifiedIndex: 12 },
-    ]);
+    expect(n1.takeSent()).toEqual([appendAccepted({ term: 1, matchIndex: 11, verifiedIndex: 12 })]);
     const [first] = n1.writes;
     if (first === undefined) throw new Error('a write was expected');
     n1.persist(first);
@@ -231,9 +209,7 @@ describe('entries covered by a stored snapshot count as durable', () => {
   });
 
   test('and are recovered after a crash that precedes their log write', () => {
-    const cluster = new Cluster(['n1', 'n2', 'n3']);
-    cluster.elect('n1');
-    cluster.run(200);
+    const cluster = new Cluster(['n1', 'n2', 'n3']).ledBy('n1', 200);
     const n3 = cluster.replica('n3');
     n3.disk.persistsAtOnce = false;
     cluster.propose('n1', 'a', 'b');
@@ -291,14 +267,15 @@ describe('stale AppendEntries after a compaction', () => {
     n1.drain();
     const all = logOf(voters, Array(10).fill(1));
     for (let prevLogIndex = 0; prevLogIndex <= 9; prevLogIndex += 1) {
-      n1.receive('n2', {
-        kind: 'AppendEntries',
-        term: 1,
-        prevLogIndex,
-        prevLogTerm: prevLogIndex === 0 ? 0 : 1,
-        entries: all.slice(prevLogIndex, prevLogIndex + 2),
-        leaderCommit: 3,
-      });
+      n1.receive(
+        'n2',
+        appendEntries({
+          term: 1,
+          prev: [prevLogIndex, prevLogIndex === 0 ? 0 : 1],
+          entries: all.slice(prevLogIndex, prevLogIndex + 2),
+          leaderCommit: 3,
+        }),
+      );
     }
     n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 2, freshness: null });
     expect(n1.state).toMatchObject({ commitIndex: 9, log: { floorIndex: 8, lastIndex: 10 } });
@@ -312,14 +289,7 @@ describe('stale AppendEntries after a compaction', () => {
     n1.core.snapshotTaken(0, snapshot(8), 9);
     n1.drain();
     const probe = (prevLogTerm: number) =>
-      n1.receive('n2', {
-        kind: 'AppendEntries',
-        term: 3,
-        prevLogIndex: 8,
-        prevLogTerm,
-        entries: [],
-        leaderCommit: 0,
-      });
+      n1.receive('n2', appendEntries({ term: 3, prev: [8, prevLogTerm] }));
     expect(() => probe(1)).not.toThrow();
     expect(() => probe(2)).toThrow(InvariantViolation);
   });
@@ -335,9 +305,7 @@ describe('a leader that is sending a snapshot to a peer', () => {
   function pinning(more: number, snapshotPinnedEntriesMax: number): Cluster {
     const cluster = new Cluster(['n1', 'n2', 'n3'], {
       options: { ...chunk, snapshotPinnedEntriesMax, catchUpTimeoutMs: 5000 },
-    });
-    cluster.elect('n1');
-    cluster.run(200);
+    }).ledBy('n1', 200);
     cluster.crash('n3');
     cluster.propose('n1', 'a', 'b', 'c', 'd', 'e');
     cluster.run(200);

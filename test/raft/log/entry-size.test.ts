@@ -13,9 +13,7 @@ test('the size of an entry is its payload plus a fixed overhead, also for a conf
 });
 
 test('a lagging member receives configuration entries in messages of at most messageBytesMax', () => {
-  const cluster = new ChangingCluster('abc', '', { messageBytesMax: 10_000 });
-  cluster.elect('a');
-  cluster.run(300);
+  const cluster = new ChangingCluster('abc', '', { messageBytesMax: 10_000 }).ledBy('a', 300);
   cluster.crash('c');
   for (let count = 0; count < 100; count += 1) {
     const metadata = { text: `${count}`.padEnd(900, 'x') };

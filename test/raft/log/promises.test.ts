@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
 import type { AppendAccepted } from '../../../src/raft/message.ts';
+import { appendAccepted, appendEntries, heartbeatResponse, requestVote } from '../../support/messages.ts';
 import { command, logOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
@@ -8,14 +9,7 @@ const voters = votersOf('n1', 'n2', 'n3');
 
 function append(n1: Single, from: string, term: Term, prev: [Index, Term], entries: Entry[]): Single {
   const [prevLogIndex, prevLogTerm] = prev;
-  return n1.receive(from, {
-    kind: 'AppendEntries',
-    term,
-    prevLogIndex,
-    prevLogTerm,
-    entries,
-    leaderCommit: 0,
-  });
+  return n1.receive(from, appendEntries({ term, prev: [prevLogIndex, prevLogTerm], entries }));
 }
 
 function heartbeat(n1: Single, from: string, term: Term, round: number): Single {
@@ -30,33 +24,16 @@ function follower(boot = 1): Single {
   return n1;
 }
 
-const accepted = (term: Term, matchIndex: Index, verifiedIndex = matchIndex): AppendAccepted => ({
-  kind: 'AppendEntriesResponse',
-  accepted: true,
-  term,
-  matchIndex,
-  verifiedIndex,
-});
+const accepted = (term: Term, matchIndex: Index, verifiedIndex = matchIndex): AppendAccepted =>
+  appendAccepted({ term, matchIndex, verifiedIndex });
 
 describe("a replica's responses depend on what is durable", () => {
   test('a granted vote is sent only after its write completes, and a refusal is sent at once', () => {
     const n1 = new Single();
     n1.now = 600;
-    n1.receive('n2', {
-      kind: 'RequestVote',
-      term: 2,
-      lastLogIndex: 1,
-      lastLogTerm: 1,
-      leadershipTransfer: false,
-    });
+    n1.receive('n2', requestVote({ term: 2, lastLog: [1, 1] }));
     expect(n1.takeSent()).toEqual([]);
-    n1.receive('n3', {
-      kind: 'RequestVote',
-      term: 2,
-      lastLogIndex: 1,
-      lastLogTerm: 1,
-      leadershipTransfer: false,
-    });
+    n1.receive('n3', requestVote({ term: 2, lastLog: [1, 1] }));
     expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 2, granted: false }]);
     n1.persistAll();
     expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
@@ -67,13 +44,7 @@ describe("a replica's responses depend on what is durable", () => {
   test('a vote is never sent if a higher term arrives before its write completes', () => {
     const n1 = new Single();
     n1.now = 600;
-    n1.receive('n2', {
-      kind: 'RequestVote',
-      term: 2,
-      lastLogIndex: 1,
-      lastLogTerm: 1,
-      leadershipTransfer: false,
-    });
+    n1.receive('n2', requestVote({ term: 2, lastLog: [1, 1] }));
     heartbeat(n1, 'n3', 3, 1).persistAll();
     expect(n1.takeSent().map(({ kind }) => kind)).toEqual(['HeartbeatResponse']);
     expect(n1.state.durable.hardState).toEqual({ term: 3, votedFor: null });
@@ -85,17 +56,7 @@ describe("a replica's responses depend on what is durable", () => {
     append(n1, 'n2', 2, [1, 1], []);
     expect(n1.takeSent()).toEqual([]);
     n1.persistAll();
-    expect(n1.takeSent()).toEqual([
-      {
-        kind: 'HeartbeatResponse',
-        term: 2,
-        round: 1,
-        matchIndex: 1,
-        verifiedIndex: 1,
-        promiseMs: 0,
-        stamp: 0,
-      },
-    ]);
+    expect(n1.takeSent()).toEqual([heartbeatResponse({ term: 2, round: 1, matchIndex: 1, promiseMs: 0 })]);
   });
 
   test('an AppendEntries rejection is sent without waiting for a write', () => {
@@ -124,15 +85,7 @@ describe("a replica's responses depend on what is durable", () => {
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]);
     heartbeat(n1, 'n2', 1, 7);
     expect(n1.takeSent()).toEqual([
-      {
-        kind: 'HeartbeatResponse',
-        term: 1,
-        round: 7,
-        matchIndex: 1,
-        verifiedIndex: 2,
-        promiseMs: 0,
-        stamp: 0,
-      },
+      heartbeatResponse({ term: 1, round: 7, matchIndex: 1, verifiedIndex: 2, promiseMs: 0 }),
     ]);
   });
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { entryBytes, entryMemoryBytes } from '../../../src/raft/log/entry-size.ts';
 import { uncommittedBytes } from '../../../src/raft/log/proposals.ts';
+import { appendAccepted } from '../../support/messages.ts';
 import { Single } from '../single.ts';
 
 const payload = (bytes: number): Uint8Array => new Uint8Array(bytes).fill(1);
@@ -33,13 +34,7 @@ describe('a log entry for client sessions', () => {
     expect(uncommittedBytes(n1.state) - before).toBe(bytes);
     n1.drain();
     for (const peer of ['n2', 'n3']) {
-      n1.receive(peer, {
-        kind: 'AppendEntriesResponse',
-        accepted: true,
-        term: 2,
-        matchIndex: 5,
-        verifiedIndex: 5,
-      });
+      n1.receive(peer, appendAccepted({ term: 2, matchIndex: 5 }));
     }
     expect([n1.state.commitIndex, uncommittedBytes(n1.state)]).toEqual([5, 0]);
   });

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { JoinOutcome } from '../../../src/raft/message.ts';
+import { heartbeatResponse, requestVote } from '../../support/messages.ts';
 import { among, ChangingCluster } from '../changing-cluster.ts';
 import { clusterId, group, memberOf, replica } from '../sample-log.ts';
 
@@ -44,15 +45,7 @@ function catchUp(cluster: ChangingCluster, leader: string, id: string): void {
     group,
     from: replica(id, 1, 2),
     to: { id: leader, incarnation: `${leader}-incarnation` },
-    message: {
-      kind: 'HeartbeatResponse',
-      term: state.hardState.term,
-      round: state.lastRound,
-      matchIndex: lastIndex,
-      verifiedIndex: lastIndex,
-      promiseMs: 500,
-      stamp: 0,
-    },
+    message: heartbeatResponse({ term: state.hardState.term, round: state.lastRound, matchIndex: lastIndex }),
   });
   cluster.drain(cluster.replica(leader));
 }
@@ -98,9 +91,7 @@ describe('a sole voter that is being replaced', () => {
 
 describe('when the new voters become unreachable in the joint configuration', () => {
   test('the leader aborts the change and returns to the old voters', () => {
-    const cluster = new ChangingCluster('ab', 'cd');
-    cluster.elect('a');
-    cluster.run(500);
+    const cluster = new ChangingCluster('ab', 'cd').ledBy('a', 500);
     cluster.change('a', { add: [memberOf('c'), memberOf('d')] });
     runUntilJoint(cluster, 'a');
     cluster.run(5000, among('ab'));
@@ -110,9 +101,7 @@ describe('when the new voters become unreachable in the joint configuration', ()
   });
 
   test('the leader steps down if the old voters are unreachable too', () => {
-    const cluster = new ChangingCluster('ab', 'cd');
-    cluster.elect('a');
-    cluster.run(500);
+    const cluster = new ChangingCluster('ab', 'cd').ledBy('a', 500);
     cluster.change('a', { add: [memberOf('c'), memberOf('d')] });
     runUntilJoint(cluster, 'a');
     cluster.run(2000, () => false);
@@ -123,9 +112,7 @@ describe('when the new voters become unreachable in the joint configuration', ()
 
 describe('a member that is removed and added again with the same storage (incarnation)', () => {
   test('does not consider itself removed when it replays its removal while catching up', () => {
-    const cluster = new ChangingCluster('abc', '', { messageBytesMax: 64 });
-    cluster.elect('a');
-    cluster.run(500);
+    const cluster = new ChangingCluster('abc', '', { messageBytesMax: 64 }).ledBy('a', 500);
     cluster.change('a', { remove: ['c'] });
     cluster.runUntil(() => cluster.outcome('a') === 'completed', among('ab'));
     cluster.run(6000, among('ab'));
@@ -139,9 +126,10 @@ describe('a member that is removed and added again with the same storage (incarn
   });
 
   test('does not consider itself removed when the leader crashes just after replicating the removal to it', () => {
-    const cluster = new ChangingCluster('abcd', '', { messageBytesMax: 200, inflightMessagesMax: 1 });
-    cluster.elect('a');
-    cluster.run(300);
+    const cluster = new ChangingCluster('abcd', '', { messageBytesMax: 200, inflightMessagesMax: 1 }).ledBy(
+      'a',
+      300,
+    );
     cluster.crash('c');
     cluster.change('a', { remove: ['c'] });
     cluster.run(6000);
@@ -163,9 +151,7 @@ describe('a member that is removed and added again with the same storage (incarn
 
 describe('adding voters when one of them cannot catch up', () => {
   test('is aborted after catchUpTimeoutMs, even if another new voter keeps receiving entries', () => {
-    const cluster = new ChangingCluster('abc', 'de');
-    cluster.elect('a');
-    cluster.run(500);
+    const cluster = new ChangingCluster('abc', 'de').ledBy('a', 500);
     cluster.change('a', { add: [memberOf('d'), memberOf('e')] });
     const seconds = cluster.options.catchUpTimeoutMs / 1000;
     const write = (count: number): void => {
@@ -181,9 +167,7 @@ describe('adding voters when one of them cannot catch up', () => {
   });
 
   test('does not enter the joint configuration if a voter that had caught up falls behind again', () => {
-    const cluster = new ChangingCluster('ab', 'de');
-    cluster.elect('a');
-    cluster.run(500);
+    const cluster = new ChangingCluster('ab', 'de').ledBy('a', 500);
     cluster.change('a', { add: [memberOf('d'), memberOf('e')] });
     cluster.run(1000, among('abd'));
     expect(cluster.core('a').state.change?.catchUp.map(({ caughtUp }) => caughtUp)).toEqual([true, false]);
@@ -198,9 +182,7 @@ describe('adding voters when one of them cannot catch up', () => {
   });
 
   test('is aborted when the snapshot sent to that voter keeps failing its digest check', () => {
-    const cluster = new ChangingCluster('abc', 'd', { snapshotChunkBytes: 400 });
-    cluster.elect('a');
-    cluster.run(500);
+    const cluster = new ChangingCluster('abc', 'd', { snapshotChunkBytes: 400 }).ledBy('a', 500);
     for (let count = 0; count < 20; count += 1) cluster.propose('a', `x${count}`);
     cluster.run(500);
     cluster.compact('a');
@@ -214,9 +196,7 @@ describe('adding voters when one of them cannot catch up', () => {
 
 describe('automatic replacement of an unresponsive member by the same node with a new storage (incarnation)', () => {
   const silentFor600Ms = (): ChangingCluster => {
-    const cluster = new ChangingCluster('abc');
-    cluster.elect('a');
-    cluster.run(3000);
+    const cluster = new ChangingCluster('abc').ledBy('a', 3000);
     cluster.run(600, among('ac'));
     expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
     return cluster;
@@ -245,9 +225,7 @@ describe('automatic replacement of an unresponsive member by the same node with 
       { id: 'b', generation: 2 },
       { id: 'b', generation: 1, boot: 2, address: 'elsewhere:1' },
     ]) {
-      const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
-      cluster.elect('a');
-      cluster.run(3000);
+      const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 }).ledBy('a', 3000);
       cluster.now += 700;
       expect(requestJoin(cluster, 'a', stray)).not.toBe('replacing');
       cluster.run(2000);
@@ -257,9 +235,7 @@ describe('automatic replacement of an unresponsive member by the same node with 
   });
 
   test("continues with the newest incarnation when the member's disk is wiped a second time", () => {
-    const cluster = new ChangingCluster('abcde');
-    cluster.elect('a');
-    cluster.run(2000);
+    const cluster = new ChangingCluster('abcde').ledBy('a', 2000);
     cluster.wipe('b');
     cluster.run(1500, among('acde'));
     expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
@@ -283,9 +259,7 @@ describe('automatic replacement of an unresponsive member by the same node with 
 });
 
 test('a member that is demoted while it rejoins with a wiped disk replaces its old identity as a learner', () => {
-  const cluster = new ChangingCluster('abcd');
-  cluster.elect('a');
-  cluster.run(2000);
+  const cluster = new ChangingCluster('abcd').ledBy('a', 2000);
   cluster.wipe('b');
   cluster.run(1500, among('acd'));
   expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
@@ -303,9 +277,7 @@ test('a member that is demoted while it rejoins with a wiped disk replaces its o
 });
 
 test('a membership change that is waiting for a member whose disk was wiped to catch up is aborted, so that the member can rejoin', () => {
-  const cluster = new ChangingCluster('abc', 'd');
-  cluster.elect('a');
-  cluster.run(2000);
+  const cluster = new ChangingCluster('abc', 'd').ledBy('a', 2000);
   cluster.change('a', { add: [{ ...memberOf('d'), role: 'learner' }] });
   cluster.run(2000);
   expect(cluster.outcome('a')).toBe('completed');
@@ -322,9 +294,7 @@ test('a membership change that is waiting for a member whose disk was wiped to c
 });
 
 test('a membership change is refused if it would have to wait for a wiped member to catch up', () => {
-  const cluster = new ChangingCluster('ab', 'd', { replacement: 'approved' });
-  cluster.elect('a');
-  cluster.run(2000);
+  const cluster = new ChangingCluster('ab', 'd', { replacement: 'approved' }).ledBy('a', 2000);
   cluster.change('a', { add: [{ ...memberOf('d'), role: 'learner' }] });
   cluster.run(2000);
   cluster.wipe('d');
@@ -338,9 +308,7 @@ test('a membership change is refused if it would have to wait for a wiped member
 });
 
 test("a JoinRequest from a node's earlier incarnation does not abort a change that adds its current incarnation", () => {
-  const cluster = new ChangingCluster('abc', 'd');
-  cluster.elect('a');
-  cluster.run(2000);
+  const cluster = new ChangingCluster('abc', 'd').ledBy('a', 2000);
   expect(requestJoin(cluster, 'a', { id: 'd', generation: 1 })).toBe('waiting-for-operator');
   cluster.wipe('d');
   cluster.run(500);
@@ -362,9 +330,7 @@ describe('a leader that was paused briefly', () => {
   };
 
   test('still replaces the old identity of a member that rejoins with a wiped disk', () => {
-    const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
-    cluster.elect('a');
-    cluster.run(2000);
+    const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 }).ledBy('a', 2000);
     cluster.wipe('b');
     cluster.run(1000);
     expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
@@ -377,9 +343,7 @@ describe('a leader that was paused briefly', () => {
   });
 
   test('detects that a member whose disk was wiped no longer responds under its old identity, despite repeated pauses', () => {
-    const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
-    cluster.elect('a');
-    cluster.run(2000);
+    const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 }).ledBy('a', 2000);
     cluster.wipe('b');
     const answers = new Set<JoinOutcome | undefined>();
     for (let turn = 0; turn < 10; turn += 1) {
@@ -392,9 +356,7 @@ describe('a leader that was paused briefly', () => {
   });
 
   test('does not enter a joint configuration that has no live majority', () => {
-    const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
-    cluster.elect('a');
-    cluster.run(2000);
+    const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 }).ledBy('a', 2000);
     cluster.crash('b');
     cluster.run(1000);
     cluster.change('a', { remove: ['c'] });
@@ -405,9 +367,7 @@ describe('a leader that was paused briefly', () => {
   });
 
   test('does not count a crashed peer as alive because of a response buffered during the pause', () => {
-    const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
-    cluster.elect('a');
-    cluster.run(2000);
+    const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 }).ledBy('a', 2000);
     cluster.fireTimer('a');
     for (const envelope of cluster.network.filter(({ to }) => to.id === 'b')) cluster.deliver(envelope);
     expect(cluster.inFlight('HeartbeatResponse', 'a')).toHaveLength(1);
@@ -420,9 +380,7 @@ describe('a leader that was paused briefly', () => {
   });
 
   test('does not transfer leadership to a peer that crashed before the pause', () => {
-    const cluster = new ChangingCluster('ab', '', { clockGapMs: 250 });
-    cluster.elect('a');
-    cluster.run(2000);
+    const cluster = new ChangingCluster('ab', '', { clockGapMs: 250 }).ledBy('a', 2000);
     cluster.crash('b');
     cluster.run(100);
     pauseLeader(cluster);
@@ -432,9 +390,7 @@ describe('a leader that was paused briefly', () => {
 
 describe('answers to a JoinRequest', () => {
   test('a leader without recent contact with a quorum does not decide the request, and tells the requester to wait', () => {
-    const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
-    cluster.elect('a');
-    cluster.run(3000);
+    const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 }).ledBy('a', 3000);
     expect(requestJoin(cluster, 'a', { id: 'x', generation: 1 })).toBe('waiting-for-operator');
     cluster.now += 700;
     expect(requestJoin(cluster, 'a', { id: 'x', generation: 1 })).toBe('waiting-for-change');
@@ -443,9 +399,7 @@ describe('answers to a JoinRequest', () => {
 
 describe('a data directory restored from an older copy', () => {
   test('is detected by a leader to which the replica had acknowledged more entries, which refuses it with boot-went-back', () => {
-    const cluster = new ChangingCluster('abc');
-    cluster.elect('a');
-    cluster.run(500);
+    const cluster = new ChangingCluster('abc').ledBy('a', 500);
     const backup = structuredClone(cluster.replica('b').disk);
     cluster.propose('a', 'precious');
     cluster.settle(among('ab'));
@@ -461,9 +415,7 @@ describe('a data directory restored from an older copy', () => {
   });
 
   test('is not suspected when an ordinary restart loses only unacknowledged entries', () => {
-    const cluster = new ChangingCluster('abc');
-    cluster.elect('a');
-    cluster.run(500);
+    const cluster = new ChangingCluster('abc').ledBy('a', 500);
     cluster.replica('b').disk.persistsAtOnce = false;
     cluster.propose('a', 'never acknowledged by b');
     cluster.settle();
@@ -478,15 +430,13 @@ describe('a data directory restored from an older copy', () => {
   });
 
   test("does not make the leader drop the original's messages when it runs alongside the original, even without pre-vote", () => {
-    const cluster = new ChangingCluster('abc', '', { preVote: false });
-    cluster.elect('a');
-    cluster.run(1000);
+    const cluster = new ChangingCluster('abc', '', { preVote: false }).ledBy('a', 1000);
     cluster.core('a').receive(cluster.now, {
       clusterId,
       group,
       from: replica('b', 2),
       to: { id: 'a', incarnation: 'a-incarnation' },
-      message: { kind: 'RequestVote', term: 9, lastLogIndex: 1, lastLogTerm: 1, leadershipTransfer: false },
+      message: requestVote({ term: 9, lastLog: [1, 1] }),
     });
     cluster.drain(cluster.replica('a'));
     cluster.run(2000);

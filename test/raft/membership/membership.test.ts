@@ -110,9 +110,7 @@ describe('a membership change', () => {
 
 describe('a member that restarts with a wiped disk', () => {
   test('automatically replaces its old identity (incarnation) in the configuration, but only after that has stopped responding', () => {
-    const cluster = new ChangingCluster('abc');
-    cluster.elect('a');
-    cluster.run(2000);
+    const cluster = new ChangingCluster('abc').ledBy('a', 2000);
     cluster.wipe('c');
     expect(requestJoin(cluster, 'b')).toBe('ask-leader');
     expect(requestJoin(cluster, 'a')).toBe('member-is-alive');
@@ -128,9 +126,7 @@ describe('a member that restarts with a wiped disk', () => {
   });
 
   test('does not consider itself removed when the change that readmits it is aborted, and can ask to join again', () => {
-    const cluster = new ChangingCluster('abc');
-    cluster.elect('a');
-    cluster.run(2000);
+    const cluster = new ChangingCluster('abc').ledBy('a', 2000);
     cluster.wipe('c');
     cluster.run(1000);
     expect(requestJoin(cluster, 'a')).toBe('replacing');
@@ -150,9 +146,7 @@ describe('a member that restarts with a wiped disk', () => {
   });
 
   test('is readmitted even if the leader changes in the meantime', () => {
-    const cluster = new ChangingCluster('abc');
-    cluster.elect('a');
-    cluster.run(2000);
+    const cluster = new ChangingCluster('abc').ledBy('a', 2000);
     cluster.wipe('c');
     cluster.run(1000);
     const skipsC = ({ to }: { to: { id: string } }): boolean => to.id !== 'c';

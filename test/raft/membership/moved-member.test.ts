@@ -4,10 +4,7 @@ import { ChangingCluster } from '../changing-cluster.ts';
 import { clusterId, group, memberOf, replica } from '../sample-log.ts';
 
 function clusterWithLeaderA(): ChangingCluster {
-  const cluster = new ChangingCluster('ac', 'b');
-  cluster.elect('a');
-  cluster.run(200);
-  return cluster;
+  return new ChangingCluster('ac', 'b').ledBy('a', 200);
 }
 
 /** Delivers to leader a the JoinRequest with which `id` reports its address when no leader reaches it. */

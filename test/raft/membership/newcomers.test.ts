@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { MemberId } from '../../../src/raft/identity.ts';
 import { defaultRaftOptions } from '../../../src/raft/options.ts';
+import { appendEntries } from '../../support/messages.ts';
 import { clusterId, group, memberOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
@@ -33,14 +34,15 @@ describe('a node that sent a JoinRequest', () => {
     for (const id of ['x', 'y'])
       n1.receive(id, joinRequest(id === 'x' ? memberOf('x').address : 'corrected:1'));
     const configuration = { ...votersOf('n1', 'n2', 'x', 'y'), id: '2.1' };
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [{ kind: 'configuration', index: 2, term: 1, clusterId, configuration }],
-      leaderCommit: 2,
-    });
+    n1.receive(
+      'n2',
+      appendEntries({
+        term: 1,
+        prev: [1, 1],
+        entries: [{ kind: 'configuration', index: 2, term: 1, clusterId, configuration }],
+        leaderCommit: 2,
+      }),
+    );
     expect(n1.state.commitIndex).toBe(2);
     expect(n1.state.newcomers.map(({ member, isSilent }) => [member.id, isSilent])).toEqual([
       ['x', true],

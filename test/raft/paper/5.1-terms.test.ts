@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { appendEntries, appendRejected, heartbeatResponse, requestVote } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { Single } from '../single.ts';
 
@@ -14,14 +15,7 @@ describe('terms (paper 5.1)', () => {
   test('a leader that sees a higher term steps down', () => {
     const n1 = new Single().lead();
     expect(n1.state.role).toBe('leader');
-    n1.receive('n3', {
-      kind: 'AppendEntriesResponse',
-      accepted: false,
-      term: 9,
-      rejectedIndex: 2,
-      hintIndex: 0,
-      hintTerm: 0,
-    });
+    n1.receive('n3', appendRejected({ term: 9, rejectedIndex: 2, hint: [0, 0] }));
     expect(n1.state.role).toBe('follower');
     expect(n1.state.hardState.term).toBe(9);
     expect(n1.state.leader).toBe(null);
@@ -30,40 +24,20 @@ describe('terms (paper 5.1)', () => {
 
   test('requests with a stale term are refused with the current term and change nothing', () => {
     const n1 = new Single({ hardState: { term: 7, votedFor: null } });
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 6,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [{ kind: 'noop', index: 2, term: 6 }],
-      leaderCommit: 1,
-    });
+    n1.receive(
+      'n2',
+      appendEntries({
+        term: 6,
+        prev: [1, 1],
+        entries: [{ kind: 'noop', index: 2, term: 6 }],
+        leaderCommit: 1,
+      }),
+    );
     n1.receive('n2', { kind: 'Heartbeat', term: 6, round: 3, leaderCommit: 1, freshness: null });
-    n1.receive('n2', {
-      kind: 'RequestVote',
-      term: 6,
-      lastLogIndex: 9,
-      lastLogTerm: 6,
-      leadershipTransfer: false,
-    });
+    n1.receive('n2', requestVote({ term: 6, lastLog: [9, 6] }));
     expect(n1.takeSent()).toEqual([
-      {
-        kind: 'AppendEntriesResponse',
-        accepted: false,
-        term: 7,
-        rejectedIndex: 1,
-        hintIndex: 0,
-        hintTerm: 0,
-      },
-      {
-        kind: 'HeartbeatResponse',
-        term: 7,
-        round: 0,
-        matchIndex: 0,
-        verifiedIndex: 0,
-        promiseMs: 0,
-        stamp: 0,
-      },
+      appendRejected({ term: 7, rejectedIndex: 1, hint: [0, 0] }),
+      heartbeatResponse({ term: 7, round: 0, matchIndex: 0, promiseMs: 0 }),
       { kind: 'VoteResponse', term: 7, granted: false },
     ]);
     expect(n1.state.log.lastIndex).toBe(1);
@@ -74,15 +48,7 @@ describe('terms (paper 5.1)', () => {
   test('responses with a stale term are dropped', () => {
     const n1 = new Single().lead();
     n1.receive('n3', { kind: 'VoteResponse', term: 1, granted: true });
-    n1.receive('n3', {
-      kind: 'HeartbeatResponse',
-      term: 1,
-      round: 1,
-      matchIndex: 1,
-      verifiedIndex: 1,
-      promiseMs: 500,
-      stamp: 0,
-    });
+    n1.receive('n3', heartbeatResponse({ term: 1, round: 1, matchIndex: 1 }));
     expect(n1.state.drops).toEqual({ 'stale-term': 2 });
     expect(n1.state.progress.map(({ matchIndex }) => matchIndex)).toEqual([0, 0]);
   });

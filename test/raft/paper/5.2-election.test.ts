@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { InvariantViolation } from '../../../src/raft/raft.ts';
+import { configurationOf } from '../../support/entries.ts';
+import { appendEntries, requestVote } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { configurationEntry, memberOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
@@ -26,13 +28,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.takeSent()).toEqual([]);
     expect(n1.state.votes).toEqual([]);
     n1.persistAll();
-    const request = {
-      kind: 'RequestVote',
-      term: 2,
-      lastLogIndex: 1,
-      lastLogTerm: 1,
-      leadershipTransfer: false,
-    };
+    const request = requestVote({ term: 2, lastLog: [1, 1] });
     expect(n1.takeSent()).toEqual([request, request]);
     expect(n1.state.votes.map(({ member }) => member.id)).toEqual(['n1']);
   });
@@ -93,21 +89,9 @@ describe('leader election (paper 5.2)', () => {
   });
 
   test('a learner does not campaign, and its vote does not count', () => {
-    const configuration = {
-      id: '1.1',
-      voters: [memberOf('n2'), memberOf('n3')],
-      outgoing: [],
-      learners: [memberOf('n1')],
-      retired: [],
-    };
+    const configuration = configurationOf([memberOf('n2'), memberOf('n3')], { learners: [memberOf('n1')] });
     expect(new Single({ configuration }).core.deadline).toBe(null);
-    const other = {
-      id: '1.1',
-      voters: [memberOf('n1'), memberOf('n2')],
-      outgoing: [],
-      learners: [memberOf('n3')],
-      retired: [],
-    };
+    const other = configurationOf([memberOf('n1'), memberOf('n2')], { learners: [memberOf('n3')] });
     const n1 = new Single({ configuration: other, options: noPreVote });
     n1.at(n1.core.deadline ?? 0).persistAll();
     n1.receive('n3', { kind: 'VoteResponse', term: 2, granted: true });
@@ -117,13 +101,7 @@ describe('leader election (paper 5.2)', () => {
   test('a replica votes once per term, and grants the same vote again on a repeated request', () => {
     const n1 = new Single();
     n1.now = 600;
-    const request = {
-      kind: 'RequestVote',
-      term: 5,
-      lastLogIndex: 1,
-      lastLogTerm: 1,
-      leadershipTransfer: false,
-    } as const;
+    const request = requestVote({ term: 5, lastLog: [1, 1] });
     n1.receive('n2', request).persistAll();
     expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
     n1.receive('n3', request);
@@ -135,13 +113,7 @@ describe('leader election (paper 5.2)', () => {
   test('a replica votes for a candidate outside its configuration, which may be out of date', () => {
     const n1 = new Single();
     n1.now = 600;
-    n1.receive('n9', {
-      kind: 'RequestVote',
-      term: 5,
-      lastLogIndex: 1,
-      lastLogTerm: 1,
-      leadershipTransfer: false,
-    }).persistAll();
+    n1.receive('n9', requestVote({ term: 5, lastLog: [1, 1] })).persistAll();
     expect(n1.takeSent()).toContainEqual({ kind: 'VoteResponse', term: 5, granted: true });
   });
 
@@ -191,13 +163,7 @@ describe('leader election (paper 5.2)', () => {
   });
 
   test('a sole voter stays leader although its learner never responds', () => {
-    const configuration = {
-      id: '1.1',
-      voters: [memberOf('n1')],
-      outgoing: [],
-      learners: [memberOf('n2')],
-      retired: [],
-    };
+    const configuration = configurationOf([memberOf('n1')], { learners: [memberOf('n2')] });
     const n1 = new Single({ configuration }).persistAll();
     expect(n1.state.role).toBe('leader');
     expect(n1.state.commitIndex).toBe(2);
@@ -218,14 +184,7 @@ describe('leader election (paper 5.2)', () => {
   test('an AppendEntries with a configuration entry from another cluster is dropped as malformed', () => {
     const n1 = new Single();
     const foreign = { ...configurationEntry(votersOf('n1')), index: 2, clusterId: 'another' };
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 2,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [foreign],
-      leaderCommit: 0,
-    });
+    n1.receive('n2', appendEntries({ term: 2, prev: [1, 1], entries: [foreign] }));
     expect(n1.state.drops).toEqual({ malformed: 1 });
     expect(n1.state.hardState.term).toBe(1);
   });

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Term } from '../../../src/raft/log/entry.ts';
 import { InvariantViolation } from '../../../src/raft/raft.ts';
+import { appendEntries } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { command, logOf, runsOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
@@ -33,30 +34,9 @@ describe('log replication (paper 5.3)', () => {
 
   test('a follower rejects entries if the previous entry does not match, and hints where the logs may match', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 2, 2]) });
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 3,
-      prevLogIndex: 6,
-      prevLogTerm: 3,
-      entries: [command(7, 3)],
-      leaderCommit: 0,
-    });
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 3,
-      prevLogIndex: 4,
-      prevLogTerm: 1,
-      entries: [command(5, 3)],
-      leaderCommit: 0,
-    });
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 3,
-      prevLogIndex: 3,
-      prevLogTerm: 3,
-      entries: [],
-      leaderCommit: 0,
-    });
+    n1.receive('n2', appendEntries({ term: 3, prev: [6, 3], entries: [command(7, 3)] }));
+    n1.receive('n2', appendEntries({ term: 3, prev: [4, 1], entries: [command(5, 3)] }));
+    n1.receive('n2', appendEntries({ term: 3, prev: [3, 3] }));
     const rejected = { kind: 'AppendEntriesResponse', accepted: false, term: 3 };
     expect(n1.takeSent()).toEqual([
       { ...rejected, rejectedIndex: 6, hintIndex: 4, hintTerm: 2 },
@@ -68,22 +48,8 @@ describe('log replication (paper 5.3)', () => {
 
   test('a stale, shorter AppendEntries without a conflict does not truncate the log', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1, 1]) });
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [command(2, 1)],
-      leaderCommit: 0,
-    });
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 2,
-      prevLogTerm: 1,
-      entries: [],
-      leaderCommit: 0,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [1, 1], entries: [command(2, 1)] }));
+    n1.receive('n2', appendEntries({ term: 1, prev: [2, 1] }));
     expect(n1.state.log.lastIndex).toBe(4);
     expect(n1.writes).toEqual([]);
     expect(n1.takeSent().at(-1)).toMatchObject({ accepted: true, matchIndex: 2, verifiedIndex: 2 });
@@ -92,14 +58,7 @@ describe('log replication (paper 5.3)', () => {
   test('a conflict truncates from the first differing entry, in the same write as the new entries', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 2, 2, 2]) });
     const entries = [command(2, 1), command(3, 3), command(4, 3)];
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 3,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries,
-      leaderCommit: 0,
-    });
+    n1.receive('n2', appendEntries({ term: 3, prev: [1, 1], entries }));
     expect(n1.writes).toEqual([
       {
         kind: 'write',
@@ -125,7 +84,7 @@ describe('log replication (paper 5.3)', () => {
         group: 'main',
         from: { id: from, incarnation: `${from}-incarnation`, boot: 1 },
         to: { id: 'n1', incarnation: 'n1-incarnation' },
-        message: { kind: 'AppendEntries', term, prevLogIndex: 1, prevLogTerm: 1, entries, leaderCommit: 0 },
+        message: appendEntries({ term, prev: [1, 1], entries }),
       });
     receiveAppend('n2', 2, [command(2, 2), command(3, 2)]);
     receiveAppend('n3', 3, [command(2, 3)]);
@@ -145,38 +104,24 @@ describe('log replication (paper 5.3)', () => {
     } as const;
     if (!('configuration' in entry) || entry.clusterId === undefined) throw new Error('no configuration');
     const { clusterId, configuration } = entry;
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 2,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [
-        { kind: 'configuration', index: 2, term: 2, clusterId, configuration: configuration ?? voters },
-      ],
-      leaderCommit: 0,
-    });
+    n1.receive(
+      'n2',
+      appendEntries({
+        term: 2,
+        prev: [1, 1],
+        entries: [
+          { kind: 'configuration', index: 2, term: 2, clusterId, configuration: configuration ?? voters },
+        ],
+      }),
+    );
     expect(n1.state.configurations.map(({ index }) => index)).toEqual([0, 1, 2]);
-    n1.receive('n3', {
-      kind: 'AppendEntries',
-      term: 3,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [command(2, 3)],
-      leaderCommit: 0,
-    });
+    n1.receive('n3', appendEntries({ term: 3, prev: [1, 1], entries: [command(2, 3)] }));
     expect(n1.state.configurations.map(({ index }) => index)).toEqual([0, 1]);
   });
 
   test("a follower commits only entries that are verified to match the leader's log", () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 2, 2]) });
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 3,
-      prevLogIndex: 2,
-      prevLogTerm: 1,
-      entries: [],
-      leaderCommit: 4,
-    });
+    n1.receive('n2', appendEntries({ term: 3, prev: [2, 1], leaderCommit: 4 }));
     expect(n1.state.commitIndex).toBe(2);
     n1.receive('n2', { kind: 'Heartbeat', term: 3, round: 1, leaderCommit: 4, freshness: null });
     expect(n1.state.commitIndex).toBe(2);
@@ -184,44 +129,16 @@ describe('log replication (paper 5.3)', () => {
 
   test('the commit index does not decrease when a later leader sends a lower one', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 3,
-      prevLogTerm: 1,
-      entries: [],
-      leaderCommit: 3,
-    });
-    n1.receive('n3', {
-      kind: 'AppendEntries',
-      term: 2,
-      prevLogIndex: 3,
-      prevLogTerm: 1,
-      entries: [],
-      leaderCommit: 1,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [3, 1], leaderCommit: 3 }));
+    n1.receive('n3', appendEntries({ term: 2, prev: [3, 1], leaderCommit: 1 }));
     expect(n1.state.commitIndex).toBe(3);
   });
 
   test('a conflict with a committed entry throws an InvariantViolation', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 3,
-      prevLogTerm: 1,
-      entries: [],
-      leaderCommit: 3,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [3, 1], leaderCommit: 3 }));
     const conflict = () =>
-      n1.receive('n3', {
-        kind: 'AppendEntries',
-        term: 2,
-        prevLogIndex: 2,
-        prevLogTerm: 1,
-        entries: [command(3, 2)],
-        leaderCommit: 0,
-      });
+      n1.receive('n3', appendEntries({ term: 2, prev: [2, 1], entries: [command(3, 2)] }));
     expect(conflict).toThrow(InvariantViolation);
     expect(conflict).toThrow('has a conflicting entry at 3, but the local log is committed up to 3');
   });
@@ -229,14 +146,7 @@ describe('log replication (paper 5.3)', () => {
   test('a follower throws if a leader sends a different entry for an index that it already sent in the same term', () => {
     const n1 = new Single({ entries: logOf(voters, [1]) });
     const send = (term: Term) => () =>
-      n1.receive('n2', {
-        kind: 'AppendEntries',
-        term: 3,
-        prevLogIndex: 1,
-        prevLogTerm: 1,
-        entries: [command(2, term)],
-        leaderCommit: 0,
-      });
+      n1.receive('n2', appendEntries({ term: 3, prev: [1, 1], entries: [command(2, term)] }));
     send(2)();
     expect(send(3)).toThrow('a leader may only append');
   });

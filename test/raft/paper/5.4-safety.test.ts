@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../../src/raft/message.ts';
+import { appendAccepted, requestVote } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { command, logOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
@@ -24,13 +25,7 @@ describe('the election restriction (paper 5.4.1)', () => {
       n1.now = 600;
       n1.receive('n2', { kind: 'RequestPreVote', term: 5, lastLogIndex: index, lastLogTerm: term });
       expect(n1.takeSent()).toEqual([{ kind: 'PreVoteResponse', term: granted ? 5 : 2, granted }]);
-      n1.receive('n2', {
-        kind: 'RequestVote',
-        term: 5,
-        lastLogIndex: index,
-        lastLogTerm: term,
-        leadershipTransfer: false,
-      }).persistAll();
+      n1.receive('n2', requestVote({ term: 5, lastLog: [index, term] })).persistAll();
       expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted }]);
       expect(n1.state.hardState.term).toBe(5);
     },
@@ -125,13 +120,7 @@ describe('committing entries from earlier terms (paper 5.4.2, figure 8)', () => 
     n1.core.propose(n1.now, [{ kind: 'noop' }]);
     n1.drain();
     const acknowledge = (from: string, matchIndex: number) =>
-      n1.receive(from, {
-        kind: 'AppendEntriesResponse',
-        accepted: true,
-        term: 2,
-        matchIndex,
-        verifiedIndex: 3,
-      });
+      n1.receive(from, appendAccepted({ term: 2, matchIndex, verifiedIndex: 3 }));
     acknowledge('n2', 2);
     expect(n1.state.commitIndex).toBe(2);
     // Entry 3 is not yet durable on the leader, so it needs both followers.
@@ -144,21 +133,9 @@ describe('committing entries from earlier terms (paper 5.4.2, figure 8)', () => 
 
   test('a new leader commits nothing until an entry from its own term commits', () => {
     const n1 = new Single({ entries: [...logOf(voters, [1, 1]), command(3, 1)] }).lead();
-    n1.receive('n2', {
-      kind: 'AppendEntriesResponse',
-      accepted: true,
-      term: 2,
-      matchIndex: 3,
-      verifiedIndex: 3,
-    });
+    n1.receive('n2', appendAccepted({ term: 2, matchIndex: 3 }));
     expect(n1.state.commitIndex).toBe(0);
-    n1.receive('n2', {
-      kind: 'AppendEntriesResponse',
-      accepted: true,
-      term: 2,
-      matchIndex: 4,
-      verifiedIndex: 4,
-    });
+    n1.receive('n2', appendAccepted({ term: 2, matchIndex: 4 }));
     expect(n1.state.commitIndex).toBe(4);
   });
 });

@@ -1,23 +1,20 @@
 import { describe, expect, test } from 'vitest';
 import { canonical } from '../../../lab/explore/canonical.ts';
+import { appendEntries, requestVote } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { command } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
-const append = {
-  kind: 'AppendEntries',
+const append = appendEntries({
   term: 2,
-  prevLogIndex: 1,
-  prevLogTerm: 1,
+  prev: [1, 1],
   entries: [command(2, 2), command(3, 2)],
   leaderCommit: 2,
-} as const;
+});
 
 describe('follower and candidate crashes (paper 5.5)', () => {
   test('a leader retries indefinitely, so a follower that restarts receives every entry', () => {
-    const cluster = new Cluster(['n1', 'n2', 'n3']);
-    cluster.elect('n1');
-    cluster.run(200);
+    const cluster = new Cluster(['n1', 'n2', 'n3']).ledBy('n1', 200);
     cluster.crash('n3');
     for (let minute = 0; minute < 3; minute += 1) {
       cluster.propose('n1', `minute ${minute}`);
@@ -31,9 +28,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
   });
 
   test('a leader sends an unresponsive follower fewer appends in total than the limit on in-flight appends', () => {
-    const cluster = new Cluster(['n1', 'n2', 'n3']);
-    cluster.elect('n1');
-    cluster.run(200);
+    const cluster = new Cluster(['n1', 'n2', 'n3']).ledBy('n1', 200);
     cluster.crash('n3');
     cluster.run(1000);
     cluster.propose('n1', 'first');
@@ -51,9 +46,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
   });
 
   test('a cluster of three commits with one replica down, but not with two', () => {
-    const cluster = new Cluster(['n1', 'n2', 'n3']);
-    cluster.elect('n1');
-    cluster.run(200);
+    const cluster = new Cluster(['n1', 'n2', 'n3']).ledBy('n1', 200);
     cluster.crash('n3');
     cluster.propose('n1', 'with two');
     cluster.run(200);
@@ -69,9 +62,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
   });
 
   test('a follower that crashes between storing and acknowledging an entry does not store it twice', () => {
-    const cluster = new Cluster(['n1', 'n2', 'n3']);
-    cluster.elect('n1');
-    cluster.run(200);
+    const cluster = new Cluster(['n1', 'n2', 'n3']).ledBy('n1', 200);
     cluster.propose('n1', 'x');
     cluster.settle(({ message }) => message.kind !== 'AppendEntriesResponse');
     expect(cluster.replica('n2').disk.entries).toHaveLength(3);
@@ -91,13 +82,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
   test('a voter that restarts repeats its durable vote and refuses other candidates', () => {
     const first = new Single();
     first.now = 600;
-    const request = {
-      kind: 'RequestVote',
-      term: 2,
-      lastLogIndex: 1,
-      lastLogTerm: 1,
-      leadershipTransfer: false,
-    } as const;
+    const request = requestVote({ term: 2, lastLog: [1, 1] });
     first.receive('n2', request).persistAll();
     const n1 = new Single({ hardState: first.state.durable.hardState, boot: 2 });
     n1.now = 600;

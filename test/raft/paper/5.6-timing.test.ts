@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../../src/raft/message.ts';
+import { appendEntries } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { command } from '../sample-log.ts';
 import { Single } from '../single.ts';
@@ -122,14 +123,7 @@ describe('timing and availability (paper 5.6)', () => {
     for (let index = 2; index <= 12; index += 1) {
       n1.now += 100;
       const entry = command(index, 1);
-      n1.receive('n2', {
-        kind: 'AppendEntries',
-        term: 1,
-        prevLogIndex: index - 1,
-        prevLogTerm: 1,
-        entries: [entry],
-        leaderCommit: 0,
-      });
+      n1.receive('n2', appendEntries({ term: 1, prev: [index - 1, 1], entries: [entry] }));
       n1.at(n1.now);
       roles.push(n1.state.role);
     }

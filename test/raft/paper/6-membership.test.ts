@@ -51,9 +51,7 @@ describe('why a cluster cannot switch configurations directly (paper 6, figure 1
  * new voters a, d, e, and no other server has received it yet.
  */
 function enteringJoint(): ChangingCluster {
-  const cluster = new ChangingCluster('abc', 'de');
-  cluster.elect('a');
-  cluster.run(200);
+  const cluster = new ChangingCluster('abc', 'de').ledBy('a', 200);
   const learner = { role: 'learner' } as const;
   cluster.change('a', {
     add: [
@@ -171,9 +169,7 @@ describe('new servers, a removed leader and removed servers in a membership chan
   });
 
   test('a leader that is not in the new configuration steps down only once that configuration is committed', () => {
-    const cluster = new ChangingCluster('abc');
-    cluster.elect('a');
-    cluster.run(200);
+    const cluster = new ChangingCluster('abc').ledBy('a', 200);
     cluster.change('a', { remove: ['a'] });
     // Entry 3 is the joint configuration. Entry 4 is the new one, and its acknowledgements are dropped.
     cluster.run(100, ({ message }) => !('matchIndex' in message) || message.matchIndex < 4);
@@ -186,9 +182,7 @@ describe('new servers, a removed leader and removed servers in a membership chan
 
   test('removed servers do not disrupt the cluster, with or without PreVote', () => {
     for (const preVote of [true, false]) {
-      const cluster = new ChangingCluster('abcd', '', { preVote });
-      cluster.elect('a');
-      cluster.run(200);
+      const cluster = new ChangingCluster('abcd', '', { preVote }).ledBy('a', 200);
       cluster.change('a', { remove: ['d'] });
       cluster.run(5000, among('abc'));
       cluster.run(20_000);

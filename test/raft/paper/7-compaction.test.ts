@@ -10,9 +10,7 @@ const { meta: snapshot, data } = snapshotOf([], { index: 5, term: 2, configurati
 const install = { kind: 'InstallSnapshot', term: 3, snapshot, offset: 0, data } as const;
 
 function clusterWithCommands(count: number): Cluster {
-  const cluster = new Cluster(['n1', 'n2', 'n3']);
-  cluster.elect('n1');
-  cluster.run(200);
+  const cluster = new Cluster(['n1', 'n2', 'n3']).ledBy('n1', 200);
   for (let number = 0; number < count; number += 1) cluster.propose('n1', `command ${number}`);
   cluster.run(200);
   return cluster;

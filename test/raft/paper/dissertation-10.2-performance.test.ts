@@ -115,9 +115,10 @@ describe('batching and pipelining (dissertation 10.2.2)', () => {
 
   test('reordered, duplicated and lost messages in a pipeline never make two logs differ', () => {
     for (let seed = 1; seed <= 10; seed += 1) {
-      const cluster = new Cluster(['n1', 'n2', 'n3'], { seed, options: { inflightMessagesMax: 3 } });
-      cluster.elect('n1');
-      cluster.run(300);
+      const cluster = new Cluster(['n1', 'n2', 'n3'], { seed, options: { inflightMessagesMax: 3 } }).ledBy(
+        'n1',
+        300,
+      );
       for (let count = 0; count < 60; count += 1) {
         cluster.propose('n1', `${count}`);
         const { network } = cluster;

@@ -172,9 +172,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
   });
 
   test('a newly added voter can be the target, because it has the configuration that lists it (ZOO M6)', () => {
-    const cluster = new ChangingCluster('abc', 'd');
-    cluster.elect('a');
-    cluster.run(300);
+    const cluster = new ChangingCluster('abc', 'd').ledBy('a', 300);
     expect(cluster.change('a', { add: [memberOf('d')] })).toMatchObject({ accepted: true });
     cluster.run(3000);
     expect(cluster.membersAt('a')).toBe('abcd||');
@@ -185,9 +183,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
 
   test('a concurrent membership change appends no entry during the transfer, so the target still wins its election', () => {
     for (let delivered = 0; delivered < 25; delivered += 1) {
-      const cluster = new ChangingCluster('abc', 'd');
-      cluster.elect('a');
-      cluster.run(300);
+      const cluster = new ChangingCluster('abc', 'd').ledBy('a', 300);
       cluster.change('a', { add: [memberOf('d')] });
       for (const _ of Array(delivered)) {
         const [next] = cluster.network;
@@ -203,9 +199,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
   });
 
   test('a membership change is refused during a transfer, and accepted once the transfer times out', () => {
-    const cluster = new ChangingCluster('abc');
-    cluster.elect('a');
-    cluster.run(300);
+    const cluster = new ChangingCluster('abc').ledBy('a', 300);
     cluster.crash('b');
     cluster.transfer('a', 'b');
     const remove = () => cluster.change('a', { remove: ['c'] });

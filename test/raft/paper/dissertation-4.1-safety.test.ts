@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { appendAccepted, appendEntries, requestVote } from '../../support/messages.ts';
 import { among, ChangingCluster } from '../changing-cluster.ts';
 import { command, configurationEntry, memberOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
@@ -7,14 +8,15 @@ describe('safety of membership changes (dissertation 4.1)', () => {
   test('a configuration takes effect as soon as it is added to a log, not when it is committed', () => {
     const n1 = new Single();
     const configuration = { ...votersOf('n1', 'n2'), id: '2.3' };
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 3,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [{ ...configurationEntry(configuration, 3), index: 2 }],
-      leaderCommit: 1,
-    });
+    n1.receive(
+      'n2',
+      appendEntries({
+        term: 3,
+        prev: [1, 1],
+        entries: [{ ...configurationEntry(configuration, 3), index: 2 }],
+        leaderCommit: 1,
+      }),
+    );
     expect(n1.state.commitIndex).toBe(1);
     expect(n1.core.configurationAt(2).id).toBe('2.3');
     expect(n1.state.configurations.at(-1)?.configuration.id).toBe('2.3');
@@ -23,22 +25,16 @@ describe('safety of membership changes (dissertation 4.1)', () => {
   test('a server returns to the previous configuration when the configuration entry is truncated', () => {
     const n1 = new Single({ entries: [configurationEntry(votersOf('n1', 'n2', 'n3'))] });
     const configuration = { ...votersOf('n1', 'n2'), id: '2.3' };
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 3,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [{ ...configurationEntry(configuration, 3), index: 2 }],
-      leaderCommit: 1,
-    });
-    n1.receive('n3', {
-      kind: 'AppendEntries',
-      term: 4,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [command(2, 4)],
-      leaderCommit: 1,
-    });
+    n1.receive(
+      'n2',
+      appendEntries({
+        term: 3,
+        prev: [1, 1],
+        entries: [{ ...configurationEntry(configuration, 3), index: 2 }],
+        leaderCommit: 1,
+      }),
+    );
+    n1.receive('n3', appendEntries({ term: 4, prev: [1, 1], entries: [command(2, 4)], leaderCommit: 1 }));
     expect(n1.state.configurations.at(-1)?.configuration.id).toBe('1.1');
     const last = n1.events.findLast(({ kind }) => kind === 'configuration-changed');
     expect(last).toMatchObject({ rolledBack: true, configuration: { id: '1.1' } });
@@ -46,14 +42,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
 
   test('a server accepts entries from a leader that its configuration does not list', () => {
     const n1 = new Single({ configuration: votersOf('n1', 'n2') });
-    n1.receive('n9', {
-      kind: 'AppendEntries',
-      term: 2,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries: [command(2, 2)],
-      leaderCommit: 0,
-    }).persistAll();
+    n1.receive('n9', appendEntries({ term: 2, prev: [1, 1], entries: [command(2, 2)] })).persistAll();
     expect(n1.takeSent().at(-1)).toMatchObject({
       kind: 'AppendEntriesResponse',
       accepted: true,
@@ -70,13 +59,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
         entries: [configurationEntry(votersOf('n1', 'n2')), command(2, 1)],
       });
       n1.now = 600;
-      n1.receive('n9', {
-        kind: 'RequestVote',
-        term: 2,
-        lastLogIndex,
-        lastLogTerm: 1,
-        leadershipTransfer: false,
-      }).persistAll();
+      n1.receive('n9', requestVote({ term: 2, lastLog: [lastLogIndex, 1] })).persistAll();
       expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 2, granted }]);
     }
   });
@@ -85,13 +68,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
     const n1 = new Single().lead();
     n1.core.propose(n1.now, [{ kind: 'noop' }]);
     n1.drain().persistAll();
-    const accepted = {
-      kind: 'AppendEntriesResponse',
-      accepted: true,
-      term: 2,
-      matchIndex: 3,
-      verifiedIndex: 3,
-    } as const;
+    const accepted = appendAccepted({ term: 2, matchIndex: 3 });
     n1.receive('n8', accepted).receive('n9', accepted);
     expect(n1.state.commitIndex).toBe(0);
     expect(n1.state.drops['not-a-member']).toBe(2);
@@ -100,9 +77,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
   });
 
   test('a change is refused until the previous one is committed', () => {
-    const cluster = new ChangingCluster('abc', 'de');
-    cluster.elect('a');
-    cluster.run(200);
+    const cluster = new ChangingCluster('abc', 'de').ledBy('a', 200);
     cluster.change('a', { add: [{ ...memberOf('d'), role: 'learner' }] });
     const next = { add: [{ ...memberOf('e'), role: 'learner' }] } as const;
     expect(cluster.change('a', next)).toMatchObject({ reason: 'change-in-progress' });
@@ -123,9 +98,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
   });
 
   test('a deposed leader abandons its change, and the change can be started again on the new leader', () => {
-    const cluster = new ChangingCluster('abc', 'd');
-    cluster.elect('a');
-    cluster.run(200);
+    const cluster = new ChangingCluster('abc', 'd').ledBy('a', 200);
     cluster.change('a', { add: [memberOf('d')] });
     cluster.run(2000, among('bc'));
     expect(cluster.outcome('a')).toBe('superseded');

@@ -6,9 +6,7 @@ import { ChangingCluster } from '../changing-cluster.ts';
  * yet.
  */
 function removing(): ChangingCluster {
-  const cluster = new ChangingCluster('abc');
-  cluster.elect('a');
-  cluster.run(200);
+  const cluster = new ChangingCluster('abc').ledBy('a', 200);
   cluster.change('a', { remove: ['a'] });
   return cluster;
 }
@@ -68,9 +66,7 @@ describe('removing the current leader (dissertation 4.2.2)', () => {
 
   test('before C_new is committed, the removed leader may be the only electable server (figure 4.6)', () => {
     // In a cluster of a and b, a removes itself and crashes after appending C_new but before replicating it.
-    const cluster = new ChangingCluster('ab');
-    cluster.elect('a');
-    cluster.run(200);
+    const cluster = new ChangingCluster('ab').ledBy('a', 200);
     cluster.change('a', { remove: ['a'] });
     cluster.settle(({ message }) => message.kind !== 'AppendEntries' || message.prevLogIndex < 3);
     expect(cluster.membersAt('a')).toBe('b||');

@@ -5,9 +5,7 @@ import { among, ChangingCluster } from '../changing-cluster.ts';
  * Returns a cluster led by a from which d was removed during a partition, so d does not know of its removal.
  */
 function removed(options = {}): ChangingCluster {
-  const cluster = new ChangingCluster('abcd', '', options);
-  cluster.elect('a');
-  cluster.run(200);
+  const cluster = new ChangingCluster('abcd', '', options).ledBy('a', 200);
   cluster.change('a', { remove: ['d'] });
   cluster.run(6000, among('abc'));
   expect(cluster.membersAt('a')).toBe('abc||');
@@ -40,9 +38,7 @@ describe('disruptive servers (dissertation 4.2.3)', () => {
 
   test('a server being removed does not depose the leader even while its log is up to date (figure 4.7)', () => {
     // Only a has the joint configuration, so b and c would vote for d if they compared only the logs.
-    const cluster = new ChangingCluster('abcd');
-    cluster.elect('a');
-    cluster.run(200);
+    const cluster = new ChangingCluster('abcd').ledBy('a', 200);
     cluster.run(900, among('abc'));
     cluster.change('a', { remove: ['d'] });
     cluster.settle(({ message }) => message.kind !== 'AppendEntries');

@@ -4,10 +4,7 @@ import { among, ChangingCluster, namesIn } from '../changing-cluster.ts';
 import { memberOf } from '../sample-log.ts';
 
 function ready(initialVoters: string, newcomers: string): ChangingCluster {
-  const cluster = new ChangingCluster(initialVoters, newcomers);
-  cluster.elect('a');
-  cluster.run(200);
-  return cluster;
+  return new ChangingCluster(initialVoters, newcomers).ledBy('a', 200);
 }
 
 describe('arbitrary changes by joint consensus (dissertation 4.3)', () => {

@@ -29,9 +29,7 @@ describe("membership changes from an operator's point of view (dissertation 4.4,
   });
 
   test('a failed server is replaced in one change, without its participation', () => {
-    const cluster = new ChangingCluster('abcde', 'f');
-    cluster.elect('a');
-    cluster.run(200);
+    const cluster = new ChangingCluster('abcde', 'f').ledBy('a', 200);
     cluster.crash('e');
     cluster.run(1000);
     cluster.change('a', { replace: [{ id: 'e', by: memberOf('f') }] });
@@ -50,9 +48,7 @@ describe("membership changes from an operator's point of view (dissertation 4.4,
   });
 
   test('a change that expects an outdated configuration id is refused', () => {
-    const cluster = new ChangingCluster('abc', 'de');
-    cluster.elect('a');
-    cluster.run(200);
+    const cluster = new ChangingCluster('abc', 'de').ledBy('a', 200);
     const { id } = cluster.configurationOf('a');
     expect(cluster.change('a', { add: [memberOf('d')] }, id)).toMatchObject({ accepted: true });
     cluster.run(2000);
@@ -64,9 +60,7 @@ describe("membership changes from an operator's point of view (dissertation 4.4,
   });
 
   test('addresses and metadata are stored in the configuration and updated by a change', () => {
-    const cluster = new ChangingCluster('abc');
-    cluster.elect('a');
-    cluster.run(200);
+    const cluster = new ChangingCluster('abc').ledBy('a', 200);
     cluster.change('a', { update: [{ id: 'c', address: 'c:2', metadata: { zone: 'north' } }] });
     cluster.run(200);
     expect(cluster.configurationOf('b').voters.find(({ id }) => id === 'c')).toEqual({

@@ -3,9 +3,7 @@ import { among, ChangingCluster, namesIn } from '../changing-cluster.ts';
 import { memberOf } from '../sample-log.ts';
 
 function clusterWithCommands(count: number, newcomers = '', options = {}): ChangingCluster {
-  const cluster = new ChangingCluster('abc', newcomers, options);
-  cluster.elect('a');
-  cluster.run(200);
+  const cluster = new ChangingCluster('abc', newcomers, options).ledBy('a', 200);
   for (let number = 0; number < count; number += 1) cluster.propose('a', `command ${number}`);
   cluster.run(200);
   return cluster;

@@ -40,9 +40,7 @@ describe('routing requests to the leader (dissertation 6.2)', () => {
 
   test('an isolated leader steps down before another is elected, whichever replica campaigns first (ZOO L5)', () => {
     for (let seed = 1; seed <= 20; seed += 1) {
-      const cluster = new Cluster(ids, { seed });
-      cluster.elect('n1');
-      cluster.run(300);
+      const cluster = new Cluster(ids, { seed }).ledBy('n1', 300);
       const leaderCounts: number[] = [];
       for (let step = 0; step < 300; step += 1) {
         cluster.run(10, partitioning('n1'));

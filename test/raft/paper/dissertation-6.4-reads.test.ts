@@ -43,9 +43,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
   });
 
   test('half of an even-sized cluster cannot confirm a read (ZOO R8)', () => {
-    const cluster = new Cluster(['n1', 'n2', 'n3', 'n4']);
-    cluster.elect('n1');
-    cluster.run(300);
+    const cluster = new Cluster(['n1', 'n2', 'n3', 'n4']).ledBy('n1', 300);
     const readId = cluster.read('n1');
     cluster.settle(between('n1', 'n2'));
     expect(cluster.grantedAt('n1', readId)).toBe(null);

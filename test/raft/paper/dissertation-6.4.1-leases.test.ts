@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../../src/raft/message.ts';
 import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../../../src/raft/options.ts';
 import { holdsLease } from '../../../src/raft/reads/lease.ts';
+import { heartbeatResponse, requestVote } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { clusterWithLeader } from '../cluster-with-leader.ts';
 import { Single } from '../single.ts';
@@ -20,15 +21,7 @@ const isLeased = (cluster: Cluster): boolean => {
  */
 function leaderWithHoldOff(promiseMs: number, options = {}): Single {
   const n1 = new Single({ options: { clockDriftMaxRatio: 0.2, clockGapMs: 1_000_000, ...options } }).lead();
-  n1.receive('n2', {
-    kind: 'HeartbeatResponse',
-    term: 2,
-    round: 1,
-    matchIndex: 2,
-    verifiedIndex: 2,
-    promiseMs,
-    stamp: 0,
-  });
+  n1.receive('n2', heartbeatResponse({ term: 2, round: 1, matchIndex: 2, promiseMs }));
   return n1;
 }
 
@@ -51,15 +44,7 @@ describe('leader leases, which use clocks to serve reads with fewer messages (di
     const n1 = new Single({ options: { clockDriftMaxRatio: 0, clockGapMs: 1_000_000 } }).lead();
     const sentAt = n1.state.rounds[0]?.sentAt ?? 0;
     n1.now = sentAt + 450;
-    n1.receive('n2', {
-      kind: 'HeartbeatResponse',
-      term: 2,
-      round: 1,
-      matchIndex: 2,
-      verifiedIndex: 2,
-      promiseMs: 500,
-      stamp: 0,
-    });
+    n1.receive('n2', heartbeatResponse({ term: 2, round: 1, matchIndex: 2 }));
     expect(holdsLease(n1.state)).toBe(true);
     n1.core.staleness(sentAt + 500);
     expect(holdsLease(n1.state)).toBe(false);
@@ -155,13 +140,7 @@ describe('leader leases, which use clocks to serve reads with fewer messages (di
     n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).takeSent();
     // By the follower's clock, the hold-off would have ended long ago.
     n1.at(5000);
-    const request = {
-      kind: 'RequestVote',
-      term: 2,
-      lastLogIndex: 1,
-      lastLogTerm: 1,
-      leadershipTransfer: false,
-    } as const;
+    const request = requestVote({ term: 2, lastLog: [1, 1] });
     n1.now = 5499;
     n1.receive('n3', request).persistAll();
     expect(n1.takeSent()).toEqual([]);

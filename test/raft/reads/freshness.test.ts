@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Heartbeat } from '../../../src/raft/message.ts';
+import { appendEntries, heartbeatResponse } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { logOf, memberOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
@@ -51,14 +52,7 @@ describe("a follower's upper bound on the staleness of its local reads", () => {
     n1.receive('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 1 }));
     expect(n1.core.staleness(1100)).toBe(null);
     const entries = [] as const;
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 1,
-      prevLogTerm: 1,
-      entries,
-      leaderCommit: 1,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [1, 1], entries, leaderCommit: 1 }));
     n1.core.applied(1150, 1);
     expect(n1.core.staleness(1150)).toBe(150);
   });
@@ -67,15 +61,7 @@ describe("a follower's upper bound on the staleness of its local reads", () => {
 describe("a leader's upper bound on the staleness of its local reads", () => {
   test("is unknown until an entry from the leader's term is committed", () => {
     const n1 = new Single().lead();
-    n1.receive('n2', {
-      kind: 'HeartbeatResponse',
-      term: 2,
-      round: 1,
-      matchIndex: 0,
-      verifiedIndex: 0,
-      promiseMs: 500,
-      stamp: 70,
-    });
+    n1.receive('n2', heartbeatResponse({ term: 2, round: 1, matchIndex: 0, stamp: 70 }));
     expect(n1.core.staleness(n1.now)).toBe(null);
     expect(n1.state.progress.map(({ stamped }) => stamped)).toEqual([null, null]);
   });

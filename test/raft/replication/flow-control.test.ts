@@ -3,6 +3,7 @@ import type { Index } from '../../../src/raft/log/entry.ts';
 import { entryBytes } from '../../../src/raft/log/entry-size.ts';
 import type { AppendEntries, Envelope, Message } from '../../../src/raft/message.ts';
 import type { RaftOptions } from '../../../src/raft/options.ts';
+import { appendAccepted, appendRejected, heartbeatResponse } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { command, logOf, memberOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
@@ -14,13 +15,7 @@ const ENTRY_BYTES = entryBytes(command(1, 1, 'x'));
  */
 function leading(options: Partial<RaftOptions> = {}): Single {
   const n1 = new Single({ options }).lead();
-  n1.receive('n2', {
-    kind: 'AppendEntriesResponse',
-    accepted: true,
-    term: 2,
-    matchIndex: 2,
-    verifiedIndex: 2,
-  });
+  n1.receive('n2', appendAccepted({ term: 2, matchIndex: 2 }));
   n1.takeSent();
   return n1;
 }
@@ -51,27 +46,12 @@ const ranges = (messages: AppendEntries[]): string[] =>
   messages.map(({ prevLogIndex, entries }) => `${prevLogIndex + 1}..${prevLogIndex + entries.length}`);
 
 const accept = (matchIndex: Index, verifiedIndex = matchIndex) =>
-  ({ kind: 'AppendEntriesResponse', accepted: true, term: 2, matchIndex, verifiedIndex }) as const;
+  appendAccepted({ term: 2, matchIndex, verifiedIndex });
 /** Returns a rejection from a follower that lacks `prevLogIndex` because its log ends at `lastIndex`. */
 const refuse = (prevLogIndex: Index, lastIndex: Index) =>
-  ({
-    kind: 'AppendEntriesResponse',
-    accepted: false,
-    term: 2,
-    rejectedIndex: prevLogIndex,
-    hintIndex: lastIndex,
-    hintTerm: 2,
-  }) as const;
-const heartbeatResponse = (round: number, matchIndex: Index, verifiedIndex = matchIndex) =>
-  ({
-    kind: 'HeartbeatResponse',
-    term: 2,
-    round,
-    matchIndex,
-    verifiedIndex,
-    promiseMs: 500,
-    stamp: 0,
-  }) as const;
+  appendRejected({ term: 2, rejectedIndex: prevLogIndex, hint: [lastIndex, 2] });
+const responseTo = (round: number, matchIndex: Index, verifiedIndex = matchIndex) =>
+  heartbeatResponse({ term: 2, round, matchIndex, verifiedIndex });
 
 describe("the leader's flow-control window of in-flight appends to a follower", () => {
   test('fills without waiting for responses, and advances with each response', () => {
@@ -113,22 +93,13 @@ describe("the leader's flow-control window of in-flight appends to a follower", 
     propose(n1, 3);
     n1.receive('n2', accept(5)).receive('n2', accept(3)).receive('n2', accept(5));
     expect(progressOf(n1)).toMatchObject({ matchIndex: 5, nextIndex: 6 });
-    n1.receive('n2', {
-      kind: 'AppendEntriesResponse',
-      accepted: false,
-      term: 2,
-      rejectedIndex: 4,
-      hintIndex: 1,
-      hintTerm: 1,
-    });
+    n1.receive('n2', appendRejected({ term: 2, rejectedIndex: 4, hint: [1, 1] }));
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', matchIndex: 5, nextIndex: 6 });
   });
 
   test("ignores, as malformed, a response beyond the leader's last entry or last heartbeat round", () => {
     const n1 = leading();
-    n1.receive('n2', accept(7))
-      .receive('n2', heartbeatResponse(1, 7))
-      .receive('n2', heartbeatResponse(99, 2));
+    n1.receive('n2', accept(7)).receive('n2', responseTo(1, 7)).receive('n2', responseTo(99, 2));
     expect(n1.state.drops).toEqual({ malformed: 3 });
     expect(n1.state.commitIndex).toBe(2);
   });
@@ -140,7 +111,7 @@ describe('lost appends are resent without a retransmission timer', () => {
     propose(n1, 4);
     appends(n1);
     n1.at(n1.now + 100);
-    n1.receive('n2', heartbeatResponse(n1.state.lastRound, 2));
+    n1.receive('n2', responseTo(n1.state.lastRound, 2));
     expect(ranges(appends(n1))).toEqual(['5..4']);
     n1.receive('n2', refuse(4, 2));
     expect(ranges(appends(n1))).toEqual(['3..6']);
@@ -156,7 +127,7 @@ describe('lost appends are resent without a retransmission timer', () => {
     for (let time = 0; time < 3; time += 1) {
       n1.at(n1.now + 100);
       const { lastRound } = n1.state;
-      n1.receive('n2', heartbeatResponse(lastRound, 2)).receive('n2', heartbeatResponse(lastRound, 2));
+      n1.receive('n2', responseTo(lastRound, 2)).receive('n2', responseTo(lastRound, 2));
       expect(ranges(appends(n1))).toEqual(['5..4']);
     }
     n1.receive('n2', accept(4));
@@ -169,7 +140,7 @@ describe('lost appends are resent without a retransmission timer', () => {
     const before = n1.state.lastRound;
     propose(n1, 1);
     appends(n1);
-    n1.receive('n2', heartbeatResponse(before, 2));
+    n1.receive('n2', responseTo(before, 2));
     expect(progressOf(n1).mode).toBe('replicate');
     expect(appends(n1)).toEqual([]);
   });
@@ -180,7 +151,7 @@ describe('lost appends are resent without a retransmission timer', () => {
     appends(n1);
     for (let time = 0; time < 3; time += 1) {
       n1.at(n1.now + 100);
-      n1.receive('n2', heartbeatResponse(n1.state.lastRound, 2, 4));
+      n1.receive('n2', responseTo(n1.state.lastRound, 2, 4));
     }
     expect(appends(n1)).toEqual([]);
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', inflightBytes: 2 * ENTRY_BYTES });
@@ -189,13 +160,13 @@ describe('lost appends are resent without a retransmission timer', () => {
   test('a lost probe (an append that tests where the logs match) is resent, without entries, only after the response to a later heartbeat', () => {
     const n1 = new Single().lead();
     expect(progressOf(n1).probeRound).toBe(1);
-    n1.receive('n2', heartbeatResponse(1, 0));
+    n1.receive('n2', responseTo(1, 0));
     expect(appends(n1)).toEqual([]);
     n1.at(n1.now + 100);
     n1.takeSent();
-    n1.receive('n2', heartbeatResponse(2, 0));
+    n1.receive('n2', responseTo(2, 0));
     expect(ranges(appends(n1))).toEqual(['2..1']);
-    n1.receive('n2', heartbeatResponse(2, 0));
+    n1.receive('n2', responseTo(2, 0));
     expect(appends(n1)).toEqual([]);
     n1.receive('n2', accept(1));
     expect(ranges(appends(n1))).toEqual(['2..2']);
@@ -237,7 +208,7 @@ describe('a peer that restarted', () => {
     const n1 = leading();
     propose(n1, 2);
     n1.receive('n2', accept(4));
-    n1.receive('n2', heartbeatResponse(1, 0), 2);
+    n1.receive('n2', responseTo(1, 0), 2);
     expect(progressOf(n1)).toMatchObject({ boot: 2, mode: 'probe', matchIndex: 0, nextIndex: 5 });
     expect(n1.state.commitIndex).toBe(2);
   });
@@ -245,7 +216,7 @@ describe('a peer that restarted', () => {
   test('has its messages from before the restart dropped', () => {
     const n1 = leading();
     propose(n1, 1);
-    n1.receive('n2', heartbeatResponse(1, 0), 2);
+    n1.receive('n2', responseTo(1, 0), 2);
     n1.receive('n2', accept(3), 1);
     expect(n1.state.drops).toEqual({ 'stale-boot': 1 });
     expect(progressOf(n1).matchIndex).toBe(0);
@@ -291,14 +262,7 @@ describe("a peer that needs entries that are not in the leader's cache", () => {
   /** Returns n1 as leader of term 2 with 9 old entries that are only on disk. Follower n2 has the first 4. */
   function behind(): Single {
     const n1 = new Single({ entries: oldEntries(9) }).lead();
-    n1.receive('n2', {
-      kind: 'AppendEntriesResponse',
-      accepted: false,
-      term: 2,
-      rejectedIndex: 9,
-      hintIndex: 4,
-      hintTerm: 1,
-    });
+    n1.receive('n2', appendRejected({ term: 2, rejectedIndex: 9, hint: [4, 1] }));
     return n1;
   }
 
@@ -336,7 +300,7 @@ describe("a peer that needs entries that are not in the leader's cache", () => {
     expect(appends(n1)).toEqual([]);
     expect(n1.loads).toEqual([]);
     n1.at(n1.now + 100);
-    n1.receive('n2', heartbeatResponse(n1.state.lastRound, 4));
+    n1.receive('n2', responseTo(n1.state.lastRound, 4));
     expect(n1.loads).toMatchObject([{ from: 5 }]);
   });
 

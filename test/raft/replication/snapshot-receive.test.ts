@@ -3,6 +3,7 @@ import type { Index, Term } from '../../../src/raft/log/entry.ts';
 import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
 import type { InstallSnapshot, Message } from '../../../src/raft/message.ts';
 import { InvariantViolation } from '../../../src/raft/raft.ts';
+import { appendAccepted, appendEntries } from '../../support/messages.ts';
 import { logOf, memberOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
@@ -249,14 +250,15 @@ describe('an interrupted snapshot transfer', () => {
     const snapshot = meta(3, 1);
     writeNextChunk(n1.receive('n2', chunk(1, snapshot, 0)));
     const append = (prevLogIndex: Index, leaderCommit: Index) =>
-      n1.receive('n2', {
-        kind: 'AppendEntries',
-        term: 1,
-        prevLogIndex,
-        prevLogTerm: 1,
-        entries: logOf(voters, Array(prevLogIndex + 1).fill(1)).slice(prevLogIndex),
-        leaderCommit,
-      });
+      n1.receive(
+        'n2',
+        appendEntries({
+          term: 1,
+          prev: [prevLogIndex, 1],
+          entries: logOf(voters, Array(prevLogIndex + 1).fill(1)).slice(prevLogIndex),
+          leaderCommit,
+        }),
+      );
     append(2, 2);
     expect(n1.abandoned).toEqual([]);
     append(3, 3);
@@ -349,34 +351,28 @@ describe('an installed snapshot', () => {
     if (term === undefined) throw new Error('the term was not written');
     n1.persist(term);
     // The stored snapshot is enough for the acknowledgement, although the new floor is not on disk yet.
-    expect(n1.takeSent()).toEqual([
-      { kind: 'AppendEntriesResponse', accepted: true, term: 2, matchIndex: 20, verifiedIndex: 20 },
-    ]);
+    expect(n1.takeSent()).toEqual([appendAccepted({ term: 2, matchIndex: 20 })]);
   });
 
   test('does not let a pending write of the entries that it replaced advance the durable index', () => {
     const n1 = follower(1, 1);
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 2,
-      prevLogIndex: 2,
-      prevLogTerm: 1,
-      entries: logOf(voters, [1, 1, 2, 2, 2, 2]).slice(2),
-      leaderCommit: 0,
-    });
+    n1.receive(
+      'n2',
+      appendEntries({ term: 2, prev: [2, 1], entries: logOf(voters, [1, 1, 2, 2, 2, 2]).slice(2) }),
+    );
     const stale = n1.writes.at(-1);
     receiveSnapshot(n1, 3, meta(4, 3));
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 3,
-      prevLogIndex: 4,
-      prevLogTerm: 3,
-      entries: [
-        { kind: 'noop', index: 5, term: 3 },
-        { kind: 'noop', index: 6, term: 3 },
-      ],
-      leaderCommit: 0,
-    });
+    n1.receive(
+      'n2',
+      appendEntries({
+        term: 3,
+        prev: [4, 3],
+        entries: [
+          { kind: 'noop', index: 5, term: 3 },
+          { kind: 'noop', index: 6, term: 3 },
+        ],
+      }),
+    );
     if (stale === undefined) throw new Error('nothing was written');
     n1.persist(stale);
     expect(n1.state.durable.index).toBe(4);
@@ -393,14 +389,7 @@ describe('an installed snapshot', () => {
 
   test('whose configuration does not list the replica does not mark it as removed, because leaders send snapshots only to members', () => {
     const n1 = follower(1, 1);
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 2,
-      prevLogIndex: 2,
-      prevLogTerm: 1,
-      entries: [],
-      leaderCommit: 2,
-    });
+    n1.receive('n2', appendEntries({ term: 2, prev: [2, 1], leaderCommit: 2 }));
     n1.core.applied(0, 2);
     receiveSnapshot(n1, 2, meta(20, 2, { configuration: { ...votersOf('n2', 'n3'), id: '12.2' } }));
     expect(n1.state).toMatchObject({ removed: false, commitIndex: 20 });
@@ -421,14 +410,15 @@ describe("a snapshot that the follower's log already covers", () => {
   /** Returns a follower with four committed entries, the last of which is not yet durable. */
   const ahead = (): Single => {
     const n1 = follower(1, 1, 1);
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 3,
-      prevLogTerm: 1,
-      entries: logOf(voters, [1, 1, 1, 1]).slice(3),
-      leaderCommit: 4,
-    });
+    n1.receive(
+      'n2',
+      appendEntries({
+        term: 1,
+        prev: [3, 1],
+        entries: logOf(voters, [1, 1, 1, 1]).slice(3),
+        leaderCommit: 4,
+      }),
+    );
     n1.takeSent();
     return n1;
   };
@@ -438,13 +428,7 @@ describe("a snapshot that the follower's log already covers", () => {
     n1.receive('n2', chunk(1, meta(3, 1), 0));
     expect(n1.takeSent()).toEqual([]);
     n1.persistAll();
-    expect(n1.takeSent()).toContainEqual({
-      kind: 'AppendEntriesResponse',
-      accepted: true,
-      term: 1,
-      matchIndex: 4,
-      verifiedIndex: 4,
-    });
+    expect(n1.takeSent()).toContainEqual(appendAccepted({ term: 1, matchIndex: 4 }));
     expect(n1.state.receiving).toBe(null);
     expect(n1.chunks).toEqual([]);
   });
@@ -454,13 +438,7 @@ describe("a snapshot that the follower's log already covers", () => {
     n1.takeSent();
     n1.receive('n3', chunk(2, meta(4, 1), 10));
     n1.persistAll();
-    expect(n1.takeSent()).toContainEqual({
-      kind: 'AppendEntriesResponse',
-      accepted: true,
-      term: 2,
-      matchIndex: 4,
-      verifiedIndex: 4,
-    });
+    expect(n1.takeSent()).toContainEqual(appendAccepted({ term: 2, matchIndex: 4 }));
     n1.receive('n3', chunk(2, meta(5, 1), 0));
     expect(submittedOffsets(n1)).toEqual([0]);
   });
@@ -473,14 +451,7 @@ describe("a snapshot that the follower's log already covers", () => {
   test('is kept but not installed if the log caught up while it was being stored', () => {
     const n1 = follower(1, 1, 1);
     for (const offset of [0, 10, 20]) writeNextChunk(n1.receive('n2', chunk(1, meta(3, 1), offset)));
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 1,
-      prevLogIndex: 3,
-      prevLogTerm: 1,
-      entries: [],
-      leaderCommit: 3,
-    });
+    n1.receive('n2', appendEntries({ term: 1, prev: [3, 1], leaderCommit: 3 }));
     expect(n1.abandoned).toEqual([]);
     n1.core.snapshotStored(0, n1.state.receiving?.transferId ?? { boot: 0, sequence: 0 });
     n1.drain();
@@ -505,14 +476,7 @@ describe('installing a snapshot and applying log entries never overlap', () => {
   /** Returns a follower that is still applying entries 1 and 2 when a snapshot at index 20 is stored. */
   const applying = (): Single => {
     const n1 = follower(1, 1);
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 2,
-      prevLogIndex: 2,
-      prevLogTerm: 1,
-      entries: [],
-      leaderCommit: 2,
-    });
+    n1.receive('n2', appendEntries({ term: 2, prev: [2, 1], leaderCommit: 2 }));
     expect(n1.applies.map(({ from, to }) => [from, to])).toEqual([[1, 2]]);
     return receiveSnapshot(n1, 2, meta(20, 2));
   };
@@ -532,14 +496,15 @@ describe('installing a snapshot and applying log entries never overlap', () => {
     n1.core.applied(0, 2);
     n1.drain();
     n1.applies.length = 0;
-    n1.receive('n2', {
-      kind: 'AppendEntries',
-      term: 2,
-      prevLogIndex: 20,
-      prevLogTerm: 2,
-      entries: [{ kind: 'noop', index: 21, term: 2 }],
-      leaderCommit: 21,
-    });
+    n1.receive(
+      'n2',
+      appendEntries({
+        term: 2,
+        prev: [20, 2],
+        entries: [{ kind: 'noop', index: 21, term: 2 }],
+        leaderCommit: 21,
+      }),
+    );
     // None of these calls is the completion that the core is waiting for.
     n1.core.applied(0, 2);
     n1.core.applied(0, 20);

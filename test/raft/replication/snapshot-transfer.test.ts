@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
 import type { InstallSnapshot, Message } from '../../../src/raft/message.ts';
 import type { RaftOptions } from '../../../src/raft/options.ts';
+import { appendAccepted, heartbeatResponse } from '../../support/messages.ts';
 import type { FakeReplica } from '../cluster.ts';
 import { Cluster } from '../cluster.ts';
 import { memberOf, votersOf } from '../sample-log.ts';
@@ -66,15 +67,7 @@ function load(n1: Single, count = Number.POSITIVE_INFINITY): Single {
 /** Sends a heartbeat round and delivers the response of `peer`. */
 function round(n1: Single, peer = 'n3', matchIndex = 0): Single {
   n1.at(n1.state.timers.heartbeat ?? n1.now);
-  return n1.receive(peer, {
-    kind: 'HeartbeatResponse',
-    term: 2,
-    round: n1.state.lastRound,
-    matchIndex,
-    verifiedIndex: matchIndex,
-    promiseMs: 500,
-    stamp: 0,
-  });
+  return n1.receive(peer, heartbeatResponse({ term: 2, round: n1.state.lastRound, matchIndex }));
 }
 
 const chunks = (messages: Message[]): InstallSnapshot[] =>
@@ -127,13 +120,7 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
     load(acknowledgeOffset(load(acknowledgeOffset(n1, 0)), 45));
     round(n1, 'n3', 7).takeSent();
     expect(progressOf(n1)?.mode).toBe('snapshot');
-    n1.receive('n3', {
-      kind: 'AppendEntriesResponse',
-      accepted: true,
-      term: 2,
-      matchIndex: 8,
-      verifiedIndex: 8,
-    });
+    n1.receive('n3', appendAccepted({ term: 2, matchIndex: 8 }));
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', matchIndex: 8, transfer: null });
     expect(n1.takeSent()).toMatchObject([{ kind: 'AppendEntries', prevLogIndex: 8, prevLogTerm: 1 }]);
     expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 completed']);
@@ -143,13 +130,7 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
     const n1 = leader();
     n1.core.snapshotTaken(n1.now, { ...snapshot, index: 8 }, 9);
     acknowledgeOffset(n1, 0);
-    n1.receive('n3', {
-      kind: 'AppendEntriesResponse',
-      accepted: true,
-      term: 2,
-      matchIndex: 9,
-      verifiedIndex: 9,
-    });
+    n1.receive('n3', appendAccepted({ term: 2, matchIndex: 9 }));
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', nextIndex: 10 });
   });
 
@@ -177,13 +158,7 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
 
   test('is sent no more chunks once it is removed from the cluster', () => {
     const n1 = leader({}, { ...voters, learners: [memberOf('n4')] });
-    n1.receive('n2', {
-      kind: 'AppendEntriesResponse',
-      accepted: true,
-      term: 2,
-      matchIndex: 9,
-      verifiedIndex: 9,
-    });
+    n1.receive('n2', appendAccepted({ term: 2, matchIndex: 9 }));
     const toN4 = (): string[] =>
       n1.sent.splice(0).flatMap(({ to, message }) => (to.id === 'n4' ? [message.kind] : []));
     refuse(n1, 'n4');
@@ -232,15 +207,7 @@ describe('lost snapshot messages', () => {
     n1.at(n1.state.timers.heartbeat ?? 0);
     const early = n1.state.lastRound;
     load(acknowledgeOffset(n1, 0)).takeSent();
-    n1.receive('n3', {
-      kind: 'HeartbeatResponse',
-      term: 2,
-      round: early,
-      matchIndex: 0,
-      verifiedIndex: 0,
-      promiseMs: 0,
-      stamp: 0,
-    });
+    n1.receive('n3', heartbeatResponse({ term: 2, round: early, matchIndex: 0, promiseMs: 0 }));
     expect(progressOf(n1)?.transfer).toMatchObject({ nextOffset: 30, cautious: false });
   });
 
@@ -316,13 +283,7 @@ describe('stale snapshot acknowledgements', () => {
     acknowledgeOffset(load(acknowledgeOffset(n1, 0)), 45);
     round(n1, 'n3', 8);
     acknowledgeOffset(n1, 0);
-    n1.receive('n3', {
-      kind: 'AppendEntriesResponse',
-      accepted: true,
-      term: 2,
-      matchIndex: 3,
-      verifiedIndex: 3,
-    });
+    n1.receive('n3', appendAccepted({ term: 2, matchIndex: 3 }));
     refuse(n1, 'n3');
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', matchIndex: 8 });
   });
@@ -416,13 +377,7 @@ describe('a snapshot that the leader cannot read', () => {
 
   test('is replaced by the latest snapshot when the transfer restarts', () => {
     const n1 = leader();
-    n1.receive('n2', {
-      kind: 'AppendEntriesResponse',
-      accepted: true,
-      term: 2,
-      matchIndex: 9,
-      verifiedIndex: 9,
-    });
+    n1.receive('n2', appendAccepted({ term: 2, matchIndex: 9 }));
     n1.core.applied(n1.now, 9);
     acknowledgeOffset(n1, 0);
     n1.core.snapshotTaken(n1.now, { ...snapshot, index: 9, term: 2 }, 10);
@@ -453,9 +408,7 @@ describe('snapshot transfer in a cluster', () => {
   function behind(options: Partial<RaftOptions> = {}, count = 10): Cluster {
     const cluster = new Cluster(['n1', 'n2', 'n3'], {
       options: { snapshotChunkBytes: 64, snapshotChunksInflightMax: 3, ...options },
-    });
-    cluster.elect('n1');
-    cluster.run(200);
+    }).ledBy('n1', 200);
     cluster.crash('n3');
     for (let number = 0; number < count; number += 1) cluster.propose('n1', `command ${number}`);
     cluster.run(300);
@@ -578,9 +531,7 @@ describe('snapshot transfer in a cluster', () => {
 
   /** Returns a cluster in which the leader n1 is loading entries for n3, starting with entry 3. */
   function loading(): Cluster {
-    const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { cacheBytesMax: 0 } });
-    cluster.elect('n1');
-    cluster.run(200);
+    const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { cacheBytesMax: 0 } }).ledBy('n1', 200);
     cluster.crash('n3');
     for (let number = 0; number < 12; number += 1) cluster.propose('n1', `${number}`);
     cluster.run(300);

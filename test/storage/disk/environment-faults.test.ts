@@ -5,6 +5,7 @@ import type { Entry } from '../../../src/raft/log/entry.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { StorageFailed, StorageRefused } from '../../../src/storage/errors.ts';
 import { fileStorage, type LogStorage, type StorageInstance } from '../../../src/storage/index.ts';
+import { commandEntry } from '../../support/entries.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
 const open = (disk: MemoryDisk, clock: Clock = nodeClock()): Promise<StorageInstance> =>
@@ -14,12 +15,7 @@ const open = (disk: MemoryDisk, clock: Clock = nodeClock()): Promise<StorageInst
     platform: { ...nodeStoragePlatform(), disk, clock },
   }).open({ id: 'n1' });
 
-const command = (index: number): Entry => ({
-  kind: 'command',
-  index,
-  term: 1,
-  payload: Buffer.alloc(300, index),
-});
+const command = (index: number): Entry => commandEntry(index, 1, Buffer.alloc(300, index));
 
 const append = (log: LogStorage, index: number): Promise<void> =>
   log.write({

@@ -3,18 +3,16 @@ import type { Entry } from '../../../src/raft/log/entry.ts';
 import { fileStorage, type LogStorage } from '../../../src/storage/index.ts';
 import { entriesIn } from '../../../src/storage/offline/found-entries.ts';
 import { withStoppedDirectory } from '../../../src/storage/offline/stopped-directory.ts';
+import { commandEntry } from '../../support/entries.ts';
 import { MemoryDisk } from '../disk/memory-disk.ts';
 import { platformOn } from './replicas.ts';
 
 const directory = '/data/n1';
 const textOf = (index: number): string => `entry ${index} of the log.`;
 const commands = (from: number, to: number): Entry[] =>
-  Array.from({ length: to - from + 1 }, (_, at) => ({
-    kind: 'command',
-    index: from + at,
-    term: 1,
-    payload: Buffer.from(textOf(from + at)),
-  }));
+  Array.from({ length: to - from + 1 }, (_, at) =>
+    commandEntry(from + at, 1, Buffer.from(textOf(from + at))),
+  );
 
 /**
  * Writes entries 1 to 30 in three blocks, corrupts the middle block, and repairs it with one block per piece.

@@ -19,6 +19,7 @@ import {
   type SnapshotMeta,
   type StorageIdentity,
 } from '../../../src/storage/index.ts';
+import { commandEntry } from '../../support/entries.ts';
 
 export const CLUSTER = '00000000000000aa';
 
@@ -46,12 +47,8 @@ export const oldConfiguration = (
   retired: [{ id: 'n0', incarnation: '00000000000000ff' }],
 });
 
-export const command = (index: number, term: number): Entry => ({
-  kind: 'command',
-  index,
-  term,
-  payload: Buffer.from(`entry ${index} of term ${term}`),
-});
+export const command = (index: number, term: number): Entry =>
+  commandEntry(index, term, Buffer.from(`entry ${index} of term ${term}`));
 
 export const configurationEntry = (index: number, term: number): Entry => ({
   kind: 'configuration',

@@ -7,6 +7,7 @@ import { decodeHello, encodeHello, encodeWelcome } from '../../../src/transport/
 import { type TcpTransport, tcpTransport } from '../../../src/transport/tcp/transport.ts';
 import type { TcpTransportOptions } from '../../../src/transport/tcp-settings.ts';
 import { encodeEnvelope } from '../../../src/transport/wire.ts';
+import { appendEntries } from '../../support/messages.ts';
 
 const clock = nodeClock();
 
@@ -47,14 +48,12 @@ export const envelope = (
 });
 
 /** Returns an AppendEntries with one command of `bytes` bytes. */
-export const append = (bytes: number, index = 1): Message => ({
-  kind: 'AppendEntries',
-  term: 1,
-  prevLogIndex: index - 1,
-  prevLogTerm: index === 1 ? 0 : 1,
-  entries: [{ kind: 'command', index, term: 1, payload: new Uint8Array(bytes) }],
-  leaderCommit: 0,
-});
+export const append = (bytes: number, index = 1): Message =>
+  appendEntries({
+    term: 1,
+    prev: [index - 1, index === 1 ? 0 : 1],
+    entries: [{ kind: 'command', index, term: 1, payload: new Uint8Array(bytes) }],
+  });
 
 /** The endpoints and raw sockets of one test. */
 export class TcpWorld {

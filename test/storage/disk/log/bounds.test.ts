@@ -3,19 +3,15 @@ import type { Disk } from '../../../../src/platform/disk.ts';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
 import type { GroupLog } from '../../../../src/storage/disk/log/group-log.ts';
 import { TermRuns } from '../../../../src/storage/disk/log/term-runs.ts';
+import { commandEntry, configurationOf } from '../../../support/entries.ts';
 import { type BackendName, Machine } from '../machine.ts';
 
-const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
+const configuration = configurationOf([]);
 const ROUNDS = 120;
 const ENTRIES = 5;
 const KEPT = 7;
 
-const command = (index: number, term: number): Entry => ({
-  kind: 'command',
-  index,
-  term,
-  payload: Buffer.alloc(300, index),
-});
+const command = (index: number, term: number): Entry => commandEntry(index, term, Buffer.alloc(300, index));
 
 /** Counts the files and bytes of a storage, excluding LevelDB's own data. */
 async function sizeOf(disk: Disk): Promise<{ readonly files: number; readonly bytes: number }> {

@@ -10,17 +10,14 @@ import type {
   SnapshotStorage,
 } from '../../../../src/storage/contract.ts';
 import type { Storage } from '../../../../src/storage/index.ts';
+import { commandEntry, configurationOf } from '../../../support/entries.ts';
 import { type BackendName, crashAtEveryEvent, Machine } from '../machine.ts';
 
-const configuration: Configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
+const configuration: Configuration = configurationOf([]);
 
 /** Creates an entry large enough that a few blocks fill a segment. */
-const entry = (index: number, term: number): Entry => ({
-  kind: 'command',
-  index,
-  term,
-  payload: Buffer.alloc(1500, `${index} of term ${term}. `),
-});
+const entry = (index: number, term: number): Entry =>
+  commandEntry(index, term, Buffer.alloc(1500, `${index} of term ${term}. `));
 const stateAt = (index: number): string => `the state after ${index}: ${'.'.repeat(300)}`;
 const chunksOf = (index: number): Uint8Array[] => {
   const complete = Buffer.from(stateAt(index));

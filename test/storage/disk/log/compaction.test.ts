@@ -2,11 +2,12 @@ import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
 import { nodeStoragePlatform } from '../../../../src/storage/disk/storage-platform.ts';
 import { fileStorage, type LogStorage, type Storage } from '../../../../src/storage/index.ts';
+import { commandEntry, configurationOf } from '../../../support/entries.ts';
 import { MemoryDisk } from '../memory-disk.ts';
 
 const SEGMENT_BYTES = 4096;
 const PAYLOAD_BYTES = 200;
-const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
+const configuration = configurationOf([]);
 
 const storageOn = (disk: MemoryDisk): Storage =>
   fileStorage({
@@ -15,12 +16,7 @@ const storageOn = (disk: MemoryDisk): Storage =>
     platform: { ...nodeStoragePlatform(), disk },
   });
 
-const command = (index: number): Entry => ({
-  kind: 'command',
-  index,
-  term: 1,
-  payload: Buffer.alloc(PAYLOAD_BYTES, `${index}`),
-});
+const command = (index: number): Entry => commandEntry(index, 1, Buffer.alloc(PAYLOAD_BYTES, `${index}`));
 
 async function append(log: LogStorage, from: number, to: number): Promise<void> {
   for (let index = from; index <= to; index += 1) {

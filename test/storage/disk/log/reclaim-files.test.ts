@@ -3,11 +3,12 @@ import type { Entry } from '../../../../src/raft/log/entry.ts';
 import type { Configuration } from '../../../../src/raft/membership/configuration.ts';
 import { nodeStoragePlatform } from '../../../../src/storage/disk/storage-platform.ts';
 import { fileStorage, type LogStorage, type Storage } from '../../../../src/storage/index.ts';
+import { commandEntry, configurationOf } from '../../../support/entries.ts';
 import { crashAtEveryEvent, Machine } from '../machine.ts';
 import { MemoryDisk } from '../memory-disk.ts';
 
 const SEGMENT_BYTES = 16 * 1024;
-const configuration: Configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
+const configuration: Configuration = configurationOf([]);
 
 const storageOn = (disk: MemoryDisk): Storage =>
   fileStorage({
@@ -16,12 +17,8 @@ const storageOn = (disk: MemoryDisk): Storage =>
     platform: { ...nodeStoragePlatform(), disk },
   });
 
-const command = (index: number, length: number): Entry => ({
-  kind: 'command',
-  index,
-  term: 1,
-  payload: Buffer.alloc(length, `${index} `),
-});
+const command = (index: number, length: number): Entry =>
+  commandEntry(index, 1, Buffer.alloc(length, `${index} `));
 
 /** Appends to one log and tracks its last index. */
 class Writer {

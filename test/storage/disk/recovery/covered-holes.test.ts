@@ -2,16 +2,12 @@ import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
 import type { LogStorage, StorageInstance } from '../../../../src/storage/contract.ts';
 import { StorageFailed } from '../../../../src/storage/errors.ts';
+import { commandEntry, configurationOf } from '../../../support/entries.ts';
 import { type BackendName, Machine } from '../machine.ts';
 
-const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
+const configuration = configurationOf([]);
 const textOf = (index: number): string => `entry ${index} of the log.`;
-const command = (index: number): Entry => ({
-  kind: 'command',
-  index,
-  term: 1,
-  payload: Buffer.from(textOf(index)),
-});
+const command = (index: number): Entry => commandEntry(index, 1, Buffer.from(textOf(index)));
 
 /**
  * A log of ten entries, one per block, with a snapshot at `snapshotIndex` that the log was not yet compacted

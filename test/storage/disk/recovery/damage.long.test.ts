@@ -3,6 +3,7 @@ import type { Entry } from '../../../../src/raft/log/entry.ts';
 import { nodeStoragePlatform } from '../../../../src/storage/disk/storage-platform.ts';
 import { StorageFailed, StorageRefused } from '../../../../src/storage/errors.ts';
 import { fileStorage, type Storage, type StorageInstance } from '../../../../src/storage/index.ts';
+import { commandEntry, configurationOf } from '../../../support/entries.ts';
 import { MemoryDisk } from '../memory-disk.ts';
 import { type Change, ExpectedLog } from './expected-log.ts';
 
@@ -13,20 +14,10 @@ const storageOn = (disk: MemoryDisk, directory = '/data'): Storage =>
   });
 
 const groups = ['orders', 'users'];
-const configuration = {
-  id: '1.1',
-  voters: [{ id: 'n1', incarnation: '0123456789abcdef', address: 'a:1' }],
-  outgoing: [],
-  learners: [],
-  retired: [],
-};
+const configuration = configurationOf([{ id: 'n1', incarnation: '0123456789abcdef', address: 'a:1' }]);
 
-const command = (index: number, term: number): Entry => ({
-  kind: 'command',
-  index,
-  term,
-  payload: Buffer.from(`entry ${index} of term ${term}`),
-});
+const command = (index: number, term: number): Entry =>
+  commandEntry(index, term, Buffer.from(`entry ${index} of term ${term}`));
 
 /**
  * Performs writes that use every part of the on-disk format, and calls `acknowledged` as each becomes

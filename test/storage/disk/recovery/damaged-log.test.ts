@@ -3,17 +3,14 @@ import type { Database } from '../../../../src/platform/database.ts';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
 import type { LogHole, LogStorage, RecoveredLog } from '../../../../src/storage/contract.ts';
 import { fileStorage, type Storage } from '../../../../src/storage/index.ts';
+import { commandEntry, configurationOf } from '../../../support/entries.ts';
 import { type BackendName, type BlockDamage, crashAtEveryEvent, Machine } from '../machine.ts';
 import { type Change, contentOf, ExpectedLog } from './expected-log.ts';
 
-const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
+const configuration = configurationOf([]);
 const textOf = (index: number, term: number): string => `entry ${index} of term ${term}.`;
-const command = (index: number, term: number): Entry => ({
-  kind: 'command',
-  index,
-  term,
-  payload: Buffer.from(textOf(index, term)),
-});
+const command = (index: number, term: number): Entry =>
+  commandEntry(index, term, Buffer.from(textOf(index, term)));
 const hardStateWithTerm = (term: number): Change => ({ hardState: { term, votedFor: null } });
 
 /**

@@ -1,25 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
 import type { LogStorage, StorageInstance } from '../../../../src/storage/contract.ts';
+import { commandEntry, configurationOf } from '../../../support/entries.ts';
 import { type BackendName, crashAtEveryEvent, Machine } from '../machine.ts';
 
 const member = (id: string) => ({ id, incarnation: `${id}-0123456789abc`, address: `${id}:1` });
-const configuration = {
-  id: '1.1',
-  voters: [member('n1'), member('n2')],
-  outgoing: [],
-  learners: [],
-  retired: [],
-};
+const configuration = configurationOf([member('n1'), member('n2')]);
 const textOf = (index: number): string => `entry ${index} of the log.`;
 const stateOf = (index: number): string => `state after entry ${index}`;
 const termOf = (index: number): number => (index < 5 ? 1 : 2);
-const command = (index: number): Entry => ({
-  kind: 'command',
-  index,
-  term: termOf(index),
-  payload: Buffer.from(textOf(index)),
-});
+const command = (index: number): Entry => commandEntry(index, termOf(index), Buffer.from(textOf(index)));
 const range = (from: number, to: number): number[] =>
   Array.from({ length: to - from + 1 }, (_, i) => from + i);
 

@@ -7,16 +7,11 @@ import type { Disk } from '../../../../src/platform/disk.ts';
 import type { SnapshotMeta } from '../../../../src/storage/contract.ts';
 import { SnapshotFiles } from '../../../../src/storage/disk/snapshots/snapshot-files.ts';
 import { SnapshotDamaged, SnapshotMismatch, StorageFailed } from '../../../../src/storage/errors.ts';
+import { configurationOf } from '../../../support/entries.ts';
 import { MemoryDisk } from '../memory-disk.ts';
 
 const seed = 7;
-const configuration = {
-  id: '1.1',
-  voters: [{ id: 'n1', incarnation: '0123456789abcdef', address: 'host:1' }],
-  outgoing: [],
-  learners: [],
-  retired: [],
-};
+const configuration = configurationOf([{ id: 'n1', incarnation: '0123456789abcdef', address: 'host:1' }]);
 
 const snapshotsOn = (disk: Disk, directory = '/data/snapshots-a'): SnapshotFiles =>
   new SnapshotFiles(disk, { directory, seed, failure: () => null });
