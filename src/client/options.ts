@@ -1,12 +1,6 @@
 import { type CommandCodec, remoteCodec } from '../common/codec/command-codec.ts';
 import { InvalidOptions } from '../common/errors.ts';
-import {
-  isId,
-  validateCodecs,
-  validateMembers,
-  validateMethods,
-  validatePositiveInteger,
-} from '../common/option-checks.ts';
+import { aCodec, anId, aPositiveInteger, validateMembers, validateMethods } from '../common/option-checks.ts';
 import { type ReadConsistency, validateConsistencyName } from '../common/requests/read-options.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
@@ -14,7 +8,16 @@ import { nodeRandom } from '../platform/node-random.ts';
 import type { Random } from '../platform/random.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
-import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-validation.ts';
+import {
+  expecting,
+  isOptions,
+  nested,
+  type OptionTable,
+  platformKey,
+  required,
+  unchecked,
+  validateOptions,
+} from '../raft/option-validation.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import { tcpAddressMistake } from '../transport/tcp/address-mistake.ts';
 import { tcpDial } from '../transport/tcp/dial.ts';
@@ -124,7 +127,7 @@ export function clientSettings<Command, Result, Query, Answer>(
 ): ClientSettings<Command, Result, Query, Answer> {
   const options: ConnectOptions<Command, Result, Query, Answer> =
     typeof given === 'string' ? { members: given.split(',') } : isList(given) ? { members: given } : given;
-  const problems = validateClientOptions(options);
+  const problems = validateOptions(options, clientOptions);
   const certificates = isOptions(options) ? certificatesOf(options.tls, problems) : null;
   const members = problems.length === 0 ? options.members.map(parseMember) : [];
   if (problems.length === 0) problems.push(...validateNetwork(options, members));
@@ -154,25 +157,33 @@ export function clientSettings<Command, Result, Query, Answer>(
   };
 }
 
-/**
- * The names of all client options, used to detect unknown ones. The `Record` type makes it a compile error to
- * leave an option out.
- */
-const KNOWN_OPTIONS: Readonly<Record<keyof ClientOptions<unknown, unknown, unknown, unknown>, true>> = {
-  members: true,
-  group: true,
-  codec: true,
-  resultCodec: true,
-  queryCodec: true,
-  answerCodec: true,
-  requestTimeoutMs: true,
-  pendingRequestsMax: true,
-  readConsistency: true,
-  whenClusterChanges: true,
-  tls: true,
-  reconnect: true,
-  platform: true,
-  doors: true,
+type AnyOptions = ConnectOptions<unknown, unknown, unknown, unknown>;
+
+const aPlatform = nested<NonNullable<AnyOptions['platform']>>('{ clock, random, dial }', {
+  clock: unchecked,
+  random: unchecked,
+  dial: unchecked,
+});
+
+const clientOptions: OptionTable<AnyOptions> = {
+  members: required(validateClientMembers),
+  group: anId,
+  codec: aCodec,
+  resultCodec: aCodec,
+  queryCodec: aCodec,
+  answerCodec: aCodec,
+  requestTimeoutMs: aPositiveInteger,
+  pendingRequestsMax: aPositiveInteger,
+  readConsistency: (_name, level) => validateConsistencyName(level),
+  whenClusterChanges: expecting('"fail" or "follow"', (mode) => mode === 'fail' || mode === 'follow'),
+  // `certificatesOf` validates this option as it loads the certificates.
+  tls: unchecked,
+  reconnect: nested<NonNullable<AnyOptions['reconnect']>>('an object', {
+    fromMs: aPositiveInteger,
+    toMs: aPositiveInteger,
+  }),
+  platform: aPlatform,
+  doors: aPlatform,
 };
 
 /** One object for all clients, because only clients with the same clock share connections. */
@@ -196,10 +207,7 @@ function parseMember(member: BootstrapMember | string): BootstrapMember {
   return { id: member.slice(0, Math.max(0, equals)).trim(), address: member.slice(equals + 1).trim() };
 }
 
-function validateClientMembers({
-  members,
-  tls,
-}: ConnectOptions<unknown, unknown, unknown, unknown>): string[] {
+function validateClientMembers(_name: string, members: unknown, { tls }: AnyOptions): string[] {
   if (!Array.isArray(members) || members.length === 0)
     return ['members: expected a list of at least one "host:port" or { id, address }'];
   const isBare = (at: number): boolean => typeof members[at] === 'string' && !members[at].includes('=');
@@ -214,49 +222,8 @@ function validateClientMembers({
   return problems;
 }
 
-function validateClientOptions(options: ConnectOptions<unknown, unknown, unknown, unknown>): string[] {
-  if (!isOptions(options)) return [`expected an object of options, found ${formatValue(options)}`];
-  const { group, readConsistency, reconnect, whenClusterChanges } = options;
-  const key = platformKey(options);
-  const platform = options[key];
-  const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS));
-  problems.push(...validateClientMembers(options));
-  if (group !== undefined && !isId(group)) problems.push(`group: ${formatValue(group)} is not a valid id`);
-  problems.push(...validateCodecs(options));
-  for (const name of ['requestTimeoutMs', 'pendingRequestsMax'] as const) {
-    if (options[name] !== undefined) problems.push(...validatePositiveInteger(name, options[name]));
-  }
-  if (readConsistency !== undefined) problems.push(...validateConsistencyName(readConsistency));
-  if (whenClusterChanges !== undefined && whenClusterChanges !== 'fail' && whenClusterChanges !== 'follow') {
-    problems.push(
-      `whenClusterChanges: expected "fail" or "follow", found ${formatValue(whenClusterChanges)}`,
-    );
-  }
-  if (reconnect !== undefined) {
-    if (!isOptions(reconnect))
-      problems.push(`reconnect: expected an object, found ${formatValue(reconnect)}`);
-    else {
-      problems.push(...unknownOptions(reconnect, ['fromMs', 'toMs'], 'reconnect.'));
-      for (const name of ['fromMs', 'toMs'] as const) {
-        if (reconnect[name] !== undefined) {
-          problems.push(...validatePositiveInteger(`reconnect.${name}`, reconnect[name]));
-        }
-      }
-    }
-  }
-  if (platform !== undefined) {
-    if (isOptions(platform))
-      problems.push(...unknownOptions(platform, ['clock', 'random', 'dial'], `${key}.`));
-    else problems.push(`${key}: expected { clock, random, dial }, found ${formatValue(platform)}`);
-  }
-  return problems;
-}
-
 /** Checks that the client can dial at least one member, from which it learns the addresses of the others. */
-function validateNetwork(
-  options: ConnectOptions<unknown, unknown, unknown, unknown>,
-  members: readonly BootstrapMember[],
-): string[] {
+function validateNetwork(options: AnyOptions, members: readonly BootstrapMember[]): string[] {
   const key = platformKey(options);
   const dial = options[key]?.dial ?? null;
   if (dial !== null) return validateMethods(key, options[key], ['dial']);

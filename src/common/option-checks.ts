@@ -1,16 +1,34 @@
 import type { BootstrapMember } from '../raft/message.ts';
-import { formatValue, isOptions } from '../raft/option-validation.ts';
+import {
+  type Check,
+  formatValue,
+  isIntegerIn,
+  isOptions,
+  isText,
+  type OptionTable,
+  validateOptions,
+} from '../raft/option-validation.ts';
+import { InvalidOptions } from './errors.ts';
 
 /** Option validators shared by nodes and clients. Each returns one message per problem. */
 
 const ID = /^[A-Za-z0-9._-]{1,64}$/;
 
-const codecs = ['codec', 'resultCodec', 'queryCodec', 'answerCodec'] as const;
+/** @throws InvalidOptions listing every problem. */
+export function assertOptions<Options>(given: unknown, table: OptionTable<Options>): void {
+  const problems = validateOptions(given, table);
+  if (problems.length > 0) throw new InvalidOptions(problems);
+}
 
-export function validateCodecs(options: { readonly [Name in (typeof codecs)[number]]?: unknown }): string[] {
-  return codecs.flatMap((name) =>
-    options[name] === undefined ? [] : validateMethods(name, options[name], ['encode', 'decode']),
-  );
+export const aCodec = withMethods('encode', 'decode');
+
+export function withMethods(...methods: string[]): Check {
+  return (name, value) => validateMethods(name, value, methods);
+}
+
+export function anId(name: string, id: unknown): string[] {
+  if (isId(id)) return [];
+  return [`${name}: ${formatValue(id)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`];
 }
 
 export function validateMembers(
@@ -30,7 +48,7 @@ export function validateMembers(
       if (!mayLackId(position)) problems.push(`${at}.id: ${formatValue(member.id)} is not a valid id`);
     } else if (ids.has(member.id)) problems.push(`${at}.id: ${formatValue(member.id)} is listed twice`);
     ids.add(member.id);
-    if (typeof member.address !== 'string' || member.address === '') {
+    if (!isText(member.address)) {
       problems.push(
         `${at}.address: expected the address of the member's transport, found ${formatValue(member.address)}`,
       );
@@ -45,10 +63,8 @@ export function validateMethods(name: string, value: unknown, methods: readonly 
   return missing.length === 0 ? [] : [`${name}: expected an object with ${missing.join('(), ')}()`];
 }
 
-export function validatePositiveInteger(name: string, value: unknown): string[] {
-  return Number.isSafeInteger(value) && Number(value) > 0
-    ? []
-    : [`${name}: ${formatValue(value)} is not a positive integer`];
+export function aPositiveInteger(name: string, value: unknown): string[] {
+  return isIntegerIn(value, 1) ? [] : [`${name}: ${formatValue(value)} is not a positive integer`];
 }
 
 export function isId(value: unknown): boolean {

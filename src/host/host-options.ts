@@ -1,14 +1,14 @@
 import type { Logger } from 'pino';
 import { InvalidOptions } from '../common/errors.ts';
-import { isId, validateMembers } from '../common/option-checks.ts';
-import { type RaftNodeOptions, validateServerOptions } from '../node/options.ts';
+import { assertOptions, isId, validateMembers } from '../common/option-checks.ts';
+import { type RaftNodeOptions, serverOptions } from '../node/options.ts';
 import type { RaftNode } from '../node/raft-node.ts';
 import type { ServeAdmin } from '../node/serving/admin/admin-option.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
-import { formatValue, isOptions, unknownOptions } from '../raft/option-validation.ts';
+import { aFunction, formatValue, isOptions, type OptionTable } from '../raft/option-validation.ts';
 import type { Storage } from '../storage/contract.ts';
 import { REGISTRY } from '../storage/log-records.ts';
 import type { Transport } from '../transport/contract.ts';
@@ -62,22 +62,12 @@ export type AnyGroupOptions = GroupOptions<Any, Any, Any, Any>;
 // biome-ignore lint/suspicious/noExplicitAny: each group has its own types, which are both consumed and produced.
 type Any = any;
 
-/**
- * The names of all host options, used to detect unknown ones. The `Record` type makes it a compile error to
- * leave an option out.
- */
-const KNOWN: Readonly<Record<keyof RaftHostOptions, true>> = {
-  id: true,
-  storage: true,
-  transport: true,
-  groups: true,
-  initialGroups: true,
-  onGroupOpened: true,
-  onGroupRemoved: true,
-  logger: true,
-  serveAdmin: true,
-  platform: true,
-  doors: true,
+const hostOptions: OptionTable<RaftHostOptions> = {
+  ...serverOptions,
+  initialGroups: validateInitialGroups,
+  groups: aFunction,
+  onGroupOpened: aFunction,
+  onGroupRemoved: aFunction,
 };
 
 /**
@@ -87,20 +77,10 @@ const KNOWN: Readonly<Record<keyof RaftHostOptions, true>> = {
  * @throws InvalidOptions
  */
 export function assertValidHostOptions(options: RaftHostOptions): void {
-  if (!isOptions(options)) {
-    throw new InvalidOptions([`expected an object of options, found ${formatValue(options)}`]);
-  }
-  const problems = unknownOptions(options, Object.keys(KNOWN));
-  problems.push(...validateServerOptions(options), ...validateInitialGroups(options));
-  for (const name of ['groups', 'onGroupOpened', 'onGroupRemoved'] as const) {
-    if (options[name] !== undefined && typeof options[name] !== 'function')
-      problems.push(`${name}: expected a function, found ${formatValue(options[name])}`);
-  }
-  if (problems.length > 0) throw new InvalidOptions(problems);
+  assertOptions(options, hostOptions);
 }
 
-function validateInitialGroups({ initialGroups, groups }: RaftHostOptions): string[] {
-  if (initialGroups === undefined) return [];
+function validateInitialGroups(_name: string, initialGroups: unknown, { groups }: RaftHostOptions): string[] {
   if (groups === undefined) return ['initialGroups: needs the `groups` option, which supplies their options'];
   if (!Array.isArray(initialGroups))
     return [`initialGroups: expected a list of { name, members }, found ${formatValue(initialGroups)}`];
@@ -127,7 +107,7 @@ function validateInitialGroups({ initialGroups, groups }: RaftHostOptions): stri
  */
 export function assertValidGroup(group: GroupId, options: object = {}): void {
   const problems = Object.keys(options)
-    .filter((name) => name === 'group' || Object.hasOwn(KNOWN, name))
+    .filter((name) => name === 'group' || Object.hasOwn(hostOptions, name))
     .map((name) => `${name}: this option is shared by all groups of a host; pass it to RaftHost.open`);
   // The node would take a missing name for `default`.
   if (group === undefined) problems.push('group: expected the name of a group, found undefined');

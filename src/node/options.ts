@@ -2,26 +2,39 @@ import type { Logger } from 'pino';
 import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { InvalidOptions } from '../common/errors.ts';
 import {
-  isId,
-  validateCodecs,
+  aCodec,
+  anId,
+  aPositiveInteger,
+  assertOptions,
   validateMembers,
   validateMethods,
-  validatePositiveInteger,
+  withMethods,
 } from '../common/option-checks.ts';
 import { type ReadConsistency, validateReadConsistency } from '../common/requests/read-options.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
-import type { Metadata } from '../raft/membership/configuration.ts';
 import type { BootstrapMember } from '../raft/message.ts';
-import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-validation.ts';
+import {
+  aBoolean,
+  aFunction,
+  andThen,
+  expecting,
+  formatValue,
+  isIntegerIn,
+  isOptions,
+  isText,
+  type OptionTable,
+  required,
+  unknownOptions,
+} from '../raft/option-validation.ts';
 import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../raft/options.ts';
 import type { Storage } from '../storage/contract.ts';
 import type { Transport } from '../transport/contract.ts';
 import type { Observer } from './base/observation.ts';
 import type { StateMachine } from './base/state-machine.ts';
 import { type ServeAdmin, validateServeAdmin } from './serving/admin/admin-option.ts';
-import { type SessionSettings, validateSessionSettings } from './sessions/session-limits.ts';
+import { type SessionSettings, sessionOptions } from './sessions/session-limits.ts';
 import type { SnapshotPolicy } from './state/snapshots/snapshot-policy.ts';
 import { validateVersioning } from './state/support.ts';
 
@@ -173,44 +186,67 @@ export const COMMAND_BYTES_MAX = 16 * 1024 * 1024;
 
 type AnyOptions = RaftNodeOptions<unknown, unknown, unknown, unknown>;
 
-/** All option names. The type makes an omission a compile error. */
-const KNOWN_OPTIONS: Readonly<Record<keyof AnyOptions, true>> = {
-  id: true,
-  storage: true,
-  transport: true,
-  stateMachine: true,
-  bootstrap: true,
-  join: true,
-  address: true,
-  metadata: true,
-  snapshots: true,
-  codec: true,
-  group: true,
-  raft: true,
-  requestTimeoutMs: true,
-  pendingRequestsMax: true,
-  subscriptionsMax: true,
-  commandBytesMax: true,
-  logger: true,
-  platform: true,
-  doors: true,
-  observer: true,
-  forwardProposals: true,
-  versionActivation: true,
-  readConsistency: true,
-  storageStallMs: true,
-  applyStallMs: true,
-  isolateDiverged: true,
-  resultCodec: true,
-  serveClients: true,
-  serveAdmin: true,
-  queryCodec: true,
-  answerCodec: true,
-  sessionTimeoutMs: true,
-  sessionsMax: true,
-  sessionWindow: true,
-  sessionResultBytesMax: true,
-  sessionTimeStepMaxMs: true,
+type ServerOptions = Pick<
+  AnyOptions,
+  'id' | 'storage' | 'transport' | 'serveAdmin' | 'logger' | 'platform' | 'doors'
+>;
+
+const aPlatform = andThen(expecting('{ clock, random }', isOptions), (name, value) => {
+  const { clock, random } = value as Record<string, unknown>;
+  return [
+    ...validateMethods(`${name}.clock`, clock, ['now', 'wall', 'setTimer', 'clearTimer', 'endOfTurn']),
+    ...validateMethods(`${name}.random`, random, ['integer', 'bytes']),
+  ];
+});
+
+/** The options that a `RaftHost` supplies to all of its groups. */
+export const serverOptions: OptionTable<ServerOptions> = {
+  id: required(anId),
+  storage: required(withMethods('open')),
+  transport: required(withMethods('open', 'send', 'setPeers', 'setIdentity', 'stats', 'close')),
+  serveAdmin: (_name, _value, options) => validateServeAdmin(options),
+  logger: withMethods('child'),
+  platform: aPlatform,
+  doors: aPlatform,
+};
+
+const BOOTSTRAP_AND_JOIN =
+  'bootstrap, join: set only one: bootstrap creates a new cluster, join enters an existing one';
+
+const nodeOptions: OptionTable<AnyOptions> = {
+  ...serverOptions,
+  group: anId,
+  stateMachine: required(validateStateMachine),
+  versionActivation: expecting(
+    "'explicit' or 'automatic'",
+    (mode) => mode === 'explicit' || mode === 'automatic',
+  ),
+  codec: aCodec,
+  resultCodec: aCodec,
+  queryCodec: aCodec,
+  answerCodec: aCodec,
+  serveClients: andThen(aBoolean, validateServeClients),
+  snapshots: validateSnapshotPolicy,
+  bootstrap: validateBootstrap,
+  join: (name, join, options) => [
+    ...validateJoin(name, join, options),
+    ...(options.bootstrap === undefined ? [] : [BOOTSTRAP_AND_JOIN]),
+  ],
+  metadata: validateMetadata,
+  ...sessionOptions,
+  address: expecting('the address at which this replica can be reached', isText),
+  observer: aFunction,
+  forwardProposals: aBoolean,
+  isolateDiverged: aBoolean,
+  requestTimeoutMs: aPositiveInteger,
+  pendingRequestsMax: aPositiveInteger,
+  subscriptionsMax: aPositiveInteger,
+  commandBytesMax: aPositiveInteger,
+  storageStallMs: aPositiveInteger,
+  applyStallMs: aPositiveInteger,
+  raft: andThen(expecting('an object', isOptions), validateRaft),
+  readConsistency: (_name, level, { raft }) =>
+    validateReadConsistency(level ?? 'linearizable', withDefaults(raft)),
 };
 
 /**
@@ -219,99 +255,26 @@ const KNOWN_OPTIONS: Readonly<Record<keyof AnyOptions, true>> = {
  * @throws InvalidOptions listing every validation problem.
  */
 export function resolveRaftOptions(options: AnyOptions): RaftOptions {
-  if (!isOptions(options)) {
-    throw new InvalidOptions([`expected an object of options, found ${formatValue(options)}`]);
-  }
-  const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS));
-  problems.push(
-    ...validateServerOptions(options),
-    ...(options.group === undefined ? [] : validateId('group', options.group)),
-    ...validateMethods('stateMachine', options.stateMachine, ['apply', 'query']),
-    ...validateSnapshotMethods(options.stateMachine),
-    ...validateVersioning(options),
-    ...validateCodecs(options),
-    ...validateServeClients(options),
-    ...(options.snapshots === undefined ? [] : validateMethods('snapshots', options.snapshots, ['due'])),
-    ...validateBootstrap(options),
-    ...validateJoin(options),
-    ...validateMetadata(options.metadata),
-    ...validateSessionSettings(options),
-  );
-  if (options.bootstrap !== undefined && options.join !== undefined) {
-    problems.push(
-      'bootstrap, join: set only one: bootstrap creates a new cluster, join enters an existing one',
-    );
-  }
-  if (options.address !== undefined && (typeof options.address !== 'string' || options.address === '')) {
-    problems.push(
-      `address: expected the address at which this replica can be reached, found ${formatValue(options.address)}`,
-    );
-  }
-  if (options.observer !== undefined && typeof options.observer !== 'function') {
-    problems.push(`observer: expected a function, found ${formatValue(options.observer)}`);
-  }
-  if (options.forwardProposals !== undefined && typeof options.forwardProposals !== 'boolean') {
-    problems.push(`forwardProposals: expected true or false, found ${formatValue(options.forwardProposals)}`);
-  }
-  if (options.isolateDiverged !== undefined && typeof options.isolateDiverged !== 'boolean') {
-    problems.push(`isolateDiverged: expected true or false, found ${formatValue(options.isolateDiverged)}`);
-  }
-  const keepEntries = options.snapshots?.keepEntries ?? 0;
-  if (!Number.isSafeInteger(keepEntries) || keepEntries < 0) {
-    problems.push(`snapshots.keepEntries: ${formatValue(keepEntries)} is not a non-negative integer`);
-  }
-  for (const name of [
-    'requestTimeoutMs',
-    'pendingRequestsMax',
-    'subscriptionsMax',
-    'commandBytesMax',
-    'storageStallMs',
-    'applyStallMs',
-  ] as const) {
-    if (options[name] !== undefined) problems.push(...validatePositiveInteger(name, options[name]));
-  }
-  const { raft, problems: raftProblems } = raftOptionsOf(options.raft);
-  problems.push(...raftProblems, ...validateReadConsistency(options.readConsistency ?? 'linearizable', raft));
-  // Checks that compare options are meaningful only once each option is valid on its own.
-  if (problems.length === 0) problems.push(...validateMessageSizes(options, raft));
+  assertOptions(options, nodeOptions);
+  const raft = withDefaults(options.raft);
+  // Comparing the sizes is meaningful only once each option is valid on its own.
+  const problems = validateMessageSizes(options, raft);
   if (problems.length > 0) throw new InvalidOptions(problems);
   return raft;
 }
 
-/** Validates the options that a `RaftHost` supplies to all of its groups. */
-export function validateServerOptions(
-  options: Pick<AnyOptions, 'id' | 'storage' | 'transport' | 'logger' | 'serveAdmin' | 'platform' | 'doors'>,
-): string[] {
-  const transportMethods = ['open', 'send', 'setPeers', 'setIdentity', 'stats', 'close'];
-  return [
-    ...validateId('id', options.id),
-    ...validateMethods('storage', options.storage, ['open']),
-    ...validateMethods('transport', options.transport, transportMethods),
-    ...validateServeAdmin(options),
-    ...(options.logger === undefined ? [] : validateMethods('logger', options.logger, ['child'])),
-    ...validatePlatform(platformKey(options), options[platformKey(options)]),
-  ];
-}
-
-function validateId(name: string, id: unknown): string[] {
-  if (isId(id)) return [];
-  return [`${name}: ${formatValue(id)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`];
-}
-
-function raftOptionsOf(given: unknown): { readonly raft: RaftOptions; readonly problems: readonly string[] } {
-  if (given !== undefined && !isOptions(given)) {
-    return { raft: defaultRaftOptions, problems: [`raft: expected an object, found ${formatValue(given)}`] };
-  }
+function withDefaults(raft: unknown): RaftOptions {
   // An option set to undefined counts as omitted, as it does everywhere else.
-  const specified = Object.entries(given ?? {}).filter(([, value]) => value !== undefined);
-  const raft = { ...defaultRaftOptions, ...Object.fromEntries(specified) };
-  return {
-    raft,
-    problems: [
-      ...unknownOptions(raft, Object.keys(defaultRaftOptions), 'raft.'),
-      ...validateRaftOptions(raft).map((problem) => `raft: ${problem}`),
-    ],
-  };
+  const specified = Object.entries(raft ?? {}).filter(([, value]) => value !== undefined);
+  return { ...defaultRaftOptions, ...Object.fromEntries(specified) };
+}
+
+function validateRaft(name: string, given: unknown): string[] {
+  const raft = withDefaults(given);
+  return [
+    ...unknownOptions(raft, Object.keys(defaultRaftOptions), `${name}.`),
+    ...validateRaftOptions(raft).map((problem) => `${name}: ${problem}`),
+  ];
 }
 
 /** Space reserved in each message for data other than entries: ids, and occasionally a configuration. */
@@ -341,33 +304,21 @@ function validateMessageSizes(
     );
 }
 
-function validateServeClients({ serveClients, transport }: AnyOptions): string[] {
-  if (serveClients === undefined || serveClients === false) return [];
-  if (serveClients !== true)
-    return [`serveClients: expected true or false, found ${formatValue(serveClients)}`];
-  return typeof transport?.serveClients === 'function'
-    ? []
-    : ['serveClients: this transport does not accept clients; use tcpTransport'];
+function validateServeClients(name: string, isOn: unknown, { transport }: AnyOptions): string[] {
+  if (!isOn || typeof transport?.serveClients === 'function') return [];
+  return [`${name}: this transport does not accept clients; use tcpTransport`];
 }
 
-function validatePlatform(key: string, platform: unknown): string[] {
-  if (platform === undefined) return [];
-  if (!isOptions(platform)) return [`${key}: expected { clock, random }, found ${formatValue(platform)}`];
-  return [
-    ...validateMethods(`${key}.clock`, platform.clock, [
-      'now',
-      'wall',
-      'setTimer',
-      'clearTimer',
-      'endOfTurn',
-    ]),
-    ...validateMethods(`${key}.random`, platform.random, ['integer', 'bytes']),
-  ];
+function validateSnapshotPolicy(name: string, policy: unknown): string[] {
+  const problems = validateMethods(name, policy, ['due']);
+  const keepEntries: unknown = Object(policy).keepEntries ?? 0;
+  if (!isIntegerIn(keepEntries, 0))
+    problems.push(`${name}.keepEntries: ${formatValue(keepEntries)} is not a non-negative integer`);
+  return problems;
 }
 
-function validateBootstrap({ id, bootstrap }: AnyOptions): string[] {
-  if (bootstrap === undefined) return [];
-  if (!isOptions(bootstrap)) return [`bootstrap: expected { members }, found ${formatValue(bootstrap)}`];
+function validateBootstrap(name: string, bootstrap: unknown, { id }: AnyOptions): string[] {
+  if (!isOptions(bootstrap)) return [`${name}: expected { members }, found ${formatValue(bootstrap)}`];
   if (!Array.isArray(bootstrap.members) || bootstrap.members.length === 0) {
     return ['bootstrap.members: expected a list of at least one { id, address }'];
   }
@@ -376,9 +327,8 @@ function validateBootstrap({ id, bootstrap }: AnyOptions): string[] {
   return problems;
 }
 
-function validateJoin({ id, join }: AnyOptions): string[] {
-  if (join === undefined) return [];
-  if (!isOptions(join)) return [`join: expected { seeds }, found ${formatValue(join)}`];
+function validateJoin(name: string, join: unknown, { id }: AnyOptions): string[] {
+  if (!isOptions(join)) return [`${name}: expected { seeds }, found ${formatValue(join)}`];
   if (!Array.isArray(join.seeds)) return ['join.seeds: expected a list of { id, address }'];
   const { problems, ids } = validateMembers('join.seeds', join.seeds);
   if (problems.length === 0 && [...ids].every((seed) => seed === id)) {
@@ -387,23 +337,22 @@ function validateJoin({ id, join }: AnyOptions): string[] {
   return problems;
 }
 
-function validateMetadata(metadata: Metadata | undefined): string[] {
-  if (metadata === undefined) return [];
-  const isRecord = typeof metadata === 'object' && metadata !== null && !Array.isArray(metadata);
-  return isRecord && Object.values(metadata).every((value) => typeof value === 'string')
-    ? []
-    : ['metadata: expected an object of strings'];
+function validateMetadata(name: string, metadata: unknown): string[] {
+  const isValid = isOptions(metadata) && Object.values(metadata).every((value) => typeof value === 'string');
+  return isValid ? [] : [`${name}: expected an object of strings`];
 }
 
 /**
- * Checks that `snapshot` and `restore` are functions if present. Otherwise the problem would surface only
+ * Also checks that `snapshot` and `restore` are functions if present. Otherwise the problem would surface only
  * when the log has grown long, or when a replica needs a snapshot.
  */
-function validateSnapshotMethods(stateMachine: unknown): string[] {
-  const candidate = stateMachine as Record<'snapshot' | 'restore', unknown> | null | undefined;
-  return (['snapshot', 'restore'] as const)
-    .filter((method) => candidate?.[method] !== undefined && typeof candidate[method] !== 'function')
-    .map(
-      (method) => `stateMachine.${method}: expected a function, found ${formatValue(candidate?.[method])}`,
-    );
+function validateStateMachine(name: string, stateMachine: unknown): string[] {
+  const methods: Record<string, unknown> = Object(stateMachine);
+  return [
+    ...validateMethods(name, stateMachine, ['apply', 'query']),
+    ...['snapshot', 'restore']
+      .filter((method) => methods[method] !== undefined)
+      .flatMap((method) => aFunction(`${name}.${method}`, methods[method], methods)),
+    ...validateVersioning({ stateMachine }),
+  ];
 }

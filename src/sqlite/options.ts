@@ -1,7 +1,14 @@
-import { InvalidOptions } from '../common/errors.ts';
 import type { ApplyMeta, QueryContext, StateMachineHooks, TimedMeta } from '../node/base/state-machine.ts';
 import type { Timer } from '../node/base/timed-hooks.ts';
-import { formatValue, isOptions, unknownOptions } from '../raft/option-validation.ts';
+import {
+  aFunction,
+  anInteger,
+  expecting,
+  isText,
+  type OptionTable,
+  required,
+  unchecked,
+} from '../raft/option-validation.ts';
 import type { SqlConnection } from './connection.ts';
 import type { Connect } from './driver.ts';
 
@@ -41,46 +48,23 @@ export interface SqliteOptions<Command, Result, Query, Answer>
   clusterChanged?(db: SqlConnection, meta: TimedMeta): void;
 }
 
-const OPTIONS = [
-  'directory',
-  'connect',
-  'migrations',
-  'versionMin',
-  'apply',
-  'query',
-  'timers',
-  'events',
-  'clusterChanged',
-  'timedSince',
-  'querySignal',
-];
+export const sqliteOptions: OptionTable<SqliteOptions<never, unknown, never, unknown>> = {
+  directory: required(expecting('a path', isText)),
+  connect: required(aFunction),
+  apply: required(aFunction),
+  query: required(aFunction),
+  timers: expecting('an object with fire()', (timers) => typeof Object(timers).fire === 'function'),
+  clusterChanged: aFunction,
+  migrations: expecting('one or more SQL strings or functions in an array', areMigrations),
+  versionMin: (name, version, { migrations = [''] }) =>
+    areMigrations(migrations) ? anInteger(1, migrations.length)(name, version, null) : [],
+  // The node validates these hooks.
+  events: unchecked,
+  timedSince: unchecked,
+  querySignal: unchecked,
+};
 
-/** @throws InvalidOptions that lists every problem. */
-export function validateOptions(options: SqliteOptions<never, unknown, never, unknown>): void {
-  if (!isOptions(options))
-    throw new InvalidOptions([`expected an object of options, found ${formatValue(options)}`]);
-  const { directory, migrations = [''], versionMin = 1 } = options;
-  const problems = unknownOptions(options, OPTIONS);
-  const expect = (holds: boolean, name: keyof typeof options, expected: string): void => {
-    if (!holds) problems.push(`${name}: expected ${expected}, found ${formatValue(options[name])}`);
-  };
-  expect(typeof directory === 'string' && directory !== '', 'directory', 'a path');
-  for (const name of ['connect', 'apply', 'query'] as const)
-    expect(typeof options[name] === 'function', name, 'a function');
-  const { timers, clusterChanged } = options;
-  expect(timers === undefined || typeof timers?.fire === 'function', 'timers', 'an object with fire()');
-  expect(
-    clusterChanged === undefined || typeof clusterChanged === 'function',
-    'clusterChanged',
-    'a function',
-  );
-  const steps: readonly unknown[] = Array.isArray(migrations) ? migrations : [];
-  const areSteps =
-    steps.length > 0 && steps.every((step) => typeof step === 'string' || typeof step === 'function');
-  expect(areSteps, 'migrations', 'one or more SQL strings or functions in an array');
-  if (areSteps) {
-    const isVersion = Number.isInteger(versionMin) && versionMin >= 1 && versionMin <= steps.length;
-    expect(isVersion, 'versionMin', `an integer from 1 to ${steps.length}`);
-  }
-  if (problems.length > 0) throw new InvalidOptions(problems);
+function areMigrations(steps: unknown): boolean {
+  const isStep = (step: unknown): boolean => typeof step === 'string' || typeof step === 'function';
+  return Array.isArray(steps) && steps.length > 0 && steps.every(isStep);
 }

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { StateDamaged } from '../common/errors.ts';
+import { assertOptions } from '../common/option-checks.ts';
 import type { StoredState } from '../node/base/persistence.ts';
 import {
   type ApplyMeta,
@@ -19,7 +20,7 @@ import { LibraryState } from './library-state.ts';
 import { hasRows, logicalDigest } from './logical-digest.ts';
 import { checkSteps, runStep } from './migrations.ts';
 import { OpenState } from './open-state.ts';
-import { type SqliteOptions, type SqlMigration, validateOptions } from './options.ts';
+import { type SqliteOptions, type SqlMigration, sqliteOptions } from './options.ts';
 import { StateDirectory } from './state-directory.ts';
 import { WalDatabase } from './wal-database.ts';
 
@@ -39,7 +40,7 @@ export interface SqliteStateMachine<Command, Result, Query, Answer>
 export function sqliteStateMachine<Command, Result, Query, Answer>(
   options: SqliteOptions<Command, Result, Query, Answer>,
 ): SqliteStateMachine<Command, Result, Query, Answer> {
-  validateOptions(options);
+  assertOptions(options, sqliteOptions);
   return new Sqlite(options);
 }
 

@@ -2,7 +2,17 @@ import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { nodeRandom } from '../platform/node-random.ts';
 import type { Random } from '../platform/random.ts';
-import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-validation.ts';
+import {
+  anInteger,
+  formatValue,
+  isOptions,
+  nested,
+  type OptionTable,
+  platformKey,
+  required,
+  unchecked,
+  validateOptions,
+} from '../raft/option-validation.ts';
 import { type Address, parseAddress } from './address.ts';
 import { TransportFailed } from './errors.ts';
 import { defaultFrameBytesMax } from './frame.ts';
@@ -80,80 +90,65 @@ export interface TcpSettings {
 
 /** @throws TransportFailed if the options are invalid. The message lists every problem. */
 export function tcpSettings(options: TcpTransportOptions): TcpSettings {
-  if (!isOptions(options)) throw invalid([`expected an object of options, found ${formatValue(options)}`]);
-  const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS));
-  for (const [name, known] of [
-    ['reconnect', ['fromMs', 'toMs']],
-    [platformKey(options), ['clock', 'random']],
-  ] as const) {
-    const given: unknown = options[name];
-    if (given === undefined) continue;
-    if (isOptions(given)) problems.push(...unknownOptions(given, known, `${name}.`));
-    else problems.push(`${name}: expected an object, got ${formatValue(given)}`);
+  const problems = validateOptions(options, tcpOptions);
+  const certificates = isOptions(options) ? certificatesOf(options.tls, problems) : null;
+  if (problems.length > 0) {
+    const list = problems.map((problem) => `  - ${problem}`).join('\n');
+    throw new TransportFailed(`invalid options for tcpTransport:\n${list}`, { reason: 'wrong-options' });
   }
-  const address = (name: string, text: unknown): Address => {
-    const parsed = typeof text === 'string' ? parseAddress(text) : `${formatValue(text)} is not a string`;
-    if (typeof parsed !== 'string') return parsed;
-    problems.push(`${name}: ${parsed}`);
-    return { host: '', port: 0 };
-  };
-  const positive = (name: string, value: number | undefined, fallback: number, max: number): number => {
-    if (value === undefined) return fallback;
-    if (Number.isSafeInteger(value) && value >= 1 && value <= max) return value;
-    problems.push(`${name}: expected an integer from 1 to ${max}, got ${formatValue(value)}`);
-    return fallback;
-  };
+  const platform = options[platformKey(options)];
   const settings: Omit<TcpSettings, 'tls'> = {
-    listen: address('listen', options.listen),
-    advertise: options.advertise === undefined ? null : address('advertise', options.advertise),
-    queueBytesMax: positive(
-      'queueBytesMax',
-      options.queueBytesMax,
-      16 * 1024 * 1024,
-      Number.MAX_SAFE_INTEGER,
-    ),
-    frameBytesMax: positive('frameBytesMax', options.frameBytesMax, defaultFrameBytesMax, 2 ** 31 - 1),
-    clientConnectionsMax: positive('clientConnectionsMax', options.clientConnectionsMax, 896, 2 ** 30),
-    handshakeTimeoutMs: positive('handshakeTimeoutMs', options.handshakeTimeoutMs, 5000, DAY_MS),
-    keepAliveMs: positive('keepAliveMs', options.keepAliveMs, 2000, DAY_MS),
-    reconnectFromMs: positive('reconnect.fromMs', options.reconnect?.fromMs, 50, DAY_MS),
-    reconnectToMs: positive('reconnect.toMs', options.reconnect?.toMs, 2000, DAY_MS),
-    clock: options[platformKey(options)]?.clock ?? nodeClock(),
-    random: options[platformKey(options)]?.random ?? nodeRandom(),
+    listen: parseAddress(options.listen) as Address,
+    advertise: options.advertise === undefined ? null : (parseAddress(options.advertise) as Address),
+    queueBytesMax: options.queueBytesMax ?? 16 * 1024 * 1024,
+    frameBytesMax: options.frameBytesMax ?? defaultFrameBytesMax,
+    clientConnectionsMax: options.clientConnectionsMax ?? 896,
+    handshakeTimeoutMs: options.handshakeTimeoutMs ?? 5000,
+    keepAliveMs: options.keepAliveMs ?? 2000,
+    reconnectFromMs: options.reconnect?.fromMs ?? defaultReconnect.fromMs,
+    reconnectToMs: options.reconnect?.toMs ?? defaultReconnect.toMs,
+    clock: platform?.clock ?? nodeClock(),
+    random: platform?.random ?? nodeRandom(),
   };
-  if (settings.reconnectToMs < settings.reconnectFromMs) {
-    problems.push(
-      `reconnect: toMs (${settings.reconnectToMs}) is less than fromMs (${settings.reconnectFromMs})`,
-    );
-  }
-  const certificates = certificatesOf(options.tls, problems);
-  if (problems.length > 0) throw invalid(problems);
   return { ...settings, tls: certificates === null ? null : new TlsLinks(certificates, settings) };
 }
 
-/**
- * The names of all `tcpTransport` options, used to detect unknown ones. The `Record` type makes it a compile
- * error to leave an option out.
- */
-const KNOWN_OPTIONS: Readonly<Record<keyof TcpTransportOptions, true>> = {
-  listen: true,
-  advertise: true,
-  queueBytesMax: true,
-  frameBytesMax: true,
-  clientConnectionsMax: true,
-  handshakeTimeoutMs: true,
-  keepAliveMs: true,
-  reconnect: true,
-  tls: true,
-  platform: true,
-  doors: true,
+const defaultReconnect = { fromMs: 50, toMs: 2000 };
+const DAY_MS = 24 * 60 * 60 * 1000;
+const aDuration = anInteger(1, DAY_MS);
+const aPlatform = nested<NonNullable<TcpTransportOptions['platform']>>('an object', {
+  clock: unchecked,
+  random: unchecked,
+});
+
+const tcpOptions: OptionTable<TcpTransportOptions> = {
+  listen: required(anAddress),
+  advertise: anAddress,
+  queueBytesMax: anInteger(1),
+  frameBytesMax: anInteger(1, 2 ** 31 - 1),
+  clientConnectionsMax: anInteger(1, 2 ** 30),
+  handshakeTimeoutMs: aDuration,
+  keepAliveMs: aDuration,
+  reconnect: validateReconnect,
+  // `certificatesOf` validates this option as it loads the certificates.
+  tls: unchecked,
+  platform: aPlatform,
+  doors: aPlatform,
 };
 
-function invalid(problems: readonly string[]): TransportFailed {
-  return new TransportFailed(
-    `invalid options for tcpTransport:\n${problems.map((m) => `  - ${m}`).join('\n')}`,
-    { reason: 'wrong-options' },
-  );
+function anAddress(name: string, text: unknown): string[] {
+  const parsed = typeof text === 'string' ? parseAddress(text) : `${formatValue(text)} is not a string`;
+  return typeof parsed === 'string' ? [`${name}: ${parsed}`] : [];
 }
 
-const DAY_MS = 24 * 60 * 60 * 1000;
+function validateReconnect(name: string, given: unknown): string[] {
+  if (!isOptions(given)) return [`${name}: expected an object, got ${formatValue(given)}`];
+  const problems = validateOptions<NonNullable<TcpTransportOptions['reconnect']>>(
+    given,
+    { fromMs: aDuration, toMs: aDuration },
+    name,
+  );
+  const { fromMs = defaultReconnect.fromMs, toMs = defaultReconnect.toMs } = given;
+  if (problems.length > 0 || Number(toMs) >= Number(fromMs)) return problems;
+  return [`${name}: toMs (${toMs}) is less than fromMs (${fromMs})`];
+}

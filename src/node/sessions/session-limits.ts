@@ -1,5 +1,6 @@
+import { aPositiveInteger } from '../../common/option-checks.ts';
 import type { SessionLimits } from '../../common/sessions/session-record.ts';
-import { formatValue } from '../../raft/option-validation.ts';
+import { andThen, isIntegerIn, type OptionTable } from '../../raft/option-validation.ts';
 
 /**
  * Limits on client sessions. A session is opened with the settings of the leader at that time. They are
@@ -31,42 +32,38 @@ export interface SessionSettings {
 }
 
 const WINDOW_MAX = 65_536;
+const TIMEOUT_MS = 3_600_000;
+/**
+ * One entry may advance the session clock by at most a quarter of the timeout, so that no single entry can
+ * expire a recently active session. That step must be at least 1 ms.
+ */
+const TIMEOUT_STEPS_MIN = 4;
 
 export function resolveSessionLimits(settings: SessionSettings): SessionLimits {
-  const timeoutMs = settings.sessionTimeoutMs ?? 3_600_000;
+  const timeoutMs = settings.sessionTimeoutMs ?? TIMEOUT_MS;
   return {
     timeoutMs,
     window: settings.sessionWindow ?? 128,
     sessionsMax: settings.sessionsMax ?? 10_000,
     resultBytesMax: settings.sessionResultBytesMax ?? 64 * 1024 * 1024,
-    timeStepMaxMs: settings.sessionTimeStepMaxMs ?? Math.min(10_000, Math.floor(timeoutMs / 4)),
+    timeStepMaxMs:
+      settings.sessionTimeStepMaxMs ?? Math.min(10_000, Math.floor(timeoutMs / TIMEOUT_STEPS_MIN)),
   };
 }
 
-export function validateSessionSettings(settings: SessionSettings): string[] {
-  const names = [
-    'sessionTimeoutMs',
-    'sessionsMax',
-    'sessionWindow',
-    'sessionResultBytesMax',
-    'sessionTimeStepMaxMs',
-  ] as const;
-  const invalid = names.filter((name) => {
-    const value: unknown = settings[name];
-    return value !== undefined && !(Number.isSafeInteger(value) && Number(value) > 0);
-  });
-  if (invalid.length > 0)
-    return invalid.map((name) => `${name}: ${formatValue(settings[name])} is not a positive integer`);
-  const { timeoutMs, window, timeStepMaxMs } = resolveSessionLimits(settings);
-  const problems: string[] = [];
-  if (window > WINDOW_MAX) problems.push(`sessionWindow: ${window} is more than ${WINDOW_MAX}`);
-  // One entry may advance the session clock by at most a quarter of the timeout, so that no single entry can
-  // expire a recently active session. That step must be at least 1 ms.
-  if (timeoutMs < 4) problems.push(`sessionTimeoutMs: ${timeoutMs} is less than 4`);
-  else if (timeStepMaxMs * 4 > timeoutMs) {
-    problems.push(
-      `sessionTimeStepMaxMs: ${timeStepMaxMs} is more than a quarter of sessionTimeoutMs (${timeoutMs})`,
-    );
-  }
-  return problems;
-}
+export const sessionOptions: OptionTable<SessionSettings> = {
+  sessionTimeoutMs: andThen(aPositiveInteger, (name, ms) =>
+    Number(ms) < TIMEOUT_STEPS_MIN ? [`${name}: ${ms} is less than ${TIMEOUT_STEPS_MIN}`] : [],
+  ),
+  sessionsMax: aPositiveInteger,
+  sessionWindow: andThen(aPositiveInteger, (name, window) =>
+    Number(window) > WINDOW_MAX ? [`${name}: ${window} is more than ${WINDOW_MAX}`] : [],
+  ),
+  sessionResultBytesMax: aPositiveInteger,
+  sessionTimeStepMaxMs: andThen(aPositiveInteger, (name, stepMs, { sessionTimeoutMs }: SessionSettings) => {
+    const timeoutMs = sessionTimeoutMs ?? TIMEOUT_MS;
+    if (!isIntegerIn(timeoutMs, TIMEOUT_STEPS_MIN) || Number(stepMs) * TIMEOUT_STEPS_MIN <= timeoutMs)
+      return [];
+    return [`${name}: ${stepMs} is more than a quarter of sessionTimeoutMs (${timeoutMs})`];
+  }),
+};

@@ -43,19 +43,10 @@ export function validateVersion(name: string, version: unknown): string[] {
     : [`${name}: expected an integer from 1 to ${VERSION_MAX}, found ${formatValue(version)}`];
 }
 
-/** Validates the state machine's hooks and the `versionActivation` option. */
-export function validateVersioning(options: {
-  readonly stateMachine: unknown;
-  readonly versionActivation?: unknown;
-}): string[] {
-  const { stateMachine, versionActivation: mode = 'explicit' } = options;
+/** Validates the state machine's hooks. */
+export function validateVersioning({ stateMachine }: { readonly stateMachine: unknown }): string[] {
   const given = (stateMachine as { readonly [hooks]?: unknown } | null | undefined)?.[hooks];
-  return [
-    ...(given === undefined ? [] : validateHooks('stateMachine[hooks]', given)),
-    ...(mode === 'explicit' || mode === 'automatic'
-      ? []
-      : [`versionActivation: expected 'explicit' or 'automatic', found ${formatValue(mode)}`]),
-  ];
+  return given === undefined ? [] : validateHooks('stateMachine[hooks]', given);
 }
 
 function validateHooks(at: string, given: unknown): string[] {

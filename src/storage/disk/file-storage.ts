@@ -3,7 +3,18 @@ import type { DirectoryLock } from '../../platform/disk.ts';
 import { fileNameProblem } from '../../platform/file-names.ts';
 import { nodeVersionsWithZstd } from '../../platform/work.ts';
 import type { NodeId } from '../../raft/identity.ts';
-import { formatValue, isOptions, platformKey, unknownOptions } from '../../raft/option-validation.ts';
+import {
+  andThen,
+  type Check,
+  formatValue,
+  isIntegerIn,
+  isOptions,
+  isText,
+  type OptionTable,
+  platformKey,
+  required,
+  validateOptions,
+} from '../../raft/option-validation.ts';
 import type { Storage, StorageOpenRequest } from '../contract.ts';
 import { StorageRefused } from '../errors.ts';
 import { refuseBadName } from '../names.ts';
@@ -102,7 +113,7 @@ export function fileStorage(options: FileStorageOptions): Storage {
  * @throws StorageRefused (`wrong-options`).
  */
 export function fileStorageSettings(options: FileStorageOptions): FileStorageSettings {
-  const problems = validateOptions(options);
+  const problems = validateOptions(options, storageOptions).map((problem) => `- ${problem}`);
   if (problems.length > 0) {
     throw new StorageRefused('wrong-options', `invalid storage options:\n${problems.join('\n')}`);
   }
@@ -249,65 +260,45 @@ function refuseMismatch(
   }
 }
 
-/**
- * The names of all options of `fileStorage`. Because of the `Record` type, leaving one out here is a compile
- * error.
- */
-const KNOWN_OPTIONS: Readonly<Record<keyof FileStorageOptions, true>> = {
-  directory: true,
-  backend: true,
-  codec: true,
-  shards: true,
-  segmentBytes: true,
-  scrubIntervalMs: true,
-  scrubBytesPerSecond: true,
-  reserveBytes: true,
-  platform: true,
-  doors: true,
+const storageOptions: OptionTable<FileStorageOptions> = {
+  directory: required(andThen(expecting('a path', isText), validateDirectoryName)),
+  backend: expecting('"files" or "level"', (name) => name === 'files' || name === 'level'),
+  codec: andThen(
+    expecting('"none", "gzip" or "zstd"', (name) => isText(name) && Object.hasOwn(codecs, name)),
+    validateCodecSupport,
+  ),
+  shards: anInteger(1, 64),
+  segmentBytes: anInteger(SEGMENT_BYTES_MIN),
+  reserveBytes: anInteger(0),
+  scrubIntervalMs: anInteger(0, SCRUB_INTERVAL_MS_MAX),
+  scrubBytesPerSecond: anInteger(1024),
+  platform: expecting('an object', isOptions),
+  doors: expecting('an object', isOptions),
 };
 
-function validateOptions(options: FileStorageOptions): string[] {
-  if (!isOptions(options)) return [`- expected an object of options, found ${formatValue(options)}`];
-  const { directory, backend, codec } = options;
-  const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS), '- ');
-  const key = platformKey(options);
-  const platform = options[key];
-  if (platform !== undefined && !isOptions(platform)) {
-    problems.push(`- ${key}: found ${formatValue(platform)}, expected an object`);
-  }
-  if (typeof directory !== 'string' || directory === '') {
-    problems.push(`- directory: found ${formatValue(directory)}, expected a path`);
-  } else if (platform === undefined) {
-    const problem = fileNameProblem(basename(directory));
-    if (problem !== null) problems.push(`- directory: found ${formatValue(directory)}, but ${problem}`);
-  }
-  if (backend !== undefined && backend !== 'files' && backend !== 'level') {
-    problems.push(`- backend: found ${formatValue(backend)}, expected "files" or "level"`);
-  }
-  const { work } = isOptions(platform) ? platform : nodeStoragePlatform();
-  if (codec !== undefined && !(typeof codec === 'string' && Object.hasOwn(codecs, codec))) {
-    problems.push(`- codec: found ${formatValue(codec)}, expected "none", "gzip" or "zstd"`);
-  } else if (codec === 'zstd' && work.zstd === null) {
-    problems.push(`- codec: "zstd" needs ${nodeVersionsWithZstd}; this Node does not have it`);
-  }
-  for (const [name, min, max] of INTEGER_OPTIONS) {
-    const value = options[name];
-    if (value === undefined || (Number.isSafeInteger(value) && value >= min && value <= (max ?? value)))
-      continue;
-    const range = max === null ? `of at least ${min}` : `from ${min} to ${max}`;
-    problems.push(`- ${name}: found ${formatValue(value)}, expected an integer ${range}`);
-  }
-  return problems;
+/** Like the shared `expecting`, but the messages of a storage name the value first. */
+function expecting(expected: string, isValid: (value: unknown) => boolean): Check {
+  return (name, value) =>
+    isValid(value) ? [] : [`${name}: found ${formatValue(value)}, expected ${expected}`];
 }
 
-/** The integer options, each with its minimum and its maximum, if it has one. */
-const INTEGER_OPTIONS = [
-  ['shards', 1, 64],
-  ['segmentBytes', SEGMENT_BYTES_MIN, null],
-  ['reserveBytes', 0, null],
-  ['scrubIntervalMs', 0, SCRUB_INTERVAL_MS_MAX],
-  ['scrubBytesPerSecond', 1024, null],
-] as const;
+function anInteger(min: number, max?: number): Check {
+  const range = max === undefined ? `of at least ${min}` : `from ${min} to ${max}`;
+  return expecting(`an integer ${range}`, (value) => isIntegerIn(value, min, max));
+}
+
+function validateDirectoryName(name: string, path: unknown, options: FileStorageOptions): string[] {
+  const problem =
+    options[platformKey(options)] === undefined ? fileNameProblem(basename(String(path))) : null;
+  return problem === null ? [] : [`${name}: found ${formatValue(path)}, but ${problem}`];
+}
+
+function validateCodecSupport(name: string, codec: unknown, options: FileStorageOptions): string[] {
+  const platform = options[platformKey(options)];
+  if (codec !== 'zstd' || (isOptions(platform) ? platform : nodeStoragePlatform()).work.zstd !== null)
+    return [];
+  return [`${name}: "zstd" needs ${nodeVersionsWithZstd}; this Node does not have it`];
+}
 
 /**
  * The settings with which the offline tools open a storage: no compression, no background check for

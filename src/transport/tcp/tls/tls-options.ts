@@ -3,7 +3,16 @@ import { isDeepStrictEqual } from 'node:util';
 import { isPromiseLike } from '../../../platform/promise-like.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import type { NodeId } from '../../../raft/identity.ts';
-import { formatValue, isOptions, unknownOptions } from '../../../raft/option-validation.ts';
+import {
+  aFunction,
+  type Check,
+  expecting,
+  isOptions,
+  type OptionTable,
+  required,
+  unchecked,
+  validateOptions,
+} from '../../../raft/option-validation.ts';
 import { Credentials } from './tls-credentials.ts';
 
 /**
@@ -87,7 +96,7 @@ export class Certificates {
     try {
       const given = this.#read();
       const problems = validateTlsOptions(given);
-      if (problems.length > 0) return problems.map((problem) => `tls${problem}`).join('; ');
+      if (problems.length > 0) return problems.join('; ');
       // The options are copied, because a program may renew its certificates by changing them in place.
       const { isOf, isClient, isAdmin, plain } = given;
       const material = materialOf(given);
@@ -152,50 +161,39 @@ function parse(material: SecureContextOptions): Credentials | string {
   }
 }
 
-const KNOWN_OPTIONS: Readonly<Record<keyof TlsOptions, true>> = {
-  key: true,
-  cert: true,
-  pfx: true,
-  passphrase: true,
-  minVersion: true,
-  ca: true,
-  isOf: true,
-  isClient: true,
-  isAdmin: true,
-  plain: true,
+const aCertificate = expecting('the text of a PEM file', (pem) => isCertificate(pem));
+const pemUnlessPfx: Check<TlsOptions> = (name, pem, { pfx }) =>
+  pem || pfx
+    ? []
+    : [`${name}: expected the text of a PEM file, found nothing: both sides must present a certificate`];
+
+const tlsOptions: OptionTable<TlsOptions> = {
+  ca: required(validateAuthorities),
+  key: required(pemUnlessPfx),
+  cert: required(pemUnlessPfx),
+  pfx: unchecked,
+  passphrase: unchecked,
+  minVersion: unchecked,
+  isOf: aFunction,
+  isClient: aFunction,
+  isAdmin: aFunction,
+  plain: expecting('refused, accepted or dialled', (mode) =>
+    ['refused', 'accepted', 'dialled'].includes(mode as string),
+  ),
 };
 
-/** Returns the problems in the TLS options. Each starts with the path of the field, relative to `tls`. */
-function validateTlsOptions(options: TlsOptions): string[] {
-  if (!isOptions(options)) return [`: expected an object of options, found ${formatValue(options)}`];
-  if (isPromiseLike(options)) {
-    Promise.resolve(options).catch(() => {});
-    return [': expected an object of options, found a promise: read the files synchronously'];
-  }
-  const { ca, plain, pfx } = options;
-  const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS), '.');
-  // Without `ca`, Node would trust the public authorities.
+function validateTlsOptions(options: unknown): string[] {
+  if (!isOptions(options) || !isPromiseLike(options)) return validateOptions(options, tlsOptions, 'tls');
+  Promise.resolve(options).catch(() => {});
+  return ['tls: expected an object of options, found a promise: read the files synchronously'];
+}
+
+function validateAuthorities(name: string, ca: unknown, options: TlsOptions): string[] {
   const authorities = [ca ?? []].flat();
+  // Without `ca`, Node would trust the public authorities.
   if (authorities.length === 0)
-    problems.push(".ca: expected the certificate of the authority that signs the members' certificates");
-  for (const one of authorities) {
-    if (!isCertificate(one)) problems.push(`.ca: expected the text of a PEM file, found ${formatValue(one)}`);
-  }
-  for (const name of ['key', 'cert'] as const) {
-    if (!pfx && !options[name])
-      problems.push(
-        `.${name}: expected the text of a PEM file, found nothing: both sides must present a certificate`,
-      );
-  }
-  for (const name of ['isOf', 'isClient', 'isAdmin'] as const) {
-    const callback: unknown = options[name];
-    if (callback !== undefined && typeof callback !== 'function')
-      problems.push(`.${name}: expected a function, found ${formatValue(callback)}`);
-  }
-  if (plain !== undefined && !['refused', 'accepted', 'dialled'].includes(plain)) {
-    problems.push(`.plain: expected refused, accepted or dialled, found ${formatValue(plain)}`);
-  }
-  return problems;
+    return [`${name}: expected the certificate of the authority that signs the members' certificates`];
+  return authorities.flatMap((pem) => aCertificate(name, pem, options));
 }
 
 /**
