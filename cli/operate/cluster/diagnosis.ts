@@ -1,4 +1,6 @@
+import { GroupHealth, memberProblemOf, replicaProblemOf } from '../../../src/common/group-health.ts';
 import type { ConsistencyStatus, NodeStatus } from '../../../src/index.ts';
+import { isVoter } from '../../../src/raft/membership/configuration.ts';
 import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
 import { describeProgress, formatBytes } from './formats.ts';
@@ -86,22 +88,31 @@ function outageOf({ reference, leader }: ClusterView, members: readonly MemberVi
     );
   }
   if (leader !== null) return null;
-  const voters = members.filter(({ membership }) => membership === 'voter');
-  const down = voters
-    .filter(({ status }) => status?.state !== 'running' || status.clusterId !== reference.clusterId)
-    .map(({ id }) => id);
-  if (down.length * 2 < voters.length) {
+  const health = healthOf(reference, members);
+  if (health.canElect) {
     return outage(
       'no-leader',
       'There is no leader, although a majority of the voters answered.',
       'An election takes a few seconds. If this lasts, check the network between the members.',
     );
   }
+  const voters = members.filter(({ membership }) => membership === 'voter');
+  const unable = health.problems
+    .map(({ member }) => member)
+    .filter((member) => isVoter(reference.configuration, member) && !health.canVote(member));
+  const down = voters.map(({ id }) => id).filter((id) => unable.some((member) => member.id === id));
   return outage(
     'no-quorum',
     `There is no quorum: ${down.length} of the ${voters.length} voters did not answer, or cannot vote.`,
     `Bring back ${down.join(', ')}. If too many are permanently lost, see \`kontiki recover --help\`.`,
   );
+}
+
+function healthOf({ configuration, clusterId }: NodeStatus, members: readonly MemberView[]): GroupHealth {
+  return new GroupHealth(configuration, (member) => {
+    const status = members.find(({ id }) => id === member.id)?.status ?? null;
+    return memberProblemOf(member, clusterId, status && { ...status, problem: replicaProblemOf(status) });
+  });
 }
 
 function problemsOf(member: MemberView, view: ClusterView, nowMs: number): Finding[] {
@@ -129,8 +140,8 @@ function silenceOf({ id, address, error }: MemberView, { reference, leader }: Cl
     );
   }
   const isMissed = reference?.role !== 'leader' || reference.quorum.missing.some((one) => one.id === id);
-  const isVoter = reference?.configuration.voters.some((voter) => voter.id === id);
-  if (id === leader || (isVoter && !isMissed)) {
+  const isListedVoter = reference?.configuration.voters.some((voter) => voter.id === id);
+  if (id === leader || (isListedVoter && !isMissed)) {
     // The failure may be recent, the group may be idle, or only this machine may be cut off.
     const advice = `The other members do not report ${id} as missing. Check that it is running, and check the route from here to ${address}.`;
     return finding('unreachable', id, message, advice);
@@ -143,9 +154,10 @@ function silenceOf({ id, address, error }: MemberView, { reference, leader }: Cl
 /** Returns the most specific reason why a member that answered cannot be relied on, or null if there is none. */
 function readinessProblemOf(
   { id, address }: MemberView,
-  { clusterId, state, disk, damage, consistency, notReady }: NodeStatus,
+  status: NodeStatus,
   { reference, leader }: ClusterView,
 ): Finding | null {
+  const { clusterId, disk, damage, notReady } = status;
   const problem = (kind: string, message: string, advice: string): Finding =>
     finding(kind, id, message, advice);
   if (clusterId !== null && clusterId !== reference?.clusterId) {
@@ -155,31 +167,39 @@ function readinessProblemOf(
       'Check --endpoints. After a restore, stop the servers of the former cluster.',
     );
   }
-  if (state !== 'running') {
-    const message =
-      state === 'stopped' ? `${id} has stopped.` : `${id} is reopening its storage after a failed write.`;
-    return problem(state, message, 'Its log has the cause. Check its disk, and restart it if this lasts.');
+  const kind = replicaProblemOf(status);
+  switch (kind) {
+    case null:
+      return null;
+    case 'stopped':
+    case 'reopening':
+      return problem(
+        kind,
+        kind === 'stopped' ? `${id} has stopped.` : `${id} is reopening its storage after a failed write.`,
+        'Its log has the cause. Check its disk, and restart it if this lasts.',
+      );
+    case 'disk-nearly-full':
+      return (
+        disk &&
+        problem(
+          kind,
+          `The disk of ${id} is nearly full, so it accepts no entries.`,
+          `Free at least ${formatBytes(Math.max(0, disk.enoughBytes - disk.freeBytes))} in ${disk.directory}. It then resumes by itself.`,
+        )
+      );
+    case 'log-damaged':
+      return problem(
+        kind,
+        `The log of ${id} is damaged${damage?.report ? `: ${damage.report}` : ''}.`,
+        'The other members repair it, so keep them running. Check its disk.',
+      );
+    case 'isolated':
+      return problem(kind, `${id} has diverged, and serves nothing.`, 'Repair it with `kontiki repair`.');
+    case 'not-ready':
+      // Without a leader no member is ready, and the outage already says so. A member without data adds why it waits.
+      if (leader === null && clusterId !== null) return null;
+      return problem(kind, `${id} is not ready: ${notReady}.`, 'Do not stop another member until it is.');
   }
-  if (disk?.nearlyFull) {
-    return problem(
-      'disk-nearly-full',
-      `The disk of ${id} is nearly full, so it accepts no entries.`,
-      `Free at least ${formatBytes(Math.max(0, disk.enoughBytes - disk.freeBytes))} in ${disk.directory}. It then resumes by itself.`,
-    );
-  }
-  if (damage !== null) {
-    return problem(
-      'log-damaged',
-      `The log of ${id} is damaged${damage.report === null ? '' : `: ${damage.report}`}.`,
-      'The other members repair it, so keep them running. Check its disk.',
-    );
-  }
-  if (consistency.isolated) {
-    return problem('isolated', `${id} has diverged, and serves nothing.`, 'Repair it with `kontiki repair`.');
-  }
-  // Without a leader no member is ready, and the outage already says so. A member without data adds why it waits.
-  if (notReady === null || (leader === null && clusterId !== null)) return null;
-  return problem('not-ready', `${id} is not ready: ${notReady}.`, 'Do not stop another member until it is.');
 }
 
 function notesOf(view: ClusterView, reference: NodeStatus, members: readonly MemberView[]): Finding[] {

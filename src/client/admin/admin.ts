@@ -34,7 +34,7 @@ export interface AdminMembershipOptions extends Omit<MembershipOptions, 'onProgr
   /** Called at each step of the change, and twice a second in between. If it throws, the call fails with that error. */
   readonly onProgress?: ((progress: AdminProgress) => void) | undefined;
   /**
-   * Starts the change even if a majority of the new voters is down. The leader then waits for them for up to
+   * Starts the change even if too few of the new voters are healthy. The leader then waits for them for up to
    * `raft.catchUpTimeoutMs`, and aborts the change if they stay away. Default: false.
    */
   readonly force?: boolean | undefined;

@@ -1,3 +1,4 @@
+import { GroupHealth, memberProblemOf } from '../../common/group-health.ts';
 import { type CopyStatus, indexOfConfiguration } from '../../common/placement.ts';
 import type { ClusterId, GroupId, NodeId } from '../../raft/identity.ts';
 import {
@@ -79,6 +80,15 @@ export function whyUnavailable({ clusterIds, leader, isSettled }: GroupLayout): 
     return `its copies belong to different clusters (${clusterIds.join(', ')}); remove the outdated ones with host.remove`;
   if (leader === null) return 'none of the hosts that answer is its leader';
   return isSettled ? null : 'a membership change is in progress';
+}
+
+/** Judges a group by its hosts' reports. A copy that is only stored counts as absent. */
+export function healthOf({ configuration, clusterIds, copies }: GroupLayout): GroupHealth {
+  return new GroupHealth(configuration, (member) => {
+    const copy = copies.get(member.id);
+    const report = copy?.replica ? { ...copy, problem: null } : null;
+    return memberProblemOf(member, clusterIds[0] ?? null, report);
+  });
 }
 
 function groupOf(name: GroupId, copies: ReadonlyMap<NodeId, CopyStatus>): GroupLayout {

@@ -1,6 +1,7 @@
+import { describeProblems } from '../../common/group-health.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import { isVoter, members } from '../../raft/membership/configuration.ts';
-import { type GroupLayout, type Layout, whyUnavailable } from './layout.ts';
+import { type GroupLayout, healthOf, type Layout, whyUnavailable } from './layout.ts';
 import { Plan } from './plan.ts';
 
 /** A group with the host that the plan has chosen as its leader so far. */
@@ -26,7 +27,7 @@ export function planLeaderBalance(layout: Layout): Plan {
     const why = whyUnavailable(group);
     if (why !== null) plan.addProblem(group, why);
     if (group.leader === null) continue;
-    const candidates = why === null ? runningVoters(group) : [];
+    const candidates = why === null ? possibleLeaders(group) : [];
     const assignment = { group, candidates, leader: group.leader };
     assignments.push(assignment);
     graph.add(assignment);
@@ -57,9 +58,13 @@ export function planLeaderDrain(layout: Layout, host: NodeId): Plan {
       plan.addProblem(group, why);
       continue;
     }
-    const others = runningVoters(group).filter((id) => id !== host);
-    if (2 * others.length <= configuration.voters.length)
-      plan.addProblem(group, `without ${host}, too few of its voters are running to form a quorum`);
+    const health = healthOf(group);
+    if (!health.hasHealthyQuorum(host)) {
+      const causes = describeProblems(health.problems, 'it is not running on');
+      const message = `without ${host}, too few of its voters are healthy to form a quorum`;
+      plan.addProblem(group, causes === '' ? message : `${message}: ${causes}`);
+    }
+    const others = possibleLeaders(group).filter((id) => id !== host);
     const [to] = others.sort((a, b) => load(a) - load(b));
     if (leader !== host || to === undefined) continue;
     loads.set(to, load(to) + 1);
@@ -68,12 +73,12 @@ export function planLeaderDrain(layout: Layout, host: NodeId): Plan {
   return plan;
 }
 
-function runningVoters({ copies, configuration }: GroupLayout): NodeId[] {
-  return [...copies]
-    .filter(
-      ([id, { replica, incarnation }]) => replica !== null && isVoter(configuration, { id, incarnation }),
-    )
-    .map(([id]) => id);
+function possibleLeaders(group: GroupLayout): NodeId[] {
+  const health = healthOf(group);
+  return [...group.copies]
+    .map(([id, { incarnation }]) => ({ id, incarnation }))
+    .filter((member) => isVoter(group.configuration, member) && health.canLead(member))
+    .map(({ id }) => id);
 }
 
 /** A graph of hosts, in which an edge holds the groups that one host can pass to another. */

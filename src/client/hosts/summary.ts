@@ -1,6 +1,7 @@
+import { describeProblems } from '../../common/group-health.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
 import { members } from '../../raft/membership/configuration.ts';
-import { type Layout, whyUnavailable } from './layout.ts';
+import { healthOf, type Layout, whyUnavailable } from './layout.ts';
 
 /** The hosts and their groups. */
 export interface Placement {
@@ -50,17 +51,12 @@ export function summaryOf(layout: Layout): Placement {
   };
   const groups = layout.groups.map((group): GroupSummary => {
     const { name, leader, configuration, copies } = group;
-    const listed = members(configuration);
-    const ids = new Set(listed.map(({ id }) => id));
+    const ids = new Set(members(configuration).map(({ id }) => id));
     const leftovers = [...copies.keys()].filter((id) => !ids.has(id));
     count('replicas', ids);
     count('leaders', leader === null ? [] : [leader]);
     count('leftovers', leftovers);
-    const absent = listed
-      .filter(
-        ({ id, incarnation }) => !copies.get(id)?.replica || copies.get(id)?.incarnation !== incarnation,
-      )
-      .map(({ id }) => id);
+    const { problems } = healthOf(group);
     return {
       name,
       leader,
@@ -68,7 +64,8 @@ export function summaryOf(layout: Layout): Placement {
       learners: configuration.learners.map(({ id }) => id),
       leftovers,
       problem:
-        whyUnavailable(group) ?? (absent.length === 0 ? null : `it is not running on ${absent.join(', ')}`),
+        whyUnavailable(group) ??
+        (problems.length === 0 ? null : describeProblems(problems, 'it is not running on')),
     };
   });
   return { hosts, groups };

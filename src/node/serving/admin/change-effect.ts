@@ -11,26 +11,22 @@ import {
 const idOf = (named: NamedMember): NodeId => (typeof named === 'string' ? named : named.id);
 const lists = (set: readonly Member[], id: NodeId): boolean => set.some((member) => member.id === id);
 
-/** Returns the voters after a change: the present members among them, and the number of new servers. */
+/** Returns the voters after a change. A server that is not a member yet has no incarnation and no address. */
 export function votersAfter(
   { add = [], promote = [], demote = [], remove = [], replace = [] }: RequestedChange,
   { voters, learners }: Configuration,
-): { readonly present: readonly Member[]; readonly newcomers: number } {
+): Member[] {
   const leaving = [...demote, ...remove, ...replace].map(idOf);
   const joining = [
     ...add.filter(({ role }) => role !== 'learner'),
     ...replace.filter(({ id }) => lists(voters, id)).map(({ id, by }) => by ?? { id }),
     ...promote,
   ].map(idOf);
-  const present = voters.filter(({ id }) => !leaving.includes(id));
-  let newcomers = 0;
-  for (const id of joining) {
-    if (lists(present, id)) continue;
-    const learner = learners.find((member) => member.id === id);
-    if (learner === undefined) newcomers += 1;
-    else present.push(learner);
-  }
-  return { present, newcomers };
+  const staying = voters.filter(({ id }) => !leaving.includes(id));
+  const added = joining
+    .filter((id) => !lists(staying, id))
+    .map((id) => learners.find((member) => member.id === id) ?? { id, incarnation: '', address: '' });
+  return [...staying, ...added];
 }
 
 /** Whether `now` shows the effect of a change that was requested under the configuration `before`. */

@@ -1,16 +1,23 @@
 import type { AdminProgress } from '../../../common/admin/progress.ts';
 import { InvalidOptions, MembershipRefused, OutcomeUnknown } from '../../../common/errors.ts';
+import { describeProblems, GroupHealth, type MemberProblem } from '../../../common/group-health.ts';
 import type { RequestedChange } from '../../../common/requests/membership.ts';
 import { sameRequest } from '../../../common/requests/request.ts';
 import type { TimerHandle } from '../../../platform/clock.ts';
 import { isInstance } from '../../../platform/thrown-value.ts';
 import type { MembershipProgress } from '../../../raft/event.ts';
-import type { RequestId } from '../../../raft/identity.ts';
+import { type MemberId, type RequestId, sameMember } from '../../../raft/identity.ts';
 import { progressOfChange } from '../../../raft/membership/active-change.ts';
-import { type Configuration, isJoint } from '../../../raft/membership/configuration.ts';
+import {
+  type Configuration,
+  emptyConfiguration,
+  isJoint,
+  isMember,
+} from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import { formatValue, isOptions } from '../../../raft/option-validation.ts';
 import { isInContact } from '../../../raft/replication/presence.ts';
+import { progressOf } from '../../../raft/replication/progress.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { changedAddressCheck } from '../../cluster/address-checks.ts';
 import { validateChange } from '../../requests/validate-change.ts';
@@ -113,10 +120,7 @@ export async function abortMembershipChange(target: AdminTarget, call: AdminCall
   throw new MembershipRefused('no-change', 'no membership change is in progress');
 }
 
-/**
- * Refuses a change whose new voters have no majority in contact. A server that is not a member yet counts as up,
- * because it becomes a voter only once it has caught up.
- */
+/** Refuses a change after which too few voters would be healthy. */
 async function refuseLossOfQuorum(
   target: AdminTarget,
   call: AdminCall,
@@ -127,19 +131,36 @@ async function refuseLossOfQuorum(
   // A new leader has had no contact yet, even with healthy members.
   const refuseAt = clock.now() + electionTimeoutMinMs;
   for (;;) {
-    const state = leaderState(target);
-    const { present, newcomers } = votersAfter(change, currentConfiguration(state));
-    const down = present.filter((member) => !isInContact(state, member)).map(({ id }) => id);
-    const total = present.length + newcomers;
-    if (total === 0 || 2 * (total - down.length) > total) return;
-    if (clock.now() >= refuseAt || call.remainingMs <= heartbeatIntervalMs) {
-      throw new MembershipRefused(
-        'would-lose-quorum',
-        `only ${total - down.length} of the ${total} voters after the change are up, because the leader has no contact with ${down.join(', ')}; bring them back or remove them first, or force the change`,
-      );
-    }
+    const why = whyQuorumWouldBeLost(leaderState(target), change);
+    if (why === null) return;
+    if (clock.now() >= refuseAt || call.remainingMs <= heartbeatIntervalMs)
+      throw new MembershipRefused('would-lose-quorum', why);
     await call.sleep(heartbeatIntervalMs);
   }
+}
+
+function whyQuorumWouldBeLost(state: RaftState, change: RequestedChange): string | null {
+  const current = currentConfiguration(state);
+  const voters = votersAfter(change, current);
+  // A server that is not a member yet counts as healthy, because it becomes a voter only once it has caught up.
+  const problemOf = (one: MemberId): MemberProblem | null =>
+    isMember(current, one) ? problemSeenByLeader(state, one) : null;
+  const after = new GroupHealth({ ...emptyConfiguration, voters }, problemOf);
+  if (voters.length === 0 || after.hasHealthyQuorum()) return null;
+  // If most disks are full already, changing the members may be the only way out (raft/replication/disk-space.ts).
+  // It takes several changes, so each one needs only voters that can vote.
+  if (after.canElect && !new GroupHealth(current, problemOf).hasHealthyQuorum()) return null;
+  const { problems } = after;
+  const causes = describeProblems(problems, 'the leader has no contact with');
+  return `only ${voters.length - problems.length} of the ${voters.length} voters after the change are up, because ${causes}; bring them back or remove them first, or force the change`;
+}
+
+function problemSeenByLeader(state: RaftState, member: MemberId): MemberProblem | null {
+  if (!isInContact(state, member)) return 'absent';
+  const { diskNearlyFull, isolatedMembers } = state.stall;
+  const isFull = sameMember(member, state.self) ? diskNearlyFull : progressOf(state, member)?.nearlyFull;
+  if (isFull) return 'disk-nearly-full';
+  return isolatedMembers.includes(member.id) ? 'isolated' : null;
 }
 
 /**

@@ -159,6 +159,36 @@ describe('the diagnosis', () => {
     expect(diagnoseWith({ leader: null, clusterId: null }, 3).problems[0]?.kind).toBe('not-bootstrapped');
   });
 
+  /** Returns the first problem of a cluster without a leader, in which only the members `answering` answer. */
+  function outageWith(answering: number[], change: (status: NodeStatus, at: number) => Partial<NodeStatus>) {
+    const members = statuses.map((status, at) => ({
+      id: status.id,
+      address: status.id,
+      status: answering.includes(at) ? { ...status, leader: null, ...change(status, at) } : null,
+      error: null,
+    }));
+    return diagnose(clusterViewOf({ members }), 0).problems[0];
+  }
+
+  it('does not count a voter that has lost its data towards an election', () => {
+    const wiped = outageWith([0, 1], (_, at) => (at === 0 ? { incarnation: 'new' } : {}));
+    expect(wiped).toMatchObject({ kind: 'no-quorum', message: expect.stringContaining('2 of the 3') });
+  });
+
+  it('counts a voter with a full disk towards an election', () => {
+    const disk = { directory: 'data', freeBytes: 1, reserveBytes: 5, enoughBytes: 9, nearlyFull: true };
+    expect(outageWith([0, 1], () => ({ disk }))?.kind).toBe('no-leader');
+  });
+
+  it('needs a majority of both the old and the new voters during a change', () => {
+    const joint = ({ configuration }: NodeStatus) => {
+      const voters = configuration.voters.filter(({ id }) => id !== statuses[0]?.id);
+      return { configuration: { ...configuration, voters, outgoing: configuration.voters } };
+    };
+    expect(outageWith([0, 1], joint)?.kind).toBe('no-quorum');
+    expect(outageWith([1, 2], joint)?.kind).toBe('no-leader');
+  });
+
   it('suggests an upgrade only once every member supports the version', () => {
     const supported = { format: { min: 1, max: 2 }, stateMachine: { min: 1, max: 2 } };
     const versions = { active: { format: 1, stateMachine: 1, index: 0 }, supported };
