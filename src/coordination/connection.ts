@@ -199,9 +199,9 @@ export class Connection {
     if (former !== null && former !== clusterId) this.onClusterGone(former);
   }
 
-  /** Waits before a retry. Resolves early if the signal aborts. */
+  /** Waits before a retry. Resolves early if the signal aborts, and in the next event-loop turn if it already has. */
   pause(signal?: AbortSignal): Promise<void> {
-    return sleep(this.clock, RETRY_MS, signal);
+    return signal?.aborted ? sleep(this.clock, 0) : sleep(this.clock, RETRY_MS, signal);
   }
 
   /** Registers a watch or an observer, until the returned controller, `signal` or `close` aborts it. */
