@@ -7,6 +7,7 @@ import { platformKey } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import type { Emit } from './base/events.ts';
 import { Instruments } from './base/instruments.ts';
+import { Change } from './base/service.ts';
 import { hooks, type StateMachine } from './base/state-machine.ts';
 import { OwnAddress } from './cluster/own-address.ts';
 import { hostingOf } from './hosting.ts';
@@ -124,6 +125,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       (applied, result, isRefused) => {
         this.instruments.applied(applied.index);
         observer?.({ kind: 'applied', entry: applied, result: result ?? null });
+        if (applied.kind === 'session') this.replica.running?.services.notify(Change.records);
         this.consistency.monitor.onApplied(applied, isRefused);
         this.taker.onApplied(applied);
         this.reads.answerReady();

@@ -44,6 +44,8 @@ export const FORMAT_MAX = TIME_FORMAT;
 /** The highest version that can be stored. */
 export const VERSION_MAX = 0xffff;
 
+export const VERSIONS_TABLE = 0;
+
 export const SNAPSHOT_MAGIC = 'KTKS';
 /** The version of a snapshot head that starts with library tables. */
 export const TABLES_HEAD_VERSION = 3;
@@ -51,7 +53,6 @@ export const TABLES_HEAD_VERSION = 3;
 export const VERSIONS_PREFIX_BYTES = 34;
 
 const RECORD_VERSION = 2;
-const VERSIONS_TABLE = 0;
 const RECORD_BYTES = 6;
 const HEAD_BYTES = 13;
 const CONTENT_AT = HEAD_BYTES + 9;

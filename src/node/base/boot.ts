@@ -7,6 +7,7 @@ import type { LogStorage, SnapshotStorage, StorageInstance } from '../../storage
 import type { Emit } from './events.ts';
 import type { Observation } from './observation.ts';
 import type { StateOrphaned } from './persistence.ts';
+import type { BootService } from './service.ts';
 
 /**
  * One opening of the storage, and the Raft core built on it. `self.boot` is the boot number, which counts the
@@ -49,6 +50,8 @@ export interface BootActions {
    * event-loop turn.
    */
   wake(): void;
+  /** Has the service's `afterDrain` called after the next batch of effects. It does not cause that batch. */
+  schedule(service: BootService): void;
   storageFailed(error: unknown): void;
   /**
    * Wipes the storage and restarts the replica as a new server with a new incarnation. Called when a peer has

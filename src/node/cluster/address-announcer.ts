@@ -67,10 +67,13 @@ export class AddressAnnouncer {
     this.#addressAtStart = configuredAddress(state);
   }
 
-  /**
-   * Schedules an announcement of this replica's address if peers need one. Called after each batch of the
-   * Raft core's effects.
-   */
+  /** Whether a peer of this leader may become unresponsive before the next heartbeat. */
+  get isPeerLate(): boolean {
+    const { progress, options } = this.#state;
+    return progress.some((one) => this.#isUnresponsive(one, options.heartbeatIntervalMs));
+  }
+
+  /** Schedules an announcement of this replica's address if peers need one. */
   afterDrain(): void {
     const configuration = currentConfiguration(this.#state);
     if (configuration !== this.#configuration) {
@@ -135,9 +138,9 @@ export class AddressAnnouncer {
     return this.#hasMoved && leader !== null;
   }
 
-  #isUnresponsive({ contactAt }: RaftState['progress'][number]): boolean {
+  #isUnresponsive({ contactAt }: RaftState['progress'][number], inMs = 0): boolean {
     const { now, options } = this.#state;
-    return contactAt === null || now - contactAt > options.electionTimeoutMinMs;
+    return contactAt === null || now + inMs - contactAt > options.electionTimeoutMinMs;
   }
 
   /**

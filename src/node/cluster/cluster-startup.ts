@@ -14,6 +14,7 @@ import { bootOf } from '../../raft/replication/boots.ts';
 import type { Peer, Transport } from '../../transport/contract.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { latestConfiguration } from '../base/leader.ts';
+import { type BootService, Change } from '../base/service.ts';
 import { AddressAnnouncer } from './address-announcer.ts';
 import { Bootstrapping } from './bootstrapping.ts';
 import { isCreatedBy, newClusterId } from './cluster-id.ts';
@@ -36,8 +37,11 @@ export interface ClusterStartupSettings extends DiagnosticsSettings {
  * most once. As soon as it begins either, it stops answering bootstrap queries as an empty, available server;
  * otherwise two bootstrapping nodes could each count the other as a member.
  */
-export class ClusterStartup {
+export class ClusterStartup implements BootService {
+  readonly watches = Change.cluster | Change.deadline;
   readonly diagnostics: StartupDiagnostics;
+  /** The peers that this replica must reach besides the configured members. A change replaces the array. */
+  hints: readonly Peer[] = [];
   readonly #boot: Boot;
   readonly #settings: ClusterStartupSettings;
   readonly #actions: BootActions;
@@ -47,7 +51,6 @@ export class ClusterStartup {
   readonly #bootstrapping: Bootstrapping;
   readonly #notices: NoticeSender;
   readonly #contacts = new Contacts(() => this.#setHints());
-  #hints: readonly Peer[] = [];
   #begun = false;
   #stopped = false;
 
@@ -85,7 +88,7 @@ export class ClusterStartup {
         send: (to, message) => this.#send(to, message),
         mayParticipate: () => this.#mayParticipate(),
         bootstrap: (configuration) => this.#bootstrap(configuration),
-        changed: actions.wake,
+        changed: () => this.#wake(),
       },
     );
     this.#notices = new NoticeSender(settings.clock, {
@@ -122,15 +125,7 @@ export class ClusterStartup {
     return this.diagnostics.waiting;
   }
 
-  /**
-   * The peers that this replica must reach besides the configured members. The same array is returned until
-   * the list changes.
-   */
-  get hints(): readonly Peer[] {
-    return this.#hints;
-  }
-
-  start(): void {
+  begin(): void {
     this.#joining.afterDrain();
     // Bootstrapping requires an empty log but not a missing cluster id, because an interrupted bootstrap may
     // have persisted the id without the first entry, and must be able to resume.
@@ -144,10 +139,9 @@ export class ClusterStartup {
   }
 
   /**
-   * Advances bootstrap, joining, and the announcements of this replica's address and metadata. Called after
-   * each batch of the Raft core's effects.
+   * Advances bootstrap, joining, and the announcements of this replica's address and metadata.
    */
-  afterDrain(): void {
+  afterDrain(): boolean {
     // Entries have arrived, so the cluster whose id this replica stored before its restart does exist and has
     // admitted it. Stop trying to bootstrap a new one.
     if (this.#bootstrapping.isCoordinating && !this.#logIsEmpty()) this.#bootstrapping.stop();
@@ -156,6 +150,7 @@ export class ClusterStartup {
     this.#joining.afterDrain();
     this.#addressAnnouncer.afterDrain();
     this.#metadataAnnouncer.afterDrain();
+    return this.#logIsEmpty() || this.waiting !== null || this.#addressAnnouncer.isPeerLate;
   }
 
   /**
@@ -352,7 +347,12 @@ export class ClusterStartup {
   #setHints(): void {
     const hints = [...this.#joining.hints, ...this.#contacts.peers];
     const known = [...hints, ...members(currentConfiguration(this.#boot.core.state))];
-    this.#hints = [...hints, ...this.#notices.requestersBesides(known)];
+    this.hints = [...hints, ...this.#notices.requestersBesides(known)];
+    this.#wake();
+  }
+
+  #wake(): void {
+    this.#actions.schedule(this);
     this.#actions.wake();
   }
 

@@ -89,7 +89,7 @@ export class Joining {
     return this.#hints;
   }
 
-  /** Starts or stops sending join requests as needed. Called after each batch of the Raft core's effects. */
+  /** Starts or stops sending join requests as needed. */
   afterDrain(): void {
     if (this.#state.wasMember) this.#memberSince ??= this.#settings.clock.now();
     const dueAt = this.#dueAt();

@@ -51,10 +51,7 @@ export class MetadataAnnouncer {
     this.#stopped = Object.keys(metadata).length === 0;
   }
 
-  /**
-   * Schedules sending this replica's metadata to the leader if the configuration lacks it. Called after each
-   * batch of the Raft core's effects.
-   */
+  /** Schedules sending this replica's metadata to the leader if the configuration lacks it. */
   afterDrain(): void {
     if (this.#stopped) return;
     const configuration = currentConfiguration(this.#state);

@@ -238,6 +238,7 @@ export class ReadQueue<Query, Answer> {
    * command.
    */
   answerReady(): void {
+    if (this.#unsettled === 0 && this.#due.length === 0) return;
     const appliedIndex = this.#applier.readableIndex;
     if (appliedIndex === null) return;
     if (appliedIndex >= this.#lowestGranted) {
@@ -297,7 +298,7 @@ export class ReadQueue<Query, Answer> {
    * Repeats the outstanding read index requests on the new core, after the storage was opened. Read indexes
    * that the old core granted remain valid.
    */
-  onBootBegun(): void {
+  begin(): void {
     const batches = [...this.#requested.values(), ...this.#unrequested];
     this.#requested.clear();
     this.#unrequested.clear();

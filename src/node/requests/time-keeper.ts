@@ -7,6 +7,7 @@ import type { Proposal, ProposeResult, Raft } from '../../raft/raft.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { encodeTimeRecord, TIME_STEP_MS } from '../../storage/time-record.ts';
 import type { BootActions } from '../base/boot.ts';
+import { type BootService, Change } from '../base/service.ts';
 import { WakeTimer } from '../base/wake-timer.ts';
 import type { TimedState } from '../state/time/timed-state.ts';
 
@@ -41,7 +42,8 @@ const RETRY_MS = 50;
  * restarted replica leads before it has received another. While timers are pending, the leader therefore appends
  * a record at intervals. Without pending timers it appends none, and the group can become quiescent.
  */
-export class TimeKeeper {
+export class TimeKeeper implements BootService {
+  readonly watches = Change.cluster | Change.log | Change.records | Change.deadline;
   readonly #state: RaftState;
   readonly #clock: Clock;
   readonly #timed: TimedState;
@@ -98,18 +100,14 @@ export class TimeKeeper {
     return result;
   }
 
-  /** Called after each batch of the Raft core's effects. */
-  afterDrain(): void {
-    if (!this.#timed.isDeclared) return;
+  afterDrain(): boolean {
     const { refused } = this.#timed;
     if (refused.length > 0) for (const event of refused.splice(0)) this.#actions.emit('timer-refused', event);
     const now = this.#clock.now();
     this.#followLog(now);
     this.#arm(this.#nextRecordAt(now));
-  }
-
-  stop(): void {
-    this.#timer.disarm();
+    // No change marks the end of a trial.
+    return this.#agreement.isTrying;
   }
 
   /** Restarts the count if the log may have gained a command or a time record other than through `propose`. */
@@ -155,6 +153,7 @@ export class TimeKeeper {
 
   #recordIfDue(): void {
     if (this.#actions.isOver()) return;
+    this.#actions.schedule(this);
     const now = this.#clock.now();
     this.#followLog(now);
     const at = this.#nextRecordAt(now);

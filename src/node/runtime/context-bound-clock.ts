@@ -13,10 +13,10 @@ export function bindClockToAsyncContext(clock: Clock): Clock {
   const resource = new AsyncResource('KontikiNode');
   const bind = (callback: () => void) => (): void => resource.runInAsyncScope(callback);
   return {
-    now: () => clock.now(),
-    wall: () => clock.wall(),
+    now: clock.now.bind(clock),
+    wall: clock.wall.bind(clock),
     setTimer: (delayMs, callback) => clock.setTimer(delayMs, bind(callback)),
-    clearTimer: (handle) => clock.clearTimer(handle),
+    clearTimer: clock.clearTimer.bind(clock),
     endOfTurn: (callback) => clock.endOfTurn(bind(callback)),
   };
 }

@@ -3,9 +3,11 @@ import type { ApplyEffect, Effect, LoadEffect, LoadSnapshotEffect, WriteEffect }
 import { positionToSave } from '../../raft/log/committed-position.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
 import { type SnapshotMeta, sameSnapshot } from '../../raft/log/snapshot.ts';
+import type { RaftState } from '../../raft/state.ts';
 import type { WriteRequest } from '../../storage/contract.ts';
 import { EntriesGone, SnapshotDamaged, SnapshotMismatch } from '../../storage/errors.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
+import { type BootService, Change } from '../base/service.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
 import type { Applier } from '../state/applier.ts';
 import { SnapshotContent } from '../state/snapshots/snapshot-content.ts';
@@ -33,7 +35,10 @@ type StorageEffect = Exclude<Effect, { readonly kind: 'send' | 'event' | 'read-g
  * boot (one opening of the storage) has its own runner, so completions from an old storage instance never
  * reach the next boot's core.
  */
-export class EffectRunner {
+export class EffectRunner implements BootService {
+  readonly watches = Change.log | Change.cluster;
+  /** Takes a snapshot that had to be postponed. The taker schedules it. */
+  readonly snapshots: BootService = { afterDrain: () => this.#taker.afterDrain() };
   readonly #boot: Boot;
   readonly #applier: Applier<unknown, unknown>;
   readonly #taker: SnapshotTaker;
@@ -88,6 +93,7 @@ export class EffectRunner {
         this.#actions.emit('snapshot-taken', meta);
         this.#actions.input((now) => core.snapshotTaken(now, meta, keepFrom));
       },
+      postponed: () => this.#actions.schedule(this.snapshots),
       storageFailed: this.#actions.storageFailed,
     });
     const { snapshot } = core.state;
@@ -124,18 +130,18 @@ export class EffectRunner {
     if (this.#boot.core.state.snapshot === snapshot) this.#compactTo(snapshot);
   }
 
-  /** Saves the committed position if it has advanced. Called after each batch of the core's effects. */
-  afterDrain(): void {
-    const { state } = this.#boot.core;
+  /** Saves the committed position if it has advanced. */
+  afterDrain(state: RaftState): boolean {
     this.#saveCommitted(state.durable.index);
     this.#applier.persistent?.confirm(state);
     // The event is delayed until here, because no listener can be attached while the node opens.
     const rebuilt = this.#applier.persistent?.takeRebuilt() ?? null;
     if (rebuilt !== null) this.#actions.emit('state-rebuilt', rebuilt);
+    return false;
   }
 
   /** Cancels the work in progress. Called when the storage is closed or has failed. */
-  end(): void {
+  stop(): void {
     // The boot may end in the middle of a batch of effects, after some entries were applied.
     this.#saveApplied(this.#boot.core.state.durable.index);
     this.#taker.end();

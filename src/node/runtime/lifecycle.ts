@@ -103,6 +103,7 @@ export class Lifecycle {
       observe: (observation) => this.#settings.observer?.(observation),
       emit: this.#parts.emit,
       wake: () => this.#replica.wake(),
+      schedule: (service) => this.#replica.running?.services.schedule(service),
       storageFailed: (error) => this.#onStorageFailed(boot, error),
       wipeAndReopen: () => this.#wipeAndReopen(boot),
       restoreAndReopen: () => this.#restoreAndReopen(boot),

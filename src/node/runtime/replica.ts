@@ -1,6 +1,6 @@
 import { Closed, type LeaderAddress, NotLeader, Removed } from '../../common/errors.ts';
 import { ClockWatch } from '../../platform/clock-watch.ts';
-import type { Effect, ReadGrantedEffect } from '../../raft/effect.ts';
+import type { ReadGrantedEffect } from '../../raft/effect.ts';
 import type { RaftEvent } from '../../raft/event.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { Envelope } from '../../raft/message.ts';
@@ -15,6 +15,7 @@ import type { RequestKind } from '../base/instruments.ts';
 import { leaderOf } from '../base/leader.ts';
 import type { Observer } from '../base/observation.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
+import { type BootService, Change } from '../base/service.ts';
 import { WakeTimer } from '../base/wake-timer.ts';
 import { AddressBook } from '../cluster/address-book.ts';
 import type { ClusterStartupSettings } from '../cluster/cluster-startup.ts';
@@ -23,7 +24,6 @@ import type { MembershipRequests } from '../requests/membership-requests.ts';
 import { mayBeProposed, proposalRefusal } from '../requests/proposal-refusal.ts';
 import type { ReadQueue } from '../requests/read-queue.ts';
 import { whyNotAnswered } from '../requests/why-no-leader.ts';
-import type { SessionStamps } from '../sessions/session-stamps.ts';
 import type { DiskSpace } from '../storage/disk-space.ts';
 import type { StallLimits } from '../storage/stall-watch.ts';
 import type { BootSettings } from './open-boot.ts';
@@ -44,11 +44,10 @@ export interface ReplicaSettings
 export interface ReplicaParts extends RunningBootParts {
   readonly settings: ReplicaSettings;
   readonly reads: ReadQueue<unknown, unknown>;
-  readonly sessions: { readonly stamps: SessionStamps };
   readonly membership: MembershipRequests;
   readonly leadership: LeadershipRequests;
   readonly disk: DiskSpace;
-  readonly leaderTasks: { update(): void; afterDrain(state: RaftState): void };
+  readonly leaderTasks: BootService & { update(): void };
   readonly lifecycle: { stop(error: unknown): void };
   readonly emit: Emit;
 }
@@ -191,9 +190,7 @@ export class Replica implements ReplicaHandle {
     const [{ identity }, { snapshot }] = [instance, running.state];
     this.#settings.observer?.({ kind: 'opened', identity, recovered, appliedIndex, snapshot });
     this.#addresses.begin(recovered.damage?.configuration ?? null);
-    running.begin();
-    this.#parts.disk.notifyCore();
-    this.#parts.reads.onBootBegun();
+    running.services.begin();
     this.wake();
   }
 
@@ -207,7 +204,6 @@ export class Replica implements ReplicaHandle {
     this.notifyActivity();
     this.#timer.disarm();
     running?.end();
-    this.#parts.sessions.stamps.afterDrain(null);
   }
 
   // ---- inputs
@@ -242,6 +238,7 @@ export class Replica implements ReplicaHandle {
    * event-loop turn, so the resulting effects are executed immediately instead of in another turn.
    */
   #tick(): void {
+    this.#running?.services.notify(Change.deadline);
     if (this.#feedCore((now, core) => core.tick(now)) && !this.#drainScheduled) this.#drain();
   }
 
@@ -271,7 +268,8 @@ export class Replica implements ReplicaHandle {
     if (running === null || this.stopped !== undefined) return;
     this.#settings.observer?.({ kind: 'received', envelope });
     try {
-      if (running.receive(envelope)) return;
+      // Only a `RaftHost`, which runs many groups, has a use for a heartbeat between hosts.
+      if (envelope.message.kind === 'HostWord' || running.services.receive(envelope)) return;
     } catch (error) {
       this.#parts.lifecycle.stop(error);
       return;
@@ -322,14 +320,10 @@ export class Replica implements ReplicaHandle {
         this.#takeEffects(running);
       }
       if (running !== this.#running) return;
-      this.#parts.taker.afterDrain();
-      running.afterDrain();
-      this.#parts.disk.emitIfChanged();
-      this.#parts.leaderTasks.afterDrain(core.state);
+      running.services.afterDrain();
       // An event listener may have closed the node in the meantime. Return before setting the timer for the
       // Raft core's next deadline, because nothing would clear it.
       if (running !== this.#running) return;
-      this.#parts.sessions.stamps.afterDrain(core.state);
       this.#timer.arm(core.deadline);
       // Queued proposals were waiting for a leader or for a leadership transfer to end. They can now be
       // proposed, forwarded or refused.
@@ -340,14 +334,8 @@ export class Replica implements ReplicaHandle {
       return;
     }
     this.#settings.observer?.({ kind: 'step', state: core.state });
-    this.#stopIfDone();
-  }
-
-  /**
-   * Stops the replica if a stop was requested. The stop is deferred to the end of the event-loop turn, so
-   * that the last messages are sent and peers learn that they must continue without this replica.
-   */
-  #stopIfDone(): void {
+    // A requested stop is deferred to the end of the event-loop turn, so that the last messages are sent and
+    // peers learn that they must continue without this replica.
     const cause = this.stopAfterDrain;
     if (cause !== null) this.#settings.clock.endOfTurn(() => this.#parts.lifecycle.stop(cause));
   }
@@ -364,11 +352,19 @@ export class Replica implements ReplicaHandle {
     this.#parts.instruments.observe(core.state);
     // Update the transport's peer addresses before sending messages, so that the answer to a server that just
     // asked to join can be sent with this batch of effects.
-    this.#followConfiguration(running);
-    for (const effect of effects) this.#runEffect(running, effect);
+    const configuration = this.#addresses.follow(core.state, running.startup.hints);
+    if (configuration !== null) this.#parts.emit('configuration-changed', { configuration });
+    for (const effect of effects) {
+      if (effect.kind === 'send') {
+        // A listener for an earlier event of this batch may have closed the node.
+        if (running === this.#running) this.send(effect.envelope);
+      } else if (effect.kind === 'event') this.onRaftEvent(effect.event);
+      else if (effect.kind === 'read-granted') this.#onReadGranted(running.boot, effect);
+      else running.effects.run(effect);
+    }
   }
 
-  #flushProposals({ boot: { core }, time }: RunningBoot): void {
+  #flushProposals({ boot: { core }, time, forwarding, services }: RunningBoot): void {
     const { stall, role } = core.state;
     // A result would come from the diverged state machine, even if the command were forwarded.
     if (stall.isolated) {
@@ -379,15 +375,7 @@ export class Replica implements ReplicaHandle {
       (proposals) => time.propose(this.#now(core), core, proposals),
       (refused) => proposalRefusal(refused, core.state),
     );
-  }
-
-  #runEffect(running: RunningBoot, effect: Effect): void {
-    if (effect.kind === 'send') {
-      // A listener for an earlier event of this batch may have closed the node.
-      if (running === this.#running) this.send(effect.envelope);
-    } else if (effect.kind === 'event') this.onRaftEvent(effect.event);
-    else if (effect.kind === 'read-granted') this.#onReadGranted(running.boot, effect);
-    else running.effects.run(effect);
+    if (role !== 'leader') services.schedule(forwarding);
   }
 
   #onReadGranted({ core }: Boot, { readId, index }: ReadGrantedEffect): void {
@@ -398,15 +386,12 @@ export class Replica implements ReplicaHandle {
 
   onRaftEvent(event: RaftEvent): void {
     this.#settings.observer?.({ kind: 'raft-event', event });
+    if (event.kind !== 'commit-advanced' && event.kind !== 'message-dropped')
+      this.#running?.services.notify(Change.cluster);
     if (event.kind === 'removed') this.stopAfterDrain ??= new Removed();
     this.#parts.membership.onEvent(event);
     this.#parts.leadership.onEvent(event);
     emitRaftEvent(event, this.#parts.emit);
-  }
-
-  #followConfiguration({ boot, startup }: RunningBoot): void {
-    const configuration = this.#addresses.follow(boot.core.state, startup.hints);
-    if (configuration !== null) this.#parts.emit('configuration-changed', { configuration });
   }
 
   send(envelope: Envelope): void {

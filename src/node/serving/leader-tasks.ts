@@ -7,6 +7,7 @@ import { isQuorum } from '../../raft/membership/quorum.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import { isInContact } from '../../raft/replication/presence.ts';
 import type { RaftState } from '../../raft/state.ts';
+import { type BootService, Change } from '../base/service.ts';
 import type { ReadQueue } from '../requests/read-queue.ts';
 import type { Replica } from '../runtime/replica.ts';
 
@@ -34,7 +35,8 @@ interface LeaderTaskParts {
 }
 
 /** The pending `whileLeader` calls of a node. */
-export class LeaderTasks {
+export class LeaderTasks implements BootService {
+  readonly watches = Change.cluster;
   readonly #parts: LeaderTaskParts;
   /** For each call, a function that makes it check the replica's state again. */
   readonly #listeners = new Set<() => void>();
@@ -51,15 +53,17 @@ export class LeaderTasks {
   }
 
   /**
-   * Without `checkQuorum`, a leader that is cut off keeps its role, so no event reports the loss. An active leader
+   * Runs only without `checkQuorum`. A leader that is cut off then keeps its role, so no event reports the loss.
+   * An active leader
    * drains at every heartbeat, so this check needs no timer. A quiescent one keeps its contact times, and its host
    * wakes it when a follower's host falls silent.
    */
-  afterDrain(state: RaftState): void {
-    const isCutOff = !state.options.checkQuorum && state.role === 'leader' && !hasQuorumContact(state);
-    if (isCutOff === this.#isCutOff) return;
-    this.#isCutOff = isCutOff;
-    this.update();
+  afterDrain(state: RaftState): boolean {
+    const leads = state.role === 'leader';
+    const wasCutOff = this.#isCutOff;
+    this.#isCutOff = leads && !hasQuorumContact(state);
+    if (this.#isCutOff !== wasCutOff) this.update();
+    return leads;
   }
 
   async run(work: (leadership: Leadership) => unknown, { signal }: WhileLeaderOptions): Promise<void> {

@@ -1,5 +1,6 @@
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { RaftState } from '../../raft/state.ts';
+import { type BootService, Change } from '../base/service.ts';
 import { type LeaderTerm, LeaderTime } from './leader-time.ts';
 import type { SessionTable } from './session-table.ts';
 
@@ -40,7 +41,8 @@ const DEFERRED_STEPS_MAX = 60;
  * passed before the command must not be recorded after it. `catchUp` therefore runs before every session
  * entry, and either records the deferred time or discards it. Discarded time only delays an expiry.
  */
-export class SessionStamps {
+export class SessionStamps implements BootService {
+  readonly watches = Change.cluster | Change.records;
   readonly #clock: Clock;
   readonly #actions: SessionStampsActions;
   readonly #defers: boolean;
@@ -57,20 +59,22 @@ export class SessionStamps {
     this.#defers = defers;
   }
 
-  /**
-   * Updates the timer for timestamp-only entries from the Raft core's state. Called after each batch of the
-   * core's effects, and with null when the core has stopped.
-   */
-  afterDrain(state: LeaderState | null): void {
+  /** Updates the timer for timestamp-only entries. `state` is null when the Raft core has stopped. */
+  afterDrain(state: LeaderState | null): boolean {
     const leaderTerm = state === null ? null : leaderTermOf(state);
     if (leaderTerm?.term !== this.#leaderTerm?.term) this.#appendedMs = 0;
     this.#leaderTerm = leaderTerm;
     if (leaderTerm === null || this.#actions.table().size === 0) {
       this.#disarm();
-      return;
+      return false;
     }
     this.#estimate();
     if (this.#timer === null) this.#arm(this.#intervalMs);
+    return true;
+  }
+
+  stop(): void {
+    this.afterDrain(null);
   }
 
   /**

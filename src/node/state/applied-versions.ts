@@ -1,10 +1,9 @@
 import { messageOf, StateMachineFailed } from '../../common/errors.ts';
 import type { Support } from '../../common/status/node-status.ts';
-import type { Index, Position, SessionEntry } from '../../raft/log/entry.ts';
+import type { Index, Position } from '../../raft/log/entry.ts';
 import {
   type ActiveVersions,
   initialVersions,
-  parseActivation,
   TABLES_FORMAT,
   TIME_FORMAT,
   type Versions,
@@ -114,15 +113,11 @@ export class AppliedVersions {
   }
 
   /**
-   * Applies a library record. Versions never decrease, so a repeated activation has no effect.
+   * Applies an activation. Versions never decrease, so a repeated activation has no effect.
    *
    * @throws StateMachineFailed, as a rejection.
    */
-  async apply(entry: SessionEntry): Promise<Activated> {
-    const { index, term } = entry;
-    const wanted = parseActivation(entry.payload);
-    if (wanted === null)
-      throw unsupported(`entry ${index} holds a library record that this release does not know`);
+  async apply({ index, term }: Position, wanted: Versions): Promise<Activated> {
     const before = this.#active;
     const format = Math.max(before.format, wanted.format);
     const stateMachine = Math.max(before.stateMachine, wanted.stateMachine);
@@ -165,7 +160,7 @@ export class AppliedVersions {
   }
 }
 
-function unsupported(problem: string): StateMachineFailed {
+export function unsupported(problem: string): StateMachineFailed {
   return new StateMachineFailed(
     `${problem}. This replica has stopped; restart it with code that supports that version.`,
     { reason: 'unsupported-version' },

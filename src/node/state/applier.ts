@@ -7,22 +7,22 @@ import { isPromiseLike } from '../../platform/promise-like.ts';
 import { isInstance } from '../../platform/thrown-value.ts';
 import type { Entry, Index, Position } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
-import { isLibraryRecord } from '../../storage/library-format.ts';
-import { parseTimeRecord } from '../../storage/time-record.ts';
+import { isLibraryRecord, VERSIONS_TABLE } from '../../storage/library-format.ts';
 import type { StateMachine } from '../base/state-machine.ts';
 import type { AppliedSessions } from '../sessions/applied-sessions.ts';
-import { type Activated, AppliedVersions } from './applied-versions.ts';
+import { AppliedVersions } from './applied-versions.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import type { PersistentState } from './persistence/persistent-state.ts';
+import { type RecordOutcome, recordHandlers, refuseUnknownRecord } from './record-handlers.ts';
 import { restoreState } from './snapshots/restore-state.ts';
 import type { SnapshotContent } from './snapshots/snapshot-content.ts';
 import { LibraryState } from './tables/library-state.ts';
-import { type TimeAdvanced, TimedState } from './time/timed-state.ts';
+import { TimedState } from './time/timed-state.ts';
 
 /**
  * The outcome of applying an entry. Undefined for an entry that is neither a command nor a session record.
  */
-type Outcome = ApplyOutcome | SessionOutcome | Activated | TimeAdvanced | undefined;
+type Outcome = ApplyOutcome | SessionOutcome | RecordOutcome | undefined;
 
 /**
  * The applier's place in a batch: the entry being applied, its position in the batch, and when the current
@@ -51,6 +51,7 @@ export class Applier<Command, Result> {
   readonly #sessions: AppliedSessions;
   readonly #versions: AppliedVersions;
   readonly #timed: TimedState;
+  readonly #records: ReturnType<typeof recordHandlers>;
   readonly #clock: Pick<Clock, 'now' | 'endOfTurn'>;
   readonly #onApplied: (entry: Entry, result: unknown, isRefused: boolean) => void;
   #appliedIndex: Index = 0;
@@ -81,6 +82,7 @@ export class Applier<Command, Result> {
   ) {
     this.library = new LibraryState(sessions, versions, [timed.timers, timed.events]);
     this.#timed = timed;
+    this.#records = recordHandlers(versions, timed);
     this.#stateMachine = stateMachine;
     this.#codec = codec;
     this.#pending = pending;
@@ -359,11 +361,12 @@ export class Applier<Command, Result> {
 
   #applyEntry(entry: Entry): Outcome | Promise<Outcome> {
     if (entry.kind !== 'command' && entry.kind !== 'session') return undefined;
-    const isLibrary = entry.kind === 'session' && isLibraryRecord(entry);
-    const timeRecord = isLibrary ? parseTimeRecord(entry.payload) : null;
-    if (isLibrary && timeRecord === null) return this.#versions.apply(entry);
-    if (!this.#versions.isSupported) throw this.#versions.refusalOf('entry', entry.index);
-    if (timeRecord !== null) return this.#timed.applyRecord(entry, timeRecord);
+    const table = entry.kind === 'session' && isLibraryRecord(entry) ? (entry.payload[1] ?? -1) : null;
+    // A state machine whose lowest version is not active yet can apply nothing but an activation.
+    if (table !== VERSIONS_TABLE && !this.#versions.isSupported)
+      throw this.#versions.refusalOf('entry', entry.index);
+    if (entry.kind === 'session' && table !== null)
+      return (this.#records[table] ?? refuseUnknownRecord)(entry);
     try {
       if (entry.kind === 'command') return this.#applyCommand(entry.payload, entry);
       return this.#sessions.apply(entry, this.#applyCommand);

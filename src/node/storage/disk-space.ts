@@ -1,6 +1,7 @@
 import type { StorageSpace } from '../../storage/contract.ts';
 import type { Emit } from '../base/events.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
+import type { BootService } from '../base/service.ts';
 import type { SnapshotTaker } from '../state/snapshots/snapshot-taker.ts';
 
 interface DiskSpaceParts {
@@ -14,7 +15,7 @@ interface DiskSpaceParts {
  * including each new core after a reopening, and emits an event when the disk becomes nearly full or
  * recovers.
  */
-export class DiskSpace {
+export class DiskSpace implements BootService {
   readonly #parts: DiskSpaceParts;
   #last: StorageSpace | null = null;
   /** True if the last disk space event emitted was `disk-nearly-full` rather than `disk-has-space`. */
@@ -37,18 +38,24 @@ export class DiskSpace {
     const before = this.#last;
     this.#last = space;
     if (space.nearlyFull === (before?.nearlyFull ?? false)) return;
-    this.notifyCore();
+    this.#notifyCore();
     // Events can reach listeners only once the node is open, and until it stops.
     const { lastState, stopped } = this.#parts.replica;
-    if (lastState !== null && stopped === undefined) this.emitIfChanged();
+    if (lastState !== null && stopped === undefined) this.#emitIfChanged();
   }
 
-  /**
-   * Emits `disk-nearly-full` or `disk-has-space` if the state differs from the last one emitted. Also called
-   * after each batch of the Raft core's effects, so that a change reported while the node was still opening
-   * is emitted once it runs.
-   */
-  emitIfChanged(): void {
+  begin(): void {
+    this.#notifyCore();
+  }
+
+  /** Emits a change that was reported while the node was still opening. */
+  afterDrain(): boolean {
+    this.#emitIfChanged();
+    return false;
+  }
+
+  /** Emits `disk-nearly-full` or `disk-has-space` if the state differs from the last one emitted. */
+  #emitIfChanged(): void {
     const space = this.#last;
     if (space === null || space.nearlyFull === this.#nearlyFullEmitted) return;
     this.#nearlyFullEmitted = space.nearlyFull;
@@ -58,11 +65,8 @@ export class DiskSpace {
     } else this.#parts.emit('disk-has-space', space);
   }
 
-  /**
-   * Tells the Raft core whether the disk is nearly full, according to the storage's latest report. Also
-   * called for each new core after the storage is opened.
-   */
-  notifyCore(): void {
+  /** Tells the Raft core whether the disk is nearly full, according to the storage's latest report. */
+  #notifyCore(): void {
     const space = this.#last;
     if (space === null) return;
     this.#parts.replica.input((now, core) => {

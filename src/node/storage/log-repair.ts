@@ -8,6 +8,7 @@ import type { Envelope, RepairAnswer, RepairRequest } from '../../raft/message.t
 import type { Peer } from '../../transport/contract.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import type { Instruments } from '../base/instruments.ts';
+import type { BootService } from '../base/service.ts';
 import type { ClusterStartup } from '../cluster/cluster-startup.ts';
 import { RepairSource } from './repair-source.ts';
 import { Repairer } from './repairer.ts';
@@ -25,7 +26,8 @@ type LogRepairActions = Pick<BootActions, 'input' | 'send' | 'emit' | 'storageFa
  * replicas, serves their repair requests, and reports when damage is found and when it is repaired. The core
  * decides what a damaged replica may do in the meantime.
  */
-export class LogRepair {
+export class LogRepair implements BootService {
+  readonly receives = ['RepairRequest', 'RepairAnswer'] as const;
   readonly #boot: Boot;
   readonly #settings: LogRepairSettings;
   readonly #actions: LogRepairActions;
@@ -90,13 +92,13 @@ export class LogRepair {
   }
 
   /**
-   * Emits `damage-repaired` once the log is complete again. Called after each batch of the Raft core's
-   * effects. The first call starts the repair, because by then the transport has the peers' addresses.
+   * Emits `damage-repaired` once the log is complete again. The first call starts
+   * the repair, because by then the transport has the peers' addresses.
    */
-  afterDrain(): void {
+  afterDrain(): boolean {
     if (!this.#begun) this.#begin();
-    if (!this.#isDamaged) return;
-    if (this.#isIncomplete()) return;
+    if (!this.#isDamaged) return false;
+    if (this.#isIncomplete()) return true;
     this.#isDamaged = false;
     this.#actions.emit('damage-repaired', {
       report: this.#boot.log.recovered.damage?.report ?? null,
@@ -104,6 +106,7 @@ export class LogRepair {
       entries: this.#repairedEntries,
       peers: [...this.#suppliers],
     });
+    return false;
   }
 
   stop(): void {

@@ -100,7 +100,7 @@ describe('linearizable reads', () => {
     queue.flush();
     expect(requests).toHaveLength(1);
     core.boot = 2;
-    queue.onBootBegun();
+    queue.begin();
     expect(requests).toHaveLength(2);
     state.index = 9;
     queue.granted({ boot: 2, sequence: 2 }, 9);

@@ -1,9 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { formatFoundEntry } from '../../../cli/operate/offline/entry-line.ts';
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
+import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
 import { offerSupport } from '../../../src/node/peers/versions/reported-support.ts';
+import { AppliedSessions } from '../../../src/node/sessions/applied-sessions.ts';
 import { AppliedVersions } from '../../../src/node/state/applied-versions.ts';
+import { Applier } from '../../../src/node/state/applier.ts';
+import { PendingRequests } from '../../../src/node/state/pending-requests.ts';
 import { supportOf } from '../../../src/node/state/support.ts';
 import {
   readSnapshotHead,
@@ -15,6 +19,7 @@ import type { Envelope } from '../../../src/raft/message.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import { encodeActivation, initialVersions, parseActivation } from '../../../src/storage/library-format.ts';
 import golden from '../../fixtures/versions/golden.json' with { type: 'json' };
+import { ManualClock } from '../manual-clock.ts';
 
 // The golden bytes follow the layouts that the sources document. Never change them: add a new format instead.
 
@@ -49,7 +54,7 @@ describe('an activation entry', () => {
   it('has no effect if a later version is active', async () => {
     const applied = new AppliedVersions({ versions: { min: 1, max: 300 } });
     applied.adopt(versions);
-    await applied.apply({ ...entryOf(encodeActivation({ format: 2, stateMachine: 2 })), index: 9 });
+    await applied.apply({ index: 9, term: 1 }, { format: 2, stateMachine: 2 });
     expect(applied.active).toEqual(versions);
   });
 
@@ -59,8 +64,22 @@ describe('an activation entry', () => {
       /versions 1 to 2 of Kontiki's replicated format, not version 3/,
     ],
     [Uint8Array.of(2, 1, 2, 0, 1, 0), /library record that this release does not know/],
+    [Uint8Array.of(2, 9, 2, 0, 1, 0), /library record that this release does not know/],
+    [Uint8Array.of(2), /library record that this release does not know/],
   ])('of a later release stops the replica (%#)', async (payload, message) => {
-    await expect(new AppliedVersions().apply(entryOf(payload))).rejects.toThrow(message);
+    const [stateMachine, sessions] = [
+      { apply: () => null },
+      new AppliedSessions(msgpackCodec(), () => {}, null),
+    ];
+    const applier = new Applier(
+      stateMachine,
+      msgpackCodec(),
+      new PendingRequests(),
+      sessions,
+      new ManualClock(),
+      () => {},
+    );
+    await expect(async () => applier.apply([{ ...entryOf(payload), index: 1 }])).rejects.toThrow(message);
   });
 });
 

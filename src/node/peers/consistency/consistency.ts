@@ -8,6 +8,7 @@ import type {
 import { type MemberId, type ReplicaId, sameMember } from '../../../raft/identity.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
 import type { Observer } from '../../base/observation.ts';
+import type { BootService } from '../../base/service.ts';
 import { Checks } from './checks.ts';
 import { withOtherBytes } from './comparison.ts';
 import type { AnyStateMachine, FingerprinterParts } from './fingerprinter.ts';
@@ -65,7 +66,7 @@ export class Consistency {
     this.#channel = new PeerChannel(parts);
     this.monitor = new Monitor(parts, this.#channel, stateMachine, (finding) => this.#onFinding(finding));
     this.checks = new Checks(this.#channel, this.monitor, () => this.status);
-    this.#repair = new StateRepair(parts, this.#channel, (source, meta) => this.onIncoming(source, meta));
+    this.#repair = new StateRepair(parts, this.#channel, (source, meta) => this.#onIncoming(source, meta));
     this.#source = new StateSource(parts, this.#channel, () =>
       this.#repair.isRunning ? 'it is being repaired itself' : this.#missingMethod(),
     );
@@ -85,8 +86,19 @@ export class Consistency {
       : null;
   }
 
-  /** Called when the storage has opened, before any message arrives. */
-  begin(current: ConsistencyBoot): void {
+  serviceFor(current: ConsistencyBoot): BootService {
+    return {
+      receives: ['InstallSnapshot'],
+      begin: () => this.#begin(current),
+      receive: ({ from, message }) => {
+        if (message.kind === 'InstallSnapshot') this.#onIncoming(from, message.snapshot);
+        return false;
+      },
+      stop: () => this.end(),
+    };
+  }
+
+  #begin(current: ConsistencyBoot): void {
     this.#channel.current = current;
     current.negotiation.handle(TOPIC, (from, body) => {
       const message = parseMessage(body);
@@ -104,7 +116,7 @@ export class Consistency {
     this.#channel.notify();
   }
 
-  onIncoming(source: MemberId, { digest }: SnapshotMeta): void {
+  #onIncoming(source: MemberId, { digest }: SnapshotMeta): void {
     this.#incoming = { source, digest };
   }
 

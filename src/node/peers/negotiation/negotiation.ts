@@ -4,6 +4,7 @@ import { type MemberId, type ReplicaId, sameMember } from '../../../raft/identit
 import type { Envelope } from '../../../raft/message.ts';
 import { bootOf } from '../../../raft/replication/boots.ts';
 import type { RaftState } from '../../../raft/state.ts';
+import type { BootService } from '../../base/service.ts';
 import { extensionIn, wrapExtension } from './extension-message.ts';
 import { encodeFeatureReport, type Features, parseFeatureReport } from './feature-report.ts';
 
@@ -34,7 +35,8 @@ const REPORTS_MAX = 256;
  * Nothing here sets a timer, sends unasked or involves the Raft core, so a quiescent group stays quiescent.
  * Messages can be lost, duplicated and reordered. A feature that needs an answer repeats its request.
  */
-export class Negotiation {
+export class Negotiation implements BootService {
+  readonly receives = ['RepairAnswer'] as const;
   readonly #state: RaftState;
   readonly #send: (envelope: Envelope) => void;
   readonly #features = new Map<string, VersionRange>();

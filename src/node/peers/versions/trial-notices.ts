@@ -4,6 +4,7 @@ import type { Term } from '../../../raft/log/entry.ts';
 import type { Envelope } from '../../../raft/message.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { BootActions } from '../../base/boot.ts';
+import type { BootService } from '../../base/service.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
 
 /** A leader's announcement that it may be silent for `waitMs`. A notice with a wait of 0 ends the trial. */
@@ -26,7 +27,8 @@ const NOTICE_BYTES = 24;
  * only the silence that directly follows a notice: any later heartbeat restarts the usual election timer. It also
  * ends if the transport reports that the leader's process is gone, or if the leader shows that it no longer leads.
  */
-export class TrialNotices {
+export class TrialNotices implements BootService {
+  readonly receives = ['RequestPreVote', 'RequestVote', 'JoinRequest'] as const;
   /** Called on the leader when a member has confirmed a notice. */
   onConfirmed: (from: NodeId, trial: number) => void = () => {};
   readonly #state: RaftState;
@@ -63,14 +65,13 @@ export class TrialNotices {
     if (this.#obeyed === null) return false;
     if (from.id !== this.#obeyed.leader)
       return kind === 'RequestPreVote' && this.#clock.now() < this.#obeyed.at + this.#obeyed.waitMs;
-    if (kind === 'RequestPreVote' || kind === 'RequestVote' || kind === 'JoinRequest') this.#obey(null);
+    this.#obey(null);
     return false;
   }
 
-  /** Called after each batch of the Raft core's effects. */
-  afterDrain(): void {
+  afterDrain(): boolean {
     const obeyed = this.#obeyed;
-    if (obeyed === null) return;
+    if (obeyed === null) return false;
     const { hardState, leader, timers, now, options } = this.#state;
     if (hardState.term !== obeyed.term || leader === null) this.#obey(null);
     else if (timers.election !== null && timers.election <= now + 2 * options.electionTimeoutMaxMs) {
@@ -78,6 +79,7 @@ export class TrialNotices {
       if (this.#clock.now() - obeyed.at <= options.electionTimeoutMinMs) this.#postpone(obeyed.waitMs);
       else this.#obeyed = null;
     }
+    return true;
   }
 
   #onNotice(from: ReplicaId, body: Uint8Array): void {
@@ -98,6 +100,7 @@ export class TrialNotices {
   #obey(notice: Notice | null, leader: NodeId = ''): void {
     if (notice === null && this.#obeyed === null) return;
     this.#obeyed = notice && { ...notice, leader, at: this.#clock.now() };
+    this.#actions.schedule(this);
     this.#postpone(notice?.waitMs ?? 0);
   }
 

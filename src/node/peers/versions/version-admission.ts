@@ -1,4 +1,4 @@
-import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import { type MemberId, sameMember } from '../../../raft/identity.ts';
 import { isMember } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';
@@ -6,6 +6,7 @@ import type { Envelope } from '../../../raft/message.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { initialVersions, TIME_FORMAT } from '../../../storage/library-format.ts';
 import type { BootActions } from '../../base/boot.ts';
+import { type BootService, Change } from '../../base/service.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
 import { whyUnsupported } from '../../state/support.ts';
 import type { Negotiation, PeerReport } from '../negotiation/negotiation.ts';
@@ -38,7 +39,9 @@ interface Inquiry {
  * Earlier releases send no report. Before the first activation, a server that was asked and stays silent is
  * therefore added. A leader whose state machine has only version 1, and no timers or events, does not ask at all.
  */
-export class VersionAdmission {
+export class VersionAdmission implements BootService {
+  readonly watches = Change.cluster;
+  readonly receives = ['JoinRequest'] as const;
   readonly #state: RaftState;
   readonly #clock: Clock;
   readonly #negotiation: Negotiation;
@@ -49,7 +52,6 @@ export class VersionAdmission {
   /** The latest round in which a change has waited for a report. */
   #awaitedRound = 0;
   #knewVersions = false;
-  readonly #timers = new Set<TimerHandle>();
   /** The servers to ask after the next drain, which gives the transport the addresses from their join requests. */
   readonly #toAsk: MemberId[] = [];
 
@@ -89,12 +91,10 @@ export class VersionAdmission {
       inquiry.isAsked = true;
       this.#awaitedRound = Math.max(this.#awaitedRound, inquiry.round);
       this.#negotiation.ask(server);
-      const timer = this.#clock.setTimer(this.#state.options.electionTimeoutMaxMs, () => {
-        this.#timers.delete(timer);
+      this.#clock.setTimer(this.#state.options.electionTimeoutMaxMs, () => {
         inquiry.isOverdue = true;
         this.#parts.membership.reconsider();
       });
-      this.#timers.add(timer);
     }
     return obstacle;
   }
@@ -106,8 +106,7 @@ export class VersionAdmission {
    * @returns true if the envelope was consumed.
    */
   receive(envelope: Envelope): boolean {
-    const { from, message } = envelope;
-    if (message.kind !== 'JoinRequest') return false;
+    const { from } = envelope;
     const isCurrent = (report: PeerReport): boolean =>
       report.from.boot === from.boot && report.round >= this.#awaitedRound;
     const wasAsked = this.#state.newcomers.some(
@@ -119,19 +118,16 @@ export class VersionAdmission {
     const heldAs = obstacle.kind === 'unsupported' ? 'waiting-for-operator' : 'waiting-for-change';
     this.#actions.input((now, core) => core.receive(now, envelope, heldAs));
     if (obstacle.kind === 'unreported') this.#toAsk.push(from);
+    this.#actions.schedule(this);
     return true;
   }
 
-  /** Called after each batch of the Raft core's effects. */
-  afterDrain(): void {
-    if (this.#toAsk.length > 0) for (const server of this.#toAsk.splice(0)) this.#negotiation.ask(server);
+  afterDrain(): boolean {
+    for (const server of this.#toAsk.splice(0)) this.#negotiation.ask(server);
     const knowsVersions = this.#agreement.required !== null;
     if (knowsVersions && !this.#knewVersions) this.#parts.membership.reconsider();
     this.#knewVersions = knowsVersions;
-  }
-
-  stop(): void {
-    for (const timer of this.#timers) this.#clock.clearTimer(timer);
+    return false;
   }
 
   /** @param isSilent - Whether the server has had the time to report. */

@@ -9,6 +9,7 @@ import type { RaftState } from '../../../raft/state.ts';
 import { encodeActivation, TIME_FORMAT, type Versions } from '../../../storage/library-format.ts';
 import type { BootActions } from '../../base/boot.ts';
 import { leaderOf } from '../../base/leader.ts';
+import { type BootService, Change } from '../../base/service.ts';
 import type { PendingRequests } from '../../state/pending-requests.ts';
 import { whyUnsupported } from '../../state/support.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
@@ -64,7 +65,8 @@ const TRIAL_TIMEOUTS_MIN = 60;
  *
  * Versions play no part in elections, so a switch cannot cost the cluster its leader.
  */
-export class VersionAgreement {
+export class VersionAgreement implements BootService {
+  readonly watches = Change.cluster | Change.records;
   readonly notices: TrialNotices;
   readonly #state: RaftState;
   readonly #clock: Clock;
@@ -160,17 +162,17 @@ export class VersionAgreement {
     // The members may have been upgraded since an earlier poll, so the call gets a new one.
     if (this.#trial === null && this.#requests.every(({ settled }) => settled)) this.#endPoll();
     this.#requests.push(request);
+    this.#actions.schedule(this);
     this.#advance();
     return request.promise;
   }
 
-  /** Called after each batch of the Raft core's effects. */
-  afterDrain(): void {
-    this.notices.afterDrain();
+  afterDrain(): boolean {
     this.#advance();
     const { versions } = this.#parts;
     const before = versions.takeChange();
     if (before !== null) this.#actions.emit('version-activated', { before, active: versions.active });
+    return this.#hasWork();
   }
 
   stop(): void {
@@ -179,8 +181,12 @@ export class VersionAgreement {
     this.#failAll(stopped === undefined ? new NotLeader(null) : new Closed(stopped));
   }
 
+  #hasWork(): boolean {
+    return this.#requests.length > 0 || this.#poll !== null || this.#mayActivateUnasked();
+  }
+
   #advance(): void {
-    if (this.#requests.length === 0 && this.#poll === null && !this.#mayActivateUnasked()) return;
+    if (!this.#hasWork()) return;
     const { role, hardState, appliedIndex } = this.#state;
     if (role !== 'leader' || hardState.term !== this.#term) {
       this.#endPoll();

@@ -55,7 +55,7 @@ export class ForwardedProposals {
 
   /**
    * Clears the cached answers to forwarded proposals when this replica becomes the leader of a new term.
-   * Called after each batch of the Raft core's effects, so that no such term is missed.
+   * Called after every change of the role, so that no such term is missed.
    */
   trackTerm(): void {
     const { role, hardState } = this.#state;

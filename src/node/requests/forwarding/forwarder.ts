@@ -96,12 +96,13 @@ export class Forwarder {
     );
   }
 
-  /**
-   * Reacts to leader changes and forwards waiting proposals. Called after each batch of the Raft core's
-   * effects.
-   */
+  get hasWork(): boolean {
+    return this.#inFlight !== null || !this.#outgoing.isEmpty;
+  }
+
+  /** Reacts to leader changes and forwards waiting proposals. Called after each batch of effects while it has work. */
   afterDrain(): void {
-    if (this.#inFlight === null && this.#outgoing.isEmpty) return;
+    if (!this.hasWork) return;
     const { term } = this.#state.hardState;
     const leader = leaderOf(this.#state);
     if (this.#inFlight !== null && this.#inFlight.term !== term && leader !== null) {

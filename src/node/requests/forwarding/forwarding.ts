@@ -5,6 +5,7 @@ import type { Envelope, Message } from '../../../raft/message.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { Boot, BootActions } from '../../base/boot.ts';
 import type { Instruments } from '../../base/instruments.ts';
+import { type BootService, Change } from '../../base/service.ts';
 import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
 import type { SessionStamps } from '../../sessions/session-stamps.ts';
 import type { OutgoingProposals } from '../outgoing-proposals.ts';
@@ -25,7 +26,9 @@ interface ForwardingParts {
  * Proposal forwarding for one opening of the storage. As a follower it forwards local proposals to the
  * leader, and as the leader it accepts the proposals of other replicas.
  */
-export class Forwarding {
+export class Forwarding implements BootService {
+  readonly watches = Change.cluster;
+  readonly receives = ['ProposeRequest', 'ProposeAnswer', 'RepairRequest', 'RepairAnswer'] as const;
   readonly #boot: Boot;
   readonly #actions: BootActions;
   readonly #forwarder: Forwarder;
@@ -59,13 +62,10 @@ export class Forwarding {
     });
   }
 
-  /**
-   * Lets the follower's and the leader's side of proposal forwarding react to the Raft core's new state.
-   * Called after each batch of the core's effects.
-   */
-  afterDrain(): void {
+  afterDrain(): boolean {
     this.#forwarded.trackTerm();
     this.#forwarder.afterDrain();
+    return this.#forwarder.hasWork;
   }
 
   stop(): void {

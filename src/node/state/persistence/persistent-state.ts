@@ -4,11 +4,11 @@ import { isPromiseLike } from '../../../platform/promise-like.ts';
 import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
 import type { ClusterId } from '../../../raft/identity.ts';
 import type { Entry, Index, Position } from '../../../raft/log/entry.ts';
-import type { Envelope } from '../../../raft/message.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { RecoveredLog, StorageInstance } from '../../../storage/contract.ts';
 import { initialVersions } from '../../../storage/library-format.ts';
 import type { Persistence, StateOrphaned, StatePosition, StateRebuilt } from '../../base/persistence.ts';
+import type { BootService } from '../../base/service.ts';
 import type { RestoreMeta } from '../../base/state-machine.ts';
 import { unsettledAfter } from '../../base/unsettled.ts';
 import type { LibraryState } from '../tables/library-state.ts';
@@ -146,10 +146,13 @@ export class PersistentState {
   }
 
   /** Inspects an incoming message for proof that the orphaned state can be rebuilt. */
-  observe({ clusterId, message }: Envelope): void {
-    if (message.kind === 'AppendEntries' && clusterId === this.#orphaned?.position?.cluster)
-      this.#leaderCommit = Math.max(this.#leaderCommit, message.leaderCommit);
-  }
+  readonly orphanService: BootService = {
+    receive: ({ clusterId, message }) => {
+      if (message.kind === 'AppendEntries' && clusterId === this.#orphaned?.position?.cluster)
+        this.#leaderCommit = Math.max(this.#leaderCommit, message.leaderCommit);
+      return false;
+    },
+  };
 
   /**
    * Replaces the orphaned state with an empty one. Call it before the first entry or snapshot is applied.

@@ -13,6 +13,8 @@ export interface SnapshotTakerBoot {
   readonly core: Pick<Raft, 'state' | 'configurationAt' | 'termAt'>;
   /** Called when a snapshot is durable. The log must keep the entries from `keepFrom` on. */
   taken(meta: SnapshotMeta, keepFrom: Index): void;
+  /** Called when a snapshot is wanted, but may have to wait. `afterDrain` tries again. */
+  postponed?(): void;
   storageFailed(error: unknown): void;
 }
 
@@ -180,12 +182,10 @@ export class SnapshotTaker {
     return { isNew, isPossible: this.#snapshot !== null };
   }
 
-  /**
-   * Takes a requested snapshot that had to be postponed, if it is now possible. Called after each batch of
-   * the Raft core's effects.
-   */
-  afterDrain(): void {
+  /** Takes a requested snapshot that had to be postponed, if it is now possible. */
+  afterDrain(): boolean {
     this.#takeIfPossible();
+    return false;
   }
 
   /**
@@ -246,6 +246,7 @@ export class SnapshotTaker {
   #takeIfPossible(): void {
     const boot = this.#boot;
     if (!this.#isDue && this.#waiters.length === 0) return;
+    boot?.postponed?.();
     if (boot === null || this.#writing !== null || this.#snapshot === null || this.#isPaused) return;
     const { index, midCommand } = this.#applied();
     if (midCommand || index === 0) return;
