@@ -1,5 +1,6 @@
-import type { Clock, TimerHandle } from '../platform/clock.ts';
+import type { Clock } from '../platform/clock.ts';
 import { foldName } from '../platform/file-names.ts';
+import { Timer } from '../platform/timer.ts';
 import type { GroupId, Incarnation } from '../raft/identity.ts';
 import type { CommandEntry, Index } from '../raft/log/entry.ts';
 import { emptyConfiguration } from '../raft/membership/configuration.ts';
@@ -54,8 +55,7 @@ export class GroupRegistry {
   #hasChangedSinceSnapshot = false;
   /** The snapshot that is being written, or null if there is none. */
   #snapshotting: Promise<void> | null = null;
-  readonly #clock: Clock | null;
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer | null;
   #isStopped = false;
   #lastIndex: number;
   #writes = 0;
@@ -81,7 +81,7 @@ export class GroupRegistry {
     this.#records = records;
     this.#snapshots = snapshots;
     this.#snapshot = snapshot;
-    this.#clock = clock;
+    this.#timer = clock && new Timer(clock);
     this.#lastIndex = log.recovered.lastIndex;
   }
 
@@ -192,7 +192,7 @@ export class GroupRegistry {
   /** Stops scheduling snapshots. */
   stop(): void {
     this.#isStopped = true;
-    if (this.#timer !== null) this.#clock?.clearTimer(this.#timer);
+    this.#timer?.stop();
   }
 
   /** Stops, and writes a last snapshot if one is due. Never rejects. */
@@ -261,12 +261,11 @@ export class GroupRegistry {
     if (
       this.#isStopped ||
       this.#snapshotting !== null ||
-      this.#timer !== null ||
+      this.#timer?.isRunning ||
       !this.#hasChangedSinceSnapshot
     )
       return;
     const start = (): void => {
-      this.#timer = null;
       this.#snapshotting = this.#writeSnapshot().then(
         () => {
           this.#snapshotting = null;
@@ -280,8 +279,8 @@ export class GroupRegistry {
       );
     };
     const { size } = this.#records;
-    if (this.#clock === null || size <= UNPACED_RECORDS_MAX) start();
-    else this.#timer = this.#clock.setTimer(size, start);
+    if (this.#timer === null || size <= UNPACED_RECORDS_MAX) start();
+    else this.#timer.start(size, start);
   }
 
   /**

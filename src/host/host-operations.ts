@@ -3,6 +3,7 @@ import { InvalidOptions, OutcomeUnknown } from '../common/errors.ts';
 import { validateMembers } from '../common/option-checks.ts';
 import { type HostOperations, indexOfConfiguration } from '../common/placement.ts';
 import type { AdminCall, AdminOperations } from '../node/serving/admin/admin-call.ts';
+import { onAbort } from '../platform/on-abort.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
 import { isOptions } from '../raft/option-validation.ts';
 import { assertValidGroup, type RaftHostOptions } from './host-options.ts';
@@ -76,7 +77,7 @@ async function changeMembership(nodes: PlacementHost['nodes'], call: AdminCall):
     throw new InvalidOptions(['expected: expected the id of a configuration']);
   const waiting = new AbortController();
   let hasStarted = false;
-  call.signal.addEventListener('abort', () => waiting.abort(call.signal.reason), { once: true });
+  onAbort(call.signal, (reason) => waiting.abort(reason));
   call.sleep(Math.max(1, call.remainingMs)).then(
     () => hasStarted || waiting.abort(new Error('the change did not start in time')),
     () => {},

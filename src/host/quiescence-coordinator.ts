@@ -1,4 +1,5 @@
-import type { Clock, TimerHandle } from '../platform/clock.ts';
+import type { Clock } from '../platform/clock.ts';
+import { Timer } from '../platform/timer.ts';
 import type { GroupId, NodeId, ReplicaId } from '../raft/identity.ts';
 import type { HostWord } from '../raft/message.ts';
 import { type IdleState, isSameIdleState } from '../raft/quiescence.ts';
@@ -43,7 +44,6 @@ interface ReceivedHeartbeat {
  * announced.
  */
 export class QuiescenceCoordinator {
-  readonly #clock: Clock;
   readonly #send: (to: NodeId, heartbeat: HostWord) => void;
   readonly #replicas = new Map<GroupId, RestingReplica>();
   /** The number of open groups that have each `heartbeatIntervalMs`, and each `electionTimeoutMinMs`. */
@@ -58,7 +58,7 @@ export class QuiescenceCoordinator {
    */
   readonly #groupsToCheck = new Set<GroupId>();
   readonly #outgoing = new OutgoingHeartbeats();
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   /**
    * The time between ticks, at which this host sends its heartbeats to other hosts. It is the shortest
    * heartbeat interval of any open group.
@@ -79,7 +79,7 @@ export class QuiescenceCoordinator {
   #ticks = 0;
 
   constructor(clock: Clock, send: (to: NodeId, heartbeat: HostWord) => void) {
-    this.#clock = clock;
+    this.#timer = new Timer(clock);
     this.#send = send;
   }
 
@@ -89,7 +89,7 @@ export class QuiescenceCoordinator {
     this.#groupsToCheck.add(group);
     replica.onStirred(() => this.#groupsToCheck.add(group));
     this.#countTimeouts(replica, 1);
-    if (this.#timer === null) this.#arm();
+    if (!this.#timer.isRunning) this.#arm();
   }
 
   /** Forgets a closed group. The next heartbeats no longer list it, which wakes its other replicas. */
@@ -104,8 +104,7 @@ export class QuiescenceCoordinator {
   }
 
   stop(): void {
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
   }
 
   #countTimeouts({ heartbeatIntervalMs, electionTimeoutMinMs }: RestingReplica, by: 1 | -1): void {
@@ -123,8 +122,7 @@ export class QuiescenceCoordinator {
   #arm(): void {
     const intervalMs = this.#intervalMs;
     if (intervalMs === Number.POSITIVE_INFINITY) return;
-    this.#timer = this.#clock.setTimer(intervalMs, () => {
-      this.#timer = null;
+    this.#timer.start(intervalMs, () => {
       this.#tick(intervalMs);
       this.#arm();
     });

@@ -33,7 +33,7 @@ export const persistenceMutants: readonly Mutant[] = [
     name: 'state-older-than-the-snapshot',
     description: 'A stored state that is older than the snapshot is taken to be the state of that snapshot.',
     source: 'dragonboat #156, #369',
-    file: 'src/node/base/boot.js',
+    file: 'src/node/runtime/open-boot.js',
     edits: [
       {
         find: 'const isBehind = ',

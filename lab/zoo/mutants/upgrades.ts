@@ -136,7 +136,7 @@ export const upgradeMutants: readonly Mutant[] = [
     description: 'A leader lets timers fire between the trial of a migration and its activation.',
     source: 'docs/versions.md',
     file: 'src/node/requests/time-keeper.js',
-    edits: [{ find: 'this.#agreement.isTrying', plant: 'false' }],
+    edits: [{ find: 'if (this.#agreement.isTrying)', plant: 'if (false)' }],
   },
   {
     name: 'trial-before-the-log-is-applied',

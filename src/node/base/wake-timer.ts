@@ -1,4 +1,5 @@
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 
 /**
  * Wakes the replica at the Raft core's next deadline. The deadline moves with every message, usually later.
@@ -7,10 +8,11 @@ import type { Clock, TimerHandle } from '../../platform/clock.ts';
 export class WakeTimer {
   readonly #clock: Clock;
   readonly #wake: () => void;
-  #handle: TimerHandle | null = null;
+  readonly #timer: Timer;
   #firesAt = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock, wake: () => void) {
+    this.#timer = new Timer(clock);
     this.#clock = clock;
     this.#wake = wake;
   }
@@ -18,10 +20,8 @@ export class WakeTimer {
   /** Ensures that `wake` is called no later than `deadline`. Does nothing if `deadline` is null. */
   arm(deadline: number | null): void {
     if (deadline === null || deadline >= this.#firesAt) return;
-    this.disarm();
     this.#firesAt = deadline;
-    this.#handle = this.#clock.setTimer(Math.max(0, deadline - this.#clock.now()), () => {
-      this.#handle = null;
+    this.#timer.start(Math.max(0, deadline - this.#clock.now()), () => {
       this.#firesAt = Number.POSITIVE_INFINITY;
       // Node runs timers before it polls sockets. Defer to the end of the event-loop turn, so that messages
       // that have already arrived, such as a leader's heartbeat, are handled before the timeout.
@@ -30,8 +30,7 @@ export class WakeTimer {
   }
 
   disarm(): void {
-    if (this.#handle !== null) this.#clock.clearTimer(this.#handle);
-    this.#handle = null;
+    this.#timer.stop();
     this.#firesAt = Number.POSITIVE_INFINITY;
   }
 }

@@ -1,4 +1,5 @@
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { MemberId } from '../../raft/identity.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
@@ -56,11 +57,13 @@ export class AddressAnnouncer {
    * the address from the startup options worked better.
    */
   #staleAddress: string | null = null;
-  #timer: TimerHandle | null = null;
-  #probeTimer: TimerHandle | null = null;
+  readonly #timer: Timer;
+  readonly #probeTimer: Timer;
   #stopped = false;
 
   constructor(state: RaftState, settings: AddressAnnouncerSettings, actions: AddressAnnouncerActions) {
+    this.#probeTimer = new Timer(settings.clock);
+    this.#timer = new Timer(settings.clock);
     this.#state = state;
     this.#settings = settings;
     this.#actions = actions;
@@ -81,16 +84,15 @@ export class AddressAnnouncer {
       this.#hasMoved = this.#isConfiguredAddressStale();
       this.#probeAddresses();
     }
-    if (this.#timer !== null || this.#stopped || !this.#needsAnnouncement()) return;
+    if (this.#timer.isRunning || this.#stopped || !this.#needsAnnouncement()) return;
     const { electionTimeoutMinMs } = this.#state.options;
-    this.#timer = this.#settings.clock.setTimer(electionTimeoutMinMs, () => this.#announce());
+    this.#timer.start(electionTimeoutMinMs, () => this.#announce());
   }
 
   stop(): void {
     this.#stopped = true;
-    for (const timer of [this.#timer, this.#probeTimer]) {
-      if (timer !== null) this.#settings.clock.clearTimer(timer);
-    }
+    this.#timer.stop();
+    this.#probeTimer.stop();
   }
 
   /**
@@ -98,7 +100,7 @@ export class AddressAnnouncer {
    * options disagree.
    */
   #probeAddresses(): void {
-    const { ownAddress, clock } = this.#settings;
+    const { ownAddress } = this.#settings;
     const conflicting = ownAddress.conflicting(this.#state);
     if (this.#isProbing || this.#stopped || conflicting === null) return;
     this.#isProbing = true;
@@ -107,7 +109,7 @@ export class AddressAnnouncer {
       if (result === 'configured') this.#confirmedAddress = conflicting;
       this.#staleAddress = result === 'given' && this.#confirmedAddress !== conflicting ? conflicting : null;
       this.#hasMoved = this.#isConfiguredAddressStale();
-      this.#probeTimer = clock.setTimer(PROBE_INTERVAL_MS, () => {
+      this.#probeTimer.start(PROBE_INTERVAL_MS, () => {
         this.#isProbing = false;
         this.#probeAddresses();
       });
@@ -119,7 +121,6 @@ export class AddressAnnouncer {
   }
 
   #announce(): void {
-    this.#timer = null;
     const { role, leader, progress, log } = this.#state;
     const { ownAddress, metadata } = this.#settings;
     const address = ownAddress.in(this.#state);

@@ -1,5 +1,6 @@
 import type { BootstrapWaiting, DifferingList } from '../../common/status/bootstrap.ts';
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { GroupId, Incarnation, NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Configuration, Member, Metadata } from '../../raft/membership/configuration.ts';
 import { MEMBER_BYTES_MAX, memberBytes } from '../../raft/membership/membership-plan.ts';
@@ -58,7 +59,7 @@ export class BootstrapCoordinator {
   readonly #refusedAt = new Map<NodeId, number>();
   /** The time at which each member last reported that it has a cluster id but an empty log. */
   readonly #emptyLogReportedAt = new Map<NodeId, number>();
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
 
   constructor(
     members: readonly BootstrapMember[],
@@ -66,6 +67,7 @@ export class BootstrapCoordinator {
     clock: Clock,
     actions: BootstrapCoordinatorActions,
   ) {
+    this.#timer = new Timer(clock);
     this.#members = members;
     this.#self = self;
     this.#clock = clock;
@@ -78,22 +80,21 @@ export class BootstrapCoordinator {
     for (const { id } of this.#others()) {
       if (!this.#isReady(id)) this.#actions.send(id, { kind: 'BootstrapQuery', members: this.#members });
     }
-    this.#timer = this.#clock.setTimer(QUERY_INTERVAL_MS, () => this.start());
+    this.#timer.start(QUERY_INTERVAL_MS, () => this.start());
   }
 
   stop(): void {
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
   }
 
   /** Creates the cluster now, and not at the next query, if all conditions are now met. */
   bootstrapIfReady(): void {
-    if (this.#timer !== null && this.#bootstrapIfAllAgree()) this.stop();
+    if (this.#timer.isRunning && this.#bootstrapIfAllAgree()) this.stop();
   }
 
   onAnswer(envelope: Envelope, { empty, otherMembers }: BootstrapAnswer): void {
     const { id, incarnation } = envelope.from;
-    if (this.#timer === null || !this.#others().some((member) => member.id === id)) return;
+    if (!this.#timer.isRunning || !this.#others().some((member) => member.id === id)) return;
     this.#empty.delete(id);
     this.#refusedAt.delete(id);
     if (envelope.group === this.#self.group) this.#inOtherGroup.delete(id);

@@ -1,5 +1,6 @@
 import type { BootstrapWaiting, DifferingList } from '../../common/status/bootstrap.ts';
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { GroupId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
 import type {
@@ -60,10 +61,11 @@ export class Bootstrapping {
     readonly members: readonly BootstrapMember[];
     readonly at: number;
   } | null = null;
-  #waitTimer: TimerHandle | null = null;
+  readonly #waitTimer: Timer;
   #stopped = false;
 
   constructor(settings: BootstrappingSettings, actions: BootstrappingActions) {
+    this.#waitTimer = new Timer(settings.clock);
     this.#settings = settings;
     this.#actions = actions;
     this.#detector = new ExistingClusterDetector(settings.transport, settings.clock, settings.raft);
@@ -129,7 +131,7 @@ export class Bootstrapping {
    */
   stop(): void {
     this.#stopped = true;
-    if (this.#waitTimer !== null) this.#settings.clock.clearTimer(this.#waitTimer);
+    this.#waitTimer.stop();
     this.#coordinator?.stop();
     this.#coordinator = null;
   }
@@ -169,9 +171,8 @@ export class Bootstrapping {
   #continueAfterWait(): void {
     const { clock } = this.#settings;
     const leftMs = this.#detector.waitUntil - clock.now();
-    if (leftMs <= 0 || this.#waitTimer !== null || this.#stopped) return;
-    this.#waitTimer = clock.setTimer(Math.ceil(leftMs), () => {
-      this.#waitTimer = null;
+    if (leftMs <= 0 || this.#waitTimer.isRunning || this.#stopped) return;
+    this.#waitTimer.start(Math.ceil(leftMs), () => {
       // If the timer has fired early, these calls find that the wait is not over, and the timer is set again.
       this.#continueAfterWait();
       this.#coordinator?.bootstrapIfReady();

@@ -1,4 +1,5 @@
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import { isMember, type Metadata, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration, selfIsSoleVoter } from '../../raft/membership/membership.ts';
@@ -56,7 +57,7 @@ export class Joining {
   readonly #state: RaftState;
   readonly #settings: JoiningSettings;
   readonly #actions: JoiningActions;
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   /**
    * The time since which this replica has had no leader that it can respond to. It is reset when the replica
    * adopts a cluster id.
@@ -76,6 +77,7 @@ export class Joining {
   #stopped = false;
 
   constructor(state: RaftState, settings: JoiningSettings, actions: JoiningActions) {
+    this.#timer = new Timer(settings.clock);
     this.#state = state;
     this.#settings = settings;
     this.#actions = actions;
@@ -95,10 +97,10 @@ export class Joining {
     const dueAt = this.#dueAt();
     if (dueAt === null) {
       this.#stopRequesting();
-    } else if (this.#timer === null) {
+    } else if (!this.#timer.isRunning) {
       if (hasEmptyLog(this.#state)) this.#setHints();
       const { clock } = this.#settings;
-      this.#timer = clock.setTimer(Math.max(0, dueAt - clock.now()), () => this.#sendRequests());
+      this.#timer.start(Math.max(0, dueAt - clock.now()), () => this.#sendRequests());
     }
   }
 
@@ -186,7 +188,6 @@ export class Joining {
   }
 
   #sendRequests(): void {
-    this.#timer = null;
     const dueAt = this.#dueAt();
     const address = this.#settings.address();
     if (dueAt === null || address === null || dueAt > this.#settings.clock.now()) {
@@ -202,7 +203,7 @@ export class Joining {
       lastLogIndex: reportedLastIndex(this.#state),
     };
     for (const id of this.#targets()) this.#actions.send(id, request);
-    this.#timer = this.#settings.clock.setTimer(REQUEST_INTERVAL_MS, () => this.#sendRequests());
+    this.#timer.start(REQUEST_INTERVAL_MS, () => this.#sendRequests());
   }
 
   #targets(): string[] {
@@ -220,8 +221,7 @@ export class Joining {
   }
 
   #stopRequesting(): void {
-    if (this.#timer !== null) this.#settings.clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
     if (!this.#requesting && this.#hints === NO_HINTS) return;
     this.#requesting = false;
     // Keep the addresses of the seeds and the leader (`#hints`) until this replica has a configuration.

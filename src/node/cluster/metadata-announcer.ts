@@ -1,4 +1,5 @@
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import { type MemberId, sameMember } from '../../raft/identity.ts';
 import {
   type Configuration,
@@ -34,18 +35,17 @@ export interface MetadataAnnouncerActions {
  */
 export class MetadataAnnouncer {
   readonly #state: RaftState;
-  readonly #clock: Clock;
   readonly #metadata: Metadata;
   readonly #actions: MetadataAnnouncerActions;
   #configuration: Configuration | null = null;
   /** This replica's record in the configuration if that record has no metadata, otherwise null. */
   #memberWithoutMetadata: Member | null = null;
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   #stopped = false;
 
   constructor(state: RaftState, clock: Clock, metadata: Metadata, actions: MetadataAnnouncerActions) {
+    this.#timer = new Timer(clock);
     this.#state = state;
-    this.#clock = clock;
     this.#metadata = metadata;
     this.#actions = actions;
     this.#stopped = Object.keys(metadata).length === 0;
@@ -62,27 +62,19 @@ export class MetadataAnnouncer {
       // Restart the timer for sending this replica's metadata to the leader whenever the configuration
       // changes. The leader makes one membership change at a time, so when several replicas send their
       // metadata together, all but one must retry.
-      this.#clearTimer();
+      this.#timer.stop();
     }
-    if (this.#memberWithoutMetadata === null || this.#state.leader === null || this.#timer !== null) return;
+    if (this.#memberWithoutMetadata === null || this.#state.leader === null || this.#timer.isRunning) return;
     this.#announceAfter(this.#state.options.electionTimeoutMinMs);
   }
 
   stop(): void {
     this.#stopped = true;
-    this.#clearTimer();
-  }
-
-  #clearTimer(): void {
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
   }
 
   #announceAfter(delayMs: number): void {
-    this.#timer = this.#clock.setTimer(delayMs, () => {
-      this.#timer = null;
-      this.#announce();
-    });
+    this.#timer.start(delayMs, () => this.#announce());
   }
 
   #announce(): void {

@@ -1,5 +1,6 @@
 import { type NoticeReason, noticeReasons } from '../../common/status/bootstrap.ts';
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import { envelopeOf } from '../../raft/context.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Envelope, Message } from '../../raft/message.ts';
@@ -48,14 +49,13 @@ export interface NoticeActions {
  * asking. The first notice may be dropped while the transport connects.
  */
 export class NoticeSender {
-  readonly #clock: Clock;
   readonly #actions: NoticeActions;
   readonly #requesters = new Map<NodeId, { readonly peer: Peer; hasAsked: boolean }>();
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   #isStopped = false;
 
   constructor(clock: Clock, actions: NoticeActions) {
-    this.#clock = clock;
+    this.#timer = new Timer(clock);
     this.#actions = actions;
   }
 
@@ -87,8 +87,7 @@ export class NoticeSender {
 
   stop(): void {
     this.#isStopped = true;
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
     this.#requesters.clear();
   }
 
@@ -105,8 +104,7 @@ export class NoticeSender {
   }
 
   #scheduleSweep(): void {
-    this.#timer ??= this.#clock.setTimer(SWEEP_INTERVAL_MS, () => {
-      this.#timer = null;
+    this.#timer.startIfIdle(SWEEP_INTERVAL_MS, () => {
       const before = this.#requesters.size;
       for (const [id, requester] of this.#requesters) {
         if (!requester.hasAsked) this.#requesters.delete(id);

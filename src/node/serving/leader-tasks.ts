@@ -1,6 +1,8 @@
 import { Closed } from '../../common/errors.ts';
-import { SignalWatchers, validateSignal } from '../../common/requests/abort-signal.ts';
+import { validateSignal } from '../../common/requests/abort-signal.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { onAbort } from '../../platform/on-abort.ts';
+import { sleep } from '../../platform/timer.ts';
 import type { Term } from '../../raft/log/entry.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import { isQuorum } from '../../raft/membership/quorum.ts';
@@ -87,8 +89,7 @@ export class LeaderTasks implements BootService {
         wake = resolve;
       });
 
-    const watchers = signal ? SignalWatchers.of(signal) : null;
-    const watcher = watchers?.add({ onAborted: check });
+    const stopListening = onAbort(signal, check);
     this.#listeners.add(check);
     try {
       while (!isOver()) {
@@ -108,7 +109,7 @@ export class LeaderTasks implements BootService {
       }
     } finally {
       this.#listeners.delete(check);
-      if (watcher !== undefined) watchers?.delete(watcher);
+      stopListening();
     }
   }
 
@@ -158,19 +159,6 @@ export class LeaderTasks implements BootService {
 
 function hasQuorumContact(state: RaftState): boolean {
   return isQuorum(currentConfiguration(state), (member) => isInContact(state, member));
-}
-
-/** Resolves after the delay, or when the signal is aborted. */
-function sleep(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clock.clearTimer(timer);
-      signal.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = clock.setTimer(delayMs, end);
-    signal.addEventListener('abort', end);
-  });
 }
 
 /** The pause before a refused read, such as one that met `Overloaded`, is repeated. */

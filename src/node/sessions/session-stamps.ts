@@ -1,4 +1,5 @@
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { type BootService, Change } from '../base/service.ts';
 import { type LeaderTerm, LeaderTime } from './leader-time.ts';
@@ -48,12 +49,13 @@ export class SessionStamps implements BootService {
   readonly #defers: boolean;
   readonly #time = new LeaderTime();
   #leaderTerm: LeaderTerm | null = null;
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   /** The last timestamp-only entry that this replica appended in its term. It may not be applied yet. */
   #appendedMs = 0;
 
   /** @param defers - True if the replica's group can become quiescent. */
   constructor(clock: Clock, actions: SessionStampsActions, { defers }: { readonly defers: boolean }) {
+    this.#timer = new Timer(clock);
     this.#clock = clock;
     this.#actions = actions;
     this.#defers = defers;
@@ -65,11 +67,11 @@ export class SessionStamps implements BootService {
     if (leaderTerm?.term !== this.#leaderTerm?.term) this.#appendedMs = 0;
     this.#leaderTerm = leaderTerm;
     if (leaderTerm === null || this.#actions.table().size === 0) {
-      this.#disarm();
+      this.#timer.stop();
       return false;
     }
     this.#estimate();
-    if (this.#timer === null) this.#arm(this.#intervalMs);
+    if (!this.#timer.isRunning) this.#arm(this.#intervalMs);
     return true;
   }
 
@@ -125,7 +127,7 @@ export class SessionStamps implements BootService {
 
   /** The timer runs even while the time is deferred, because `LeaderTime` needs regular samples. */
   #arm(delayMs: number): void {
-    this.#timer = this.#clock.setTimer(delayMs, () => {
+    this.#timer.start(delayMs, () => {
       const estimateMs = this.#estimate();
       const lagMs = estimateMs - this.#recordedMs;
       const isEarly = lagMs > 0 && lagMs < this.#intervalMs;
@@ -136,11 +138,6 @@ export class SessionStamps implements BootService {
       if (!this.#defers || estimateMs > nextExpiryMs || isOverdue || this.#actions.isHeld?.() === true)
         this.#recordUpTo(estimateMs);
     });
-  }
-
-  #disarm(): void {
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
-    this.#timer = null;
   }
 }
 

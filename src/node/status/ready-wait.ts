@@ -1,7 +1,7 @@
 import { Closed, ReadFailed } from '../../common/errors.ts';
 import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
 import { type GiveUp, type RequestLimits, refusalOf } from '../../common/requests/request.ts';
-import type { TimerHandle } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { AnyNodeParts } from '../serving/served-parts.ts';
 import { statusOf } from './status.ts';
 
@@ -26,15 +26,13 @@ export function waitUntilReady(parts: AnyNodeParts, options: RequestLimits): Pro
   };
   const refused = refusalOf(options, giveUp);
   if (refused !== null) return Promise.reject(refused);
-  let timer: TimerHandle | null = null;
-  const request = new AwaitedRequest<void>(clock, options, giveUp, () => {
-    if (timer !== null) clock.clearTimer(timer);
-  });
+  const timer = new Timer(clock);
+  const request = new AwaitedRequest<void>(clock, options, giveUp, () => timer.stop());
   const poll = (): void => {
     const { stopped } = replica;
     if (stopped !== undefined) request.fail(new Closed(stopped));
     else if (statusOf(parts).notReady === null) request.succeed();
-    else timer = clock.setTimer(POLL_INTERVAL_MS, poll);
+    else timer.start(POLL_INTERVAL_MS, poll);
   };
   poll();
   return request.promise;

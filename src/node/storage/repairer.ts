@@ -1,6 +1,7 @@
 import type { RepairFailure } from '../../common/status/node-status.ts';
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { Random } from '../../platform/random.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Entry } from '../../raft/log/entry.ts';
 import { entryBytes } from '../../raft/log/entry-size.ts';
@@ -80,10 +81,11 @@ export class Repairer {
    * reach the small write allowance (`spareBytes`) of a nearly full disk.
    */
   #bytesSpent = 0;
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   #ended = false;
 
   constructor(settings: RepairerSettings, actions: RepairerActions) {
+    this.#timer = new Timer(settings.clock);
     this.#settings = settings;
     this.#actions = actions;
     this.#holes = settings.log.recovered.damage?.holes ?? [];
@@ -105,7 +107,7 @@ export class Repairer {
 
   stop(): void {
     this.#ended = true;
-    this.#clearTimer();
+    this.#timer.stop();
   }
 
   onAnswer(from: NodeId, answer: RepairAnswer): void {
@@ -143,7 +145,7 @@ export class Repairer {
   }
 
   #askNext(): void {
-    this.#clearTimer();
+    this.#timer.stop();
     if (!this.#settings.state.repairing) {
       this.stop();
       return;
@@ -190,7 +192,7 @@ export class Repairer {
 
   #beginRoundLater(): void {
     const { state, random } = this.#settings;
-    this.#clearTimer();
+    this.#timer.stop();
     this.#awaited = null;
     const { electionTimeoutMinMs, electionTimeoutMaxMs } = state.options;
     this.#setTimer(random.integer(electionTimeoutMinMs, electionTimeoutMaxMs), () => this.#beginRound());
@@ -206,7 +208,7 @@ export class Repairer {
   }
 
   #write(from: NodeId, entries: readonly Entry[]): void {
-    this.#clearTimer();
+    this.#timer.stop();
     this.#pending.clear();
     this.#failures.delete(from);
     this.#lastSupplier = from;
@@ -248,14 +250,8 @@ export class Repairer {
   }
 
   #setTimer(delayMs: number, callback: () => void): void {
-    this.#timer = this.#settings.clock.setTimer(delayMs, () => {
-      this.#timer = null;
+    this.#timer.start(delayMs, () => {
       if (!this.#ended) callback();
     });
-  }
-
-  #clearTimer(): void {
-    if (this.#timer !== null) this.#settings.clock.clearTimer(this.#timer);
-    this.#timer = null;
   }
 }

@@ -1,4 +1,5 @@
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { Stalled } from '../../raft/event.ts';
 import type { Index } from '../../raft/log/entry.ts';
 
@@ -72,13 +73,14 @@ class Watch {
    * The timer that checks for a stall. It is left running when the watched write or command ends, because the
    * next one usually starts soon and reuses it.
    */
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   /** The time at which the activity started or last made progress, or null if none is in progress. */
   #since: number | null = null;
   #lastProgress = 0;
   #isStalled = false;
 
   constructor(component: Stalled, clock: Clock, limitMs: number, actions: StallActions, progress = () => 0) {
+    this.#timer = new Timer(clock);
     this.#component = component;
     this.#clock = clock;
     this.#limitMs = limitMs;
@@ -89,7 +91,7 @@ class Watch {
   begin(): void {
     this.#since = this.#clock.now();
     this.#lastProgress = this.#progress();
-    if (this.#timer === null) this.#arm(this.#limitMs);
+    if (!this.#timer.isRunning) this.#arm(this.#limitMs);
   }
 
   end(): void {
@@ -100,13 +102,11 @@ class Watch {
   stop(): void {
     this.#since = null;
     this.#isStalled = false;
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
   }
 
   #arm(delayMs: number): void {
-    this.#timer = this.#clock.setTimer(delayMs, () => {
-      this.#timer = null;
+    this.#timer.start(delayMs, () => {
       // Check at the end of the event-loop turn, so that I/O that completed while the process was paused is
       // handled first and not reported as a stall.
       this.#clock.endOfTurn(() => this.#check());
@@ -127,7 +127,7 @@ class Watch {
       this.#isStalled = true;
       this.#actions.stalled(this.#component, forMs);
     }
-    if (this.#timer === null)
+    if (!this.#timer.isRunning)
       this.#arm(forMs < this.#limitMs && forMs >= 0 ? this.#limitMs - forMs : this.#limitMs);
   }
 

@@ -1,12 +1,13 @@
 import { Retired, StateMachineFailed } from '../../common/errors.ts';
+import { type Backoff, backoffMs } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Random } from '../../platform/random.ts';
+import { sleep } from '../../platform/timer.ts';
 import { InvariantViolation } from '../../raft/raft.ts';
 import { StorageRefused } from '../../storage/errors.ts';
 import type { Boot } from '../base/boot.ts';
 
-const REOPEN_AFTER_MS = 20;
-const REOPEN_AFTER_MAX_MS = 2_000;
+const BACKOFF: Backoff = { fromMs: 20, toMs: 2_000, jitter: 'added' };
 
 /**
  * Reopens a failed storage, retrying for as long as it takes. After a failed write the disk's contents are
@@ -18,9 +19,7 @@ export class StorageReopening {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #failed: (error: unknown, retryInMs: number) => void;
-  #stopped = false;
-  /** Ends the wait between two attempts early. Null while not waiting. */
-  #cancelWait: (() => void) | null = null;
+  readonly #stopped = new AbortController();
 
   /** @param failed - Called for every failed attempt, with the delay before the next one. */
   constructor(clock: Clock, random: Random, failed: (error: unknown, retryInMs: number) => void) {
@@ -36,37 +35,25 @@ export class StorageReopening {
    * @throws Any error that retrying cannot fix.
    */
   async open(attempt: () => Promise<Boot>): Promise<Boot | null> {
-    for (let waitMs = REOPEN_AFTER_MS; ; waitMs = Math.min(2 * waitMs, REOPEN_AFTER_MAX_MS)) {
-      if (this.#stopped) return null;
+    const { signal } = this.#stopped;
+    for (let failures = 0; !signal.aborted; failures += 1) {
       try {
         const boot = await attempt();
-        if (!this.#stopped) return boot;
+        if (!signal.aborted) return boot;
         await boot.instance.close();
         return null;
       } catch (error) {
         if (isFinal(error)) throw error;
-        const retryInMs = this.#random.integer(waitMs, 2 * waitMs);
+        const retryInMs = backoffMs(BACKOFF, failures, this.#random);
         this.#failed(error, retryInMs);
-        // A listener notified of the failure may have closed the node.
-        if (!this.#stopped) await this.#wait(retryInMs);
+        await sleep(this.#clock, retryInMs, signal);
       }
     }
+    return null;
   }
 
   stop(): void {
-    this.#stopped = true;
-    this.#cancelWait?.();
-  }
-
-  async #wait(ms: number): Promise<void> {
-    await new Promise<void>((resolve) => {
-      const timer = this.#clock.setTimer(ms, resolve);
-      this.#cancelWait = () => {
-        this.#clock.clearTimer(timer);
-        resolve();
-      };
-    });
-    this.#cancelWait = null;
+    this.#stopped.abort();
   }
 }
 

@@ -1,4 +1,4 @@
-import type { TimerHandle } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
 import type { MemberId } from '../../../raft/identity.ts';
 import type { Entry, Index, Position, Term } from '../../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
@@ -31,7 +31,7 @@ export class Monitor {
   readonly #channel: PeerChannel;
   readonly #onFinding: (finding: Finding) => void;
   #lastTerm: Term = 0;
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   #isUpdateScheduled = false;
   #idleTicks = 0;
   /** The applied index at the last two ticks, oldest first. A peer has that long to report an index. */
@@ -50,6 +50,7 @@ export class Monitor {
     stateMachine: AnyStateMachine,
     onFinding: (finding: Finding) => void,
   ) {
+    this.#timer = new Timer(parts.clock);
     this.#parts = parts;
     this.#channel = channel;
     this.#onFinding = onFinding;
@@ -74,8 +75,7 @@ export class Monitor {
   }
 
   end(): void {
-    if (this.#timer !== null) this.#parts.clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
   }
 
   /** Called after each entry is applied and before the next one starts. */
@@ -87,7 +87,7 @@ export class Monitor {
     else if (entry.kind === 'noop' && entry.term === this.#lastTerm)
       this.fingerprinter.onCheckEntry(own, this.peers);
     this.#lastTerm = entry.term;
-    if (this.#timer === null) this.#arm();
+    if (!this.#timer.isRunning) this.#arm();
   }
 
   /** @param source - The member that sent the snapshot, or null if it was found in the storage. */
@@ -185,11 +185,11 @@ export class Monitor {
   }
 
   #arm(): void {
-    if (this.#timer !== null || this.#channel.current === null) return;
+    if (this.#timer.isRunning || this.#channel.current === null) return;
     // The first report of a run is sent early, because the reply may say that this replica has diverged.
     const heartbeats = this.#reported.through === null ? 1 : REPORT_HEARTBEATS;
     const delayMs = heartbeats * this.#parts.settings.raft.heartbeatIntervalMs;
-    this.#timer = this.#parts.clock.setTimer(delayMs, () => this.#tick());
+    this.#timer.start(delayMs, () => this.#tick());
   }
 
   #tick(): void {
@@ -204,7 +204,8 @@ export class Monitor {
     if (hasNews) this.broadcast();
     else if (!rests) this.ask(missing);
     this.#reported = { through: to, disputes: JSON.stringify(this.comparison.disputes.all) };
-    this.#timer = null;
+    // The calls above may have started the timer, but it is needed only while a peer's report is missing.
+    this.#timer.stop();
     const waits = missing.length > 0 && this.#idleTicks < (rests ? 1 : IDLE_TICKS_MAX);
     if (waits) this.#arm();
   }

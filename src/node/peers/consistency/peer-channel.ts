@@ -1,7 +1,9 @@
 import { Closed } from '../../../common/errors.ts';
 import { AwaitedRequest } from '../../../common/requests/awaited-request.ts';
 import { type GiveUp, type RequestLimits, refusalOf } from '../../../common/requests/request.ts';
-import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import { backoffMs } from '../../../platform/backoff.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
 import type { MemberId } from '../../../raft/identity.ts';
 import type { RaftOptions } from '../../../raft/options.ts';
 import type { Boot, BootActions } from '../../base/boot.ts';
@@ -66,10 +68,10 @@ export class PeerChannel {
     const refused = refusalOf(limits, giveUp);
     if (refused !== null) return Promise.reject(refused);
     const { clock, settings, replica } = this.#parts;
-    let timer: TimerHandle | null = null;
+    const timer = new Timer(clock);
     const request = new AwaitedRequest<Value>(clock, limits, giveUp, () => {
       this.#waits.delete(look);
-      if (timer !== null) clock.clearTimer(timer);
+      timer.stop();
     });
     const look = (): void => {
       try {
@@ -80,15 +82,15 @@ export class PeerChannel {
         request.fail(error);
       }
     };
-    const repeat = (heartbeats: number): void => {
-      timer = clock.setTimer(heartbeats * settings.raft.heartbeatIntervalMs, () =>
-        repeat(Math.min(2 * heartbeats, ASK_HEARTBEATS_MAX)),
-      );
+    const { heartbeatIntervalMs } = settings.raft;
+    const backoff = { fromMs: 2 * heartbeatIntervalMs, toMs: ASK_HEARTBEATS_MAX * heartbeatIntervalMs };
+    const repeat = (asked: number): void => {
+      timer.start(backoffMs(backoff, asked), () => repeat(asked + 1));
       look();
       if (!request.settled) ask();
     };
     this.#waits.add(look);
-    repeat(2);
+    repeat(0);
     return request.promise;
   }
 }

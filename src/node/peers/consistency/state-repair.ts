@@ -2,6 +2,7 @@ import { Closed, InvalidOptions, RepairFailed } from '../../../common/errors.ts'
 import { type GiveUp, type RequestLimits, refusalOf } from '../../../common/requests/request.ts';
 import type { RepairStateOptions, StateRepaired } from '../../../common/status/consistency.ts';
 import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
+import { sleep } from '../../../platform/timer.ts';
 import type { MemberId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { type SnapshotMeta, sameSnapshot } from '../../../raft/log/snapshot.ts';
@@ -188,7 +189,7 @@ export class StateRepair {
       });
       if (chunk !== null) return chunk;
       // The source is writing its snapshot, which may take longer than the timeout.
-      await new Promise<void>((resolve) => clock.setTimer(settings.raft.heartbeatIntervalMs, resolve));
+      await sleep(clock, settings.raft.heartbeatIntervalMs);
     }
   }
 

@@ -1,5 +1,6 @@
-import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
+import { Timer } from '../../../platform/timer.ts';
 import type { MemberId } from '../../../raft/identity.ts';
 import type { RaftOptions } from '../../../raft/options.ts';
 import { type BackupParts, type HeldSnapshot, holdSnapshot } from '../../state/snapshots/backup.ts';
@@ -22,7 +23,7 @@ interface Offer {
   /** The reason why the offer has failed, or null. */
   failure: string | null;
   isReading: boolean;
-  expiry: TimerHandle | null;
+  readonly expiry: Timer;
 }
 
 /** An offer is released after this many `electionTimeoutMaxMs` without a request. */
@@ -47,7 +48,7 @@ export class StateSource {
   onRequest(from: MemberId, { id, indexMin, offset }: StateRequest): void {
     const answer = (message: StateAnswer): void => this.#channel.send([from], message);
     const refuse = (why: string, isFinal = true): void => answer({ kind: 'state-refused', id, why, isFinal });
-    const { clock, applier, settings } = this.#parts;
+    const { applier, settings } = this.#parts;
     const key = keyOf(from);
     const known = this.#offers.get(key);
     if (known?.id !== id) {
@@ -57,10 +58,7 @@ export class StateSource {
         return void refuse(`it has applied only ${applier.appliedIndex} of ${indexMin} entries`, false);
     }
     const offer = known?.id === id ? known : this.#begin(key, id);
-    if (offer.expiry !== null) clock.clearTimer(offer.expiry);
-    offer.expiry = clock.setTimer(EXPIRY_TIMEOUTS * settings.raft.electionTimeoutMaxMs, () =>
-      this.#release(key),
-    );
+    offer.expiry.start(EXPIRY_TIMEOUTS * settings.raft.electionTimeoutMaxMs, () => this.#release(key));
     if (offer.failure !== null) refuse(offer.failure);
     else if (offer.held === null) answer({ kind: 'state-preparing', id });
     else if (!offer.isReading) {
@@ -89,7 +87,13 @@ export class StateSource {
 
   #begin(key: MemberKey, id: string): Offer {
     this.#release(key);
-    const offer: Offer = { id, held: null, failure: null, isReading: false, expiry: null };
+    const offer: Offer = {
+      id,
+      held: null,
+      failure: null,
+      isReading: false,
+      expiry: new Timer(this.#parts.clock),
+    };
     this.#offers.set(key, offer);
     holdSnapshot(this.#parts, () => this.#parts.taker.takeFresh()).then(
       (held) => {
@@ -108,6 +112,6 @@ export class StateSource {
     if (offer === undefined) return;
     this.#offers.delete(key);
     offer.held?.release();
-    if (offer.expiry !== null) this.#parts.clock.clearTimer(offer.expiry);
+    offer.expiry.stop();
   }
 }

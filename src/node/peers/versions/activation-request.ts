@@ -6,7 +6,8 @@ import {
   type RequestOptions,
   refusalOf,
 } from '../../../common/requests/request.ts';
-import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
 import type { NodeId } from '../../../raft/identity.ts';
 
 /** The options of `RaftNode.activateVersion`. A call whose migration is tried gets its timeout a second time. */
@@ -21,8 +22,7 @@ export interface ActivationOptions extends RequestOptions {
 export class ActivationRequest extends AwaitedRequest<void> {
   readonly version: number;
   readonly options: ActivationOptions & RequestLimits;
-  readonly #clock: Clock;
-  readonly #progress: { hasTrial: boolean; secondTimer: TimerHandle | null };
+  readonly #progress: { hasTrial: boolean; readonly secondTimer: Timer };
 
   /**
    * @param silent - Returns the members whose reports the leader is waiting for.
@@ -34,7 +34,7 @@ export class ActivationRequest extends AwaitedRequest<void> {
     options: ActivationOptions & RequestLimits,
     silent: () => readonly NodeId[],
   ) {
-    const progress = { hasTrial: false, secondTimer: null as TimerHandle | null };
+    const progress = { hasTrial: false, secondTimer: new Timer(clock) };
     const giveUp: GiveUp = (inLog, why, interruption) => {
       if (inLog)
         return new OutcomeUnknown(`version ${version} may or may not become active: ${why}`, interruption);
@@ -53,12 +53,9 @@ export class ActivationRequest extends AwaitedRequest<void> {
     };
     const refusal = refusalOf(options, giveUp);
     if (refusal !== null) throw refusal;
-    super(clock, options, giveUp, () => {
-      if (progress.secondTimer !== null) clock.clearTimer(progress.secondTimer);
-    });
+    super(clock, options, giveUp, () => progress.secondTimer.stop());
     this.version = version;
     this.options = options;
-    this.#clock = clock;
     this.#progress = progress;
   }
 
@@ -76,6 +73,6 @@ export class ActivationRequest extends AwaitedRequest<void> {
   /** The migration runs twice, so a timeout that was enough without the trial must still be enough. */
   override onDue(): void {
     if (!this.#progress.hasTrial) super.onDue();
-    else this.#progress.secondTimer = this.#clock.setTimer(this.options.timeoutMs, () => super.onDue());
+    else this.#progress.secondTimer.start(this.options.timeoutMs, () => super.onDue());
   }
 }

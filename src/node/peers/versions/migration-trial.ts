@@ -1,4 +1,5 @@
-import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
 import type { MemberId, NodeId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { RaftState } from '../../../raft/state.ts';
@@ -46,8 +47,8 @@ export class MigrationTrial {
   readonly #createdAt: number;
   readonly #confirmed = new Set<NodeId>();
   #notified: readonly NodeId[] = [];
-  #noticeTimer: TimerHandle | null = null;
-  #startTimer: TimerHandle | null = null;
+  readonly #noticeTimer: Timer;
+  readonly #startTimer: Timer;
   #hasEnded = false;
 
   constructor(
@@ -57,6 +58,8 @@ export class MigrationTrial {
     parts: TrialParts,
     settings: TrialSettings,
   ) {
+    this.#startTimer = new Timer(clock);
+    this.#noticeTimer = new Timer(clock);
     this.version = settings.version;
     this.#state = state;
     this.#clock = clock;
@@ -74,9 +77,8 @@ export class MigrationTrial {
 
   /** The trial starts from a timer, so that the messages of this turn leave before it blocks the event loop. */
   startIfReady(): void {
-    if (this.#startTimer !== null || !this.#isReady()) return;
-    this.#startTimer = this.#clock.setTimer(1, () => {
-      this.#startTimer = null;
+    if (this.#startTimer.isRunning || !this.#isReady()) return;
+    this.#startTimer.start(1, () => {
       if (this.#isReady()) this.#run();
     });
   }
@@ -84,8 +86,8 @@ export class MigrationTrial {
   /** A trial that is running cannot be interrupted, but its outcome is ignored. */
   end(): void {
     this.#hasEnded = true;
-    for (const timer of [this.#noticeTimer, this.#startTimer])
-      if (timer !== null) this.#clock.clearTimer(timer);
+    this.#noticeTimer.stop();
+    this.#startTimer.stop();
     this.#notices.send(this.#settings.members(), this.#settings.id, 0);
   }
 
@@ -100,7 +102,7 @@ export class MigrationTrial {
   #notify(): void {
     const { id, waitMs } = this.#settings;
     this.#notified = this.#notices.send(this.#settings.members(), id, waitMs);
-    this.#noticeTimer = this.#clock.setTimer(this.#state.options.heartbeatIntervalMs, () => this.#notify());
+    this.#noticeTimer.start(this.#state.options.heartbeatIntervalMs, () => this.#notify());
     this.startIfReady();
   }
 

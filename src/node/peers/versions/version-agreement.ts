@@ -1,6 +1,8 @@
 import { ActivationRefused, Closed, messageOf, NotLeader } from '../../../common/errors.ts';
 import type { RequestLimits } from '../../../common/requests/request.ts';
-import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import { backoffMs } from '../../../platform/backoff.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
 import { type MemberId, sameMember } from '../../../raft/identity.ts';
 import type { Index, Position } from '../../../raft/log/entry.ts';
 import { members } from '../../../raft/membership/configuration.ts';
@@ -76,7 +78,7 @@ export class VersionAgreement implements BootService {
   /** The calls whose entries have not been appended, in call order. */
   #requests: ActivationRequest[] = [];
   #poll: Poll | null = null;
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
   /** True from the Raft core's refusal of the entry until the timer fires. Retrying in every drain would spin. */
   #isRefused = false;
   #term = 0;
@@ -94,6 +96,7 @@ export class VersionAgreement implements BootService {
     parts: VersionAgreementParts,
     actions: BootActions,
   ) {
+    this.#timer = new Timer(clock);
     this.#state = state;
     this.#clock = clock;
     this.#negotiation = negotiation;
@@ -352,10 +355,10 @@ export class VersionAgreement implements BootService {
   #askSilentMembers(poll: Poll): void {
     for (const member of this.#silentMembers()) this.#negotiation.ask(member);
     const isAwaited = this.#requests.length > 0 || this.holdsProposals;
-    const intervals = isAwaited ? 1 : Math.min(2 ** poll.queries, BACKOFF_MAX);
+    const fromMs = this.#state.options.heartbeatIntervalMs;
+    const delayMs = backoffMs({ fromMs, toMs: BACKOFF_MAX * fromMs }, isAwaited ? 0 : poll.queries);
     poll.queries += 1;
-    this.#timer = this.#clock.setTimer(intervals * this.#state.options.heartbeatIntervalMs, () => {
-      this.#timer = null;
+    this.#timer.start(delayMs, () => {
       this.#isRefused = false;
       this.#advance();
       if (this.#poll === poll) this.#askSilentMembers(poll);
@@ -411,8 +414,7 @@ export class VersionAgreement implements BootService {
 
   #endPoll(): void {
     this.#endTrial();
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
     this.#poll = null;
     this.#isRefused = false;
   }

@@ -1,6 +1,7 @@
 import { NotLeader, OutcomeUnknown } from '../../../common/errors.ts';
 import { sameRequest } from '../../../common/requests/request.ts';
-import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
 import { type ReplicaId, type RequestId, sameMember } from '../../../raft/identity.ts';
 import type { Term } from '../../../raft/log/entry.ts';
 import type { Message, ProposalsRefused, ProposeAnswer, RepairAnswer } from '../../../raft/message.ts';
@@ -56,7 +57,6 @@ export interface ForwarderActions {
  */
 export class Forwarder {
   readonly #state: RaftState;
-  readonly #clock: Clock;
   readonly #outgoing: OutgoingProposals;
   readonly #negotiation: Negotiation;
   readonly #actions: ForwarderActions;
@@ -76,7 +76,7 @@ export class Forwarder {
    * The retry timer. It is set while the forwarder waits for an answer from the leader, or pauses before
    * resending.
    */
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
 
   constructor(
     state: RaftState,
@@ -85,8 +85,8 @@ export class Forwarder {
     negotiation: Negotiation,
     actions: ForwarderActions,
   ) {
+    this.#timer = new Timer(clock);
     this.#state = state;
-    this.#clock = clock;
     this.#outgoing = outgoing;
     this.#negotiation = negotiation;
     this.#actions = actions;
@@ -118,9 +118,9 @@ export class Forwarder {
     }
     if (this.#leader.term !== term) {
       this.#leader = unprobedLeader(term);
-      if (this.#inFlight === null) this.#disarm();
+      if (this.#inFlight === null) this.#timer.stop();
     }
-    if (this.#timer === null && !this.#leader.isDeposed) this.#forwardNext();
+    if (!this.#timer.isRunning && !this.#leader.isDeposed) this.#forwardNext();
   }
 
   onAnswer(from: ReplicaId, answer: ProposeAnswer): void {
@@ -136,7 +136,7 @@ export class Forwarder {
       return;
     }
     this.#inFlight = null;
-    this.#disarm();
+    this.#timer.stop();
     if (answer.accepted) this.#outgoing.appended(inFlight.proposals, answer.first);
     else this.#onRefused(inFlight, answer);
     this.#outgoing.settled();
@@ -161,7 +161,7 @@ export class Forwarder {
     const isOfLeader = leader !== null && sameMember(leader, from) && term === hardState.term;
     if (!isOfLeader || this.#leader.term !== term || this.#leader.takes !== null) return;
     this.#leader = { ...this.#leader, takes };
-    if (this.#inFlight === null) this.#disarm();
+    if (this.#inFlight === null) this.#timer.stop();
     this.#actions.wake();
   }
 
@@ -169,7 +169,7 @@ export class Forwarder {
    * Stops forwarding when the storage closes or fails. The in-flight proposals fail with `OutcomeUnknown`.
    */
   stop(): void {
-    this.#disarm();
+    this.#timer.stop();
     if (this.#inFlight !== null) {
       this.#failAsUnknown(
         'stopped',
@@ -234,7 +234,7 @@ export class Forwarder {
   #failAsUnknown(reason: OutcomeUnknown['reason'], why: string): void {
     const proposals = this.#inFlight?.proposals ?? [];
     this.#inFlight = null;
-    this.#disarm();
+    this.#timer.stop();
     this.#outgoing.settled();
     for (const { request } of proposals) {
       request.fail(new OutcomeUnknown(`the command may or may not be applied: ${why}`, { reason }));
@@ -242,8 +242,7 @@ export class Forwarder {
   }
 
   #arm(): void {
-    this.#timer = this.#clock.setTimer(this.#state.options.heartbeatIntervalMs, () => {
-      this.#timer = null;
+    this.#timer.start(this.#state.options.heartbeatIntervalMs, () => {
       if (this.#inFlight === null) {
         this.#actions.wake();
         return;
@@ -251,11 +250,6 @@ export class Forwarder {
       this.#sendInFlight(this.#inFlight);
       this.#arm();
     });
-  }
-
-  #disarm(): void {
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
-    this.#timer = null;
   }
 }
 

@@ -3,6 +3,7 @@ import { type CallRequest, DATA_WINDOW, encodeAdminAnswer } from '../../../commo
 import { AwaitedRequest } from '../../../common/requests/awaited-request.ts';
 import type { RequestLimits } from '../../../common/requests/request.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import { sleep } from '../../../platform/timer.ts';
 import type { ClusterId, GroupId } from '../../../raft/identity.ts';
 import type { ClientChannel } from '../../../transport/client-channel.ts';
 
@@ -82,7 +83,7 @@ export class AdminCall {
 
   /** Waits for `ms` milliseconds. Rejects as soon as the call is aborted. */
   async sleep(ms: number): Promise<void> {
-    await this.#wait(ms).promise.catch(() => {});
+    await sleep(this.#clock, ms, this.signal);
     this.signal.throwIfAborted();
   }
 
@@ -105,19 +106,15 @@ export class AdminCall {
   }
 
   #nextAck(): Promise<void> {
-    this.#awaitedAck = this.#wait(ACK_WITHIN_MS);
-    return this.#awaitedAck.promise.finally(() => this.signal.throwIfAborted());
-  }
-
-  #wait(timeoutMs: number): AwaitedRequest<void> {
     this.signal.throwIfAborted();
-    return new AwaitedRequest<void>(
+    this.#awaitedAck = new AwaitedRequest<void>(
       this.#clock,
-      { timeoutMs, signal: this.signal },
+      { timeoutMs: ACK_WITHIN_MS, signal: this.signal },
       (_inLog, _why, interruption) =>
-        new AdminFailed(`the client has read nothing for ${timeoutMs} ms`, interruption),
+        new AdminFailed(`the client has read nothing for ${ACK_WITHIN_MS} ms`, interruption),
       () => {},
     );
+    return this.#awaitedAck.promise.finally(() => this.signal.throwIfAborted());
   }
 }
 

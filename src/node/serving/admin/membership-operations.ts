@@ -3,8 +3,8 @@ import { InvalidOptions, MembershipRefused, OutcomeUnknown } from '../../../comm
 import { describeProblems, GroupHealth, type MemberProblem } from '../../../common/group-health.ts';
 import type { RequestedChange } from '../../../common/requests/membership.ts';
 import { sameRequest } from '../../../common/requests/request.ts';
-import type { TimerHandle } from '../../../platform/clock.ts';
 import { isInstance } from '../../../platform/thrown-value.ts';
+import { Timer } from '../../../platform/timer.ts';
 import type { MembershipProgress } from '../../../raft/event.ts';
 import { type MemberId, type RequestId, sameMember } from '../../../raft/identity.ts';
 import { progressOfChange } from '../../../raft/membership/active-change.ts';
@@ -67,12 +67,13 @@ async function changeWithProgress(
 ): Promise<Configuration> {
   const { clock, replica } = target.parts;
   // The core reports only the end of each catch-up round, and the first round can take hours.
-  const repeatLater = (): TimerHandle =>
-    clock.setTimer(PROGRESS_INTERVAL_MS, () => {
-      timer = repeatLater();
+  const timer = new Timer(clock);
+  const repeatLater = (): void =>
+    timer.start(PROGRESS_INTERVAL_MS, () => {
+      repeatLater();
       if (hasStarted && replica.running !== null) reportProgress(replica.running.state, call);
     });
-  let timer = repeatLater();
+  repeatLater();
   let hasStarted = false;
   const onProgress = (progress: MembershipProgress): void => {
     hasStarted = true;
@@ -81,7 +82,7 @@ async function changeWithProgress(
   try {
     return await target.node.changeMembership(change, { ...call.limits, expected, onProgress });
   } finally {
-    clock.clearTimer(timer);
+    timer.stop();
   }
 }
 

@@ -1,5 +1,6 @@
 import { encodeOutcome, type RequestOutcome } from '../../../common/client-protocol/client-answer.ts';
-import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { ClientChannel } from '../../../transport/client-channel.ts';
 import { defaultFrameBytesMax } from '../../../transport/frame.ts';
@@ -26,16 +27,15 @@ export class AnswerQueue {
   bytes = 0;
   /** The total size of the messages that were passed to the channel. */
   sentBytes = 0;
-  readonly #clock: Clock;
   readonly #channel: ClientChannel;
   readonly #owner: AnswerQueueOwner;
   readonly #answers: Answer[] = [];
-  /** Set while the queue is congested. */
-  #timer: TimerHandle | null = null;
+  #isCongested = false;
+  readonly #timer: Timer;
   #isClosed = false;
 
   constructor(clock: Clock, channel: ClientChannel, owner: AnswerQueueOwner) {
-    this.#clock = clock;
+    this.#timer = new Timer(clock);
     this.#channel = channel;
     this.#owner = owner;
   }
@@ -46,7 +46,7 @@ export class AnswerQueue {
 
   /** Whether the client must read more before the replica executes further requests for it. */
   get isCongested(): boolean {
-    return this.#timer !== null;
+    return this.#isCongested;
   }
 
   push(id: number, outcome: RequestOutcome, appliedIndex: Index | undefined): void {
@@ -60,8 +60,8 @@ export class AnswerQueue {
   }
 
   close(): void {
-    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
+    this.#isCongested = false;
     this.#isClosed = true;
     this.#answers.length = 0;
     this.bytes = 0;
@@ -84,8 +84,9 @@ export class AnswerQueue {
    */
   #checkLater(waitedMs: number): void {
     if (this.#isClosed) return;
+    this.#isCongested = true;
     const delayMs = Math.min(POLL_MS_MAX, 1 + Math.floor(waitedMs / 4));
-    this.#timer = this.#clock.setTimer(delayMs, () => {
+    this.#timer.start(delayMs, () => {
       if (this.#channel.queuedBytes >= CHANNEL_BYTES_MAX) this.#checkLater(waitedMs + delayMs);
       else this.#refill();
     });
@@ -100,7 +101,7 @@ export class AnswerQueue {
       this.#send(id, outcome, appliedIndex);
     }
     this.#answers.splice(0, sent);
-    this.#timer = null;
+    this.#isCongested = false;
     if (this.#channel.queuedBytes >= CHANNEL_BYTES_MAX) this.#checkLater(0);
     else this.#owner.onDrained();
   }

@@ -18,11 +18,12 @@ import {
   ReadFailed,
   TooStale,
 } from '../../../common/errors.ts';
-import { type SignalWatcher, SignalWatchers } from '../../../common/requests/abort-signal.ts';
+import type { SignalWatcher } from '../../../common/requests/abort-signal.ts';
 import { AwaitingCaller } from '../../../common/requests/caller.ts';
 import type { ProposeOptions } from '../../../common/requests/request.ts';
 import type { SessionOutcome } from '../../../common/sessions/session-outcome.ts';
 import type { SessionId } from '../../../common/sessions/session-record.ts';
+import { onAbort } from '../../../platform/on-abort.ts';
 import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
 import type { ChannelOwner, ClientChannel } from '../../../transport/client-channel.ts';
 import type { ReadRecipient } from '../../requests/queued-read.ts';
@@ -81,13 +82,11 @@ export class ServedClient implements ChannelOwner {
     this.#channel = channel;
     this.#answers = new AnswerQueue(node.clock, channel, { tooLarge, onDrained: () => this.#onDrained() });
     this.pacer = new QueryPacer(node.clock, () => node.reads.resumeHeld());
-    // Register this abort watcher before any request registers its own, so that `#isDisconnected` is already
-    // set when a disconnect aborts the requests. The watcher also keeps the abort signal's listener
+    // Register this listener before any request registers its own, so that `#isDisconnected` is already
+    // set when a disconnect aborts the requests. It also keeps the signal's event listener
     // installed, which would otherwise be added and removed with each request.
-    SignalWatchers.of(this.#signal).add({
-      onAborted: () => {
-        this.#isDisconnected = true;
-      },
+    onAbort(this.#signal, () => {
+      this.#isDisconnected = true;
     });
   }
 

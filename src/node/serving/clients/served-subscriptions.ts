@@ -7,7 +7,7 @@ import {
 import { NotLeader, ReadFailed } from '../../../common/errors.ts';
 import type { SubscriptionRequest } from '../../../common/subscriptions/buffered-subscription.ts';
 import { Compacted } from '../../../common/subscriptions/cursor-errors.ts';
-import type { TimerHandle } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
 import type { ClientChannel } from '../../../transport/client-channel.ts';
 import { MalformedFrame } from '../../../transport/errors.ts';
 import { defaultFrameBytesMax } from '../../../transport/frame.ts';
@@ -35,7 +35,7 @@ export class ServedSubscriptions implements Outlet {
   /** The value of `answers.sentBytes` when events were last sent, or null if none were. */
   #answerBytesBefore: number | null = null;
   /** Set while events wait for the channel. */
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
 
   constructor(
     node: ServingNode,
@@ -43,6 +43,7 @@ export class ServedSubscriptions implements Outlet {
     answers: Pick<AnswerQueue, 'sentBytes'>,
     sendOutcome: (id: number, outcome: RequestOutcome) => void,
   ) {
+    this.#timer = new Timer(node.clock);
     this.#node = node;
     this.#channel = channel;
     this.#answers = answers;
@@ -81,13 +82,12 @@ export class ServedSubscriptions implements Outlet {
   close(): void {
     for (const id of this.#subscribers.keys()) this.cancel(id);
     this.#stopListening();
-    if (this.#timer !== null) this.#node.clock.clearTimer(this.#timer);
-    this.#timer = null;
+    this.#timer.stop();
   }
 
   deliver(subscribers: readonly Subscriber[]): void {
     for (const subscriber of subscribers) this.#waiting.add(subscriber);
-    if (this.#timer === null) this.#sendWaiting(0);
+    if (!this.#timer.isRunning) this.#sendWaiting(0);
   }
 
   onFailed(subscriber: Subscriber, error: unknown): void {
@@ -116,14 +116,13 @@ export class ServedSubscriptions implements Outlet {
 
   /** Polls a congested channel at growing intervals, as `AnswerQueue` does. */
   #sendWaiting(waitedMs: number): void {
-    this.#timer = null;
     let sent = 0;
     for (; this.#waiting.size > 0 && this.#hasRoom && sent < TURN_MESSAGES_MAX; sent += 1)
       this.#sendMessage();
     if (this.#waiting.size === 0) return;
     const idleMs = sent > 0 ? 0 : waitedMs;
     const delayMs = Math.min(POLL_MS_MAX, 1 + Math.floor(idleMs / 4));
-    this.#timer = this.#node.clock.setTimer(delayMs, () => this.#sendWaiting(idleMs + delayMs));
+    this.#timer.start(delayMs, () => this.#sendWaiting(idleMs + delayMs));
   }
 
   get #hasRoom(): boolean {

@@ -1,4 +1,5 @@
-import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
 import type { EventHistory } from '../../state/events/event-history.ts';
 import { type RangeEntry, RangeIndex, type SortedRange, sortKeyOf } from './range-index.ts';
 import type { Subscriber } from './subscriber.ts';
@@ -16,7 +17,6 @@ export interface FeedOwner {
  */
 export class StreamFeed {
   readonly #history: EventHistory;
-  readonly #clock: Clock;
   readonly #owner: FeedOwner;
   readonly #stopListening: () => void;
   readonly #unfiltered = new Set<Subscriber>();
@@ -27,11 +27,11 @@ export class StreamFeed {
   #offered: number;
   /** The events that were appended since all subscribers were last visited. */
   readonly #unreported = { events: 0, bytes: 0 };
-  #progressTimer: TimerHandle | null = null;
+  readonly #progressTimer: Timer;
 
   constructor(history: EventHistory, clock: Clock, owner: FeedOwner) {
+    this.#progressTimer = new Timer(clock);
     this.#history = history;
-    this.#clock = clock;
     this.#owner = owner;
     this.#offered = history.lastSequence;
     this.#stopListening = history.listen((change) =>
@@ -64,7 +64,7 @@ export class StreamFeed {
 
   close(): void {
     this.#stopListening();
-    this.#clearTimer();
+    this.#progressTimer.stop();
   }
 
   #onAppended(): void {
@@ -106,11 +106,11 @@ export class StreamFeed {
       unreported.bytes >= historyBytes * PROGRESS_SHARE
     )
       this.#visitAll();
-    else this.#progressTimer ??= this.#clock.setTimer(PROGRESS_MS, () => this.#visitAll());
+    else this.#progressTimer.startIfIdle(PROGRESS_MS, () => this.#visitAll());
   }
 
   #visitAll(): void {
-    this.#clearTimer();
+    this.#progressTimer.stop();
     this.#unreported.events = 0;
     this.#unreported.bytes = 0;
     for (const subscriber of this.#subscribers()) this.#owner.onNeedsVisit(subscriber);
@@ -119,11 +119,6 @@ export class StreamFeed {
   *#subscribers(): Generator<Subscriber> {
     yield* this.#unfiltered;
     for (const { value } of this.#filtered.values()) yield* value;
-  }
-
-  #clearTimer(): void {
-    if (this.#progressTimer !== null) this.#clock.clearTimer(this.#progressTimer);
-    this.#progressTimer = null;
   }
 }
 
