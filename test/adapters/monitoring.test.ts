@@ -8,7 +8,7 @@ import { collectMetrics, type MetricsSource } from '../../src/adapters/prom-clie
 import { fileStorage } from '../../src/storage/index.ts';
 import { ServedCluster } from '../client/served-cluster.ts';
 import type { Node } from '../node/nodes.ts';
-import { VirtualCluster } from '../node/virtual-cluster.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { certificateOf } from '../transport/certificates.ts';
 
 const read = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');

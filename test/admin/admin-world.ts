@@ -8,7 +8,7 @@ import {
 import type { AdminCallEvent } from '../../src/index.ts';
 import type { Dial, DialledChannel } from '../../src/transport/client-channel.ts';
 import type { Node, Options } from '../node/nodes.ts';
-import { VirtualCluster } from '../node/virtual-cluster.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 
 export const INSECURE = { serveAdmin: { insecure: true } } as const;
 

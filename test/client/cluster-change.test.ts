@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
 import type { Node } from '../node/nodes.ts';
-import { VirtualCluster } from '../node/virtual-cluster.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { VirtualClient } from './virtual-client.ts';
 
 const ids = ['a', 'b', 'c'];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';
 import type { Node } from '../node/nodes.ts';
-import { VirtualCluster } from '../node/virtual-cluster.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { VirtualClient } from './virtual-client.ts';
 
 const ids = ['a', 'b', 'c'];

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
-import { VirtualCluster } from '../node/virtual-cluster.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { ServedCluster } from './served-cluster.ts';
 
 const ids = ['a', 'b', 'c'];

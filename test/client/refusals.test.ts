@@ -9,7 +9,7 @@ import { decodeClientAnswer, otherClientVersion } from '../../src/transport/clie
 import { encodeRefusal } from '../../src/transport/handshake.ts';
 import { tcpTransport } from '../../src/transport/index.ts';
 import { eventually, Total, truth } from '../node/nodes.ts';
-import { VirtualCluster } from '../node/virtual-cluster.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { VirtualClient } from './virtual-client.ts';
 
 const ids = ['a', 'b', 'c'];

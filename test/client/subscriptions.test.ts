@@ -17,7 +17,7 @@ import {
   Reader,
   withStreams,
 } from '../node/subscriptions/streams.ts';
-import { VirtualCluster } from '../node/virtual-cluster.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { VirtualClient } from './virtual-client.ts';
 
 const ids = ['a', 'b', 'c'];

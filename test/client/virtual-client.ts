@@ -1,6 +1,6 @@
 import { type Client, type ClientOptions, connect } from '../../src/client/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
-import type { VirtualCluster } from '../node/virtual-cluster.ts';
+import type { VirtualCluster } from '../support/virtual-cluster.ts';
 
 type Options = Partial<ClientOptions<number, number, string, number>>;
 

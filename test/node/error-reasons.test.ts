@@ -3,7 +3,7 @@ import { errorOf, failureOf, firstVersionOf } from '../../src/common/client-prot
 import { OutcomeUnknown, ProposalDropped, ReadFailed } from '../../src/index.ts';
 import { VirtualClient } from '../client/virtual-client.ts';
 import type { Node } from './nodes.ts';
-import { VirtualCluster } from './virtual-cluster.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 
 const failureIn = (call: Promise<unknown>): Promise<string> =>
   call.then(

@@ -4,7 +4,7 @@ import { type LogPosition, memoryStorage, type Storage } from '../../src/storage
 import { DamagedStorage } from './damaged-storage.ts';
 import { HeldStorage } from './held-storage.ts';
 import { type Node, type Options, Total } from './nodes.ts';
-import { VirtualCluster } from './virtual-cluster.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { wrapInstance } from './wrap-instance.ts';
 
 const readLocally = (node: Node) => node.read('', { consistency: 'local', timeoutMs: 3000 });

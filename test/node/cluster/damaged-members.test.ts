@@ -3,7 +3,7 @@ import { snapshotPolicy } from '../../../src/index.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { MemoryDisk } from '../../storage/disk/memory-disk.ts';
-import { VirtualCluster } from '../virtual-cluster.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 const ids = ['n1', 'n2', 'n3'];
 const members = ids.map((id) => ({ id, address: id }));

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { Storage } from '../../../src/storage/index.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
 import type { Node, Options } from '../nodes.ts';
-import { VirtualCluster } from '../virtual-cluster.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 const three = ['a', 'b', 'c'];
 const urlOf = (id: string): string => `http://${id}:8080`;

@@ -8,7 +8,7 @@ import { extensionIn } from '../../../src/node/peers/negotiation/extension-messa
 import type { Message } from '../../../src/raft/message.ts';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
 import { type Node, type Options, Total } from '../nodes.ts';
-import { VirtualCluster } from '../virtual-cluster.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 /** A sum that refuses negative amounts unless it `acceptsDebits`, as a later version of the code would. */
 export class Ledger extends Total {

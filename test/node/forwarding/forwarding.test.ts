@@ -5,7 +5,7 @@ import type { Message } from '../../../src/raft/message.ts';
 import { replica } from '../../raft/sample-log.ts';
 import { Single } from '../../raft/single.ts';
 import { type Node, Total } from '../nodes.ts';
-import { VirtualCluster } from '../virtual-cluster.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 const three = ['a', 'b', 'c'];
 const local = { consistency: 'local' } as const;

@@ -4,7 +4,7 @@ import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts'
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { Node } from '../nodes.ts';
-import { VirtualCluster } from '../virtual-cluster.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 const CLUSTER = 'c0c0c0c0c0c0c0c0';
 const bytes = new Uint8Array([1, 2, 3]);

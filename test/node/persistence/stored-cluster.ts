@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { StateRebuilt } from '../../../src/index.ts';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
 import type { Node, Options } from '../nodes.ts';
-import { VirtualCluster } from '../virtual-cluster.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { StateDisk, StoredTotal, type StoredTotalOptions } from './stored-total.ts';
 
 /** One server: its files, and the node and state machine that it started last. */

@@ -6,7 +6,7 @@ import {
   type TimedMeta,
 } from '../../../src/index.ts';
 import type { Node, Options } from '../nodes.ts';
-import { VirtualCluster } from '../virtual-cluster.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 export interface Numbered {
   readonly value: number;

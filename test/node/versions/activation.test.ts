@@ -3,7 +3,7 @@ import { connect } from '../../../src/client/index.ts';
 import { hooks, type RaftNodeEvents, snapshotPolicy } from '../../../src/index.ts';
 import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
 import { Total } from '../nodes.ts';
-import { VirtualCluster } from '../virtual-cluster.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { DOUBLE } from './counter.ts';
 import { Deployment } from './deployment.ts';
 

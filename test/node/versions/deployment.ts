@@ -1,7 +1,7 @@
 import type { VersionRange } from '../../../src/index.ts';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
 import type { Node, Options } from '../nodes.ts';
-import { VirtualCluster } from '../virtual-cluster.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { Counter } from './counter.ts';
 
 const ids = ['a', 'b', 'c'];

@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { withBackupFile } from '../../../../cli/operate/cluster/backup-file.ts';
 import { Output } from '../../../../cli/operate/cluster/output.ts';
 import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
-import { VirtualCluster } from '../../../node/virtual-cluster.ts';
+import { VirtualCluster } from '../../../support/virtual-cluster.ts';
 
 let backup: Buffer;
 beforeAll(async () => {

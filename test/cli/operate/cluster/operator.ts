@@ -1,7 +1,7 @@
 import type { CliEnvironment } from '../../../../cli/environment.ts';
 import { type TestEnvironment, testMachine } from '../../../lab/cli/test-machine.ts';
 import type { Options } from '../../../node/nodes.ts';
-import { VirtualCluster } from '../../../node/virtual-cluster.ts';
+import { VirtualCluster } from '../../../support/virtual-cluster.ts';
 
 export const served = { serveAdmin: { insecure: true } } as const;
 

@@ -8,7 +8,7 @@ import type { Message } from '../../src/raft/message.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
 import { type MemoryNetwork, memoryNetwork, type Transport } from '../../src/transport/index.ts';
-import { type Node, type Options, Total } from './nodes.ts';
+import { type Node, type Options, Total } from '../node/nodes.ts';
 
 /** How a message is delivered: the number of copies that arrive (0 drops it), or a promise that delays it. */
 type Fate = number | Promise<void>;
