@@ -77,8 +77,7 @@ function capture(node: Node): void {
 
 // Some series exist only on a leader with peers, after a failure, with TLS, or on a real disk.
 beforeAll(async () => {
-  const cluster = new VirtualCluster();
-  await cluster.play(async () => {
+  await VirtualCluster.play(async (cluster) => {
     const { followers } = await cluster.bootstrap(['a', 'b']);
     cluster.partition(followers);
     for (const follower of followers) {

@@ -8,6 +8,7 @@ import {
 import type { AdminCallEvent } from '../../src/index.ts';
 import type { Dial, DialledChannel } from '../../src/transport/client-channel.ts';
 import type { Node, Options } from '../node/nodes.ts';
+import { membersOf } from '../support/replicas.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
 
 export const INSECURE = { serveAdmin: { insecure: true } } as const;
@@ -44,12 +45,12 @@ export class AdminWorld {
       ...options(id),
     }));
     for (const node of this.cluster.nodes) this.#watch(node);
-    return { admin: this.connect(ids), leader, followers: followers as [Node, Node] };
+    return { admin: this.connect(ids), leader, followers };
   }
 
   /** Starts a server that asks to join. */
   async join(id: string): Promise<Node> {
-    const seeds = this.cluster.nodes.map((node) => ({ id: node.id, address: node.id }));
+    const seeds = membersOf(this.cluster.nodes.map((node) => node.id));
     const node = await this.cluster.open(id, { ...INSECURE, join: { seeds } });
     this.cluster.nodes.push(node);
     this.#watch(node);
@@ -58,7 +59,7 @@ export class AdminWorld {
 
   connect(ids: readonly string[], options: Partial<AdminOptions> = {}): Admin {
     const platform = { ...this.cluster.clientPlatform, dial: this.#dial };
-    const admin = connectAdmin({ members: ids.map((id) => ({ id, address: id })), platform, ...options });
+    const admin = connectAdmin({ members: membersOf(ids), platform, ...options });
     this.#admins.push(admin);
     return admin;
   }
@@ -76,10 +77,6 @@ export class AdminWorld {
   callsOf(operation: string): number {
     return this.requests.filter((request) => request.kind === 'call' && request.operation === operation)
       .length;
-  }
-
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.cluster.clientPlatform.clock.setTimer(ms, resolve));
   }
 
   #watch(node: Node): void {
@@ -114,9 +111,3 @@ export class AdminWorld {
 
 export const votersOf = ({ voters }: { readonly voters: readonly { readonly id: string }[] }): string[] =>
   voters.map(({ id }) => id).sort();
-
-export async function bytesOf(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const all: Uint8Array[] = [];
-  for await (const chunk of chunks) all.push(chunk);
-  return Buffer.concat(all);
-}

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { AdminRefused, InvalidOptions, MembershipRefused, TransferFailed } from '../../src/client/index.ts';
-import { AdminWorld, bytesOf, INSECURE, votersOf } from './admin-world.ts';
+import { bytesOf } from '../support/chunks.ts';
+import { AdminWorld, INSECURE, votersOf } from './admin-world.ts';
 
 describe('status', () => {
   it('discovers every member from one address', () =>
@@ -16,7 +17,7 @@ describe('status', () => {
     AdminWorld.play(async (world) => {
       const { admin } = await world.start();
       for (const node of world.cluster.nodes.slice(1)) await node.close();
-      await world.sleep(3000);
+      await world.cluster.sleep(3000);
       expect((await admin.status()).members).toMatchObject([
         { id: 'n1', status: { leader: null }, error: null },
         { id: 'n2', status: null, error: { code: 'KONTIKI_ADMIN_FAILED', reason: 'unreachable' } },
@@ -99,7 +100,7 @@ describe('calls for the leader', () => {
     AdminWorld.play(async (world) => {
       const { admin } = await world.start();
       for (const node of world.cluster.nodes.slice(1)) await node.close();
-      await world.sleep(3000);
+      await world.cluster.sleep(3000);
       await expect(admin.transferLeadership(null, { timeoutMs: 1000 })).rejects.toMatchObject({
         name: 'AdminFailed',
         reason: 'timed-out',

@@ -19,7 +19,7 @@ describe('a change that would lose the quorum', () => {
       const { admin, leader, followers } = await world.start();
       await world.join('n4');
       await followers[1].close();
-      await world.sleep(600);
+      await world.cluster.sleep(600);
       const { id } = leader.status().configuration;
       const call = admin.changeMembership(changeOf(followers[0].id, followers[1].id));
       if (!isRefused) return void expect((await call).id).not.toBe(id);
@@ -39,7 +39,7 @@ describe('a change that would lose the quorum', () => {
       const learner = await world.join('n2');
       await admin.changeMembership({ add: [{ id: 'n2', role: 'learner' }] });
       await learner.close();
-      await world.sleep(600);
+      await world.cluster.sleep(600);
       await expect(admin.changeMembership({ promote: ['n2'] })).rejects.toMatchObject({
         reason: 'would-lose-quorum',
       });
@@ -49,9 +49,9 @@ describe('a change that would lose the quorum', () => {
     AdminWorld.play(async (world) => {
       const { admin, leader, followers } = await world.start();
       const heal = world.cluster.partition([followers[1]]);
-      await world.sleep(600);
+      await world.cluster.sleep(600);
       const call = admin.changeMembership({ remove: [followers[0].id] }, { force: true });
-      await world.sleep(1500);
+      await world.cluster.sleep(1500);
       heal();
       expect(votersOf(await call)).toEqual([leader.id, followers[1].id].sort());
     }));
@@ -60,7 +60,9 @@ describe('a change that would lose the quorum', () => {
     AdminWorld.play(async (world) => {
       const { admin, leader, followers } = await world.start();
       world.cluster.fate = ({ kind }) =>
-        kind.startsWith('Heartbeat') || kind === 'AppendEntriesResponse' ? world.sleep(100) : undefined;
+        kind.startsWith('Heartbeat') || kind === 'AppendEntriesResponse'
+          ? world.cluster.sleep(100)
+          : undefined;
       await admin.transferLeadership(followers[0].id);
       expect(followers[0].status().peers.map(({ contactMsAgo }) => contactMsAgo)).toEqual([null, null]);
       expect((await admin.changeMembership({ demote: [leader.id] })).voters).toHaveLength(2);
@@ -77,7 +79,7 @@ it('reports the bytes of a snapshot while a new member receives it', () =>
     await leader.propose(123_456_789_012);
     const { size } = (await leader.snapshot()) ?? { size: 0 };
     await world.join('n2');
-    world.cluster.fate = ({ kind }) => (kind === 'InstallSnapshot' ? world.sleep(200) : undefined);
+    world.cluster.fate = ({ kind }) => (kind === 'InstallSnapshot' ? world.cluster.sleep(200) : undefined);
     const received = new Set<number>();
     await admin.changeMembership(
       { add: [{ id: 'n2' }] },
@@ -122,7 +124,7 @@ describe('a retry after the first attempt has succeeded', () => {
       }));
       const { id } = followers[0];
       await followers[0].close();
-      world.cluster.nodes.splice(world.cluster.nodes.indexOf(followers[0]), 1);
+      world.cluster.remove(followers[0]);
       const wiped = await world.join(id);
       world.loseResultOf('changeMembership');
       const { voters } = await admin.changeMembership({ replace: [{ id }] });
@@ -169,7 +171,7 @@ describe('a retry', () => {
         { add: [{ id: 'n4' }] },
         { expected: leader.status().configuration.id },
       );
-      await world.sleep(200);
+      await world.cluster.sleep(200);
       await leader.close();
       heal();
       expect(votersOf(await call)).toEqual(['n1', 'n2', 'n3', 'n4']);

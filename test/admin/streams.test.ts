@@ -8,7 +8,8 @@ import { memoryNetwork } from '../../src/transport/index.ts';
 import { DigestedLedger } from '../node/consistency/ledgers.ts';
 import { type Node, Total } from '../node/nodes.ts';
 import { wrapInstance } from '../node/wrap-instance.ts';
-import { AdminWorld, bytesOf, INSECURE } from './admin-world.ts';
+import { bytesOf } from '../support/chunks.ts';
+import { AdminWorld, INSECURE } from './admin-world.ts';
 import { RawCalls } from './raw-calls.ts';
 
 /** A storage that counts the pins on its snapshots, and reads them one byte at a time. */
@@ -53,7 +54,7 @@ describe('a backup', () => {
         message: expect.stringContaining('needs a quorum'),
       });
       const backup = bytesOf(admin.backup({ member }));
-      await world.sleep(100);
+      await world.cluster.sleep(100);
       heal();
       expect(String(await backup)).toContain('424242');
     }));
@@ -63,7 +64,7 @@ describe('a backup', () => {
       const { admin, leader, storage } = await startAlone(world);
       const stream = admin.backup({ timeoutMs: 100 });
       const head = (await stream.next()).value;
-      await world.sleep(1000);
+      await world.cluster.sleep(1000);
       expect(storage).toMatchObject({ reads: 3, pins: 1 });
       expect(Buffer.concat([head, await bytesOf(stream)])).toEqual(await bytesOf(leader.backup()));
       expect(storage.pins).toBe(0);
@@ -84,7 +85,7 @@ describe('a backup', () => {
     ['the node closes', ({ leader }) => leader.close(), { name: 'BackupFailed', reason: 'interrupted' }],
     [
       'the reader pauses for too long',
-      ({ world }) => world.sleep(ACK_WITHIN_MS),
+      ({ world }) => world.cluster.sleep(ACK_WITHIN_MS),
       { message: expect.stringContaining('has read nothing') },
     ],
   ])('releases its snapshot when %s', (_, end, error) =>
@@ -94,7 +95,7 @@ describe('a backup', () => {
       const stream = started.admin.backup({ signal: abort.signal });
       await stream.next();
       await end({ ...started, world, stream, abort });
-      await world.sleep(20);
+      await world.cluster.sleep(20);
       expect(started.storage.pins).toBe(0);
       expect(world.audited.at(-1)).toMatchObject({ phase: 'failed' });
       if (error !== null) await expect(bytesOf(stream)).rejects.toMatchObject(error);
@@ -108,7 +109,7 @@ describe('a backup', () => {
       const streams = Array.from({ length: PINNING_CALLS_MAX }, () => admin.backup());
       for (const stream of streams) await stream.next();
       const late = bytesOf(admin.backup());
-      await world.sleep(500);
+      await world.cluster.sleep(500);
       expect([storage.pins, world.audited.length]).toEqual([PINNING_CALLS_MAX, PINNING_CALLS_MAX]);
       await streams[0]?.return(undefined);
       expect(String(await late)).toContain('123456789012');
@@ -178,7 +179,7 @@ describe('an isolated replica', () => {
       const member = followers[0].id;
       const machine = machines.get(member) as DigestedLedger;
       await leader.propose(5);
-      await world.sleep(200);
+      await world.cluster.sleep(200);
       machine.total = 424_242;
       expect(await admin.checkConsistency()).toMatchObject({ verdict: 'diverged', minority: [member] });
       await world.cluster.until(() => followers[0].status().consistency.isolated);
@@ -192,12 +193,12 @@ describe('an isolated replica', () => {
         admin.repairState({ member, from: leader.id, save });
       const failLate = async (backup: AsyncIterable<Uint8Array>): Promise<void> => {
         await bytesOf(backup);
-        await world.sleep(1000);
+        await world.cluster.sleep(1000);
         throw new Error('fsync failed');
       };
       for (const save of [failLate, async () => {}])
         await expect(repair(save)).rejects.toMatchObject({ name: 'RepairFailed', reason: 'not-saved' });
-      await world.sleep(500);
+      await world.cluster.sleep(500);
       expect(machine.total).toBe(424_242);
 
       let saved = '';
@@ -240,7 +241,7 @@ describe('a host', () => {
       // The host's registry pins a snapshot of its own.
       const { pins } = storage;
       await nodes[1]?.close();
-      await world.sleep(20);
+      await world.cluster.sleep(20);
       expect(storage.pins).toBe(pins - 1);
       await expect(bytesOf(stream)).rejects.toMatchObject({ name: 'Closed' });
       await expect(child.status()).rejects.toMatchObject({ reason: 'unknown-group' });

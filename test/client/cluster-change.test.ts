@@ -10,11 +10,6 @@ const served = { serveClients: true };
 const follow = { whenClusterChanges: 'follow' } as const;
 const changed = (code: string) => ({ code, reason: 'cluster-changed' });
 
-function play(script: (cluster: VirtualCluster) => Promise<void>): Promise<void> {
-  const cluster = new VirtualCluster();
-  return cluster.play(() => script(cluster));
-}
-
 /** Replaces the cluster with an empty one at the same addresses. */
 async function replace(cluster: VirtualCluster): Promise<void> {
   await cluster.close();
@@ -33,7 +28,7 @@ async function replaceWithStray(cluster: VirtualCluster, id: string): Promise<No
 
 describe('when another cluster has replaced the one that a client used', () => {
   it('every kind of call fails with the reason cluster-changed, without waiting for its timeout', () =>
-    play(async (cluster) => {
+    VirtualCluster.play(async (cluster) => {
       const { client } = new VirtualClient(cluster, ids);
       const reader = new VirtualClient(cluster, ids).client;
       await cluster.bootstrap(ids, served);
@@ -55,7 +50,7 @@ describe('when another cluster has replaced the one that a client used', () => {
     }));
 
   it('a program that retries in a loop neither spins nor floods the members with connections', () =>
-    play(async (cluster) => {
+    VirtualCluster.play(async (cluster) => {
       await cluster.bootstrap(ids, served);
       const remote = new VirtualClient(cluster, ids);
       await remote.client.propose(1);
@@ -72,7 +67,7 @@ describe('when another cluster has replaced the one that a client used', () => {
   it.each(['fail', 'follow'] as const)(
     'a command that may have been applied is not sent to the new cluster (%s)',
     (whenClusterChanges) =>
-      play(async (cluster) => {
+      VirtualCluster.play(async (cluster) => {
         const { leader } = await cluster.bootstrap(ids, served);
         const remote = new VirtualClient(cluster, ids, { whenClusterChanges, requestTimeoutMs: 60_000 });
         await remote.client.propose(1);
@@ -89,7 +84,7 @@ describe('when another cluster has replaced the one that a client used', () => {
   );
 
   it('a following client sends its unsent commands in a new session, and reads the shorter log', () =>
-    play(async (cluster) => {
+    VirtualCluster.play(async (cluster) => {
       await cluster.bootstrap(ids, served);
       const remote = new VirtualClient(cluster, ids, { ...follow, requestTimeoutMs: 60_000 });
       const { client } = remote;
@@ -108,7 +103,7 @@ describe('when another cluster has replaced the one that a client used', () => {
     }));
 
   it('a following client does not send a call that is pinned to the former cluster', () =>
-    play(async (cluster) => {
+    VirtualCluster.play(async (cluster) => {
       await cluster.bootstrap(ids, served);
       const remote = new VirtualClient(cluster, ids, { ...follow, requestTimeoutMs: 60_000 });
       const { client } = remote;
@@ -132,7 +127,7 @@ describe('a stray replica of another cluster', () => {
   it.each(['fail', 'follow'] as const)(
     'neither fails nor diverts a client, even while it is the only replica in reach (%s)',
     (whenClusterChanges) =>
-      play(async (cluster) => {
+      VirtualCluster.play(async (cluster) => {
         await cluster.bootstrap(ids, served);
         const remote = new VirtualClient(cluster, ids, { whenClusterChanges, requestTimeoutMs: 60_000 });
         await remote.client.propose(1);
@@ -147,7 +142,7 @@ describe('a stray replica of another cluster', () => {
   );
 
   it('does not capture a new client by answering first', () =>
-    play(async (cluster) => {
+    VirtualCluster.play(async (cluster) => {
       await cluster.bootstrap(ids, served);
       const stray = await replaceWithStray(cluster, 'a');
       const { client } = new VirtualClient(cluster, ids);
@@ -156,7 +151,7 @@ describe('a stray replica of another cluster', () => {
 });
 
 it('a new client uses the only member that answers, although the others stay silent', () =>
-  play(async (cluster) => {
+  VirtualCluster.play(async (cluster) => {
     await cluster.bootstrap(['a'], served);
     const platform = cluster.clientPlatform;
     const dial: Dial = (to, hello, owner) =>

@@ -1,8 +1,6 @@
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
-import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
-import { simulatedDial } from '../../lab/world/simulated/network/dial.ts';
 import { connect, type Dial } from '../../src/client/index.ts';
 import { hooks, RaftHost, type StateMachineHooks } from '../../src/index.ts';
 import { nodeClock } from '../../src/platform/node-clock.ts';
@@ -10,6 +8,7 @@ import { memoryStorage } from '../../src/storage/index.ts';
 import { memoryNetwork, tcpTransport } from '../../src/transport/index.ts';
 import { tcpDial } from '../../src/transport/tcp/dial.ts';
 import { HostWorld, type Node } from '../host/world.ts';
+import { clientProcess } from '../support/hosted-cluster.ts';
 
 const ids = ['a', 'b', 'c'];
 const members = ids.map((id) => ({ id, address: id }));
@@ -36,18 +35,7 @@ async function start(longQueries: StateMachineHooks['longQueries'] = true) {
       await world.settle(host.open('g', { stateMachine, bootstrap: { members }, serveClients: true })),
     );
   }
-  const process = new SimulatedProcess(world.simulation, 'client');
-  const clock = world.machine('client').clock.forProcess(process);
-  const random = world.simulation.random.stream('client');
-  const { network } = world;
-  const inner = simulatedDial({
-    network,
-    process,
-    clock,
-    random,
-    sharesLinksOf: 'client',
-    breaksPerMille: 0,
-  });
+  const { clock, random, dial: inner } = clientProcess(world, 'client').platform;
   const channels = new Map<string, ReturnType<Dial>>();
   const sent = { messages: 0 };
   /** A proxy, which cuts a new connection that the replica has not accepted after this time. */
@@ -82,7 +70,7 @@ async function start(longQueries: StateMachineHooks['longQueries'] = true) {
     return { outcome: () => world.settle(outcome) };
   };
   const cutOff = (from: readonly string[]) =>
-    network.cut(
+    world.network.cut(
       from.flatMap((id) => [
         { from: id, to: leader.id },
         { from: leader.id, to: id },

@@ -21,9 +21,8 @@ async function withStaleReplica(cluster: VirtualCluster) {
 describe("a client's local reads", () => {
   it.each(['local', 'linearizable', 'write'] as const)(
     'never see an earlier state than a finished call (%s), and wait for a replica to catch up',
-    async (earlier) => {
-      const cluster = new VirtualCluster();
-      await cluster.play(async () => {
+    (earlier) =>
+      VirtualCluster.play(async (cluster) => {
         const { leader, stale, heal, remote, client } = await withStaleReplica(cluster);
         await client.waitForLeader();
         if (earlier === 'write') await client.propose(10);
@@ -40,25 +39,21 @@ describe("a client's local reads", () => {
         const waiting = client.read('total', local);
         heal();
         expect(await waiting).toBe(11);
-      });
-    },
+      }),
   );
 
-  it('move on to another replica if the first one is behind', async () => {
-    const cluster = new VirtualCluster();
-    await cluster.play(async () => {
+  it('move on to another replica if the first one is behind', () =>
+    VirtualCluster.play(async (cluster) => {
       const { stale, fresh } = await withStaleReplica(cluster);
       const remote = new VirtualClient(cluster, [stale.id, fresh.id]);
       await remote.client.propose(10);
       await fresh.read('total');
       remote.reachOnly([stale.id, fresh.id]);
       expect(await remote.client.read('total', local)).toBe(11);
-    });
-  });
+    }));
 
-  it('move on to another replica if the first one is replaying its log', async () => {
-    const cluster = new VirtualCluster();
-    await cluster.play(async () => {
+  it('move on to another replica if the first one is replaying its log', () =>
+    VirtualCluster.play(async (cluster) => {
       const storages = new Map(ids.map((id) => [id, memoryStorage()]));
       const optionsOf = (id: string) => ({ serveClients: true, storage: storages.get(id) as Storage });
       const { leader } = await cluster.bootstrap(ids, optionsOf);
@@ -71,22 +66,18 @@ describe("a client's local reads", () => {
       cluster.partition([replaying]);
       const { client } = new VirtualClient(cluster, ['a', 'b']);
       expect(await client.read('total', local)).toBe(42);
-    });
-  });
+    }));
 
-  it('are served by a stale replica if the client has seen nothing newer', async () => {
-    const cluster = new VirtualCluster();
-    await cluster.play(async () => {
+  it('are served by a stale replica if the client has seen nothing newer', () =>
+    VirtualCluster.play(async (cluster) => {
       const { leader, stale, remote, client } = await withStaleReplica(cluster);
       await leader.propose(10);
       remote.reachOnly([stale.id]);
       expect(await client.read('total', local)).toBe(1);
-    });
-  });
+    }));
 
-  it('do not go backwards when the replica restarts', async () => {
-    const cluster = new VirtualCluster();
-    await cluster.play(async () => {
+  it('do not go backwards when the replica restarts', () =>
+    VirtualCluster.play(async (cluster) => {
       const storage = memoryStorage();
       await cluster.bootstrap(ids, (id) => ({ serveClients: true, ...(id === 'a' ? { storage } : {}) }));
       const { client } = new VirtualClient(cluster, ids);
@@ -95,6 +86,5 @@ describe("a client's local reads", () => {
       await cluster.open('a', { storage, serveClients: true });
       const read = client.read('total', { ...local, timeoutMs: 3000 });
       expect([42, 'ReadFailed']).toContain(await read.catch(({ name }) => name));
-    });
-  });
+    }));
 });

@@ -40,9 +40,8 @@ it.each([
   expect(() => connect(options as never)).toThrow(message);
 });
 
-it('a client keeps using addresses that differ from the advertised ones, also one that answers late', () => {
-  const cluster = new VirtualCluster();
-  return cluster.play(async () => {
+it('a client keeps using addresses that differ from the advertised ones, also one that answers late', () =>
+  VirtualCluster.play(async (cluster) => {
     await cluster.bootstrap(ids, { serveClients: true });
     const { leader, clientPlatform } = cluster;
     const forwarded = new Set([`outside-${leader.id}`]);
@@ -59,12 +58,10 @@ it('a client keeps using addresses that differ from the advertised ones, also on
     await leader.close();
     expect(await client.propose(1)).toBe(2);
     await client.close();
-  });
-});
+  }));
 
-it('a client stops dialling a dead address once it has reached every member', () => {
-  const cluster = new VirtualCluster();
-  return cluster.play(async () => {
+it('a client stops dialling a dead address once it has reached every member', () =>
+  VirtualCluster.play(async (cluster) => {
     await cluster.bootstrap(ids, { serveClients: true });
     const { clientPlatform } = cluster;
     const dialled: string[] = [];
@@ -80,12 +77,10 @@ it('a client stops dialling a dead address once it has reached every member', ()
     await pass(10_000);
     expect(dialled).toEqual([]);
     await client.close();
-  });
-});
+  }));
 
-it('a client follows a plain address that leads to another member, as behind a load balancer', () => {
-  const cluster = new VirtualCluster();
-  return cluster.play(async () => {
+it('a client follows a plain address that leads to another member, as behind a load balancer', () =>
+  VirtualCluster.play(async (cluster) => {
     await cluster.bootstrap(ids, { serveClients: true });
     const { leader, clientPlatform } = cluster;
     let backend = leader.id;
@@ -100,8 +95,7 @@ it('a client follows a plain address that leads to another member, as behind a l
     await leader.close();
     expect(await client.propose(1)).toBe(2);
     await client.close();
-  });
-});
+  }));
 
 it('a client with a plain address needs no connection besides the one that its process has', async () => {
   const cluster = new ServedCluster();

@@ -14,11 +14,6 @@ import { VirtualClient } from './virtual-client.ts';
 
 const ids = ['a', 'b', 'c'];
 
-function play(script: (cluster: VirtualCluster) => Promise<void>): Promise<void> {
-  const cluster = new VirtualCluster();
-  return cluster.play(() => script(cluster));
-}
-
 /** Returns a `Dial` that refuses a connection whenever `refusalOf` returns a reason. */
 function refusing(cluster: VirtualCluster, refusalOf: (id: string) => ClientRefusal | null): Dial {
   const { clock, dial } = cluster.clientPlatform;
@@ -37,7 +32,7 @@ describe('a client that members refuse', () => {
   it.each(['not-trusted', 'not-served', 'other-version', 'other-receiver'] as const)(
     'fails its calls with %s if every member does, and works again as soon as that is corrected',
     (reason) =>
-      play(async (cluster) => {
+      VirtualCluster.play(async (cluster) => {
         await cluster.bootstrap(['a'], { serveClients: true });
         let refusal: ClientRefusal | null = reason;
         const { client } = new VirtualClient(cluster, ids, {
@@ -51,7 +46,7 @@ describe('a client that members refuse', () => {
   );
 
   it('keeps waiting while one member is down, because that one may come back and accept it', () =>
-    play(async (cluster) => {
+    VirtualCluster.play(async (cluster) => {
       const dial = refusing(cluster, (id) => (id === 'a' ? null : 'not-trusted'));
       const remote = new VirtualClient(cluster, ids, { platform: { dial } });
       const proposed = remote.client.propose(1);
@@ -61,7 +56,7 @@ describe('a client that members refuse', () => {
     }));
 
   it('keeps trying an address at which other replicas sometimes answer, as behind a load balancer', () =>
-    play(async (cluster) => {
+    VirtualCluster.play(async (cluster) => {
       await cluster.bootstrap(['a'], { serveClients: true });
       let attempts = 0;
       // With two replicas behind the address, one client in 32,768 is this unlucky.
@@ -70,7 +65,7 @@ describe('a client that members refuse', () => {
     }));
 
   it('backs off from an address at which other replicas keep answering', () =>
-    play(async (cluster) => {
+    VirtualCluster.play(async (cluster) => {
       const { clock } = cluster.clientPlatform;
       const dial = refusing(cluster, () => 'other-receiver');
       const remote = new VirtualClient(cluster, ['a'], { platform: { dial } });
@@ -82,7 +77,7 @@ describe('a client that members refuse', () => {
     ['have no serveClients option', {}, {}],
     ['serve another group', { serveClients: true }, { group: 'other' }],
   ])('fails with not-served if the nodes %s', (_name, nodeOptions, clientOptions) =>
-    play(async (cluster) => {
+    VirtualCluster.play(async (cluster) => {
       await cluster.bootstrap(['a'], nodeOptions);
       const { client } = new VirtualClient(cluster, ['a'], clientOptions);
       await expect(client.waitForLeader()).rejects.toMatchObject({ reason: 'not-served' });
@@ -103,7 +98,7 @@ it.each([
   ['disk-nearly-full', { code: 'KONTIKI_OVERLOADED', reason: 'disk-nearly-full' }],
   ['pending-requests', { code: 'KONTIKI_PROPOSAL_DROPPED', reason: 'timed-out' }],
 ] as const)('a proposal reports why its session could not be opened: %s', (reason, expected) =>
-  play(async (cluster) => {
+  VirtualCluster.play(async (cluster) => {
     await cluster.bootstrap(['a'], { serveClients: true });
     const { clock, dial: reach } = cluster.clientPlatform;
     const dial: Dial = (to, hello, owner) => {

@@ -1,13 +1,12 @@
 import { Closed, connectRouter, InvalidOptions } from 'kontiki/client';
 import { describe, expect, it } from 'vitest';
-import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
-import { simulatedDial } from '../../lab/world/simulated/network/dial.ts';
 import { RaftHost } from '../../src/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
 import { tcpTransport } from '../../src/transport/index.ts';
 import { HostWorld } from '../host/world.ts';
 import { Total } from '../node/nodes.ts';
+import { clientProcess } from '../support/hosted-cluster.ts';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, at) => `orders-${at}`);
 const routerOf = (groups: readonly string[]) => connectRouter({ members: ['127.0.0.1:1'], groups });
@@ -79,16 +78,12 @@ describe('a router', () => {
 
   it('dials only the groups in use, finds them on any host, and releases them on close', async () => {
     const world = new HostWorld();
-    const { network, simulation } = world;
     const ids = ['n1', 'n2', 'n3'];
     const hosts: RaftHost[] = [];
     for (const id of ids) hosts.push(await world.host(id));
     for (const [at, group] of names(3).entries())
       await world.bootstrap(group, hosts.slice(at, at + 1), { serveClients: true });
-    const process = new SimulatedProcess(simulation, 'app');
-    const clock = world.machine('app').clock.forProcess(process);
-    const random = simulation.random.stream('app');
-    const real = simulatedDial({ network, process, clock, random, sharesLinksOf: 'app', breaksPerMille: 0 });
+    const { clock, random, dial: real } = clientProcess(world, 'app').platform;
     const dialled: string[] = [];
     const dial: Dial = (to, hello, owner) => {
       dialled.push(hello.group);

@@ -171,14 +171,12 @@ async function withChannel(
   script: (node: Node, channel: ManualChannel, sleep: (ms: number) => Promise<void>) => Promise<void>,
 ): Promise<void> {
   const cluster = new VirtualCluster();
-  const { clock } = cluster.clientPlatform;
   const accepts: AcceptClient[] = [];
-  const transport = memoryNetwork({ clock }).transport('a');
+  const transport = memoryNetwork({ clock: cluster.clock }).transport('a');
   transport.serveClients = (_group, accept) => void accepts.push(accept);
   await cluster.play(async () => {
     const { leader } = await cluster.bootstrap(['a'], { stateMachine, transport, serveClients: true });
-    const sleep = (ms: number): Promise<void> => new Promise((resolve) => void clock.setTimer(ms, resolve));
-    await script(leader, new ManualChannel(accepts[0] as AcceptClient), sleep);
+    await script(leader, new ManualChannel(accepts[0] as AcceptClient), (ms) => cluster.sleep(ms));
     await cluster.close();
   });
 }

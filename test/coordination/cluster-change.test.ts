@@ -52,11 +52,11 @@ describe('when another cluster has issued the same lease id and token', () => {
       let second = first;
       await replace(cluster, user, async (other) => (second = await held(cluster, other)));
       expect(second.lock).toMatchObject({ lease: first.lock.lease, token: first.lock.token });
-      await cluster.advance(ttlMs / 2);
+      await cluster.sleep(ttlMs / 2);
       expect(first.lock.signal.reason).toMatchObject({ code: 'KONTIKI_LEASE_LOST', ...changed });
       first.release();
       await cluster.settle(first.ended.then(() => user.coordinator.close()));
-      await cluster.advance(1000);
+      await cluster.sleep(1000);
       // The one renewal is that of the second holder.
       expect([cluster.applied, second.abortedAt]).toEqual([[['renew', [1]]], undefined]);
     },
@@ -67,7 +67,7 @@ describe('when another cluster has issued the same lease id and token', () => {
     const user = cluster.user('a', { ttlMs });
     const lease = await cluster.settle(user.coordinator.leases.grant({ keepAlive: false }));
     await cluster.recreate();
-    await cluster.advance(5000);
+    await cluster.sleep(5000);
     expect(lease.signal.reason).toMatchObject(changed);
   });
 
@@ -79,7 +79,7 @@ describe('when another cluster has issued the same lease id and token', () => {
     const lease = await cluster.settle(leases.grant());
     await cluster.recreate();
     cluster.kill('n1');
-    await cluster.advance(100);
+    await cluster.sleep(100);
     const options = { timeoutMs: 30_000 };
     const calls = Promise.allSettled([
       kv.put('a', 1, { ifLock: lock, ...options }),
@@ -162,9 +162,9 @@ describe('when another cluster has issued the same lease id and token', () => {
   it("a node that has no cluster yet does not take another cluster's lock for its own", async () => {
     const cluster = await Cluster.ready(['n1']);
     const { lock } = await held(cluster, cluster.user('n1'));
-    const other = Object.assign(new Cluster(), { ids: ['m1', 'm2'] });
+    const other = new Cluster(['m1', 'm2']);
     await other.start('m2');
-    expect(other.nodes.get('m2')?.clusterId).toBeNull();
+    expect(other.node('m2')?.clusterId).toBeNull();
     const user = other.user('m2');
     const write = user.coordinator.kv.put('a', 1, { ifLock: lock, timeoutMs: 30_000 });
     write.catch(() => {});
@@ -191,13 +191,13 @@ describe('when another cluster has issued the same lease id and token', () => {
     const user = cluster.user('a', { ttlMs });
     const waiter = await cluster.hold(user);
     const leadership = user.coordinator.elections.campaign('job', 'a');
-    await cluster.advance(100);
+    await cluster.sleep(100);
     await replace(cluster, user, async (other) => {
       await cluster.settle(other.coordinator.leases.grant());
       first = await held(cluster, other);
     });
     await follow(cluster, user);
-    await cluster.advance(1000);
+    await cluster.sleep(1000);
     expect(waiter.lock).toBeUndefined();
     first.release();
     await cluster.until(() => waiter.lock !== undefined);
@@ -260,7 +260,7 @@ describe('a wrapper', () => {
     });
     const late = kv.get('a');
     user.afterRead = null;
-    await cluster.advance(100);
+    await cluster.sleep(100);
     await cluster.recreate();
     const lease = await cluster.settle(leases.grant());
     resume();
@@ -403,7 +403,7 @@ describe('when another cluster has issued the same revision', () => {
       resume = resolve;
     });
     const watch = collect(kv.watch({ initial: true }));
-    await cluster.advance(100);
+    await cluster.sleep(100);
     user.afterRead = null;
     await replace(cluster, user, (other) => fill(cluster, other));
     await follow(cluster, user);

@@ -1,6 +1,5 @@
 import type { SimulatedClock } from '../../lab/world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
-import { simulatedDial } from '../../lab/world/simulated/network/dial.ts';
+import type { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
 import { connect } from '../../src/client/index.ts';
 import type {
   CoordinationCluster,
@@ -13,11 +12,10 @@ import type {
 } from '../../src/coordination/index.ts';
 import { Coordinator, coordination } from '../../src/coordination/index.ts';
 import { adoptGroup } from '../../src/host/adopt-group.ts';
-import type { RaftHost, RaftNode } from '../../src/index.ts';
+import type { RaftHost } from '../../src/index.ts';
 import { restoreBackup } from '../../src/storage/index.ts';
-import { HostWorld } from '../host/world.ts';
-
-type Node = RaftNode<CoordinationCommand, unknown, CoordinationQuery, unknown>;
+import { bytesOf } from '../support/chunks.ts';
+import { clientProcess, HostedCluster } from '../support/hosted-cluster.ts';
 
 /** A process with a coordinator. Its name is also that of its machine, whose links a test can cut. */
 export interface User {
@@ -46,38 +44,21 @@ export interface Holding {
 }
 
 /** A coordination group on simulated hosts. All times are simulated, so bounds on them are exact. */
-export class Cluster extends HostWorld {
-  readonly nodes = new Map<string, Node>();
+export class Cluster extends HostedCluster<CoordinationCommand, unknown, CoordinationQuery, unknown> {
   /** The commands that the latest replica has applied since it was opened. */
   applied: CoordinationCommand[] = [];
-  readonly #hosts = new Map<string, RaftHost>();
-  ids: readonly string[] = [];
-  options: CoordinationOptions = {};
 
-  static async ready(ids = ['n1', 'n2', 'n3'], options: CoordinationOptions = {}): Promise<Cluster> {
-    const cluster = Object.assign(new Cluster(), { ids, options });
-    for (const id of ids) await cluster.start(id);
-    await cluster.until(() => [...cluster.nodes.values()].every((node) => node.status().notReady === null));
-    return cluster;
+  constructor(ids: readonly string[], options: CoordinationOptions = {}) {
+    super('coordination', () => this.#recording(coordination(options).stateMachine));
+    this.ids = ids;
+    this.options = { snapshots: coordination(options).snapshots, serveClients: true };
   }
 
-  get leader(): Node {
-    const leaders = [...this.nodes.values()].filter((node) => node.status().role === 'leader');
-    return leaders.sort((a, b) => b.status().term - a.status().term)[0] as Node;
+  static ready(ids = ['n1', 'n2', 'n3'], options: CoordinationOptions = {}): Promise<Cluster> {
+    return new Cluster(ids, options).startAll();
   }
 
-  get follower(): Node {
-    return [...this.nodes.values()].find((node) => node.status().role !== 'leader') as Node;
-  }
-
-  async start(id: string): Promise<void> {
-    this.#hosts.set(id, await this.host(id));
-    await this.#open(id);
-  }
-
-  async #open(id: string): Promise<void> {
-    const bootstrap = { members: this.ids.map((id) => ({ id, address: id })) };
-    const { stateMachine, snapshots } = coordination(this.options);
+  #recording(stateMachine: ReturnType<typeof coordination>['stateMachine']): typeof stateMachine {
     const apply = stateMachine.apply.bind(stateMachine);
     const applied: CoordinationCommand[] = [];
     this.applied = applied;
@@ -85,26 +66,24 @@ export class Cluster extends HostWorld {
       applied.push(command);
       return apply(command, meta);
     };
-    const options = { stateMachine, snapshots, bootstrap, serveClients: true };
-    this.nodes.set(id, await this.settle((this.#hosts.get(id) as RaftHost).open('coordination', options)));
+    return stateMachine;
   }
 
   /** Removes the group of a cluster of one, and creates an empty one in its place. */
   async recreate(): Promise<void> {
-    await this.settle((this.#hosts.get('n1') as RaftHost).remove('coordination'));
-    await this.#open('n1');
+    await this.settle((this.hosts.get('n1') as RaftHost).remove('coordination'));
+    this.remove(this.node('n1'));
+    await this.start('n1');
   }
 
-  async backup(): Promise<Uint8Array> {
-    const { items, ended } = collect(this.leader.backup());
-    await this.settle(ended);
-    return Buffer.concat(items);
+  backup(): Promise<Uint8Array> {
+    return this.settle(bytesOf(this.leader.backup()));
   }
 
   /** Replaces a cluster of one with one that is restored from the backup. */
   async restore(backup: Uint8Array): Promise<void> {
     this.kill('n1');
-    const machine = this.machine('n1');
+    const machine = this.world.machine('n1');
     const content = machine.disk.copy();
     const [path, out] = [`/backup-${this.nowMs}`, `/new-${this.nowMs}`];
     machine.disk.replace({ ...content, files: [...content.files, [path, backup]] });
@@ -115,32 +94,9 @@ export class Cluster extends HostWorld {
     await this.start('n1');
   }
 
-  kill(id: string): void {
-    this.machine(id).kill();
-    this.nodes.delete(id);
-  }
-
-  /** Cuts a machine off from every replica, until the returned function is called. */
-  isolate(name: string): () => void {
-    const others = this.ids.filter((id) => id !== name);
-    return this.network.cut(
-      others.flatMap((id) => [
-        { from: name, to: id },
-        { from: id, to: name },
-      ]),
-    );
-  }
-
   /** Returns the clock, randomness and network of a client on the given machine. */
-  clientPlatform(
-    name: string,
-    process = new SimulatedProcess(this.simulation, `client on ${name} at ${this.nowMs}`),
-  ) {
-    const clock = this.machine(name).clock.forProcess(process);
-    const random = this.simulation.random.stream(process.name);
-    const { network } = this;
-    const dial = simulatedDial({ network, process, clock, random, sharesLinksOf: name, breaksPerMille: 0 });
-    return { clock, random, dial };
+  clientPlatform(name: string) {
+    return clientProcess(this.world, name, `client on ${name} at ${this.nowMs}`).platform;
   }
 
   /** Returns a user with a client of its own or, if `name` is a member, with that member's node. */
@@ -149,18 +105,11 @@ export class Cluster extends HostWorld {
     options: CoordinatorOptions = {},
     whenClusterChanges: 'follow' | 'fail' = 'follow',
   ): User {
-    const process = new SimulatedProcess(this.simulation, `user on ${name}`);
-    const platform = this.clientPlatform(name, process);
+    const { process, platform } = clientProcess(this.world, name, `user on ${name}`);
     const { clock } = platform;
-    const members = this.ids.map((id) => ({ id, address: id }));
     const target: CoordinationCluster =
-      this.nodes.get(name) ??
-      connect({
-        members,
-        group: 'coordination',
-        whenClusterChanges,
-        platform,
-      });
+      this.node(name) ??
+      connect({ members: this.members, group: 'coordination', whenClusterChanges, platform });
     const observed: CoordinationCluster = {
       get clusterId() {
         return user.clusterId();
@@ -179,7 +128,7 @@ export class Cluster extends HostWorld {
       name,
       coordinator: new Coordinator(observed, { ttlMs: 3000, platform: { clock }, ...options }),
       process,
-      clock: this.machine(name).clock,
+      clock: this.world.machine(name).clock,
       proposed: [],
       clusterId: () => target.clusterId,
       afterRead: null,
@@ -200,7 +149,7 @@ export class Cluster extends HostWorld {
       () => null,
       (error: unknown) => error,
     );
-    await this.advance(100);
+    await this.sleep(100);
     return Object.assign(holding, { ended });
   }
 }

@@ -81,7 +81,7 @@ describe('a watch', () => {
     const seen = collect(watch);
     const expected = [];
     for (const id of cluster.ids) {
-      await cluster.settle(cluster.nodes.get(id)?.snapshot() as Promise<unknown>);
+      await cluster.settle(cluster.node(id)?.snapshot() as Promise<unknown>);
       cluster.kill(id);
       await cluster.settle(kv.put('out', id));
       const success = ['in/a', 'out', 'in/b'].map((key) => ({ put: key, value: id }));
@@ -107,7 +107,7 @@ describe('a watch', () => {
     const past = collect(kv.watch({ key: 'key', fromRevision: 4 }));
     expect(await cluster.settle(collect(kv.watch({ fromRevision: 3 })).ended)).toBeInstanceOf(Compacted);
     await expect(cluster.settle(kv.get('key', { revision: 2 }))).rejects.toThrow(Compacted);
-    await cluster.advance(100);
+    await cluster.sleep(100);
     expect([future, past].map(({ items }) => items.map(({ revision }) => revision))).toEqual([
       [5, 6],
       [4, 5, 6],
@@ -124,7 +124,7 @@ describe('a watch', () => {
     await cluster.settle(kv.put('other', 0));
     const seen = collect(cluster.user('client').coordinator.kv.watch({ key: 'key', initial: true }));
     await cluster.settle(writing);
-    await cluster.advance(100);
+    await cluster.sleep(100);
     const values = seen.items.map((change) => change.type === 'put' && change.value);
     expect(values.length).toBeGreaterThan(1);
     expect(values).toEqual(values.map((_, at) => 41 - values.length + at));
@@ -136,10 +136,10 @@ describe('a watch', () => {
     await cluster.settle(kv.put('key', 1));
     const heal = cluster.isolate('client');
     const watches = [kv.watch({ initial: true }), kv.watch({ fromRevision: 2 })].map(collect);
-    await cluster.advance(25_000);
+    await cluster.sleep(25_000);
     heal();
     await cluster.settle(kv.put('key', 2, { timeoutMs: 60_000 }));
-    await cluster.advance(200);
+    await cluster.sleep(200);
     expect(watches.map(({ items }) => items.at(-1)?.revision)).toEqual([3, 3]);
   });
 
@@ -150,7 +150,7 @@ describe('a watch', () => {
     await cluster.settle(observer.next());
     const iterators = [kv.watch()[Symbol.asyncIterator](), observer];
     const waiting = iterators.map((iterator) => iterator.next());
-    await cluster.advance(100);
+    await cluster.sleep(100);
     await cluster.settle(Promise.all(iterators.map((iterator) => iterator.return())));
     expect((await Promise.all(waiting)).map(({ done }) => done)).toEqual([true, true]);
     await kv.watch().revisions().return();
@@ -186,7 +186,7 @@ describe('a watch', () => {
       await cluster.settle(watch.ready());
       former.close();
       await cluster.settle(kv.put('a', 1));
-      await cluster.advance(10);
+      await cluster.sleep(10);
       expect(items).toHaveLength(1);
       former = watch;
     }
@@ -198,7 +198,7 @@ describe('a watch', () => {
     const refuse = (): Promise<never> => Promise.reject(error);
     const { kv, elections } = new Coordinator(
       { propose: refuse, read: refuse, subscribe: (stream) => cluster.leader.subscribe(stream) },
-      { platform: { clock: cluster.machine('n1').platform().clock } },
+      { platform: { clock: cluster.world.machine('n1').platform().clock } },
     );
     const ends = [collect(kv.watch({ initial: true })).ended, collect(elections.observe('boss')).ended];
     expect(await cluster.settle(Promise.all(ends))).toEqual([error, error]);
@@ -234,7 +234,7 @@ it('a restore voids leases, never reuses a revision or a token, and fails the wa
   const backup = await cluster.backup();
   const { revision } = await cluster.settle(kv.put('undone', 1));
   const running = collect(kv.watch());
-  await cluster.advance(100);
+  await cluster.sleep(100);
   await cluster.restore(backup);
 
   const resumed = collect(

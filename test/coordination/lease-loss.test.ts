@@ -56,15 +56,15 @@ describe('a holder learns that its lease was revoked', () => {
     });
     const early = Promise.all([locks.query('job'), locks.list(), elections.leader('job')]);
     user.afterRead = null;
-    await cluster.advance(100);
+    await cluster.sleep(100);
     const { signal } = await cluster.settle(elections.campaign('job', 'a'));
     resume();
     collect(lagging);
     await cluster.settle(early);
-    await cluster.advance(100);
+    await cluster.sleep(100);
     expect(signal.aborted).toBe(false);
     await cluster.settle(cluster.user('n1').coordinator.leases.revoke(1));
-    await cluster.advance(100);
+    await cluster.sleep(100);
     expect(signal.reason).toMatchObject({ reason: 'not-found' });
   });
 });
@@ -76,7 +76,7 @@ describe('after a suspension that stopped the monotonic clock', () => {
     const holding = await cluster.hold(user);
     const next = await cluster.hold(cluster.user('b'));
     const resume = user.clock.suspend();
-    await cluster.advance(forMs);
+    await cluster.sleep(forMs);
     resume();
     return { cluster, holding, next };
   }
@@ -84,7 +84,7 @@ describe('after a suspension that stopped the monotonic clock', () => {
   it('a holder whose lease has expired is told within 100 ms, without any message', async () => {
     const { cluster, holding, next } = await suspend(10_000);
     cluster.isolate('a');
-    await cluster.advance(100);
+    await cluster.sleep(100);
     const message = expect.stringMatching(/was suspended .* by 10000 ms/);
     expect([holding.lock?.signal.reason, next.lock]).toMatchObject([
       { reason: 'not-renewed', message },
@@ -101,7 +101,7 @@ describe('after a suspension that stopped the monotonic clock', () => {
 
   it('a lease that has time left is renewed at once', async () => {
     const { cluster, holding } = await suspend(7000);
-    await cluster.advance(5000);
+    await cluster.sleep(5000);
     expect(holding.abortedAt).toBeUndefined();
   });
 });
@@ -112,14 +112,14 @@ describe('a wall clock that steps back', () => {
     const user = cluster.user('a', { ttlMs: 9000 });
     const holding = await cluster.hold(user);
     user.clock.jumpWall(-30_000_000);
-    await cluster.advance(forMs);
+    await cluster.sleep(forMs);
     return { cluster, clock: user.clock, holding };
   }
 
   it('and is corrected ends no lock', async () => {
     const { cluster, clock, holding } = await stepBack(300);
     clock.jumpWall(30_000_000);
-    await cluster.advance(10_000);
+    await cluster.sleep(10_000);
     expect(holding.abortedAt).toBeUndefined();
   });
 
@@ -127,9 +127,9 @@ describe('a wall clock that steps back', () => {
     const { cluster, clock, holding } = await stepBack(3100);
     cluster.isolate('a');
     const resume = clock.suspend();
-    await cluster.advance(10_000);
+    await cluster.sleep(10_000);
     resume();
-    await cluster.advance(100);
+    await cluster.sleep(100);
     expect(holding.lock?.signal.reason).toMatchObject({ reason: 'not-renewed' });
   });
 });

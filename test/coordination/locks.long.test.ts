@@ -17,7 +17,7 @@ describe('a lock', () => {
     const { locks } = cluster.user('c').coordinator;
     expect(await cluster.settle(locks.request('job', { ifAvailable: true }, (lock) => lock))).toBeNull();
     expect((await cluster.settle(locks.query('job'))).pending).toHaveLength(3);
-    await cluster.advance(4000);
+    await cluster.sleep(4000);
     for (const [at, holding] of queue.entries()) {
       await granted(cluster, holding);
       expect(queue.map(({ lock }) => lock?.token ?? 0)).toEqual(
@@ -32,7 +32,7 @@ describe('a lock', () => {
     await expect(
       cluster.settle(locks.request('job', () => Promise.reject(new Error('failed')))),
     ).rejects.toThrow('failed');
-    await cluster.advance(3100);
+    await cluster.sleep(3100);
     expect(await cluster.settle(users[0]?.coordinator.status() as Promise<object>)).toMatchObject({
       leases: 0,
       lockRequests: 0,
@@ -43,16 +43,16 @@ describe('a lock', () => {
     const cluster = await Cluster.ready();
     const holder = cluster.user('a');
     holder.clock.setRate(950);
-    for (const id of cluster.ids) cluster.machine(id).clock.setRate(1050);
+    for (const id of cluster.ids) cluster.world.machine(id).clock.setRate(1050);
     // The holder counts from when it sent a renewal, so the delay of the answer must not extend its deadline.
     holder.intercept = async ([name], send) => {
       const result = await send();
-      if (name === 'renew') await cluster.simulation.sleep(500_000);
+      if (name === 'renew') await cluster.world.simulation.sleep(500_000);
       return result;
     };
     const first = await cluster.hold(holder);
     const second = await cluster.hold(cluster.user('b'));
-    await cluster.advance(1600);
+    await cluster.sleep(1600);
     cluster.isolate('a');
     expect(await granted(cluster, second)).toBeGreaterThan(first.abortedAt as number);
     expect(first.lock?.signal.reason).toMatchObject({ code: 'KONTIKI_LEASE_LOST', reason: 'not-renewed' });
@@ -91,7 +91,7 @@ describe('a lock', () => {
     holder.process.kill();
     for (let election = 0; election < 12; election += 1) {
       await cluster.settle(cluster.leader.transferLeadership());
-      await cluster.advance(300);
+      await cluster.sleep(300);
     }
     const waitedMs = (second.grantedAt as number) - (first.grantedAt as number);
     expect(waitedMs).toBeGreaterThan(2990);
@@ -104,13 +104,13 @@ describe('a lock', () => {
     const stranded = await cluster.settle(cluster.user(former.id).coordinator.leases.grant());
     const holding = await cluster.hold(cluster.user(cluster.follower.id));
     const heal = cluster.isolate(former.id);
-    await cluster.advance(2750);
+    await cluster.sleep(2750);
     expect(stranded.signal.aborted).toBe(true);
-    const resume = cluster.machine(former.id).pause();
-    await cluster.advance(4000);
+    const resume = cluster.world.machine(former.id).pause();
+    await cluster.sleep(4000);
     heal();
     resume();
-    await cluster.advance(1500);
+    await cluster.sleep(1500);
     expect(holding.abortedAt).toBeUndefined();
     expect((await cluster.settle(cluster.user('a').coordinator.locks.query('job'))).held).toHaveLength(1);
   });
@@ -123,10 +123,10 @@ describe('a lock', () => {
     cluster.isolate('b');
     expect(await cluster.settle(cutOff.ended)).toMatchObject({ reason: 'not-renewed' });
     first.release();
-    await cluster.advance(500);
+    await cluster.sleep(500);
 
     // After a pause, an answer can be handled before the overdue timer. A clock that only moves `now` shows that.
-    const real = cluster.machine('c').clock.forProcess(cluster.user('c').process);
+    const real = cluster.world.machine('c').clock.forProcess(cluster.user('c').process);
     let skippedMs = 0;
     const late = cluster.user('d', { platform: { clock: { ...real, now: () => real.now() + skippedMs } } });
     late.intercept = async ([name], send) => {
@@ -151,7 +151,7 @@ describe('a lock', () => {
       const heal = cluster.isolate(name);
       const campaign = user.coordinator.elections.campaign('boss', name, { ttlMs: 4000 });
       const during = await cluster.hold(user, { ttlMs: 5000 });
-      await cluster.advance(25_000);
+      await cluster.sleep(25_000);
       heal();
       await cluster.settle(campaign);
       first.release();
@@ -182,7 +182,7 @@ describe('a lock', () => {
 
     const abort = new AbortController();
     const [aborted, closed] = [await cluster.hold(user, { signal: abort.signal }), await cluster.hold(user)];
-    await cluster.advance(25_000);
+    await cluster.sleep(25_000);
     abort.abort('enough');
     expect(await aborted.ended).toBe('enough');
     await cluster.settle(user.coordinator.close());
@@ -204,7 +204,7 @@ describe('a lock', () => {
       const holding = await cluster.hold(user, { signal: controller.signal });
       controller.abort('enough');
       expect(await cluster.settle(holding.ended)).toBe('enough');
-      await cluster.advance(50);
+      await cluster.sleep(50);
       await cluster.settle(sendLate());
       expect(await cluster.settle(user.coordinator.status())).toMatchObject({ leases: 1, lockRequests: 0 });
     }
@@ -233,12 +233,12 @@ describe('a lock', () => {
     const waiting = await cluster.hold(user);
     const next = await cluster.hold(cluster.user('b'));
     const closing = user.coordinator.close();
-    await cluster.advance(500);
+    await cluster.sleep(500);
     expect([first.lock?.signal.reason.reason, next.lock]).toEqual(['closed', undefined]);
     expect(await waiting.ended).toMatchObject({ reason: 'closed' });
     first.release();
     await cluster.settle(closing);
-    await cluster.advance(100);
+    await cluster.sleep(100);
     expect(next.lock?.token).toBe(2);
     expect(user.clock.timersOf(user.process)).toBe(timers);
     await expect(user.coordinator.locks.request('job', () => {})).rejects.toThrow(
@@ -252,7 +252,7 @@ describe('a lock', () => {
     const lease = await cluster.settle(user.coordinator.leases.grant({ keepAlive: false }));
     const holding = await cluster.hold(user, { lease });
     const closedAt = user.coordinator.close().then(() => cluster.nowMs);
-    await cluster.advance(500);
+    await cluster.sleep(500);
     const releasedAt = cluster.nowMs;
     holding.release();
     expect(await cluster.settle(closedAt)).toBeGreaterThanOrEqual(releasedAt);
@@ -267,12 +267,12 @@ describe('leases', () => {
     const kept = await cluster.settle(Promise.all(Array.from({ length: 20 }, () => leases.grant())));
     const lease = await cluster.settle(leases.grant({ keepAlive: false }));
     await cluster.settle(kv.put('key', 1, { lease }));
-    await cluster.advance(2000);
+    await cluster.sleep(2000);
     await cluster.settle(lease.renew());
-    await cluster.advance(2500);
+    await cluster.sleep(2500);
     expect(await cluster.settle(leases.get(lease))).toEqual({ ttlMs: 3000, keys: ['key'] });
     expect(lease.signal.aborted).toBe(false);
-    await cluster.advance(600);
+    await cluster.sleep(600);
     expect([lease.signal.aborted, await cluster.settle(kv.get('key'))]).toEqual([true, null]);
     expect(kept.filter(({ signal }) => signal.aborted)).toEqual([]);
     expect(user.proposed.filter(([name]) => name === 'renew')).toHaveLength(5 + 1);
@@ -286,7 +286,7 @@ describe('leases', () => {
       revision: 1,
       revoked: true,
     });
-    await cluster.advance(1000);
+    await cluster.sleep(1000);
     expect(lock?.signal.reason).toMatchObject({ reason: 'not-found' });
   });
 });
@@ -295,15 +295,15 @@ it('an observer sees each leader of an election, through a resignation and a cra
   const cluster = await Cluster.ready(['n1']);
   const [a, b, observer] = [cluster.user('a'), cluster.user('b'), cluster.user('c').coordinator];
   const seen = collect(observer.elections.observe('boss'));
-  await cluster.advance(100);
+  await cluster.sleep(100);
   const first = await cluster.settle(a.coordinator.elections.campaign('boss', { url: 'a' }));
   const second = b.coordinator.elections.campaign('boss', 'b');
-  await cluster.advance(100);
+  await cluster.sleep(100);
   expect(await cluster.settle(observer.elections.leader('boss'))).toEqual({ value: { url: 'a' }, token: 1 });
   await cluster.settle(first.resign());
   expect([first.signal.aborted, (await cluster.settle(second)).token]).toEqual([true, 2]);
   b.process.kill();
-  await cluster.advance(3100);
+  await cluster.sleep(3100);
   await cluster.settle(observer.close());
   expect(await cluster.settle(seen.ended)).toBeNull();
   expect(seen.items).toEqual([null, { value: { url: 'a' }, token: 1 }, { value: 'b', token: 2 }, null]);

@@ -9,9 +9,11 @@ import {
   Orders,
 } from '../../examples/orders/orders.ts';
 import { type Level, Stock, type StockCommand } from '../../examples/orders/stock.ts';
-import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
-import { simulatedDial } from '../../lab/world/simulated/network/dial.ts';
+import type { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
 import { SimulatedHosts } from '../../lab/world/simulated/simulated-hosts.ts';
+import { linksBetween } from '../support/cluster.ts';
+import { clientProcess } from '../support/hosted-cluster.ts';
+import { sleepOn } from '../support/waiting.ts';
 
 /** The parts of the example, which a test can replace with ones that have a bug. */
 export const correctParts = { Orders, Stock, coordinate };
@@ -108,10 +110,7 @@ export class OrdersWorld extends SimulatedHosts {
 
   #injectFault(): () => void {
     const id = IDS[this.#random.integer(0, IDS.length)] as string;
-    const links = IDS.filter((other) => other !== id).flatMap((other) => [
-      { from: id, to: other },
-      { from: other, to: id },
-    ]);
+    const links = linksBetween([id], IDS);
     const faults = Object.entries({
       crash: () => this.#kill(id, false),
       'power loss': () => this.#kill(id, true),
@@ -210,18 +209,13 @@ export class OrdersWorld extends SimulatedHosts {
 
   /** Starts a process with routers, which uses the network links of a machine. */
   #startProgram(id: string) {
-    const { network, simulation } = this;
-    const process = new SimulatedProcess(simulation, `program on ${id} at ${simulation.nowUs}`);
-    const clock = this.machine(id).clock.forProcess(process);
-    const random = simulation.random.stream(process.name);
-    const dial = simulatedDial({ network, process, clock, random, sharesLinksOf: id, breaksPerMille: 10 });
-    const shared = { members, platform: { clock, random, dial }, requestTimeoutMs: 30_000 };
+    const { process, platform } = clientProcess(this, id, `program on ${id} at ${this.simulation.nowUs}`, 10);
+    const shared = { members, platform, requestTimeoutMs: 30_000 };
     return {
       process,
       orders: connectRouter<OrderCommand, Order, OrderQuery, Order>({ ...shared, groups: ORDER_GROUPS }),
       stock: connectRouter<StockCommand, boolean, string, Level>({ ...shared, groups: STOCK_GROUPS }),
-      sleep: (delayMs: number) =>
-        new Promise<void>((resolve) => clock.setTimer(Math.max(0, delayMs), resolve)),
+      sleep: (delayMs: number) => sleepOn(platform.clock, Math.max(0, delayMs)),
     };
   }
 }

@@ -15,76 +15,76 @@ const BACKOFF_MS = 1000;
 
 describe('the job queue', () => {
   it('delivers jobs in the order in which they become ready, and delayed ones not early', async () => {
-    const world = await QueueWorld.ready();
-    const addedAt = world.nowMs;
-    const delayed = await world.add({ delayMs: 2000 });
-    const ids = [await world.add(), await world.add(), delayed];
-    world.worker(world.follower.id);
-    for (const number of [1, 2, 3]) (await world.run(number)).succeed();
-    await world.advance(100);
-    expect(world.runs.map(({ id }) => id)).toEqual(ids);
-    expect(world.runs[2]?.startedAt).toBeGreaterThanOrEqual(addedAt + 2000);
-    expect(await world.job(delayed)).toBeNull();
-    expect(world.leader.status().timers?.pending).toBe(0);
+    const cluster = await QueueWorld.ready();
+    const addedAt = cluster.nowMs;
+    const delayed = await cluster.add({ delayMs: 2000 });
+    const ids = [await cluster.add(), await cluster.add(), delayed];
+    cluster.worker(cluster.follower.id);
+    for (const number of [1, 2, 3]) (await cluster.run(number)).succeed();
+    await cluster.sleep(100);
+    expect(cluster.runs.map(({ id }) => id)).toEqual(ids);
+    expect(cluster.runs[2]?.startedAt).toBeGreaterThanOrEqual(addedAt + 2000);
+    expect(await cluster.job(delayed)).toBeNull();
+    expect(cluster.leader.status().timers?.pending).toBe(0);
   });
 
   it('retries with a doubling, bounded backoff, and keeps a dead letter until it is retried', async () => {
-    const world = await QueueWorld.ready();
-    await world.propose({ type: 'configure', settings: { attemptsMax: 4, backoffMaxMs: 3000 } });
-    const id = await world.add();
-    world.worker('w1');
+    const cluster = await QueueWorld.ready();
+    await cluster.propose({ type: 'configure', settings: { attemptsMax: 4, backoffMaxMs: 3000 } });
+    const id = await cluster.add();
+    cluster.worker('w1');
     for (const [at, backoffMs] of [1000, 2000, 3000].entries()) {
-      (await world.run(at + 1)).fail(new Error('no'));
-      const failedAt = world.nowMs;
-      const waitedMs = (await world.run(at + 2)).startedAt - failedAt;
+      (await cluster.run(at + 1)).fail(new Error('no'));
+      const failedAt = cluster.nowMs;
+      const waitedMs = (await cluster.run(at + 2)).startedAt - failedAt;
       expect(waitedMs).toBeGreaterThanOrEqual(backoffMs);
       expect(waitedMs).toBeLessThan(backoffMs + SLACK_MS);
     }
-    (await world.run(4)).fail(new Error('x'.repeat(1000)));
-    await world.advance(10_000);
-    const deadLetters = (afterId = 0) => world.settle(world.leader.read({ type: 'dead', afterId }));
+    (await cluster.run(4)).fail(new Error('x'.repeat(1000)));
+    await cluster.sleep(10_000);
+    const deadLetters = (afterId = 0) => cluster.settle(cluster.leader.read({ type: 'dead', afterId }));
     expect(await deadLetters()).toMatchObject([{ id, attempts: 4, error: 'x'.repeat(256) }]);
     expect(await deadLetters(id)).toEqual([]);
-    await world.propose({ type: 'retry', id });
-    expect(await world.run(5)).toMatchObject({ id, attempt: 1 });
-    await expect(world.propose({ type: 'discard', id })).rejects.toMatchObject({ details: 'not-dead' });
+    await cluster.propose({ type: 'retry', id });
+    expect(await cluster.run(5)).toMatchObject({ id, attempt: 1 });
+    await expect(cluster.propose({ type: 'discard', id })).rejects.toMatchObject({ details: 'not-dead' });
   });
 
   it('makes a dead letter of a job that crashes every worker, and counts it towards the size bound', async () => {
-    const world = await QueueWorld.ready();
-    await world.propose({ type: 'configure', settings: { attemptsMax: 2, jobsMax: 1 } });
-    const id = await world.add({ key: 'k' });
+    const cluster = await QueueWorld.ready();
+    await cluster.propose({ type: 'configure', settings: { attemptsMax: 2, jobsMax: 1 } });
+    const id = await cluster.add({ key: 'k' });
     for (const number of [1, 2]) {
-      const { process } = world.worker(`w${number}`);
-      await world.run(number);
+      const { process } = cluster.worker(`w${number}`);
+      await cluster.run(number);
       process.kill();
     }
-    await world.advance(LEASE_MS + SLACK_MS);
-    expect(await world.job(id)).toMatchObject({ state: 'dead', error: 'the claim expired' });
-    await expect(world.add()).rejects.toMatchObject({ details: 'queue-full' });
-    expect(await world.propose({ type: 'add', payload: 'q', key: 'k' })).toEqual({ id, isDuplicate: true });
-    await world.propose({ type: 'discard', id });
-    expect(await world.add({ key: 'k' })).toBeGreaterThan(id);
+    await cluster.sleep(LEASE_MS + SLACK_MS);
+    expect(await cluster.job(id)).toMatchObject({ state: 'dead', error: 'the claim expired' });
+    await expect(cluster.add()).rejects.toMatchObject({ details: 'queue-full' });
+    expect(await cluster.propose({ type: 'add', payload: 'q', key: 'k' })).toEqual({ id, isDuplicate: true });
+    await cluster.propose({ type: 'discard', id });
+    expect(await cluster.add({ key: 'k' })).toBeGreaterThan(id);
   });
 
   it("expires a crashed worker's claim on time, however often the leader changes", async () => {
-    const world = await QueueWorld.ready();
-    await world.add();
-    const { process } = world.worker('w1');
-    const { startedAt } = await world.run(1);
+    const cluster = await QueueWorld.ready();
+    await cluster.add();
+    const { process } = cluster.worker('w1');
+    const { startedAt } = await cluster.run(1);
     process.kill();
-    world.worker('w2');
-    while (world.nowMs < startedAt + LEASE_MS) {
-      await world.settle(world.leader.transferLeadership(world.follower.id));
-      await world.advance(400);
+    cluster.worker('w2');
+    while (cluster.nowMs < startedAt + LEASE_MS) {
+      await cluster.settle(cluster.leader.transferLeadership(cluster.follower.id));
+      await cluster.sleep(400);
     }
-    const waitedMs = (await world.run(2)).startedAt - startedAt;
+    const waitedMs = (await cluster.run(2)).startedAt - startedAt;
     expect(waitedMs).toBeGreaterThanOrEqual(LEASE_MS + BACKOFF_MS - 10);
     expect(waitedMs).toBeLessThan(LEASE_MS + BACKOFF_MS + SLACK_MS);
   });
 
   it('refuses invalid commands and oversized payloads, and keeps running', async () => {
-    const world = await QueueWorld.ready();
+    const cluster = await QueueWorld.ready();
     const invalid = [
       null,
       { type: 'add' },
@@ -97,12 +97,12 @@ describe('the job queue', () => {
       { type: 'configure', settings: { backoffMs: '1' } },
     ];
     for (const command of invalid)
-      await expect(world.propose(command as Command)).rejects.toMatchObject({ details: 'invalid' });
+      await expect(cluster.propose(command as Command)).rejects.toMatchObject({ details: 'invalid' });
     const payload = 'é'.repeat(8192);
-    await expect(world.add({ payload: `${payload}.` })).rejects.toMatchObject({
+    await expect(cluster.add({ payload: `${payload}.` })).rejects.toMatchObject({
       details: 'payload-too-large',
     });
-    await world.add({ payload });
+    await cluster.add({ payload });
   });
 
   it('voids claims in a restored cluster, and does not repeat tokens that the backup lacks', () => {
@@ -161,119 +161,119 @@ describe('the job queue', () => {
 
 describe('a worker', () => {
   it('keeps a job for many leases, also while the leader is paused and replaced', async () => {
-    const world = await QueueWorld.ready();
-    const id = await world.add();
-    world.worker('w1');
-    world.worker('w2');
-    const run = await world.run(1);
-    await world.advance(LEASE_MS);
-    const resume = world.machine(world.leader.id).pause();
-    await world.advance(2 * LEASE_MS);
+    const cluster = await QueueWorld.ready();
+    const id = await cluster.add();
+    cluster.worker('w1');
+    cluster.worker('w2');
+    const run = await cluster.run(1);
+    await cluster.sleep(LEASE_MS);
+    const resume = cluster.world.machine(cluster.leader.id).pause();
+    await cluster.sleep(2 * LEASE_MS);
     resume();
-    await world.advance(2 * LEASE_MS);
+    await cluster.sleep(2 * LEASE_MS);
     expect(run.abortedAt).toBeUndefined();
     run.succeed();
-    await world.advance(100);
-    expect([world.runs.length, await world.job(id)]).toEqual([1, null]);
+    await cluster.sleep(100);
+    expect([cluster.runs.length, await cluster.job(id)]).toEqual([1, null]);
   });
 
   it('aborts its handler before the retry starts if it is cut off, even with a slow clock', async () => {
-    const world = await QueueWorld.ready();
-    await world.propose({ type: 'configure', settings: { backoffMs: 1 } });
-    await world.add();
-    world.machine('w1').clock.setRate(950);
-    for (const id of world.nodes.keys()) world.machine(id).clock.setRate(1050);
+    const cluster = await QueueWorld.ready();
+    await cluster.propose({ type: 'configure', settings: { backoffMs: 1 } });
+    await cluster.add();
+    cluster.world.machine('w1').clock.setRate(950);
+    for (const id of cluster.ids) cluster.world.machine(id).clock.setRate(1050);
     // The answers arrive late, so a deadline that counted from an answer would be too late.
-    world.intercept = async (command, send) => {
+    cluster.intercept = async (command, send) => {
       const result = await send();
       if (command.type === 'renew')
         await new Promise<void>((resolve) => process.schedule(500_000, 'answer', 'timer', resolve));
       return result;
     };
-    const { process } = world.worker('w1');
-    const first = await world.run(1);
-    world.worker('w2');
-    await world.advance(LEASE_MS);
-    world.isolate('w1');
-    const second = await world.run(2);
+    const { process } = cluster.worker('w1');
+    const first = await cluster.run(1);
+    cluster.worker('w2');
+    await cluster.sleep(LEASE_MS);
+    cluster.isolate('w1');
+    const second = await cluster.run(2);
     expect(first.abortedAt).toBeLessThan(second.startedAt);
   });
 
   it('cannot complete a job that passed to another worker while its event loop was blocked', async () => {
-    const world = await QueueWorld.ready();
-    const id = await world.add();
-    const { process } = world.worker('w1');
-    const first = await world.run(1);
+    const cluster = await QueueWorld.ready();
+    const id = await cluster.add();
+    const { process } = cluster.worker('w1');
+    const first = await cluster.run(1);
     process.pause();
-    world.worker('w2');
-    const second = await world.run(2);
+    cluster.worker('w2');
+    const second = await cluster.run(2);
     process.resume();
     first.succeed();
-    await world.advance(1000);
+    await cluster.sleep(1000);
     expect(first.abortedAt).toBeDefined();
     expect(second.token).toBeGreaterThan(first.token);
     for (const type of ['renew', 'complete', 'fail'] as const) {
       const command = { type, id, token: first.token, leaseMs: 1, error: '' };
-      await expect(world.propose(command)).rejects.toMatchObject({ details: 'stale-token' });
+      await expect(cluster.propose(command)).rejects.toMatchObject({ details: 'stale-token' });
     }
-    expect(await world.job(id)).toMatchObject({ state: 'claimed', token: second.token });
+    expect(await cluster.job(id)).toMatchObject({ state: 'claimed', token: second.token });
   });
 
   it('does not start a job whose claim expired before the answer arrived', async () => {
-    const world = await QueueWorld.ready();
-    await world.add();
+    const cluster = await QueueWorld.ready();
+    await cluster.add();
     let deliver = (): void => {};
     const delivered = new Promise<void>((resolve) => {
       deliver = resolve;
     });
-    world.intercept = (_command, send) => send().finally(() => delivered);
-    world.worker('w1');
-    await world.advance(LEASE_MS + SLACK_MS);
+    cluster.intercept = (_command, send) => send().finally(() => delivered);
+    cluster.worker('w1');
+    await cluster.sleep(LEASE_MS + SLACK_MS);
     deliver();
-    expect(await world.run(1)).toMatchObject({ attempt: 2 });
+    expect(await cluster.run(1)).toMatchObject({ attempt: 2 });
   });
 
   it('repeats a completion whose outcome is unknown, instead of running the job again', async () => {
-    const world = await QueueWorld.ready();
-    const id = await world.add();
+    const cluster = await QueueWorld.ready();
+    const id = await cluster.add();
     let losses = 0;
-    world.intercept = (command, send) =>
+    cluster.intercept = (command, send) =>
       command.type === 'complete' && losses++ < 2
         ? Promise.reject(new OutcomeUnknown('the leader was lost'))
         : send();
-    world.worker('w1');
-    (await world.run(1)).succeed();
-    await world.advance(2 * LEASE_MS);
-    expect([world.runs.length, await world.job(id)]).toEqual([1, null]);
+    cluster.worker('w1');
+    (await cluster.run(1)).succeed();
+    await cluster.sleep(2 * LEASE_MS);
+    expect([cluster.runs.length, await cluster.job(id)]).toEqual([1, null]);
   });
 
   it('appends nothing while it is idle, and finishes its job before it stops', async () => {
-    const world = await QueueWorld.ready();
-    const { stopping, ended } = world.worker('w1');
-    await world.advance(500);
-    const { commitIndex } = world.leader.status();
-    await world.advance(2 * LEASE_MS);
-    expect(world.leader.status().commitIndex).toBe(commitIndex);
-    const ids = [await world.add(), await world.add()];
-    const run = await world.run(1);
+    const cluster = await QueueWorld.ready();
+    const { stopping, ended } = cluster.worker('w1');
+    await cluster.sleep(500);
+    const { commitIndex } = cluster.leader.status();
+    await cluster.sleep(2 * LEASE_MS);
+    expect(cluster.leader.status().commitIndex).toBe(commitIndex);
+    const ids = [await cluster.add(), await cluster.add()];
+    const run = await cluster.run(1);
     stopping.abort();
-    await world.advance(2 * LEASE_MS);
+    await cluster.sleep(2 * LEASE_MS);
     run.succeed();
-    expect(await world.settle(ended)).toBeNull();
-    expect(await world.job(run.id)).toBeNull();
-    expect(await world.job(ids[1] as number)).toMatchObject({ state: 'ready', attempts: 0 });
+    expect(await cluster.settle(ended)).toBeNull();
+    expect(await cluster.job(run.id)).toBeNull();
+    expect(await cluster.job(ids[1] as number)).toMatchObject({ state: 'ready', attempts: 0 });
   });
 
   it('aborts its handler and rejects when its node is closed', async () => {
-    const world = await QueueWorld.ready();
-    await world.add();
-    const node = world.follower;
-    const { ended } = world.worker(node.id);
-    const run = await world.run(1);
-    await world.settle(node.close());
-    await world.until(() => run.abortedAt !== undefined);
+    const cluster = await QueueWorld.ready();
+    await cluster.add();
+    const node = cluster.follower;
+    const { ended } = cluster.worker(node.id);
+    const run = await cluster.run(1);
+    await cluster.settle(node.close());
+    await cluster.until(() => run.abortedAt !== undefined);
     run.fail(new Error('aborted'));
-    expect(await world.settle(ended)).toBeInstanceOf(Closed);
+    expect(await cluster.settle(ended)).toBeInstanceOf(Closed);
   });
 });
 

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
-import { simulatedDial } from '../../lab/world/simulated/network/dial.ts';
 import { connect } from '../../src/client/index.ts';
+import { clientProcess } from '../support/hosted-cluster.ts';
 import { HostWorld, type Node } from './world.ts';
 
 const TIMEOUT_MS = 20_000;
@@ -28,13 +27,9 @@ async function idleGroup() {
 describe('a client session in an idle hosted group', () => {
   it('causes no Raft message while its client stays connected, and expires on time on every replica', async () => {
     const { world, counted, sessions } = await idleGroup();
-    const { simulation, network } = world;
-    const process = new SimulatedProcess(simulation, 'client');
-    const clock = world.machine('n1').clock.forProcess(process);
-    const random = simulation.random.stream('client');
-    const dial = simulatedDial({ network, process, clock, random, sharesLinksOf: 'n1', breaksPerMille: 0 });
+    const { platform } = clientProcess(world, 'n1', 'client');
     const members = [{ id: 'n1', address: 'n1' }];
-    await world.settle(connect({ members, group: 'orders', platform: { clock, random, dial } }).propose(1));
+    await world.settle(connect({ members, group: 'orders', platform }).propose(1));
     await world.advance(3000);
     counted.messages = 0;
     await world.advance(TIMEOUT_MS - 3100);

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { errorOf, failureOf, firstVersionOf } from '../../src/common/client-protocol/client-failure.ts';
 import { OutcomeUnknown, ProposalDropped, ReadFailed } from '../../src/index.ts';
 import { VirtualClient } from '../client/virtual-client.ts';
-import type { Node } from './nodes.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
+import type { Node } from './nodes.ts';
 
 const failureIn = (call: Promise<unknown>): Promise<string> =>
   call.then(
@@ -21,9 +21,8 @@ it.each([ProposalDropped, OutcomeUnknown, ReadFailed])(
   },
 );
 
-it('the errors of a node and a client name their cause', async () => {
-  const cluster = new VirtualCluster();
-  await cluster.play(async () => {
+it('the errors of a node and a client name their cause', () =>
+  VirtualCluster.play(async (cluster) => {
     const { leader, followers } = await cluster.bootstrap(['a', 'b', 'c'], {
       serveClients: true,
       commandBytesMax: 50,
@@ -57,5 +56,4 @@ it('the errors of a node and a client name their cause', async () => {
       'OutcomeUnknown stopped',
       'Closed closed',
     ]);
-  });
-});
+  }));

@@ -1,18 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { ReadFailed } from '../../src/index.ts';
 import { type LogPosition, memoryStorage, type Storage } from '../../src/storage/index.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { DamagedStorage } from './damaged-storage.ts';
 import { HeldStorage } from './held-storage.ts';
 import { type Node, type Options, Total } from './nodes.ts';
-import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { wrapInstance } from './wrap-instance.ts';
 
 const readLocally = (node: Node) => node.read('', { consistency: 'local', timeoutMs: 3000 });
 
 /** Runs a test on a cluster that holds 42 everywhere. The follower n3 uses the given storage. */
 function withCluster(storage: Storage, script: (cluster: VirtualCluster, n3: Node) => Promise<void>) {
-  const cluster = new VirtualCluster();
-  return cluster.play(async () => {
+  return VirtualCluster.play(async (cluster) => {
     await cluster.bootstrap(['n1', 'n2', 'n3'], (id) => (id === 'n3' ? { storage } : {}));
     const n3 = cluster.nodes[2] as Node;
     expect(n3).not.toBe(cluster.leader);

@@ -16,7 +16,7 @@ it.each([
   async ({ snapshotEntries, file, offset }) => {
     const cluster = new VirtualCluster();
     const disk = new MemoryDisk();
-    const platform = { ...nodeStoragePlatform(), clock: cluster.clientPlatform.clock, disk };
+    const platform = { ...nodeStoragePlatform(), clock: cluster.clock, disk };
     const snapshots = snapshotPolicy({ entries: snapshotEntries, keepEntries: 0 });
     const optionsFor = (directory: string) => ({ storage: fileStorage({ directory, platform }), snapshots });
     await cluster.play(async () => {

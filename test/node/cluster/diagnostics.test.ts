@@ -1,12 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
-import { RaftHost, RaftNode } from '../../../src/index.ts';
+import { RaftHost } from '../../../src/index.ts';
 import { noticeIn } from '../../../src/node/cluster/notices.ts';
-import type { Message } from '../../../src/raft/message.ts';
-import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
-import { memoryNetwork } from '../../../src/transport/index.ts';
+import { memoryStorage } from '../../../src/storage/index.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { type Node, type Options, Total } from '../nodes.ts';
 
 const list = (...ids: string[]) => ids.map((id) => ({ id, address: id }));
@@ -16,49 +12,20 @@ const neither = { bootstrap: undefined };
 const joining = (...seeds: string[]) => ({ ...neither, join: { seeds: list(...seeds) } });
 
 /** Servers in virtual time. Each keeps its storage across restarts, and by default has the list `bootstrap`. */
-class Servers {
-  readonly simulation = new Simulation({ seed: 1 });
-  readonly clock = new SimulatedClock({ simulation: this.simulation, name: 'everywhere' }).forProcess(
-    new SimulatedProcess(this.simulation, 'all'),
-  );
-  readonly network = memoryNetwork({ clock: this.clock, latencyMs: 1 });
-  readonly platform = { clock: this.clock, random: this.simulation.random.stream('all') };
-  readonly sent: Message[] = [];
-  readonly nodes = new Map<string, Node>();
-  readonly #storages = new Map<string, Storage>();
+class Servers extends VirtualCluster {
+  override options = { bootstrap, join: undefined };
+  readonly byAddress = new Map<string, Node>();
 
-  /** Starts or restarts the server at `address`. */
-  async start(address: string, options: Partial<Options> = {}): Promise<Node> {
-    await this.stop(address);
-    const storage = options.storage ?? this.#storages.get(address) ?? memoryStorage();
-    this.#storages.set(address, storage);
-    const node: Node = await RaftNode.open({
-      id: address,
-      bootstrap,
-      transport: this.network.transport(address),
-      stateMachine: new Total(),
-      platform: this.platform,
-      observer: (seen) => void (seen.kind === 'sent' && this.sent.push(seen.envelope.message)),
-      ...options,
-      storage,
-    });
-    this.nodes.set(address, node);
-    return node;
+  async startEach(ids: readonly string[], options: Partial<Options> = {}): Promise<void> {
+    for (const id of ids) await this.start(id, options);
   }
 
-  async startAll(addresses: readonly string[], options: Partial<Options> = {}): Promise<void> {
-    for (const address of addresses) await this.start(address, options);
+  override async stop(...ids: string[]): Promise<void> {
+    for (const id of ids) await super.stop(id);
   }
 
-  async stop(...addresses: string[]): Promise<void> {
-    for (const address of addresses) {
-      await this.nodes.get(address)?.close();
-      this.nodes.delete(address);
-    }
-  }
-
-  wipe(...addresses: string[]): void {
-    for (const address of addresses) this.#storages.delete(address);
+  wipe(...ids: string[]): void {
+    for (const id of ids) this.storages.delete(id);
   }
 
   /** Replaces a storage as quarantine does: with an empty one that keeps the cluster id. */
@@ -68,7 +35,7 @@ class Servers {
     await fresh.adoptCluster(clusterId);
     await fresh.close();
     const putAside = { directory: 'damaged-1', why: 'the hard state is missing' };
-    this.#storages.set(id, {
+    this.storages.set(id, {
       open: async (request) =>
         new Proxy(await storage.open(request), {
           get: (instance, name) => {
@@ -80,12 +47,15 @@ class Servers {
     });
   }
 
-  node(address: string): Node {
-    return this.nodes.get(address) as Node;
+  override async open(address: string, options: Partial<Options>): Promise<Node> {
+    const node = await super.open(address, options);
+    this.byAddress.set(address, node);
+    return node;
   }
 
-  pass(ms: number): Promise<void> {
-    return this.simulation.sleep(ms * 1000);
+  /** Finds a server by its address, because two servers can have the same id. */
+  override node(address: string): Node {
+    return this.byAddress.get(address) as Node;
   }
 
   /** Returns the explanation with which `waitForLeader` times out. A proposal and the status must give it too. */
@@ -112,28 +82,21 @@ class Servers {
 }
 
 function story(name: string, script: (servers: Servers) => Promise<unknown>): void {
-  it(name, async () => {
+  it(name, () => {
     const servers = new Servers();
-    let ended = false;
-    const outcome = script(servers).finally(async () => {
-      await servers.stop(...servers.nodes.keys());
-      ended = true;
-    });
-    outcome.catch(() => {});
-    await servers.simulation.run({ when: () => ended });
-    await outcome;
+    return servers.play(async () => void (await script(servers).finally(() => servers.close())));
   });
 }
 
 describe('the replicas name what blocks a bootstrap, and their advice ends it, when', () => {
   story('nothing does, in which case they send no notices', async (servers) => {
-    await servers.startAll(ids);
+    await servers.startEach(ids);
     await servers.formed();
     expect(servers.sent.filter(noticeIn)).toEqual([]);
   });
 
   story('a member is down', async (servers) => {
-    await servers.startAll(['n1', 'n2']);
+    await servers.startEach(['n1', 'n2']);
     expect(await servers.why('n1')).toMatch(/no response yet from n3$/);
     expect(await servers.why('n2')).toMatch(/n1 has not bootstrapped a cluster yet, because of n3 /);
     await servers.start('n3');
@@ -141,7 +104,7 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
   });
 
   story('one list has another address', async (servers) => {
-    await servers.startAll(['n1', 'n2']);
+    await servers.startEach(['n1', 'n2']);
     await servers.start('n3', {
       bootstrap: { members: [...list('n1'), { id: 'n2', address: 'x' }, ...list('n3')] },
     });
@@ -162,8 +125,8 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
 
   story('a stranger lists the bootstrap node', async (servers) => {
     await servers.start('n9', { bootstrap: { members: list('n9', 'n1') } });
-    await servers.startAll(['n1', 'n2']);
-    await servers.pass(1000);
+    await servers.startEach(['n1', 'n2']);
+    await servers.sleep(1000);
     await servers.start('n3');
     expect(await servers.why('n1')).toMatch(/n9 and this replica were given different bootstrap lists/);
     await servers.stop('n9');
@@ -171,7 +134,7 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
   });
 
   story('a member has `join`', async (servers) => {
-    await servers.startAll(['n1', 'n2']);
+    await servers.startEach(['n1', 'n2']);
     await servers.start('n3', joining('n1'));
     const advice =
       "n3 has no data, and was opened with `join`: restart n3 with this replica's `bootstrap` list";
@@ -187,7 +150,7 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
 
   story('the bootstrap node has neither option, which the others may have', async (servers) => {
     await servers.start('n2');
-    await servers.startAll(['n1', 'n3'], neither);
+    await servers.startEach(['n1', 'n3'], neither);
     expect(await servers.why('n1')).toMatch(/it was opened with neither `bootstrap` nor `join`/);
     expect(await servers.why('n2')).toMatch(
       /n1 has no data, and was opened with neither .*: restart n1 with/,
@@ -200,7 +163,7 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
     await servers.start('n3', { bootstrap: { members: list('n3') } });
     const other = await servers.formed(['n3']);
     await servers.start('n1');
-    await servers.pass(1000);
+    await servers.sleep(1000);
     await servers.start('n2');
     expect(await servers.why('n1')).toMatch(
       new RegExp(`n3 of the existing cluster ${other}.* stop those servers`),
@@ -208,17 +171,17 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
     expect(await servers.why('n2')).toMatch(/n1 has no data, but is known to n3 of an existing cluster/);
     await servers.stop('n3');
     servers.wipe('n3');
-    await servers.startAll(ids);
+    await servers.startEach(ids);
     expect(await servers.formed()).not.toBe(other);
   });
 
   story('a member was contacted by an old cluster that the bootstrap node never saw', async (servers) => {
-    await servers.startAll(['old', 'n2'], { bootstrap: { members: list('old', 'n2') } });
+    await servers.startEach(['old', 'n2'], { bootstrap: { members: list('old', 'n2') } });
     await servers.formed(['old', 'n2']);
     await servers.stop('n2');
     servers.wipe('n2');
-    await servers.startAll(['n2', 'n3']);
-    await servers.pass(4000);
+    await servers.startEach(['n2', 'n3']);
+    await servers.sleep(4000);
     await servers.stop('old');
     await servers.start('n1');
     const advice = /n2 has no data, but is known to old of an existing cluster: .* then restart n2$/;
@@ -229,16 +192,16 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
   });
 
   story('the storage of one member is left over', async (servers) => {
-    await servers.startAll(ids);
+    await servers.startEach(ids);
     const old = await servers.formed();
     await servers.stop(...ids);
     servers.wipe('n1', 'n2');
-    await servers.startAll(ids);
+    await servers.startEach(ids);
     expect(await servers.why('n1')).toMatch(/known to n3 .* then restart this replica and n2;/);
     expect(await servers.why('n3')).toMatch(/stop n3, empty it, and then restart n1, n2, n3\./);
     await servers.stop('n3');
     servers.wipe('n3');
-    await servers.startAll(ids);
+    await servers.startEach(ids);
     expect(await servers.formed()).not.toBe(old);
   });
 
@@ -255,19 +218,19 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
       const { incarnation } = servers.node('n2').status();
       servers.wipe('n1');
       await servers.start('n1');
-      await servers.pass(4000);
+      await servers.sleep(4000);
       expect(servers.node('n2').status()).toMatchObject({ clusterId, incarnation });
       expect(quarantines).toEqual(ids);
       expect(await servers.why('n1')).toMatch(/n2 lost its durable state.* give each an empty directory/);
       await servers.stop(...ids);
       servers.wipe(...ids);
-      await servers.startAll(ids);
+      await servers.startEach(ids);
       await servers.formed();
     },
   );
 
   story('the bootstrap node has another group', async (servers) => {
-    await servers.startAll(['n2', 'n3']);
+    await servers.startEach(['n2', 'n3']);
     await servers.start('n1', { group: 'defualt' });
     expect(await servers.why('n1')).toMatch(/n2 serves group default, but this replica serves defualt/);
     expect(servers.node('n1').status().clusterId).toBeNull();
@@ -279,8 +242,9 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
   });
 
   story('a host has not opened the group', async (servers) => {
-    const { network, platform } = servers;
-    const transport = network.transport('n3');
+    const { clock, random } = servers.clientPlatform;
+    const platform = { clock, random };
+    const transport = servers.network.transport('n3');
     let peers = 0;
     const setPeers = transport.setPeers.bind(transport);
     transport.setPeers = (listed) => {
@@ -288,15 +252,15 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
       setPeers(listed);
     };
     const host = await RaftHost.open({ id: 'n3', storage: memoryStorage(), transport, platform });
-    await servers.startAll(['n1', 'n2']);
+    await servers.startEach(['n1', 'n2']);
     for (const id of ['n1', 'n2']) {
       expect(await servers.why(id)).toMatch(/n3 is a host that has not opened group default: open the group/);
     }
     await servers.stop('n1', 'n2');
-    await servers.pass(2100);
+    await servers.sleep(2100);
     expect(peers).toBe(0);
-    await servers.startAll(['n1', 'n2']);
-    servers.nodes.set('n3', await host.open('default', { stateMachine: new Total(), bootstrap }));
+    await servers.startEach(['n1', 'n2']);
+    servers.byAddress.set('n3', await host.open('default', { stateMachine: new Total(), bootstrap }));
     await servers.formed();
     await host.close();
   });
@@ -309,7 +273,7 @@ describe('the bootstrap node does not blame a member that', () => {
       obstacles.push(...(event.obstacles ?? [])),
     );
     await servers.start('n2');
-    await servers.pass(5000);
+    await servers.sleep(5000);
     const transport = servers.network.transport('n3');
     Object.defineProperty(transport, 'callsAgainWithinMs', { value: 5000 });
     await servers.start('n3', { ...neither, transport });
@@ -323,7 +287,7 @@ describe('the bootstrap node does not blame a member that', () => {
     const send = transport.send.bind(transport);
     transport.send = (envelope) => void (envelope.message.kind === 'BootstrapAnswer' || send(envelope));
     await servers.start('n2', { transport });
-    await servers.startAll(['n1', 'n3']);
+    await servers.startEach(['n1', 'n3']);
     expect(await servers.why('n1')).toBe('cluster not bootstrapped yet: no response yet from n2');
   });
 });
@@ -353,17 +317,17 @@ describe('a replica says why it is not admitted when', () => {
   });
 
   story('the leader that answered it has lost its quorum', async (servers) => {
-    await servers.startAll(ids);
+    await servers.startEach(ids);
     await servers.formed();
     await servers.start('n4', joining('n3'));
     expect(await servers.why('n4')).toMatch(/once an operator calls changeMembership$/);
     await servers.stop('n1', 'n2');
-    await servers.pass(2000);
+    await servers.sleep(2000);
     expect(await servers.why('n4')).toMatch(/n3 belongs to cluster \w+, but is not its leader/);
   });
 
   story('a running member has its id', async (servers) => {
-    await servers.startAll(ids);
+    await servers.startEach(ids);
     await servers.formed();
     await servers.start('n4', { ...joining('n1', 'n3'), id: 'n2' });
     expect(await servers.why('n4')).toMatch(/the same id is still running: stop that one/);
@@ -379,9 +343,9 @@ describe('a replica says why it is not admitted when', () => {
       await instance.adoptCluster('00000000000000cc');
       await instance.close();
       await servers.start('n2', { storage });
-      await servers.pass(20_000);
+      await servers.sleep(20_000);
       expect(await servers.why('n2')).toMatch(/has not admitted it yet$/);
-      await servers.pass(20_000);
+      await servers.sleep(20_000);
       expect(await servers.why('n2')).toMatch(/no response from n1 .* no longer exists, empty the storage/);
     },
   );

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { Storage } from '../../../src/storage/index.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
-import type { Node, Options } from '../nodes.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
+import type { Node, Options } from '../nodes.ts';
 
 const three = ['a', 'b', 'c'];
 const urlOf = (id: string): string => `http://${id}:8080`;
@@ -12,11 +12,10 @@ const withMetadata = (id: string): Partial<Options> => ({ metadata: { http: urlO
 const urls = (node: Node | undefined): (string | undefined)[] =>
   (node?.status().configuration.voters ?? []).map(({ metadata }) => metadata?.http);
 
-it('the first configuration has the metadata of all initial members, and every report of the leader includes it', () => {
-  const cluster = new VirtualCluster();
-  return cluster.play(async () => {
+it('the first configuration has the metadata of all initial members, and every report of the leader includes it', () =>
+  VirtualCluster.play(async (cluster) => {
     const { leader, followers } = await cluster.bootstrap(three, withMetadata);
-    const [follower] = followers as [Node];
+    const [follower] = followers;
     const { id } = leader;
     const expected = { id, address: id, metadata: { http: urlOf(id) } };
     expect(follower.status().configuration.id).toBe('1.1');
@@ -25,29 +24,24 @@ it('the first configuration has the metadata of all initial members, and every r
     expect(await follower.waitForLeader()).toEqual(expected);
     await expect(follower.propose(1)).rejects.toMatchObject({ leader: expected });
     expect(cluster.sent.some(({ kind }) => kind === 'JoinAnswer')).toBe(false);
-  });
-});
+  }));
 
-it('members without metadata send no metadata announcement, and the leader is reported without any', () => {
-  const cluster = new VirtualCluster();
-  return cluster.play(async () => {
+it('members without metadata send no metadata announcement, and the leader is reported without any', () =>
+  VirtualCluster.play(async (cluster) => {
     const { leader } = await cluster.bootstrap(three);
     expect(await leader.waitForLeader()).toEqual({ id: leader.id, address: leader.id });
     expect(cluster.ofKind('JoinRequest')).toEqual([]);
-  });
-});
+  }));
 
-it('metadata that is lost during bootstrap is announced again later', () => {
-  const cluster = new VirtualCluster();
-  return cluster.play(async () => {
+it('metadata that is lost during bootstrap is announced again later', () =>
+  VirtualCluster.play(async (cluster) => {
     cluster.fate = ({ kind }) => (kind === 'JoinRequest' ? 0 : undefined);
     const { leader } = await cluster.bootstrap(three, withMetadata);
     expect(urls(leader).filter((url) => url !== undefined)).toHaveLength(1);
     cluster.fate = () => undefined;
     await cluster.until(() => cluster.nodes.every((node) => !urls(node).includes(undefined)));
     expect(urls(leader)).toEqual(three.map(urlOf));
-  });
-});
+  }));
 
 it('a cluster created without metadata gets it once its replicas restart with metadata', () => {
   const cluster = new VirtualCluster();

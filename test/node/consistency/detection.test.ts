@@ -1,9 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
 import { hooks, snapshotPolicy } from '../../../src/index.ts';
 import { memoryStorage, type Storage, StorageFailed } from '../../../src/storage/index.ts';
+import { bytesOf } from '../../support/chunks.ts';
 import type { Node } from '../nodes.ts';
 import { wrapInstance } from '../wrap-instance.ts';
-import { collect, consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
+import { consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
 
 const snapshots = snapshotPolicy({ entries: 10, keepEntries: 0 });
 
@@ -13,7 +14,7 @@ describe('the default comparison', () => {
     return cluster.run({}, async (leader) => {
       const { lastIndex } = leader.status();
       await cluster.write(1, -1, 2);
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       expect(leader.status()).toMatchObject({
         lastIndex: lastIndex + 3,
         consistency: { agreedIndex: lastIndex + 3 },
@@ -39,7 +40,7 @@ describe('the default comparison', () => {
         await (inSession ? await leader.session() : leader).propose(-5);
         const index = leader.status().appliedIndex;
         await cluster.write(1, -1);
-        await cluster.settle('diverged');
+        await cluster.settleAt('diverged');
         await cluster.sleep(2000);
         for (const node of cluster.nodes) {
           expect(node.status().consistency).toMatchObject({
@@ -68,7 +69,7 @@ describe('the default comparison', () => {
       await cluster.write(-5, ...ones(15));
       for (const node of [...others, leader]) {
         await cluster.restart(node);
-        await cluster.settle('diverged');
+        await cluster.settleAt('diverged');
       }
       for (const node of cluster.nodes) expect(node.status().consistency.minority).toEqual([leader.id]);
     });
@@ -82,7 +83,7 @@ describe('the default comparison', () => {
       expect(await leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
       isUpgraded = true;
       await cluster.restart(follower as Node);
-      await cluster.settle('diverged');
+      await cluster.settleAt('diverged');
       expect(leader.status().consistency.divergence?.evidence).toBe('refusal');
     });
   });
@@ -93,10 +94,10 @@ describe('the default comparison', () => {
     return cluster.run({}, async (leader, ...others) => {
       cluster.of(leader).acceptsDebits = true;
       await cluster.write(-5);
-      await cluster.settle('diverged');
+      await cluster.settleAt('diverged');
       isUpgraded = true;
       for (const node of others) await cluster.restart(node);
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
     });
   });
 
@@ -111,7 +112,7 @@ describe('the default comparison', () => {
         await cluster.write(-1, ...ones(25), -1);
         heal();
         await cluster.write(-1, 1);
-        await cluster.settle('agreed');
+        await cluster.settleAt('agreed');
         expect([cluster.of(second as Node).restored, cluster.alarms]).toEqual([1, []]);
       });
     },
@@ -125,7 +126,7 @@ describe('the default comparison', () => {
       machine.apply = (amount) => (amount === -2 ? 0 : apply(amount));
       const index = leader.status().lastIndex + 11;
       await Promise.allSettled(ones(1500).map((_, at) => leader.propose(at === 10 ? -2 : -1)));
-      await cluster.settle('diverged');
+      await cluster.settleAt('diverged');
       expect(leader.status().consistency.divergence?.index).toBe(index);
     });
   });
@@ -139,7 +140,7 @@ describe('the default comparison', () => {
     return cluster.run({ snapshots, isolateDiverged: true }, async (leader) => {
       await cluster.write(...ones(35));
       expect(await leader.checkConsistency()).toMatchObject({ verdict: 'unknown', minority: [] });
-      await cluster.settle('unknown');
+      await cluster.settleAt('unknown');
       expect(cluster.alarms.sort()).toEqual(['n1', 'n2', 'n3']);
       expect(await Promise.all(cluster.nodes.map((node) => node.read('')))).toEqual([35, 35, 35]);
     });
@@ -151,13 +152,13 @@ describe('the default comparison', () => {
       cluster.of(faulty as Node).total = 100;
       await leader.checkConsistency();
       await cluster.write(1);
-      await cluster.settle('unknown');
+      await cluster.settleAt('unknown');
       await faulty?.snapshot();
       const restarted = await cluster.restart(faulty as Node);
       await cluster.write(1);
       await cluster.sleep(2000);
       expect(leader.status().consistency.verdict).toBe('unknown');
-      await restarted.repairState({ from: leader.id, save: collect });
+      await restarted.repairState({ from: leader.id, save: bytesOf });
       expect(await leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
     });
   });
@@ -165,7 +166,7 @@ describe('the default comparison', () => {
   it('says whether the states were compared, or only the refusals', () => {
     const cluster = new Ledgers(() => new Ledger());
     return cluster.run({}, async (leader) => {
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       expect(leader.status().consistency.reason).toContain('their states have not been compared');
       const { reason, index } = await leader.checkConsistency();
       expect(reason).toContain(`their states were equal after entry ${index}`);
@@ -188,21 +189,20 @@ describe('the default comparison', () => {
         };
       };
       const join = { seeds: [{ id: leader.id, address: leader.id }] };
-      const newcomer = await cluster.open('n3', { storage: { open }, join });
-      cluster.nodes.push(newcomer);
+      const newcomer = await cluster.start('n3', { storage: { open }, join });
       await cluster.until(() => opened > 1);
       await leader.changeMembership({ add: [{ id: 'n3', address: 'n3' }] });
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       await cluster.restart(newcomer);
       await cluster.write(1);
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
     });
   });
 
   it('turns unknown while a member is silent, and recovers afterwards', () => {
     const cluster = new Ledgers(() => new Ledger());
     return cluster.run({}, async (leader, follower) => {
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       const { agreedIndex } = leader.status().consistency;
       const heal = cluster.partition([follower as Node]);
       await cluster.write(1);
@@ -212,7 +212,7 @@ describe('the default comparison', () => {
         reason: expect.stringContaining(`${follower?.id}`),
       });
       heal();
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
     });
   });
 
@@ -242,7 +242,7 @@ describe('checkConsistency', () => {
   it('is unknown if a member does not answer, as an earlier release would not', () => {
     const cluster = new Ledgers(() => new DigestedLedger());
     return cluster.run({}, async (leader) => {
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       cluster.fate = (message) => (consistencyMessageIn(message) === null ? 1 : 0);
       expect(await leader.checkConsistency({ timeoutMs: 300 })).toMatchObject({ verdict: 'unknown' });
       expect(leader.status().consistency.verdict).toBe('unknown');
@@ -252,7 +252,7 @@ describe('checkConsistency', () => {
   it('is unknown without a leader, although the replicas agreed before', () => {
     const cluster = new Ledgers(() => new DigestedLedger());
     return cluster.run({}, async (_, follower) => {
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       cluster.partition([follower as Node]);
       expect(await follower?.checkConsistency()).toMatchObject({ verdict: 'unknown', index: null });
     });
@@ -306,12 +306,12 @@ describe('checkConsistency', () => {
       return machine;
     });
     return cluster.run({}, async (leader, behind) => {
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       const heal = cluster.partition([behind as Node]);
       for (let check = 0; check < 100; check += 1) await leader.checkConsistency({ timeoutMs: 50 });
       await cluster.sleep(5000);
       heal();
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       expect(cluster.of(behind as Node).digests).toBeLessThan(15);
     });
   });
@@ -354,7 +354,7 @@ describe('checkConsistency', () => {
     return cluster.run({}, async (leader) => {
       await cluster.write(1);
       expect(await leader.checkConsistency()).toMatchObject({ verdict: 'diverged', minority: [] });
-      await cluster.settle('diverged');
+      await cluster.settleAt('diverged');
       expect(cluster.changes.filter(({ minority, isolated }) => minority.length > 0 || isolated)).toEqual([]);
     });
   });
@@ -390,9 +390,9 @@ describe('checkConsistency', () => {
     return cluster.run({}, async (leader, follower) => {
       await leader.checkConsistency();
       await cluster.write(1);
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       const restarted = await cluster.restart(leader);
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       expect([cluster.of(restarted).digests, cluster.of(follower as Node).digests]).toEqual([0, 1]);
     });
   });

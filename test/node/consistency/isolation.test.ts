@@ -1,8 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { snapshotPolicy } from '../../../src/index.ts';
+import { bytesOf } from '../../support/chunks.ts';
 import type { Node } from '../nodes.ts';
-import { collect, DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
+import { DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
 
 const snapshots = snapshotPolicy({ entries: 10, keepEntries: 0 });
 
@@ -15,7 +16,7 @@ describe('a replica in the minority', () => {
       expect(await faulty.checkConsistency()).toMatchObject({ minority: [faulty.id], isolated: true });
       await cluster.until(() => ![undefined, faulty.id].includes(faulty.status().leader?.id));
       await expect(faulty.read('', { consistency: 'local' })).rejects.toMatchObject({ reason: 'isolated' });
-      await expect(collect(faulty.backup())).rejects.toMatchObject({
+      await expect(bytesOf(faulty.backup())).rejects.toMatchObject({
         name: 'BackupFailed',
         reason: 'isolated',
       });
@@ -138,7 +139,7 @@ describe('a replica in the minority', () => {
       await cluster.until(() => faulty.status().role === 'leader');
       await expect(behind.read('', { timeoutMs: 2000 })).rejects.toMatchObject({ name: 'ReadFailed' });
       expect(cluster.of(behind).total).toBe(0);
-      await behind.repairState({ from: faulty.id, save: collect });
+      await behind.repairState({ from: faulty.id, save: bytesOf });
       await cluster.until(() => !faulty.status().consistency.isolated);
       expect(await behind.read('')).toBe(125);
     });
@@ -161,9 +162,9 @@ describe('a replica in the minority', () => {
       cluster.of(faulty as Node).total = 1;
       await leader.checkConsistency();
       await cluster.write(2);
-      await cluster.settle('diverged');
+      await cluster.settleAt('diverged');
       const restarted = await cluster.restart(faulty as Node);
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       expect(await restarted.read('')).toBe(2);
     });
   });
@@ -190,7 +191,7 @@ describe('a replica that was restored from a snapshot', () => {
       await cluster.until(() => cluster.of(copy as Node).total === 125);
       if (restarts) await cluster.restart(copy as Node);
       const { verdict, divergence } = await faulty.checkConsistency();
-      await cluster.settle('diverged');
+      await cluster.settleAt('diverged');
       expect([verdict, divergence?.evidence]).toEqual(['diverged', 'digest']);
       expect(cluster.changes.filter(({ minority }) => minority.length > 0)).toEqual([]);
     });
@@ -200,9 +201,9 @@ describe('a replica that was restored from a snapshot', () => {
     const cluster = new Ledgers(() => new DigestedLedger());
     return cluster.run({}, async (faulty, copy) => {
       await faulty.checkConsistency();
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       cluster.of(faulty).total = 100;
-      await copy?.repairState({ from: faulty.id, save: collect });
+      await copy?.repairState({ from: faulty.id, save: bytesOf });
       expect(await faulty.checkConsistency()).toMatchObject({ verdict: 'diverged', minority: [] });
     });
   });
@@ -211,11 +212,11 @@ describe('a replica that was restored from a snapshot', () => {
     const cluster = new Ledgers(() => new DigestedLedger());
     return cluster.run({}, async (leader, restored, faulty) => {
       await cluster.write(1);
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       await restored?.snapshot();
       await cluster.restart(restored as Node);
       await cluster.until(() => cluster.of(leader).digests === 1);
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       cluster.of(faulty as Node).total = 7;
       expect(await leader.checkConsistency()).toMatchObject({ minority: [faulty?.id] });
     });

@@ -2,17 +2,18 @@ import { describe, expect, it } from 'vitest';
 import { snapshotPolicy } from '../../../src/index.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
 import { HostWorld } from '../../host/world.ts';
+import { bytesOf } from '../../support/chunks.ts';
 import type { Node } from '../nodes.ts';
-import { collect, consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
+import { consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
 
-const save = collect;
+const save = bytesOf;
 
 describe('repairState', () => {
   it('repairs a replica that a check has named, without a restart, and saves its old state', () => {
     const cluster = new Ledgers(() => new DigestedLedger());
     return cluster.run({}, async (leader, faulty, source) => {
       await cluster.write(5);
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       cluster.of(faulty as Node).total = 424242;
       expect(await leader.checkConsistency()).toMatchObject({ verdict: 'diverged', minority: [faulty?.id] });
       await cluster.until(() => faulty?.status().consistency.isolated === true);
@@ -21,12 +22,12 @@ describe('repairState', () => {
       let saved = '';
       const repaired = await faulty?.repairState({
         from: (source as Node).id,
-        save: async (backup) => (saved = String(await collect(backup))),
+        save: async (backup) => (saved = String(await bytesOf(backup))),
       });
       expect([saved, events]).toEqual([expect.stringContaining('424242'), [repaired]]);
       expect(await faulty?.read('')).toBe(5);
       expect(await leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       expect(await (await cluster.restart(faulty as Node)).read('')).toBe(5);
     });
   });
@@ -36,11 +37,11 @@ describe('repairState', () => {
     return cluster.run({ isolateDiverged }, async (right, ...wrong) => {
       cluster.of(right).acceptsDebits = true;
       await cluster.write(-5);
-      await cluster.settle('diverged');
+      await cluster.settleAt('diverged');
       for (const node of wrong) await node.repairState({ from: right.id, save });
       await cluster.until(() => cluster.nodes.every((node) => node.status().notReady === null));
       await cluster.write(1);
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       expect(await Promise.all(cluster.nodes.map((node) => node.read('')))).toEqual([-4, -4, -4]);
     });
   });
@@ -48,14 +49,14 @@ describe('repairState', () => {
   it('uses the present states, not the snapshots that exist at the same index', () => {
     const cluster = new Ledgers(() => new Ledger());
     return cluster.run({}, async (source, target) => {
-      await cluster.settle('agreed');
+      await cluster.settleAt('agreed');
       await Promise.all([source.snapshot(), target?.snapshot()]);
       cluster.of(source).total = 111222;
       cluster.of(target as Node).total = 333444;
       let saved = '';
       await target?.repairState({
         from: source.id,
-        save: async (backup) => (saved = String(await collect(backup))),
+        save: async (backup) => (saved = String(await bytesOf(backup))),
       });
       expect([saved, await target?.read('')]).toEqual([expect.stringContaining('333444'), 111222]);
     });

@@ -4,8 +4,8 @@ import { ForwardedProposals } from '../../../src/node/requests/forwarding/forwar
 import type { Message } from '../../../src/raft/message.ts';
 import { replica } from '../../raft/sample-log.ts';
 import { Single } from '../../raft/single.ts';
-import { type Node, Total } from '../nodes.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
+import { type Node, Total } from '../nodes.ts';
 
 const three = ['a', 'b', 'c'];
 const local = { consistency: 'local' } as const;
@@ -25,8 +25,7 @@ function withCluster(
   options = {},
 ): () => Promise<void> {
   return () => {
-    const cluster = new VirtualCluster();
-    return cluster.play(async () => {
+    return VirtualCluster.play(async (cluster) => {
       const { leader, followers } = await cluster.bootstrap(ids, { forwardProposals: true, ...options });
       const [follower, ...others] = followers as [Node, ...Node[]];
       await run({ cluster, leader, follower, others });

@@ -3,8 +3,8 @@ import { extensionIn, wrapExtension } from '../../../src/node/peers/negotiation/
 import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
-import type { Node } from '../nodes.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
+import type { Node } from '../nodes.ts';
 
 const CLUSTER = 'c0c0c0c0c0c0c0c0';
 const bytes = new Uint8Array([1, 2, 3]);
@@ -99,13 +99,12 @@ describe('the forwarding probe', () => {
   it.each([
     ['is not sent to a leader that reports its features', 1, 0],
     ['is sent to a leader that ignores the feature query', 0, 1],
-  ])('%s', (_name, copies, probes) => {
-    const cluster = new VirtualCluster();
-    return cluster.play(async () => {
+  ])('%s', (_name, copies, probes) =>
+    VirtualCluster.play(async (cluster) => {
       const { followers } = await cluster.bootstrap(['a', 'b', 'c'], { forwardProposals: true });
       cluster.fate = (message) => (extensionIn(message) === null ? undefined : copies);
       expect(await (followers[0] as Node).propose(5)).toBe(5);
       expect(cluster.ofKind('RepairRequest')).toHaveLength(probes);
-    });
-  });
+    }),
+  );
 });

@@ -23,7 +23,7 @@ describe.each(machines)('a persistent state machine that is %s', (_name, machine
       await cluster.add(25);
       await follower.node.close();
       await cluster.add(1);
-      await cluster.start(follower);
+      await cluster.boot(follower);
       expect(await follower.node.read('')).toBe(26);
       expect([follower.machine.count('apply'), follower.machine.count('restore')]).toEqual([1, 0]);
       expect(follower.rebuilt).toEqual([]);
@@ -40,7 +40,7 @@ describe.each(machines)('a persistent state machine that is %s', (_name, machine
         expect(await outcomesOf(session)).toEqual([5, 'nothing to add', 12]);
         await server.node.close();
         server.disk.losePower(kept);
-        await cluster.start(server);
+        await cluster.boot(server);
         await cluster.settle();
         expect(await outcomesOf(await server.node.session({ resume: token }))).toEqual([
           5,
@@ -73,13 +73,13 @@ describe.each(machines)('a persistent state machine that is %s', (_name, machine
       await session.propose(100);
       await cluster.add(20);
       await leader.node.snapshot();
-      await cluster.start(follower);
+      await cluster.boot(follower);
       await cluster.settle();
       expect(follower.machine.count('restore')).toBe(1);
       expect(follower.disk.latest?.position).toEqual(leader.disk.latest?.position);
       await follower.node.close();
       follower.disk.losePower();
-      await cluster.start(follower);
+      await cluster.boot(follower);
       await cluster.settle();
       expect(await (await follower.node.session({ resume: token })).propose(100)).toBe(100);
       expect([await follower.node.read(''), follower.machine.count('restore')]).toEqual([120, 0]);
@@ -105,10 +105,10 @@ describe('commits', () => {
         server.machine.total = 666;
         throw new Error('EIO');
       };
-      await cluster.start(server, { before });
+      await cluster.boot(server, { before });
       await cluster.settle();
       await Promise.allSettled([1, 1, 1].map((amount) => server.node.propose(amount)));
-      await cluster.start(server);
+      await cluster.boot(server);
       expect(await server.node.read('')).toBe(3);
     }));
 });
@@ -118,7 +118,7 @@ describe('the log is compacted', () => {
     run({ size: 1, node: compacting }, async (cluster, server) => {
       let release = (): void => {};
       const held = new Promise<void>((resolve) => (release = resolve));
-      await cluster.start(server, { before: (call) => (call === 'sync' ? held : undefined) });
+      await cluster.boot(server, { before: (call) => (call === 'sync' ? held : undefined) });
       await cluster.settle();
       await cluster.add(10);
       await cluster.add(3);
@@ -140,7 +140,7 @@ it('a sync waits for a restore that is in progress', () =>
       await cluster.sleep(1_000);
       isRestoring = false;
     };
-    await cluster.start(follower, { before });
+    await cluster.boot(follower, { before });
     await cluster.add(1);
     const chunks = follower.machine.snapshot();
     follower.machine.snapshot = async function* () {
@@ -179,7 +179,7 @@ describe('a slow digest', () => {
       });
       for (let restarts = 0; restarts < 3; restarts += 1) {
         if (restarts === 2) Object.assign(follower.disk.latest ?? {}, { total: 1_000 });
-        await cluster.start(follower);
+        await cluster.boot(follower);
         await cluster.sleep(2_000);
       }
       await cluster.sleep(20_000);
@@ -197,7 +197,7 @@ describe('a slow digest', () => {
         end();
         await cluster.sleep(10);
       };
-      const node = await cluster.start(follower, { before });
+      const node = await cluster.boot(follower, { before });
       await cluster.add(1);
       await cluster.sleep(2_000);
       await cluster.add(1);
@@ -260,12 +260,12 @@ it.each([0, 1])('a snapshot that the storage abandons after %i chunks is ended',
 describe('a failing hook', () => {
   it.each(['commit', 'sync'])('%s stops the replica, which recovers after a restart', (name) =>
     run({ node: compacting }, async (cluster, _leader, follower) => {
-      await cluster.start(follower, failing(name));
+      await cluster.boot(follower, failing(name));
       await cluster.add(12);
       await cluster.until(() => follower.failure !== null);
       const message = expect.stringMatching(`^the state machine's persistence.${name}\\(\\) failed: EIO`);
       expect(follower.failure).toMatchObject({ reason: 'persistence-failed', message });
-      await cluster.start(follower);
+      await cluster.boot(follower);
       expect(await follower.node.read('')).toBe(12);
     }),
   );
@@ -273,11 +273,11 @@ describe('a failing hook', () => {
   it('open refuses the node, leaves the state alone, and releases the storage', () =>
     run({ size: 1 }, async (cluster, server) => {
       await cluster.add(2);
-      await expect(cluster.start(server, failing('open'))).rejects.toMatchObject({
+      await expect(cluster.boot(server, failing('open'))).rejects.toMatchObject({
         reason: 'persistence-failed',
       });
       expect(server.machine.calls).toEqual(['open', 'close']);
-      await cluster.start(server, failing('close'));
+      await cluster.boot(server, failing('close'));
       expect([await server.node.read(''), server.machine.count('apply')]).toEqual([2, 0]);
     }));
 
@@ -286,7 +286,7 @@ describe('a failing hook', () => {
       const stateMachine = Object.assign(new Total(), {
         [hooks]: { persistence: { open: () => null } as never },
       });
-      await expect(cluster.start(server, {}, { stateMachine })).rejects.toThrow(
+      await expect(cluster.boot(server, {}, { stateMachine })).rejects.toThrow(
         'stateMachine[hooks].persistence: expected an object with commit(), sync(), discard(), close()',
       );
     }));
@@ -306,7 +306,7 @@ describe('closing', () => {
       };
       await follower.node.close();
       if (name === 'restore') await cluster.add(25);
-      await cluster.start(follower, { before });
+      await cluster.boot(follower, { before });
       await Promise.all(Array.from({ length: 12 }, () => cluster.leader.propose(1)));
       await cluster.until(() => isPending);
       await follower.node.close();
@@ -316,7 +316,7 @@ describe('closing', () => {
 
   it('closes the state machine even if a call never settles', () =>
     run({ size: 1 }, async (cluster, server) => {
-      await cluster.start(server, {
+      await cluster.boot(server, {
         before: (call) => (call === 'apply' ? new Promise(() => {}) : undefined),
       });
       await cluster.settle();
@@ -329,7 +329,7 @@ describe('closing', () => {
   it('does not follow an open if another node holds the storage', () =>
     run({ size: 1 }, async (cluster, server) => {
       const second = { ...server, node: undefined as never };
-      await expect(cluster.start(second)).rejects.toMatchObject({ code: 'KONTIKI_STORAGE_REFUSED' });
+      await expect(cluster.boot(second)).rejects.toMatchObject({ code: 'KONTIKI_STORAGE_REFUSED' });
       expect(second.machine.calls).toEqual(['close']);
     }));
 });
@@ -354,7 +354,7 @@ describe('a running persistent state machine', () => {
     run({}, async (cluster, leader, faulty) => {
       faulty.machine.total = 1_000;
       await cluster.add(3);
-      await cluster.start(faulty);
+      await cluster.boot(faulty);
       await cluster.until(() => faulty.node.status().consistency.isolated);
       const save = async (backup: AsyncIterable<Uint8Array>): Promise<void> => {
         for await (const _chunk of backup);
@@ -362,7 +362,7 @@ describe('a running persistent state machine', () => {
       await faulty.node.repairState({ from: leader.id, save });
       await faulty.node.close();
       faulty.disk.losePower();
-      await cluster.start(faulty);
+      await cluster.boot(faulty);
       await cluster.settle();
       expect([await faulty.node.read(''), faulty.rebuilt]).toEqual([3, []]);
       expect(await leader.node.checkConsistency()).toMatchObject({ verdict: 'agreed' });
@@ -374,14 +374,14 @@ describe('a running persistent state machine', () => {
         [1, 1, []],
         [20, 21, ['behind']],
       ] as const) {
-        await cluster.start(server, {}, { stateMachine: new Total() });
+        await cluster.boot(server, {}, { stateMachine: new Total() });
         await cluster.add(count);
         expect(await server.node.read('')).toBe(total);
-        await cluster.start(server);
+        await cluster.boot(server);
         expect([await server.node.read(''), server.rebuilt]).toEqual([total, rebuilt]);
       }
       server.disk = new StateDisk();
-      await cluster.start(server);
+      await cluster.boot(server);
       expect([await server.node.read(''), server.rebuilt]).toEqual([21, ['behind']]);
     }));
 });
@@ -396,16 +396,16 @@ describe('versions', () => {
       },
     });
     return run({ size: 1, machine }, async (cluster, server) => {
-      await expect(cluster.start(server, { versions: { min: 2, max: 2 } })).rejects.toMatchObject({
+      await expect(cluster.boot(server, { versions: { min: 2, max: 2 } })).rejects.toMatchObject({
         reason: 'unsupported-version',
       });
-      await cluster.start(server);
+      await cluster.boot(server);
       await cluster.settle();
       await server.node.activateVersion(2);
-      await cluster.start(server);
+      await cluster.boot(server);
       await cluster.settle();
       expect([migrations, server.node.status().versions.active.stateMachine]).toEqual([1, 2]);
-      await expect(cluster.start(server, { versions: { min: 1, max: 1 } })).rejects.toMatchObject({
+      await expect(cluster.boot(server, { versions: { min: 1, max: 1 } })).rejects.toMatchObject({
         reason: 'unsupported-version',
       });
       expect(server.machine.count('discard')).toBe(0);
@@ -417,7 +417,7 @@ describe('versions', () => {
       await cluster.add(1);
       await server.node.close();
       server.disk.losePower(1);
-      await cluster.start(server);
+      await cluster.boot(server);
       expect(await server.node.read('')).toBe(1);
     }));
 });

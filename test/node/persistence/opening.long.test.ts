@@ -37,11 +37,11 @@ describe.each([
       const stored = server.disk.latest as Stored;
       stored.total = 666;
       inject(stored, server);
-      await cluster.start(server);
+      await cluster.boot(server);
       await cluster.settle();
       expect([await server.node.read(''), server.rebuilt]).toEqual([15, [reason]]);
       expect(server.disk.quarantined).toEqual(reason === 'empty-storage' ? [] : [stored]);
-      await cluster.start(server);
+      await cluster.boot(server);
       expect([await server.node.read(''), server.rebuilt]).toEqual([15, []]);
     }),
   );
@@ -56,7 +56,7 @@ describe('a stored state', () => {
       await cluster.until(() => server.node.status().floorIndex === 10);
       await server.node.close();
       server.disk.states = [old];
-      await cluster.start(server);
+      await cluster.boot(server);
       expect([await server.node.read(''), server.rebuilt]).toEqual([15, ['behind']]);
     }));
 
@@ -66,9 +66,9 @@ describe('a stored state', () => {
       const { storage } = server;
       server.storage = memoryStorage();
       for (let attempt = 0; attempt < 2; attempt += 1)
-        await expect(cluster.start(server)).rejects.toMatchObject({ reason: 'state-mismatch' });
+        await expect(cluster.boot(server)).rejects.toMatchObject({ reason: 'state-mismatch' });
       server.storage = storage;
-      await cluster.start(server);
+      await cluster.boot(server);
       expect([await server.node.read(''), server.machine.count('apply')]).toEqual([2, 0]);
     }));
 
@@ -77,7 +77,7 @@ describe('a stored state', () => {
       await cluster.add(3);
       await cluster.close();
       server.disk.losePower(1);
-      await cluster.start(server, { before: (call) => (call === 'apply' ? cluster.sleep(20) : undefined) });
+      await cluster.boot(server, { before: (call) => (call === 'apply' ? cluster.sleep(20) : undefined) });
       expect(await server.node.read('', { consistency: 'local' })).toBe(3);
     }));
 });
@@ -99,7 +99,7 @@ describe('a stored state that is ahead of the log', () => {
   it('is kept, and the entries that it has are not applied again', () =>
     run({ storage, node: compacting }, async (cluster, leader) => {
       await crashAhead(cluster, leader);
-      const { lastIndex, appliedIndex } = (await cluster.start(leader)).status();
+      const { lastIndex, appliedIndex } = (await cluster.boot(leader)).status();
       expect(appliedIndex).toBe(lastIndex + 3);
       await cluster.settle();
       await cluster.add(10);
@@ -118,7 +118,7 @@ describe('a stored state that is ahead of the log', () => {
         await crashAhead(cluster, leader);
         const stored = leader.disk.latest as Stored;
         stored.position = { ...stored.position, term: stored.position.term + offset };
-        const failure = await cluster.start(leader).then(
+        const failure = await cluster.boot(leader).then(
           () => cluster.until(() => leader.failure !== null).then(() => leader.failure),
           (error: unknown) => error,
         );
@@ -133,7 +133,7 @@ describe('a stored state that is ahead of the log', () => {
       await server.node.close();
       const stored = server.disk.latest as Stored;
       stored.position = { ...stored.position, index: stored.position.index + 1 };
-      await expect(cluster.start(server)).rejects.toMatchObject({
+      await expect(cluster.boot(server)).rejects.toMatchObject({
         reason: 'state-mismatch',
         message: expect.stringContaining('this replica is the only voter'),
       });

@@ -24,7 +24,7 @@ describe('members whose storages are all lost', () => {
       await loseStorages(cluster, cluster.servers);
       const reports: string[] = [];
       for (const server of cluster.servers)
-        (await cluster.start(server)).on('state-orphaned', ({ report }) => reports.push(report));
+        (await cluster.boot(server)).on('state-orphaned', ({ report }) => reports.push(report));
       await cluster.sleep(20_000);
       for (const server of cluster.servers) {
         const { clusterId, notReady } = server.node.status();
@@ -35,7 +35,7 @@ describe('members whose storages are all lost', () => {
       expect(reports).toHaveLength(3);
       for (const [at, server] of cluster.servers.entries()) {
         server.storage = storages[at] as Server['storage'];
-        await cluster.start(server);
+        await cluster.boot(server);
       }
       expect(await cluster.servers[0]?.node.read('')).toBe(15);
     }));
@@ -54,7 +54,7 @@ describe('members whose storages are all lost', () => {
         keeper.disk.isDamaged = isDamaged;
         for (const server of cluster.servers) {
           if (server !== keeper) server.disk = new StateDisk();
-          await cluster.start(server);
+          await cluster.boot(server);
         }
         const { incarnation } = keeper.node.status();
         await cluster.sleep(20_000);
@@ -64,7 +64,7 @@ describe('members whose storages are all lost', () => {
           `${keeper.id} has an empty storage, but its state machine holds`,
         );
         keeper.disk = new StateDisk();
-        await cluster.start(keeper);
+        await cluster.boot(keeper);
         expect(await keeper.node.read('')).toBe(0);
       }),
   );
@@ -77,10 +77,10 @@ describe.each([
   it('keeps its state until its own cluster is back, and needs no quarantine then', () =>
     run({ node }, async (cluster, lost, ...others) => {
       await loseStorages(cluster, [lost]);
-      await cluster.start(lost);
+      await cluster.boot(lost);
       await cluster.sleep(10_000);
       expect(changesOf(lost)).toEqual([]);
-      for (const server of others) await cluster.start(server);
+      for (const server of others) await cluster.boot(server);
       await cluster.settle();
       expect([await lost.node.read(''), lost.rebuilt, lost.disk.quarantined]).toEqual([
         15,
@@ -96,7 +96,7 @@ describe.each([
       const ahead = lost.disk.latest as NonNullable<StateDisk['latest']>;
       ahead.position = { ...ahead.position, index: 1000 };
       lost.storage = memoryStorage();
-      await cluster.start(lost);
+      await cluster.boot(lost);
       await cluster.settle();
       expect([await lost.node.read(''), lost.disk.quarantined]).toEqual([15, [ahead]]);
     }));
@@ -106,12 +106,12 @@ describe.each([
       await cluster.add(15);
       await lost.node.close();
       lost.storage = memoryStorage();
-      await cluster.start(lost, {
+      await cluster.boot(lost, {
         before: (call) =>
           call === 'discard' ? cluster.sleep(50).then(() => Promise.reject('EIO')) : undefined,
       });
       await cluster.until(() => lost.failure !== null);
-      await cluster.start(lost);
+      await cluster.boot(lost);
       await cluster.add(2);
       expect(await lost.node.read('')).toBe(17);
     }));
@@ -123,13 +123,13 @@ describe.each([
       const foreign = lost.disk.latest as NonNullable<StateDisk['latest']>;
       foreign.position = { ...foreign.position, cluster: '00000000000000aa' };
       lost.storage = memoryStorage();
-      await cluster.start(lost);
+      await cluster.boot(lost);
       await cluster.sleep(10_000);
       expect([changesOf(lost), leader.node.status().change]).toEqual([[], null]);
       expect(lost.node.status().notReady).toMatch(/belongs to another cluster.*restart with `join`/);
       const join = { seeds: [{ id: leader.id, address: leader.id }] };
       const places: unknown[] = [];
-      const joiner = await cluster.start(lost, {}, { bootstrap: undefined, join });
+      const joiner = await cluster.boot(lost, {}, { bootstrap: undefined, join });
       joiner.on('state-rebuilt', ({ quarantinedIn }) => places.push(quarantinedIn));
       await cluster.settle();
       expect([await joiner.read(''), lost.disk.quarantined, places]).toEqual([15, [foreign], ['place 1']]);
@@ -140,7 +140,7 @@ it('a sole member with an empty storage refuses to open over a damaged state', (
   run({ size: 1 }, async (cluster, server) => {
     await loseStorages(cluster, [server]);
     server.disk.isDamaged = true;
-    await expect(cluster.start(server)).rejects.toMatchObject({ reason: 'state-mismatch' });
+    await expect(cluster.boot(server)).rejects.toMatchObject({ reason: 'state-mismatch' });
     expect(changesOf(server)).toEqual([]);
   }));
 
@@ -151,7 +151,7 @@ it('a state machine without `quarantine` is discarded, as in earlier releases', 
     server.disk.isDamaged = true;
     const stateMachine = new StoredTotal(server.disk);
     delete stateMachine[hooks].persistence?.quarantine;
-    await cluster.start(server, {}, { stateMachine });
+    await cluster.boot(server, {}, { stateMachine });
     expect([await server.node.read(''), stateMachine.count('discard')]).toEqual([3, 1]);
   }));
 
@@ -165,7 +165,7 @@ it("without `quarantine`, another cluster's state stays until a snapshot has rep
     const before = (call: string) => (call === 'restore' ? Promise.reject(new Error('EIO')) : undefined);
     const stateMachine = new StoredTotal(server.disk, { before });
     delete stateMachine[hooks].persistence?.quarantine;
-    await expect(cluster.start(server, {}, { stateMachine })).rejects.toThrow('EIO');
+    await expect(cluster.boot(server, {}, { stateMachine })).rejects.toThrow('EIO');
     expect(server.disk.latest).toBe(foreign);
   }));
 
@@ -174,6 +174,6 @@ it('a missing state that is rebuilt from the log alone is reported', () =>
     await cluster.add(3);
     await server.node.close();
     server.disk = new StateDisk();
-    await cluster.start(server);
+    await cluster.boot(server);
     expect([await server.node.read(''), server.rebuilt]).toEqual([3, ['behind']]);
   }));

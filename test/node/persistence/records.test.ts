@@ -16,7 +16,7 @@ import {
   withSnapshotHead,
 } from '../../../src/node/state/tables/snapshot-head.ts';
 import golden from '../../fixtures/persistence/golden.json' with { type: 'json' };
-import { bytesOf } from '../sessions/snapshot-bytes.ts';
+import { bytesOf } from '../../support/chunks.ts';
 
 // The golden bytes follow the layouts that docs/persistence.md and library-format.ts document. Never change them.
 

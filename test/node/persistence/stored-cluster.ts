@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import type { StateRebuilt } from '../../../src/index.ts';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
-import type { Node, Options } from '../nodes.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
+import type { Node, Options } from '../nodes.ts';
 import { StateDisk, StoredTotal, type StoredTotalOptions } from './stored-total.ts';
 
 /** One server: its files, and the node and state machine that it started last. */
@@ -40,13 +40,13 @@ export class StoredCluster extends VirtualCluster {
     const cluster = new StoredCluster();
     cluster.#setup = setup;
     return cluster.play(async () => {
-      for (const id of ['a', 'b', 'c'].slice(0, setup.size ?? 3))
-        cluster.servers.push({
-          id,
-          storage: (setup.storage ?? memoryStorage)(),
-          disk: new StateDisk(),
-        } as Server);
-      for (const server of cluster.servers) await cluster.start(server);
+      cluster.ids = ['a', 'b', 'c'].slice(0, setup.size ?? 3);
+      cluster.options = { bootstrap: { members: cluster.members }, forwardProposals: true, ...setup.node };
+      for (const id of cluster.ids) {
+        const storage = (setup.storage ?? memoryStorage)();
+        cluster.servers.push({ id, storage, disk: new StateDisk() } as Server);
+      }
+      for (const server of cluster.servers) await cluster.boot(server);
       await cluster.settle();
       const isLeader = ({ node }: Server): number => Number(node === cluster.leader);
       const servers = [...cluster.servers].sort((a, b) => isLeader(b) - isLeader(a));
@@ -58,7 +58,7 @@ export class StoredCluster extends VirtualCluster {
   }
 
   /** Starts a server with a new state machine, after closing its node if that is running. */
-  async start(
+  async boot(
     server: Server,
     machine: StoredTotalOptions = {},
     options: Partial<Options> = {},
@@ -67,21 +67,14 @@ export class StoredCluster extends VirtualCluster {
     const { id, storage, disk } = server;
     server.machine = new StoredTotal(disk, { ...this.#setup.machine?.(this), ...machine });
     if (options.stateMachine === undefined) this.#machines.push(server.machine);
-    const node = await this.open(id, {
-      bootstrap: { members: this.servers.map((one) => ({ id: one.id, address: one.id })) },
-      storage,
-      stateMachine: server.machine,
-      forwardProposals: true,
-      ...this.#setup.node,
-      ...options,
-    });
+    const node = await this.open(id, { ...this.options, storage, stateMachine: server.machine, ...options });
+    this.nodes.push(node);
     Object.assign(server, { node, rebuilt: [], failure: null });
     node.on('state-rebuilt', ({ reason }) => server.rebuilt.push(reason));
     node.on('stopped', ({ error }) => {
       server.failure = error;
-      if (this.nodes.includes(node)) this.nodes.splice(this.nodes.indexOf(node), 1);
+      this.remove(node);
     });
-    this.nodes.push(node);
     return node;
   }
 
@@ -89,18 +82,5 @@ export class StoredCluster extends VirtualCluster {
   async add(count: number): Promise<void> {
     await Promise.all(Array.from({ length: count }, () => this.leader.propose(1)));
     await this.settle();
-  }
-
-  /** Waits until every running replica is ready and has applied the whole log. */
-  settle(): Promise<void> {
-    return this.until(() => {
-      const all = this.nodes.map((node) => node.status());
-      const last = all.find(({ role }) => role === 'leader')?.lastIndex;
-      return all.every(({ notReady, appliedIndex }) => notReady === null && appliedIndex === last);
-    });
-  }
-
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.clientPlatform.clock.setTimer(ms, resolve));
   }
 }

@@ -4,8 +4,9 @@ import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import type { SessionLimits, SessionRecord } from '../../../src/common/sessions/session-record.ts';
 import { SessionTable } from '../../../src/node/sessions/session-table.ts';
 import { readSnapshotHead, withSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
+import { bytesOf } from '../../support/chunks.ts';
 import { NaiveTable } from './naive-table.ts';
-import { bytesOf, newCounts } from './snapshot-bytes.ts';
+import { newCounts } from './snapshot-bytes.ts';
 
 const limits: SessionLimits = {
   timeoutMs: 100,

@@ -1,11 +1,6 @@
 import { SessionTable } from '../../../src/node/sessions/session-table.ts';
 import { withSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
-
-export async function bytesOf(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const all: Uint8Array[] = [];
-  for await (const chunk of chunks) all.push(chunk);
-  return Buffer.concat(all);
-}
+import { bytesOf } from '../../support/chunks.ts';
 
 export const newCounts = () => ({ expired: 0, evicted: 0, repeated: 0 });
 

@@ -4,7 +4,8 @@ import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import type { SessionTableContent } from '../../../src/node/sessions/session-content.ts';
 import { readSnapshotHead, withSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
 import { StorageRefused } from '../../../src/storage/index.ts';
-import { bytesOf, emptyHead } from './snapshot-bytes.ts';
+import { bytesOf } from '../../support/chunks.ts';
+import { emptyHead } from './snapshot-bytes.ts';
 
 const content: SessionTableContent = {
   timeMs: 5_000,

@@ -77,7 +77,7 @@ describe('scalingSnapshotPolicy', () => {
       async (cluster, leader, one) => {
         const latest = new Set<number | undefined>();
         for (let round = 0; round < 6; round += 1) {
-          if (round % 2 === 0) await cluster.start(one);
+          if (round % 2 === 0) await cluster.boot(one);
           for (let count = 0; count < 5; count += 1) await cluster.leader.propose(1);
           await cluster.settle();
           const [own, ...others] = cluster.nodes.map((node) => node.status().snapshot?.index);

@@ -5,8 +5,8 @@ import {
   type Subscription,
   type TimedMeta,
 } from '../../../src/index.ts';
-import type { Node, Options } from '../nodes.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
+import type { Node, Options } from '../nodes.ts';
 
 export interface Numbered {
   readonly value: number;
@@ -81,16 +81,13 @@ export async function withStreams(
   options: () => Partial<Options>,
   script: (streams: Streams) => Promise<void>,
 ): Promise<void> {
-  const cluster = new VirtualCluster();
-  const { clock } = cluster.clientPlatform;
-  await cluster.play(async () => {
+  await VirtualCluster.play(async (cluster) => {
     const { leader, followers } = await cluster.bootstrap(['a', 'b', 'c'], () => ({
       serveClients: true,
       stateMachine: new Emitter(),
       ...options(),
     }));
-    const sleep = (ms: number): Promise<void> => new Promise((resolve) => void clock.setTimer(ms, resolve));
-    await script({ cluster, leader, follower: followers[0] as Node, sleep });
+    await script({ cluster, leader, follower: followers[0], sleep: (ms) => cluster.sleep(ms) });
     await cluster.close();
   });
 }

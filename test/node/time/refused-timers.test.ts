@@ -17,7 +17,9 @@ async function refusing(cluster: AlarmCluster, id: string, isAsync = false): Pro
     emit('fired', name);
     throw new CommandRefused('still in use');
   };
-  const node = await cluster.start(id, { timers: { fire: isAsync ? async (...all) => fire(...all) : fire } });
+  const node = await cluster.deploy(id, {
+    timers: { fire: isAsync ? async (...all) => fire(...all) : fire },
+  });
   node.on('timer-refused', ({ name, error }) => seen.push(`refused ${name}: ${error.message}`));
   return seen;
 }
@@ -29,7 +31,7 @@ it.each([false, true])(
     const seen = [];
     for (const id of cluster.ids) seen.push(await refusing(cluster, id, isAsync));
     await cluster.settle(cluster.follower.propose({ set: { bad: 100, good: 100 } }));
-    await cluster.advance(5000);
+    await cluster.sleep(5000);
     expect(seen.map((one) => one.sort())).toEqual(Array(3).fill(['good 1', 'refused bad: still in use']));
     expect(cluster.leader.status()).toMatchObject({
       timers: { pending: 0 },
@@ -42,7 +44,7 @@ it('a timer that only one replica refuses is a divergence', async () => {
   const cluster = await AlarmCluster.ready();
   await refusing(cluster, 'n3');
   await cluster.settle(cluster.follower.propose({ set: { bad: 100 } }));
-  await cluster.advance(5000);
+  await cluster.sleep(5000);
   expect(cluster.leader.status().consistency).toMatchObject({
     minority: ['n3'],
     divergence: { evidence: 'refusal' },

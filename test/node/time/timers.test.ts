@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
-import { simulatedDial } from '../../../lab/world/simulated/network/dial.ts';
 import { connect } from '../../../src/client/index.ts';
 import { adoptGroup } from '../../../src/host/adopt-group.ts';
 import { CommandRefused, hooks, type StateMachineHooks, snapshotPolicy } from '../../../src/index.ts';
 import { recoverCluster, restoreBackup } from '../../../src/storage/index.ts';
+import { clientProcess } from '../../support/hosted-cluster.ts';
 import { StateDisk, StoredTotal } from '../persistence/stored-total.ts';
 import { AlarmCluster } from './alarm-cluster.ts';
 
@@ -15,8 +14,8 @@ function expectBetween(value: number, min: number, max: number): void {
   expect(value).toBeLessThanOrEqual(max);
 }
 
-function expectEqualCalls({ machines }: AlarmCluster): void {
-  for (const { calls } of machines) expect(calls).toEqual(machines[0]?.calls);
+function expectEqualCalls({ alarms }: AlarmCluster): void {
+  for (const { calls } of alarms) expect(calls).toEqual(alarms[0]?.calls);
 }
 
 describe('a timer', () => {
@@ -28,8 +27,8 @@ describe('a timer', () => {
     const refused = leader.propose({ set: { never: 1 }, cancel: 'a', refuse: true });
     await expect(cluster.settle(refused)).rejects.toThrow(CommandRefused);
     expect(leader.status().timers).toMatchObject({ pending: 4 });
-    await cluster.advance(1000);
-    expect(cluster.machines[0]?.query()).toEqual(['early', 'z', 'a', 'moved']);
+    await cluster.sleep(1000);
+    expect(cluster.alarms[0]?.query()).toEqual(['early', 'z', 'a', 'moved']);
     expectEqualCalls(cluster);
     expect(leader.status().timers).toMatchObject({ pending: 0, nextDueAt: null });
     expect(leader.metrics()).toMatchObject({
@@ -41,15 +40,11 @@ describe('a timer', () => {
 
   it('starts when its command is appended, whichever way the command came to an idle leader', async () => {
     const cluster = await AlarmCluster.ready({ serveClients: true });
-    const process = new SimulatedProcess(cluster.simulation, 'client');
-    const clock = cluster.machine('n1').clock.forProcess(process);
-    const random = cluster.simulation.random.stream('client');
-    const { network } = cluster;
-    const dial = simulatedDial({ network, process, clock, random, sharesLinksOf: 'n1', breaksPerMille: 0 });
+    const { platform } = clientProcess(cluster.world, 'n1', 'client');
     const client = connect({
       members: [{ id: 'n1', address: 'n1' }],
       group: 'alarms',
-      platform: { clock, random, dial },
+      platform,
     });
     const session = await cluster.settle(cluster.follower.session());
     for (const [name, caller] of Object.entries({
@@ -58,7 +53,7 @@ describe('a timer', () => {
       session,
       client,
     })) {
-      await cluster.advance(2000);
+      await cluster.sleep(2000);
       const proposedAt = cluster.nowMs;
       const before = cluster.leader.status().timers?.time ?? 0;
       const time = await cluster.settle<unknown>(caller.propose({ set: { [name]: 1000 } }));
@@ -70,7 +65,7 @@ describe('a timer', () => {
   it('is not early if its command shares the time record of an earlier one', async () => {
     const cluster = await AlarmCluster.ready({}, ['n1']);
     const first = await cluster.settle(cluster.leader.propose({}));
-    await cluster.advance(7);
+    await cluster.sleep(7);
     const proposedAt = cluster.nowMs;
     expect(await cluster.settle(cluster.leader.propose({ set: { a: 100 } }))).toBe(first);
     expectBetween((await cluster.fired('a')) - proposedAt, 100, 112);
@@ -84,9 +79,9 @@ describe('a timer', () => {
     await cluster.elected();
     const electedAt = cluster.nowMs;
     await cluster.settle(session);
-    const resume = cluster.machine(cluster.leader.id).pause();
+    const resume = cluster.world.machine(cluster.leader.id).pause();
     const queued = cluster.follower.propose({ set: { a: 500 } });
-    await cluster.advance(200);
+    await cluster.sleep(200);
     const resumedAt = cluster.nowMs;
     resume();
     // The log's time has also counted the election.
@@ -98,11 +93,11 @@ describe('a timer', () => {
     const cluster = await AlarmCluster.ready();
     const proposedAt = cluster.nowMs;
     await cluster.settle(cluster.leader.propose({ set: { a: 8000 } }));
-    await cluster.advance(100);
+    await cluster.sleep(100);
     while (cluster.nowMs - proposedAt < 6000) {
       await cluster.start(cluster.leader.id);
       await cluster.elected();
-      await cluster.advance(100);
+      await cluster.sleep(100);
     }
     expect(cluster.leader.status().term).toBeGreaterThan(4);
     // Only a replica that leads directly after its own restart loses time.
@@ -112,7 +107,7 @@ describe('a timer', () => {
 
   it('is not early if the next leader had been idle for long before it received the command', async () => {
     const cluster = await AlarmCluster.ready();
-    await cluster.advance(5000);
+    await cluster.sleep(5000);
     const proposedAt = cluster.nowMs;
     await cluster.settle(cluster.leader.propose({ set: { a: 3000 } }));
     cluster.kill(cluster.leader.id);
@@ -121,7 +116,7 @@ describe('a timer', () => {
 
   it("is on time if the leader's clock has jumped back since the last time record", async () => {
     const cluster = await AlarmCluster.ready({}, ['n1']);
-    cluster.machine('n1').clock.jump(-30_000_000);
+    cluster.world.machine('n1').clock.jump(-30_000_000);
     const proposedAt = cluster.nowMs;
     await cluster.settle(cluster.leader.propose({ set: { a: 1000 } }));
     expectBetween((await cluster.fired('a')) - proposedAt, 1000, 1030);
@@ -133,15 +128,15 @@ describe('a timer', () => {
     ]);
     const proposedAt = cluster.nowMs;
     await cluster.settle(cluster.leader.propose({ set: { a: 6000 } }));
-    while (cluster.machines[0]?.calls.length === 0 && cluster.nowMs - proposedAt < 20_000) {
+    while (cluster.alarms[0]?.calls.length === 0 && cluster.nowMs - proposedAt < 20_000) {
       await cluster.start('n1');
-      await cluster.advance(1100);
+      await cluster.sleep(1100);
     }
     expect(cluster.leader.status().floorIndex).toBeGreaterThan(6);
     expectBetween((await cluster.fired('a')) - proposedAt, 6000, 8000);
     await cluster.start('n1');
-    await cluster.advance(1000);
-    expect(cluster.machines[0]?.query()).toEqual(['a']);
+    await cluster.sleep(1000);
+    expect(cluster.alarms[0]?.query()).toEqual(['a']);
   });
 
   it('and the event history are stored with a persistent state machine, which replays nothing', async () => {
@@ -150,7 +145,7 @@ describe('a timer', () => {
     const disk = new StateDisk();
     const start = async () => {
       const { persistence } = new StoredTotal(disk)[hooks];
-      const node = await cluster.start('n1', persistence === undefined ? {} : { persistence });
+      const node = await cluster.deploy('n1', persistence === undefined ? {} : { persistence });
       await cluster.elected();
       return node;
     };
@@ -158,7 +153,7 @@ describe('a timer', () => {
     await cluster.fired('a');
     await start();
     await cluster.fired('b');
-    expect(cluster.machines[0]?.calls).toEqual([expect.stringMatching(/^b at .* sequence 2$/)]);
+    expect(cluster.alarms[0]?.calls).toEqual([expect.stringMatching(/^b at .* sequence 2$/)]);
   });
 
   it('and the event history reach a replica that installs a snapshot', async () => {
@@ -167,7 +162,7 @@ describe('a timer', () => {
     cluster.kill(id);
     for (const name of 'abcde')
       await cluster.settle(cluster.leader.propose({ set: { [name]: 0, last: 5000 } }));
-    await cluster.advance(2500);
+    await cluster.sleep(2500);
     const late = await cluster.start(id);
     await cluster.fired('last');
     expect(late.metrics()).toMatchObject({ raft_timers_fired_total: 1, raft_event_history_bytes: 9 });
@@ -182,7 +177,7 @@ describe('the leader', () => {
     await cluster.settle(cluster.leader.propose({ set }));
     await cluster.fired('t599');
     const perEntry = new Map<string | undefined, number>();
-    for (const entry of cluster.machines[0]?.calls.map((call) => call.split(' ')[3]) ?? [])
+    for (const entry of cluster.alarms[0]?.calls.map((call) => call.split(' ')[3]) ?? [])
       perEntry.set(entry, (perEntry.get(entry) ?? 0) + 1);
     expect([...perEntry.values()]).toEqual([256, 256, 88]);
   });
@@ -199,9 +194,9 @@ describe('the leader', () => {
     for (let count = 0; count < 50; count += 1) await cluster.settle(leader.propose({ set: { a: 500 } }));
     expectBetween(leader.status().lastIndex - before - 50, 1, 1 + (cluster.nowMs - beganAt) / 10);
     await cluster.fired('a');
-    await cluster.advance(3000);
+    await cluster.sleep(3000);
     sent = 0;
-    await cluster.advance(20_000);
+    await cluster.sleep(20_000);
     expect(sent).toBe(0);
   });
 });
@@ -218,9 +213,9 @@ describe('the format with time', () => {
     const cluster = new AlarmCluster();
     await cluster.start('n1');
     await cluster.start('n2');
-    await cluster.start('n3', withoutHooks, plain);
+    await cluster.deploy('n3', withoutHooks, plain);
     await cluster.elected();
-    await cluster.advance(200);
+    await cluster.sleep(200);
     if (cluster.leader.id === 'n3') await cluster.settle(cluster.leader.transferLeadership('n1'));
     await expect(cluster.settle(cluster.leader.propose({}, { timeoutMs: 500 }))).rejects.toThrow(
       /commands wait until every member has reported support for them, and n3 may be down/,
@@ -230,8 +225,8 @@ describe('the format with time', () => {
     await cluster.settle(waiting);
     await cluster.fired('a');
 
-    const joining = await cluster.start('n4', withoutHooks, plain);
-    await cluster.advance(1000);
+    const joining = await cluster.deploy('n4', withoutHooks, plain);
+    await cluster.sleep(1000);
     const adding = cluster.leader.changeMembership({ add: [{ id: joining.id, address: 'n4' }] });
     await expect(cluster.settle(adding)).rejects.toThrow(/needs a state machine with a `timers`/);
   });
@@ -239,15 +234,15 @@ describe('the format with time', () => {
   it('waits for the version named by `timedSince`, before which commands flow and set no timers', async () => {
     const cluster = new AlarmCluster();
     const next = { versions: { min: 1, max: 2 }, timedSince: 2 };
-    for (const id of cluster.ids) await cluster.start(id, next);
+    for (const id of cluster.ids) await cluster.deploy(id, next);
     await cluster.elected();
     expect(await cluster.settle(cluster.leader.propose({ set: { ignored: 1 } }))).toBe(0);
     expect(cluster.leader.status().versions.active.format).toBe(1);
     await cluster.settle(cluster.leader.activateVersion(2));
     await cluster.settle(cluster.leader.propose({ set: { a: 100 } }));
-    await cluster.start(cluster.follower.id, next);
+    await cluster.deploy(cluster.follower.id, next);
     await cluster.fired('a');
-    for (const alarms of cluster.machines) expect(alarms.query()).toEqual(['a']);
+    for (const alarms of cluster.alarms) expect(alarms.query()).toEqual(['a']);
   });
 });
 
@@ -261,9 +256,9 @@ it.each(['a backup', 'a survivor'])(
       for await (const chunk of cluster.leader.backup()) chunks.push(chunk);
     };
     if (source === 'a backup') await cluster.settle(backUp());
-    await cluster.settle(cluster.running.get('n1')?.host.close() as Promise<void>);
+    await cluster.settle(cluster.hosts.get('n1')?.close() as Promise<void>);
     cluster.kill('n1');
-    const machine = cluster.machine('n1');
+    const machine = cluster.world.machine('n1');
     const content = machine.disk.copy();
     machine.disk.replace({
       ...content,
@@ -284,6 +279,6 @@ it.each(['a backup', 'a survivor'])(
     await cluster.fired('a');
     await cluster.start('n1');
     await cluster.settle(cluster.nodes[0]?.propose({}) as Promise<number>);
-    expect(cluster.machines[0]?.query()).toEqual(['changed', 'a']);
+    expect(cluster.alarms[0]?.query()).toEqual(['changed', 'a']);
   },
 );

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { hooks, type RaftNodeEvents, snapshotPolicy } from '../../../src/index.ts';
 import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
-import { Total } from '../nodes.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
+import { Total } from '../nodes.ts';
 import { DOUBLE } from './counter.ts';
 import { Deployment } from './deployment.ts';
 
@@ -30,7 +30,7 @@ describe('a rolling deploy with declared versions', () => {
           for (; !isDone; await cluster.sleep(40)) writes += Math.sign(await client.propose(1));
         })();
         for (const { id } of members) {
-          await cluster.start(id, oneToTwo);
+          await cluster.deploy(id, oneToTwo);
           await cluster.until(() => cluster.nodes.every((node) => node.status().notReady === null));
           for (const node of cluster.nodes) await expect(node.propose(DOUBLE)).rejects.toMatchObject(refused);
         }
@@ -57,7 +57,7 @@ describe('a rolling deploy with declared versions', () => {
       await cluster.leader.propose(3);
       await cluster.sleep(3_000);
       await Promise.all(cluster.nodes.map((node) => node.snapshot()));
-      for (const id of ['a', 'b', 'c']) await cluster.start(id);
+      for (const id of ['a', 'b', 'c']) await cluster.deploy(id);
       expect(await totals(cluster)).toEqual([3, 3, 3]);
       expect(cluster.machines.get('a')?.calls).toEqual(['restore in undefined']);
     }),
@@ -83,7 +83,7 @@ describe('activateVersion', () => {
         raft_state_machine_version: 3,
         raft_state_machine_version_max: 3,
       });
-      await cluster.start('a', { min: 1, max: 4 });
+      await cluster.deploy('a', { min: 1, max: 4 });
       await cluster.settle();
       for (const { calls } of cluster.machines.values())
         expect(calls).toEqual(['apply 1 in 1', 'migrate 1 to 2', 'migrate 2 to 3', 'apply 0 in 3']);
@@ -106,7 +106,7 @@ describe('activateVersion', () => {
   it(
     'is refused while a learner lacks the version',
     Deployment.test(oneToTwo, async (cluster) => {
-      await cluster.start('d');
+      await cluster.deploy('d');
       await cluster.leader.changeMembership({ add: [{ id: 'd', role: 'learner' }] });
       await expect(cluster.leader.activateVersion(2)).rejects.toMatchObject({
         code: 'KONTIKI_ACTIVATION_REFUSED',
@@ -114,7 +114,7 @@ describe('activateVersion', () => {
         members: ['d'],
         message: expect.stringMatching(/d supports only version 1 of the state machine, not version 2/),
       });
-      await cluster.start('d', oneToTwo);
+      await cluster.deploy('d', oneToTwo);
       await cluster.leader.activateVersion(2);
     }),
   );
@@ -136,12 +136,12 @@ describe('activateVersion', () => {
     'does not count the report of a member that was rolled back while the leader waited for another',
     Deployment.test(oneToTwo, async (cluster) => {
       const [first, second] = cluster.followers;
-      await cluster.start('d', oneToTwo);
+      await cluster.deploy('d', oneToTwo);
       await cluster.leader.changeMembership({ add: [{ id: 'd', role: 'learner' }] });
       await cluster.stop('d');
       const outcome = cluster.leader.activateVersion(2).catch((error: unknown) => error);
       await cluster.sleep(20);
-      await cluster.start(first.id);
+      await cluster.deploy(first.id);
       expect(await outcome).toMatchObject({ reason: 'unsupported-version', members: [first.id] });
       expect(second.status().versions.active.stateMachine).toBe(1);
     }),
@@ -151,14 +151,14 @@ describe('activateVersion', () => {
     'polls again if a report is older than an election timeout by the time that the last one arrives',
     Deployment.test(oneToTwo, async (cluster) => {
       const { id } = cluster.followers[0];
-      await cluster.start('d', oneToTwo);
+      await cluster.deploy('d', oneToTwo);
       await cluster.leader.changeMembership({ add: [{ id: 'd', role: 'learner' }] });
       await cluster.stop('d');
       const outcome = cluster.leader.activateVersion(2).catch((error: unknown) => error);
       await cluster.sleep(20);
       await cluster.stop(id);
       await cluster.sleep(4_000);
-      await cluster.start('d', oneToTwo);
+      await cluster.deploy('d', oneToTwo);
       expect(await outcome).toMatchObject({ reason: 'timed-out', members: [id] });
     }),
   );
@@ -196,7 +196,7 @@ describe('automatic activation', () => {
     Deployment.test(
       undefined,
       async (cluster) => {
-        for (const id of ['a', 'b']) await cluster.start(id, { min: 1, max: 3 });
+        for (const id of ['a', 'b']) await cluster.deploy(id, { min: 1, max: 3 });
         await cluster.settle();
         if (cluster.leader.id === 'c') await cluster.leader.transferLeadership('a');
         await cluster.sleep(2_000);
@@ -209,7 +209,7 @@ describe('automatic activation', () => {
         expect(cluster.sent.filter((one) => extensionIn(one)?.topic === 'features?')).toHaveLength(
           queries.length,
         );
-        await cluster.start('c', oneToTwo);
+        await cluster.deploy('c', oneToTwo);
         await cluster.until(() => cluster.active.every((version) => version === 2));
       },
       { versionActivation: 'automatic' },
@@ -224,13 +224,13 @@ describe('a replica that lacks the active version', () => {
       await cluster.leader.propose(1);
       await cluster.leader.activateVersion(2);
       await cluster.leader.propose(2);
-      await cluster.start('a');
+      await cluster.deploy('a');
       await cluster.until(() => cluster.failures.has('a'));
       expect(cluster.failures.get('a')).toMatchObject(
         lacks(/only version 1 of the state machine, not version 2/),
       );
       expect(cluster.machines.get('a')?.calls).toEqual(['apply 1 in undefined']);
-      expect(await (await cluster.start('a', oneToTwo)).read('')).toBe(12);
+      expect(await (await cluster.deploy('a', oneToTwo)).read('')).toBe(12);
     }),
   );
 
@@ -241,12 +241,12 @@ describe('a replica that lacks the active version', () => {
       await cluster.leader.activateVersion(2);
       await cluster.settle();
       await cluster.nodes.find(({ id }) => id === 'a')?.snapshot();
-      await expect(cluster.start('a')).rejects.toMatchObject(lacks(/snapshot of entry \d+.*not version 2/));
+      await expect(cluster.deploy('a')).rejects.toMatchObject(lacks(/snapshot of entry \d+.*not version 2/));
       expect(cluster.machines.get('a')?.calls).toEqual([]);
-      const restarted = await cluster.start('a', { min: 2, max: 3 });
+      const restarted = await cluster.deploy('a', { min: 2, max: 3 });
       expect(await restarted.propose(DOUBLE)).toBe(20);
       expect(cluster.machines.get('a')?.calls).toEqual(['restore in 2', 'apply 0 in 2']);
-      await cluster.start('b', { min: 2, max: 3 });
+      await cluster.deploy('b', { min: 2, max: 3 });
       await cluster.until(() => cluster.failures.has('b'));
       expect(cluster.failures.get('b')).toMatchObject(
         lacks(/versions 2 to 3 of the state machine, not version 1/),
@@ -272,10 +272,10 @@ describe('a replica that lacks the active version', () => {
         await cluster.stop(id);
         await cluster.until(() => leader.status().floorIndex === leader.status().lastIndex);
         heal();
-        await cluster.start(id);
+        await cluster.deploy(id);
         await cluster.until(() => cluster.failures.has(id));
         expect(cluster.failures.get(id)).toMatchObject(lacks(/snapshot of entry/));
-        expect(await (await cluster.start(id, oneToTwo)).read('')).toBe(1);
+        expect(await (await cluster.deploy(id, oneToTwo)).read('')).toBe(1);
       },
       { snapshots: snapshotPolicy({ keepEntries: 0 }) },
     ),
@@ -286,9 +286,9 @@ describe('a new cluster whose state machine lacks version 1', () => {
   it('activates the lowest version before the first command, and does not migrate', () => {
     const cluster = new Deployment();
     return cluster.play(async () => {
-      for (const id of ['a', 'b', 'c']) await cluster.start(id, { min: 2, max: 3 });
+      for (const id of ['a', 'b', 'c']) await cluster.deploy(id, { min: 2, max: 3 });
       await Promise.all(cluster.nodes.map((node) => node.propose(1)));
-      await cluster.start('a', { min: 2, max: 3 });
+      await cluster.deploy('a', { min: 2, max: 3 });
       await cluster.settle();
       expect(cluster.active).toEqual([2, 2, 2]);
       for (const { calls } of cluster.machines.values()) expect(calls).toEqual(Array(3).fill('apply 1 in 2'));
@@ -298,8 +298,7 @@ describe('a new cluster whose state machine lacks version 1', () => {
 
 describe('hooks', () => {
   const alone = (stateMachine: Total, run: (cluster: VirtualCluster) => Promise<void>): Promise<void> => {
-    const cluster = new VirtualCluster();
-    return cluster.play(async () => {
+    return VirtualCluster.play(async (cluster) => {
       await cluster.bootstrap(['a'], { stateMachine });
       await run(cluster);
     });

@@ -18,10 +18,10 @@ describe('a server that lacks the active version', () => {
       await leader.propose(1);
       await leader.activateVersion(2);
       const { lastIndex } = leader.status();
-      await cluster.start('d');
+      await cluster.deploy('d');
       await expect(leader.changeMembership(addD)).rejects.toMatchObject(lacking);
       expect(leader.status().lastIndex).toBe(lastIndex);
-      const upgraded = await cluster.start('d', oneToTwo);
+      const upgraded = await cluster.deploy('d', oneToTwo);
       await leader.changeMembership(addD);
       expect(await upgraded.read('')).toBe(10);
     }),
@@ -31,10 +31,10 @@ describe('a server that lacks the active version', () => {
     'cannot be added on the strength of a report from its earlier boot, or without a report',
     Deployment.test(oneToTwo, async (cluster) => {
       await cluster.leader.activateVersion(2);
-      await cluster.start('d', oneToTwo);
+      await cluster.deploy('d', oneToTwo);
       await cluster.sleep(2_000);
       cluster.fate = (message) => (extensionIn(message) === null ? undefined : 0);
-      await cluster.start('d');
+      await cluster.deploy('d');
       await expect(cluster.leader.changeMembership(addD, { timeoutMs: 2_000 })).rejects.toMatchObject({
         reason: 'unsupported-version',
         message: expect.stringMatching(/d did not report support for version 2/),
@@ -48,7 +48,7 @@ describe('a server that lacks the active version', () => {
   ])('cannot be added while the activation is not yet applied by %s', (_name, isInherited) =>
     Deployment.test(oneToTwo, async (cluster) => {
       const { leader, followers } = cluster;
-      await cluster.start('d');
+      await cluster.deploy('d');
       await cluster.sleep(1_000);
       const { lastIndex } = leader.status();
       let finish = (): void => {};
@@ -72,7 +72,7 @@ describe('a server that lacks the active version', () => {
   it(
     'blocks the activation if it was added first',
     Deployment.test(oneToTwo, async (cluster) => {
-      await cluster.start('d');
+      await cluster.deploy('d');
       await cluster.sleep(1_000);
       const change = cluster.leader.changeMembership(addD);
       const activation = cluster.leader.activateVersion(2).catch((error: unknown) => error);
@@ -85,8 +85,8 @@ describe('a server that lacks the active version', () => {
     'blocks the activation if a running change will add it as a learner once a new voter has caught up',
     Deployment.test(oneToTwo, async (cluster) => {
       const { leader } = cluster;
-      await cluster.start('d');
-      await cluster.start('e', oneToTwo);
+      await cluster.deploy('d');
+      await cluster.deploy('e', oneToTwo);
       await cluster.sleep(1_000);
       // The new voter has none of the log, so it refuses the first entries. It cannot catch up if the refusal is lost.
       cluster.fate = (message) =>
@@ -105,7 +105,7 @@ describe('a server that lacks the active version', () => {
       const outcome = cluster.leader
         .changeMembership({ add: [{ id: 'd', role }] })
         .catch((error: unknown) => error);
-      await cluster.start('d', { min: 2, max: 2 });
+      await cluster.deploy('d', { min: 2, max: 2 });
       expect(await outcome).toMatchObject({
         reason: 'unsupported-version',
         message: expect.stringMatching(/d supports only version 2 of the state machine, not version 1/),
@@ -122,7 +122,7 @@ describe('a server that lacks the active version', () => {
       await cluster.stop(id);
       await cluster.sleep(10_000);
       cluster.storages.delete(id);
-      await cluster.start(id, { min: 2, max: 2 });
+      await cluster.deploy(id, { min: 2, max: 2 });
       await cluster.sleep(10_000);
       expect(leader.status().configuration).toEqual(configuration);
       expect(leader.status().newcomers).toMatchObject([{ answer: 'waiting-for-operator' }]);
@@ -137,10 +137,10 @@ describe('a server that lacks the active version', () => {
       await leader.activateVersion(2);
       const { configuration } = leader.status();
       cluster.storages.delete(id);
-      await cluster.start(id);
+      await cluster.deploy(id);
       await cluster.until(() => leader.status().newcomers[0]?.answer === 'waiting-for-operator');
       expect(leader.status().configuration).toEqual(configuration);
-      await cluster.start(id, oneToTwo);
+      await cluster.deploy(id, oneToTwo);
       await cluster.settle();
       expect(cluster.active).toEqual([2, 2, 2]);
     }),
@@ -153,7 +153,7 @@ describe('a server that lacks the active version', () => {
       async (cluster) => {
         await cluster.leader.propose(1);
         const phases = new Set<string>();
-        await cluster.start('d', { min: 2, max: 2 });
+        await cluster.deploy('d', { min: 2, max: 2 });
         const change = cluster.leader.changeMembership(addD, {
           onProgress: ({ phase }) => phases.add(phase),
         });
@@ -172,10 +172,10 @@ it(
     const { leader } = cluster;
     const { id } = cluster.followers[0];
     cluster.fate = (message) => (extensionIn(message) === null ? undefined : 0);
-    await cluster.start('d');
+    await cluster.deploy('d');
     await leader.changeMembership(addD);
     cluster.storages.delete(id);
-    await cluster.start(id);
+    await cluster.deploy(id);
     await cluster.settle();
     expect(leader.status().configuration.retired).toMatchObject([{ id }]);
   }),
@@ -185,13 +185,13 @@ it('a new cluster that starts at version 2 replaces a member that was wiped befo
   const cluster = new Deployment();
   const onlyTwo = { min: 2, max: 2 };
   return cluster.play(async () => {
-    for (const id of ['a', 'b']) await cluster.start(id, onlyTwo);
+    for (const id of ['a', 'b']) await cluster.deploy(id, onlyTwo);
     // This member holds up the activation until it is wiped.
-    await cluster.start('c');
+    await cluster.deploy('c');
     await cluster.sleep(10_000);
     await cluster.stop('c');
     cluster.storages.delete('c');
-    await cluster.start('c', onlyTwo);
+    await cluster.deploy('c', onlyTwo);
     await cluster.sleep(30_000);
     expect(cluster.active).toEqual([2, 2, 2]);
     await cluster.close();

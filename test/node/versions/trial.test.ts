@@ -16,7 +16,7 @@ async function withTrials(
   const seen: { id: string; migration: Migration; calls: number }[] = [];
   const hooksOf = (id: string): StateMachineHooks => {
     const note = (migration: Migration): void =>
-      void seen.push({ id, migration, calls: cluster.running.get(id)?.alarms.calls.length ?? -1 });
+      void seen.push({ id, migration, calls: cluster.machines.get(id)?.calls.length ?? -1 });
     return {
       versions,
       migrate: note,
@@ -26,9 +26,9 @@ async function withTrials(
       },
     };
   };
-  for (const id of cluster.ids) await cluster.start(id, hooksOf(id));
+  for (const id of cluster.ids) await cluster.deploy(id, hooksOf(id));
   await cluster.elected();
-  await cluster.advance(1000);
+  await cluster.sleep(1000);
   const trials = () => seen.filter(({ migration }) => migration.isTrial);
   const active = () => cluster.nodes.map((node) => node.status().versions.active.stateMachine);
   return { cluster, seen, trials, active, hooksOf };
@@ -58,12 +58,12 @@ describe('a migration that fails its trial', () => {
     const { cluster, trials, active } = await withTrials(() => isFixed || fail(), {
       versionActivation: 'automatic',
     });
-    await cluster.advance(60_000);
+    await cluster.sleep(60_000);
     expect([trials().length, active()]).toEqual([1, [1, 1, 1]]);
     const events: unknown[] = [];
     cluster.follower.on('activation-failed', (event) => events.push(event));
     await cluster.settle(cluster.leader.transferLeadership(cluster.follower.id));
-    await cluster.advance(5000);
+    await cluster.sleep(5000);
     expect(events).toMatchObject([{ version: 2, error: failed }]);
     isFixed = true;
     await cluster.settle(cluster.leader.activateVersion(2));
@@ -73,42 +73,42 @@ describe('a migration that fails its trial', () => {
 
 describe('a trial', () => {
   it('sees the state that the migration sees, although commands and timers are due meanwhile', async () => {
-    const { cluster, seen } = await withTrials((cluster) => cluster.simulation.sleep(300_000));
+    const { cluster, seen } = await withTrials((cluster) => cluster.world.simulation.sleep(300_000));
     const set = Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`timer-${at}`, 20 * at]));
     const commands = [cluster.leader.propose({ set })];
-    await cluster.advance(100);
+    await cluster.sleep(100);
     const activation = cluster.leader.activateVersion(2);
     for (let round = 0; round < 40; round += 1) {
       commands.push(...cluster.nodes.map((node) => node.propose({ set: { [`${node.id}-${round}`]: 0 } })));
-      await cluster.advance(10);
+      await cluster.sleep(10);
     }
     await cluster.settle(Promise.all([activation, ...commands]));
-    await cluster.advance(1000);
+    await cluster.sleep(1000);
     expect(seen.map(({ migration }) => migration.isTrial)).toEqual([true, undefined, undefined, undefined]);
     expect(new Set(seen.map(({ migration, calls }) => `${migration.index} ${calls}`)).size).toBe(1);
-    expect(cluster.machines.map(({ calls }) => calls.length)).toEqual([160, 160, 160]);
+    expect(cluster.alarms.map(({ calls }) => calls.length)).toEqual([160, 160, 160]);
   });
 
   it('does not count against a session whose command it held back', async () => {
     const limits = { sessionTimeoutMs: 10_000, sessionTimeStepMaxMs: 1_000 };
-    const { cluster } = await withTrials((cluster) => cluster.simulation.sleep(8_000_000), limits);
+    const { cluster } = await withTrials((cluster) => cluster.world.simulation.sleep(8_000_000), limits);
     const session = await cluster.settle(cluster.leader.session());
     const activation = cluster.leader.activateVersion(2);
-    await cluster.advance(100);
+    await cluster.sleep(100);
     await cluster.settle(Promise.all([activation, session.propose({})]));
-    await cluster.advance(5000);
+    await cluster.sleep(5000);
     expect(cluster.leader.status().sessions).toBe(1);
   });
 
   it('is not seen by a read', async () => {
     const { cluster } = await withTrials(async (cluster, id) => {
-      const { calls } = cluster.running.get(id)?.alarms ?? { calls: [''] };
+      const { calls } = cluster.machines.get(id) ?? { calls: [''] };
       calls.push('tried');
-      await cluster.simulation.sleep(300_000);
+      await cluster.world.simulation.sleep(300_000);
       calls.pop();
     });
     const dryRun = cluster.leader.activateVersion(2, { dryRun: true });
-    await cluster.advance(100);
+    await cluster.sleep(100);
     expect(await cluster.settle(Promise.all([cluster.leader.read(null), dryRun]))).toEqual([[], undefined]);
   });
 
@@ -122,14 +122,14 @@ describe('a trial', () => {
   });
 
   it('that ends after its leader was deposed activates nothing', async () => {
-    const { cluster, active } = await withTrials((cluster) => cluster.simulation.sleep(3_000_000));
+    const { cluster, active } = await withTrials((cluster) => cluster.world.simulation.sleep(3_000_000));
     const { leader } = cluster;
     const outcome = leader.activateVersion(2).catch((error) => error.code);
-    await cluster.advance(100);
+    await cluster.sleep(100);
     leader.stepDown();
-    await cluster.advance(2500);
+    await cluster.sleep(2500);
     await cluster.settle(cluster.leader.propose({}));
-    await cluster.advance(2000);
+    await cluster.sleep(2000);
     expect([await outcome, active()]).toEqual(['KONTIKI_NOT_LEADER', [1, 1, 1]]);
   });
 });
@@ -140,16 +140,16 @@ describe.each([
 ])('a trial that blocks the leader of %s', (_size, ids) => {
   /** Freezes the leader's process, as a synchronous migration does. */
   const blockFor = (ms: number) => (cluster: AlarmCluster, id: string) => {
-    const resume = cluster.machine(id).pause();
-    return cluster.simulation.sleep(1000 * ms).then(resume);
+    const resume = cluster.world.machine(id).pause();
+    return cluster.world.simulation.sleep(1000 * ms).then(resume);
   };
 
   it.each([5_000, 15_000])('for %i ms causes no election, and the version is activated', async (ms) => {
     const { cluster, trials, active } = await withTrials(blockFor(ms), {}, ids);
-    await cluster.advance(10_000);
+    await cluster.sleep(10_000);
     const { term } = cluster.leader.status();
     await cluster.settle(cluster.leader.activateVersion(2));
-    await cluster.advance(1000);
+    await cluster.sleep(1000);
     expect([cluster.leader.status().term, trials().length, active()]).toEqual([term, 1, ids.map(() => 2)]);
   });
 
@@ -158,18 +158,18 @@ describe.each([
     const { cluster } = await withTrials(blockFor(200), { raft }, ids);
     const { term } = cluster.leader.status();
     await cluster.settle(cluster.leader.activateVersion(2));
-    await cluster.advance(1000);
+    await cluster.sleep(1000);
     expect(cluster.leader.status().term).toBe(term);
   });
 
   it('for longer than the followers wait is refused, and the error asks for a longer timeout', async () => {
     const { cluster, active } = await withTrials(blockFor(70_000), {}, ids);
     const outcome = cluster.leader.activateVersion(2).catch((error) => error);
-    await cluster.advance(75_000);
+    await cluster.sleep(75_000);
     expect([(await outcome).outcomeKnown, active()]).toEqual([true, ids.map(() => 1)]);
     await cluster.elected();
     const longer = cluster.leader.activateVersion(2, { timeoutMs: 100_000 });
-    await cluster.advance(75_000);
+    await cluster.sleep(75_000);
     await longer;
   });
 });
@@ -178,40 +178,40 @@ it('a member that gets no notice, like one of an earlier release, cannot depose 
   let heal = (): void => {};
   const { cluster, active } = await withTrials((cluster, id) => {
     heal();
-    const resume = cluster.machine(id).pause();
-    return cluster.simulation.sleep(5_000_000).then(resume);
+    const resume = cluster.world.machine(id).pause();
+    return cluster.world.simulation.sleep(5_000_000).then(resume);
   });
   const { leader, follower } = cluster;
   const { term } = leader.status();
   const onTrial = (): void => {
-    heal = cluster.network.cut([{ from: leader.id, to: follower.id }]);
+    heal = cluster.world.network.cut([{ from: leader.id, to: follower.id }]);
   };
   await cluster.settle(leader.activateVersion(2, { onTrial }));
-  await cluster.advance(2000);
+  await cluster.sleep(2000);
   expect([leader.status().term, active()]).toEqual([term, [2, 2, 2]]);
 });
 
 describe('the followers elect a leader in the usual time', () => {
   const successorWithin = async (cluster: AlarmCluster, ms: number): Promise<boolean> => {
-    await cluster.advance(ms);
+    await cluster.sleep(ms);
     return cluster.leader !== undefined;
   };
 
   it('if the leader fails right after a trial', async () => {
     const { cluster } = await withTrials(() => {});
     await cluster.settle(cluster.leader.activateVersion(2, { dryRun: true }));
-    await cluster.advance(20);
+    await cluster.sleep(20);
     const { id } = cluster.leader;
-    cluster.machine(id).pause();
-    cluster.running.delete(id);
+    cluster.world.machine(id).pause();
+    cluster.remove(cluster.node(id));
     expect(await successorWithin(cluster, 3000)).toBe(true);
   });
 
   it('if the leader is killed during a trial and restarts', async () => {
     const { cluster, hooksOf } = await withTrials(() => new Promise(() => {}));
     cluster.leader.activateVersion(2).catch(() => {});
-    await cluster.advance(100);
-    await cluster.start(cluster.leader.id, hooksOf(cluster.leader.id));
+    await cluster.sleep(100);
+    await cluster.deploy(cluster.leader.id, hooksOf(cluster.leader.id));
     expect(await successorWithin(cluster, 4000)).toBe(true);
   });
 });
@@ -235,7 +235,7 @@ describe('without a trial', () => {
     const migrate = (): never => {
       throw new CommandRefused('duplicate email');
     };
-    const node = await cluster.start('n1', { versions, migrate });
+    const node = await cluster.deploy('n1', { versions, migrate });
     const stopped = new Promise((resolve) => node.on('stopped', ({ error }) => resolve(error)));
     await cluster.elected();
     node.activateVersion(2).catch(() => {});

@@ -82,7 +82,7 @@ it('watches until Ctrl-C', async () => {
   ];
   await cluster.until(() => watches.every(({ env }) => env.errors.length > 0));
   await cluster.settle(kv.delete('a'));
-  await cluster.advance(100);
+  await cluster.sleep(100);
   for (const { env } of watches) env.interrupt();
   expect(await watches[0]?.ended()).toMatchObject({ code: 130, out: '2 put a \\u001b\n3 delete a\n' });
   expect(await watches[1]?.ended()).toMatchObject({
@@ -124,11 +124,11 @@ it('refuses invalid arguments, and gives up on a cluster that does not answer', 
 it.each([() => null, () => Promise.reject(new Error('unknown query'))])(
   'sends no command to another state machine',
   async (query) => {
-    const cluster = Object.assign(new Cluster(), { ids: ['n1'] });
+    const cluster = new Cluster(['n1']);
     const applied: unknown[] = [];
     const stateMachine = { apply: (command: unknown) => applied.push(command), query };
     const bootstrap = { members: [{ id: 'n1', address: 'n1' }] };
-    const host = await cluster.host('n1');
+    const host = await cluster.world.host('n1');
     await cluster.settle(host.open('coordination', { stateMachine, bootstrap, serveClients: true }));
     const { code, err } = await run(cluster, 'kv put a b');
     expect([code, err, applied]).toEqual([
