@@ -27,7 +27,6 @@ export { type Mistake, ScenarioError, type ScenarioProblem } from './scenario/pr
 export type {
   ClusterSpec,
   DiskSpec,
-  DurationRange,
   Expectations,
   Fault,
   MembershipWish,
@@ -38,6 +37,7 @@ export type {
   TimelineStep,
   WorkloadSpec,
 } from './scenario/scenario.ts';
+export type { DurationRange } from './scenario/values/duration-range.ts';
 export { replicaDirectory } from './state-machines/disk/directories.ts';
 export type { FaultKind } from './state-machines/fault.ts';
 export { StateMachineAtFault } from './state-machines/fault.ts';

@@ -1,6 +1,5 @@
 import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import { MetadataKept } from '../features/calls/metadata-kept.ts';
 import { staysWithinDrift } from '../scenario/checks/lease-checks.ts';
 import { corruptsState } from '../scenario/fault-traits.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -51,7 +50,6 @@ export function clusterCheckers(
         !(diverges && checker instanceof NoFalseAlarm),
     ),
     new DeposedLeaders(),
-    ...(workload.calls === undefined ? [] : [new MetadataKept()]),
     ...(hasSessions && !timeline.some(({ fault }) => fault.kind === 'clock') ? [new SessionLifetime()] : []),
     ...(isDriftWithinBound ? [new LeaseExclusive()] : []),
   ];

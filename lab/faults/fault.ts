@@ -1,6 +1,6 @@
 import type { Random } from '../../src/platform/random.ts';
+import { describeFeatureFault } from '../scenario/fault-traits.ts';
 import type { ActiveFault, InjectableFault, Targets } from './active-fault.ts';
-import { injectGroupFault } from './group.ts';
 import { injectClockFault, injectDiskFault, injectStateMachineFault } from './machine.ts';
 import { injectNetworkFault, injectPartition } from './network.ts';
 import {
@@ -58,19 +58,13 @@ export function injectFault(
       return injectUnmount(on, world);
     case 'state-machine':
       return injectStateMachineFault(fault, on, world);
-    case 'group':
-      return injectGroupFault(fault, on, world);
-    case 'drill':
-      world.beginDrill?.(fault, on);
-      return { what: `drill ${fault.action}: ${on.join(', ')}`, heal: () => {} };
-    case 'upgrade':
-    case 'consistency': {
-      world.operate?.(fault, targets);
-      const version = fault.kind === 'upgrade' ? ` version ${fault.version}` : '';
-      return { what: `${fault.action}:${version} on ${on.join(', ')}`, heal: () => {} };
-    }
     case 'hand-over':
       for (const id of on) world.transferLeadership(id);
       return { what: `hand-over: to ${on.join(', ')}`, heal: () => {} };
+    default:
+      return {
+        what: `${describeFeatureFault(fault)} ${on.join(', ')}`,
+        heal: world.injectFeatureFault?.(fault, targets) ?? (() => {}),
+      };
   }
 }

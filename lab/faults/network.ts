@@ -1,6 +1,7 @@
 import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { DurationRange, Fault, PartitionShape } from '../scenario/scenario.ts';
+import type { Fault, PartitionShape } from '../scenario/scenario.ts';
+import type { DurationRange } from '../scenario/values/duration-range.ts';
 import type { ActiveFault, Targets } from './active-fault.ts';
 import type { Link, World } from './world.ts';
 

@@ -1,19 +1,10 @@
-import type { GroupId, NodeId } from '../../src/raft/identity.ts';
+import type { NodeId } from '../../src/raft/identity.ts';
 import type { Metadata } from '../../src/raft/membership/configuration.ts';
-import type {
-  DiskOperation,
-  Drill,
-  DurationRange,
-  Fault,
-  GroupAction,
-  RotPlaces,
-  RotTarget,
-} from '../scenario/scenario.ts';
+import type { FeatureFault } from '../scenario/fault-traits.ts';
+import type { DiskOperation, RotPlaces, RotTarget } from '../scenario/scenario.ts';
+import type { DurationRange } from '../scenario/values/duration-range.ts';
 
 import type { Targets } from './active-fault.ts';
-
-/** A step that concerns the versions or the consistency of the state machine. */
-export type OperatorStep = Extract<Fault, { readonly kind: 'upgrade' | 'consistency' }>;
 
 /** The effect of a network fault on a link. A null field leaves that property unchanged. */
 export interface LinkDegradation {
@@ -89,11 +80,8 @@ export interface World {
    * then calls `onDone`. Only one change may be in progress at a time.
    */
   changeMembership(change: ResolvedChange, onDone: () => void): void;
-  /** Injects a fault into one group of these hosts, until the returned function is called. */
-  disruptGroup?(group: GroupId, action: GroupAction, on: readonly NodeId[]): () => void;
-  /** Takes the data for a recovery drill from these machines. */
-  beginDrill?(drill: Drill, on: readonly NodeId[]): void;
-  operate?(step: OperatorStep, targets: Targets): void;
+  /** Injects the fault until the returned function is called. A world without this method skips such faults. */
+  injectFeatureFault?(fault: FeatureFault, targets: Targets): () => void;
 }
 
 /**

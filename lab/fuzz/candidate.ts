@@ -1,34 +1,8 @@
 import { stringify } from 'yaml';
+import type { ScenarioDocument, Settings } from '../generators/document.ts';
 import { scenarioOf } from '../parser/parse.ts';
 import { ScenarioError } from '../scenario/problems.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-
-/**
- * A scenario as plain data with the keys of a scenario file. `toYaml` turns it into text for `parseScenario`.
- */
-export interface ScenarioDocument {
-  readonly name: string;
-  readonly cluster: Settings & { readonly replicas: number };
-  readonly network: Settings;
-  readonly disk: Settings;
-  readonly workload: Settings;
-  /** The duration in seconds, an integer. */
-  readonly duration: number;
-  readonly timeline: readonly StepDocument[];
-  readonly expect: Settings;
-}
-
-export type Settings = Readonly<Record<string, unknown>>;
-
-/**
- * One fault on a scenario's timeline. `at` is its start and `for` its duration, in milliseconds. `fault`
- * holds its other settings as in a scenario file, such as `{ crash: 'leader' }`.
- */
-export interface StepDocument {
-  readonly at: number;
-  readonly for?: number;
-  readonly fault: Settings;
-}
 
 /** One input of the fuzzer: a scenario and the seed to run it with. */
 export interface Candidate {

@@ -1,20 +1,9 @@
-import { withAdminCalls, withCalls } from '../features/calls/generate.ts';
-import { withCoordination } from '../features/coordination/generate.ts';
-import { withDrills } from '../features/drills/generate.ts';
-import { withFailover } from '../features/failover/generate.ts';
-import { withHosts } from '../features/hosts/generate.ts';
-import { withLongQueries } from '../features/long-queries/generate.ts';
-import { withPersistence } from '../features/persistence/generate.ts';
-import { withTcp } from '../features/tcp/generate.ts';
-import { withUpgrades } from '../features/upgrades/generate.ts';
+import { features } from '../features/list.ts';
+import type { ScenarioDocument, Settings, StepDocument } from '../generators/document.ts';
 import { type Family, families, pick, themes, timingFaults } from '../generators/families.ts';
 import { driftPercent, restrictToFaultModel } from '../generators/fault-model.ts';
-import { withDamage } from '../generators/generate-damage.ts';
-import { withDivergence } from '../generators/generate-divergence.ts';
-import { withSmallLimits } from '../generators/generate-limits.ts';
 import { generateStep, generateSteps, type StepLimits } from '../generators/generate-steps.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
-import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 
 /**
  * Generates a random scenario. Each scenario uses only a random subset of the kinds of fault (swarm testing),
@@ -56,19 +45,21 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
     timeline,
     expect: {},
   };
-  const extended = withSmallLimits(
-    random,
-    withCalls(random, withDamage(random, withHosts(random, document))),
+  return extend(random, restrictToFaultModel(extend(random, document, 'generate')), 'generateLast');
+}
+
+/** Passes the scenario through one generator of each feature. */
+function extend(
+  parent: SimulatedRandom,
+  base: ScenarioDocument,
+  phase: 'generate' | 'generateLast',
+): ScenarioDocument {
+  return features.reduce(
+    // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
+    (document, feature) =>
+      feature[phase]?.(parent.stream(`${feature.name} of ${JSON.stringify(document)}`), document) ?? document,
+    base,
   );
-  const upgraded = withUpgrades(
-    random,
-    withDivergence(random, withDrills(random, withTcp(random, extended))),
-  );
-  const all = withPersistence(random, upgraded);
-  const bounded = 'limits' in all.cluster ? { 'memory-bounded': true } : {};
-  const coordinated = withCoordination(random, { ...all, expect: { ...all.expect, ...bounded } });
-  const tolerated = restrictToFaultModel(withFailover(random, coordinated));
-  return withLongQueries(random, withAdminCalls(random, tolerated));
 }
 
 /**

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Violation } from '../checkers/checker.ts';
-import { type Candidate, readDocument, type ScenarioDocument } from './candidate.ts';
+import type { ScenarioDocument } from '../generators/document.ts';
+import { type Candidate, readDocument } from './candidate.ts';
 import type { FailureRate } from './counterexample-file.ts';
 
 /** The results of one shard of a campaign. `kontiki fuzz --json` writes them, and `kontiki merge` reads them. */

@@ -1,8 +1,9 @@
 import type { Violation } from '../checkers/checker.ts';
+import type { ScenarioDocument, StepDocument } from '../generators/document.ts';
 import { restrictToFaultModel } from '../generators/fault-model.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { bucketOf } from './bucket.ts';
-import { type Candidate, readDocument, type ScenarioDocument, type StepDocument } from './candidate.ts';
+import { type Candidate, readDocument } from './candidate.ts';
 import type { CandidateOutcome } from './run-candidate.ts';
 import { simplifications } from './simplifications.ts';
 import type { WorkerPool } from './worker-pool.ts';

@@ -1,4 +1,4 @@
-import type { ScenarioDocument, Settings } from './candidate.ts';
+import type { ScenarioDocument, Settings } from '../generators/document.ts';
 
 /**
  * Yields simpler variants of a scenario for the shrinker, biggest reductions first: fewer replicas and groups, a shorter

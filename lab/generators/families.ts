@@ -1,5 +1,5 @@
-import type { Settings } from '../fuzz/candidate.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import type { Settings } from './document.ts';
 
 /**
  * A generator of random settings for one variant of a fault, such as a one-way partition. `longestMs` is the

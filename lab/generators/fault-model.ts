@@ -1,7 +1,7 @@
 import { parseDuration, parseDurationRange } from '../../src/tooling/durations.ts';
 import { MIN_VOTERS } from '../faults/legal-change.ts';
-import type { ScenarioDocument, Settings, StepDocument } from '../fuzz/candidate.ts';
 import { isRedundant } from '../scenario/fault-traits.ts';
+import type { ScenarioDocument, Settings, StepDocument } from './document.ts';
 
 /** The clock drift bound, in percent, that is configured for replicas that use leases. */
 export const driftPercent = 20;

@@ -1,6 +1,6 @@
-import type { ScenarioDocument, Settings, StepDocument } from '../fuzz/candidate.ts';
 import type { RotPlaces, RotTarget } from '../scenario/scenario.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import type { ScenarioDocument, Settings, StepDocument } from './document.ts';
 import { pick } from './families.ts';
 
 /** The share of scenarios with three or more replicas, in thousandths, that are built around disk damage. */
@@ -31,9 +31,7 @@ const damages: readonly (readonly [RotTarget, readonly RotPlaces[]])[] = [
  * hits data that is never read again, so these scenarios add restarts, scrubs and lagging followers, keep
  * more of the log, and spread it over small segments that have index files.
  */
-export function withDamage(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
-  const random = parent.stream(`damage of ${JSON.stringify(document)}`);
+export function withDamage(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   const { cluster, duration, timeline } = document;
   if (cluster.replicas < 3 || !random.chance(DAMAGED_PER_MILLE)) return document;
   const first = random.integer(0, cluster.replicas);

@@ -1,5 +1,5 @@
-import type { ScenarioDocument, StepDocument } from '../fuzz/candidate.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import type { ScenarioDocument, StepDocument } from './document.ts';
 import { pick } from './families.ts';
 
 /** The share of scenarios with at least three replicas, in thousandths. Each costs several ordinary runs. */
@@ -9,9 +9,7 @@ const DIVERGING_PER_MILLE = 35;
  * Makes logs diverge by hundreds of entries in a share of the scenarios. The leader is cut off and gets a burst
  * of writes. Its successor then commits a burst of its own, or is cut off with one too.
  */
-export function withDivergence(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
-  const random = parent.stream(`divergence of ${JSON.stringify(document)}`);
+export function withDivergence(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   const { cluster, duration, timeline } = document;
   if (cluster.replicas < 3 || !random.chance(DIVERGING_PER_MILLE)) return document;
   const forMs = 'election-timeout' in cluster ? 1_500 : 3_500;

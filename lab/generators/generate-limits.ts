@@ -1,5 +1,5 @@
-import type { ScenarioDocument, Settings } from '../fuzz/candidate.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import type { ScenarioDocument, Settings } from './document.ts';
 import { pick } from './families.ts';
 
 /** The share of scenarios, in thousandths, that get further small limits. */
@@ -41,9 +41,7 @@ const smallValues: Readonly<Record<string, readonly (number | string)[]>> = {
 };
 
 /** Makes a random subset of the limits and timeouts small enough to be hit, in a share of the scenarios. */
-export function withSmallLimits(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
-  const random = parent.stream(`limits of ${JSON.stringify(document)}`);
+export function withSmallLimits(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   if (!random.chance(LIMITED_PER_MILLE)) return document;
   let cluster: Settings = document.cluster;
   for (const [path, values] of Object.entries(smallValues)) {
@@ -54,6 +52,12 @@ export function withSmallLimits(parent: SimulatedRandom, document: ScenarioDocum
   if (Object(cluster.sessions).timeout === '1s' && random.chance(500))
     cluster = withValue(cluster, ['options', 'node', 'sessionTimeStepMaxMs'], 100);
   return { ...document, cluster: { ...document.cluster, ...cluster } };
+}
+
+/** Checks the memory use of the replicas in every scenario that sets limits. */
+export function withMemoryBounds(_random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  if (!('limits' in document.cluster)) return document;
+  return { ...document, expect: { ...document.expect, 'memory-bounded': true } };
 }
 
 function withValue(settings: Settings, [key = '', ...rest]: readonly string[], value: unknown): Settings {

@@ -1,6 +1,6 @@
-import type { Settings, StepDocument } from '../fuzz/candidate.ts';
-import { triggers } from '../parser/fault-settings.ts';
+import { triggers } from '../scenario/scenario.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import type { Settings, StepDocument } from './document.ts';
 import { type Family, pick } from './families.ts';
 
 /** The properties of a scenario that constrain the random faults generated for it. */

@@ -1,6 +1,5 @@
 import { formatDuration } from '../../src/tooling/durations.ts';
-import { checkCoordination } from '../features/coordination/conflicts.ts';
-import { checkGroups } from '../features/hosts/conflicts.ts';
+import { features } from '../features/list.ts';
 import { checkLeases } from '../scenario/checks/lease-checks.ts';
 import { checkMembership, idsUpTo, rangeOf } from '../scenario/checks/membership-checks.ts';
 import type { Contradiction, PartialScenario, RepeatedStep } from '../scenario/checks/partial-scenario.ts';
@@ -22,9 +21,8 @@ export function crossChecks(scenario: PartialScenario): Contradiction[] {
       ...(size === null ? [] : checkSelector(faultPath, step, size)),
     ]),
     ...checkMembership(scenario),
-    ...checkGroups(scenario),
     ...checkLeases(scenario),
-    ...checkCoordination(scenario),
+    ...features.flatMap((feature) => feature.findConflicts?.(scenario) ?? []),
     ...(scenario.expect ? checkExpectations(scenario.expect, scenario) : []),
   ];
 }

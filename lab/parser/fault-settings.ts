@@ -1,8 +1,6 @@
 import { z } from 'zod';
-import { drill } from '../features/drills/settings.ts';
-import { group } from '../features/hosts/settings.ts';
-import { consistency, upgrade } from '../features/upgrades/settings.ts';
-import type { Fault, PartitionShape, Selector, TriggerName } from '../scenario/scenario.ts';
+import type { Fault, PartitionShape, Selector } from '../scenario/scenario.ts';
+import { triggers } from '../scenario/scenario.ts';
 import {
   duration,
   durationRange,
@@ -22,6 +20,7 @@ import {
 } from '../scenario/settings.ts';
 import { partitionShapes, selectorExpected } from '../scenario/values/selectors.ts';
 import { disk } from './disk-settings.ts';
+import { withFeatureSettings } from './feature-settings.ts';
 import { stateMachine } from './state-machine-settings.ts';
 
 const partitionSettings = section({
@@ -239,6 +238,8 @@ const membership = section({
       'Parts that are no longer valid by then are skipped. This fault ends by itself, so it takes no `for`.',
   );
 
+const featureFaults = withFeatureSettings('timeline', {});
+
 /**
  * The YAML keys that choose the kind of fault in a timeline step, as listed in error messages and in the
  * scenario reference.
@@ -257,26 +258,11 @@ export const faultKeys = [
   'state-machine',
   'transfer-leadership',
   'membership',
-  'group',
-  'drill',
-  'upgrade',
-  'consistency',
-] as const;
+  ...Object.keys(featureFaults),
+];
 
 /** `faultKeys`, plus `hand-over`, the deprecated name of `transfer-leadership`. */
-export const acceptedFaultKeys = [...faultKeys, 'hand-over'] as const;
-
-export const triggers = [
-  'leader-elected',
-  'election-begun',
-  'configuration-changed',
-  'log-truncated',
-  'log-compacted',
-  'snapshot-taken',
-  'snapshot-received',
-  'snapshot-restored',
-  'storage-opened',
-] as const satisfies readonly TriggerName[];
+export const acceptedFaultKeys = [...faultKeys, 'hand-over'];
 
 /**
  * The schema of one step (one fault) of a scenario's timeline. The result lacks the step's line number in the
@@ -319,15 +305,9 @@ export const step = section({
     .optional()
     .meta({ deprecated: true, description: 'Deprecated: use `transfer-leadership`.' }),
   membership: membership.optional(),
-  group: group.optional(),
-  drill: drill.optional(),
-  upgrade: upgrade.optional(),
-  consistency: consistency.optional(),
+  ...featureFaults,
 })
-  .refine(
-    (item) => acceptedFaultKeys.filter((key) => item[key] !== undefined).length === 1,
-    expecting(`exactly one fault: ${faultKeys.join(', ')}`),
-  )
+  .refine((item) => faultsOf(item).length === 1, expecting(`exactly one fault: ${faultKeys.join(', ')}`))
   .refine(
     ({ every, times }) => every === undefined || times !== undefined,
     expecting('`times` together with `every`', 'every'),
@@ -337,8 +317,7 @@ export const step = section({
     expecting('`every` together with `times`', 'times'),
   )
   .transform((item) => {
-    const key = acceptedFaultKeys.find((one) => item[one] !== undefined);
-    const fault = key && item[key];
+    const [fault] = faultsOf(item);
     // A timeline step without a fault is invalid, and the `refine` above has already reported it.
     if (fault === undefined) return z.NEVER;
     const { at: atMs, for: forMs = null, every: everyMs = 0, times = 1, burst, when } = item;
@@ -353,6 +332,10 @@ export const step = section({
     };
   })
   .meta({ oneOf: acceptedFaultKeys.map((key) => ({ required: [key] })) });
+
+function faultsOf(item: Readonly<Record<string, unknown>>): Fault[] {
+  return acceptedFaultKeys.flatMap((key) => (item[key] as Fault | undefined) ?? []);
+}
 
 /**
  * Extends a fault's schema with a shorthand that gives only the target replicas and leaves the other settings

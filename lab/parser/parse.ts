@@ -1,9 +1,10 @@
-import { type Contradiction, readPartially } from '../scenario/checks/partial-scenario.ts';
+import type { Contradiction } from '../scenario/checks/partial-scenario.ts';
 import { ScenarioError, type ScenarioProblem } from '../scenario/problems.ts';
 import type { Scenario, TimelineStep } from '../scenario/scenario.ts';
 import { type Path, type Position, readYaml, type YamlDocument } from '../scenario/yaml-document.ts';
 import { crossChecks } from './cross-checks.ts';
 import { describeFound, explainIssue, flattenIssues, formatPath, valueAt } from './explain-issues.ts';
+import { readPartially } from './read-partially.ts';
 import { scenarioSchema } from './schema.ts';
 
 /** Parses a scenario from YAML text. Messages and reports call its file `scenario`. */

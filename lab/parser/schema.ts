@@ -1,10 +1,4 @@
 import { z } from 'zod';
-import { calls } from '../features/calls/settings.ts';
-import { coordination } from '../features/coordination/settings.ts';
-import { failover } from '../features/failover/settings.ts';
-import { persistence } from '../features/persistence/settings.ts';
-import { tcp } from '../features/tcp/settings.ts';
-import { hooks } from '../features/upgrades/settings.ts';
 import {
   duration,
   durationRange,
@@ -16,9 +10,10 @@ import {
   size,
 } from '../scenario/settings.ts';
 import { step } from './fault-settings.ts';
+import { withFeatureSettings } from './feature-settings.ts';
 import { options } from './option-settings.ts';
 
-export const clusterSettings = {
+export const clusterSettings = withFeatureSettings('cluster', {
   replicas: integer(1, 15)
     .default(3)
     .describe('The number of replicas that bootstrap the cluster. Their ids are n1, n2, ...'),
@@ -69,7 +64,6 @@ export const clusterSettings = {
     .describe(
       'The bound on clock drift that the replicas are configured with. Setting it allows lease reads.',
     ),
-  failover,
   snapshots: section({
     entries: integer(1, 1_000_000_000)
       .default(10_000)
@@ -147,19 +141,91 @@ export const clusterSettings = {
     .prefault({})
     .describe("The limits on a replica's memory use."),
   options,
-  hooks,
-  persistence,
-};
+});
 
-export const networkSettings = {
+export const networkSettings = withFeatureSettings('network', {
   latency: durationRange().prefault('1ms..5ms').describe('The one-way latency, sampled for each message.'),
   loss: percentage().prefault('0%').describe('The percentage of messages that are dropped.'),
   duplicate: percentage().prefault('0%').describe('The percentage of messages that are duplicated.'),
   bandwidth: size('1B').optional().describe('The bandwidth of each link, per second. Default: no limit.'),
-  tcp,
-};
+});
 
-export const workloadSettings = {
+export const workloadSettings = withFeatureSettings('workload', {
+  kind: keyword(['kv'])
+    .default('kv')
+    .describe('The kind of workload. `kv` clients read, write and compare-and-set keys.'),
+  clients: integer(1, 1000).default(5).describe('The number of concurrent clients.'),
+  'operations-per-second': integer(1, 100_000)
+    .default(100)
+    .describe('The combined request rate of all clients.'),
+  keys: integer(1, 10_000)
+    .default(5)
+    .describe('The number of keys. Fewer keys cause more conflicts, which makes the checks more sensitive.'),
+  mix: section({
+    read: integer(0, 1000).default(0),
+    write: integer(0, 1000).default(0),
+    cas: integer(0, 1000).default(0),
+  })
+    .refine((mix) => mix.read + mix.write + mix.cas > 0, { error: 'at least one weight above 0' })
+    .prefault({ read: 4, write: 4, cas: 2 })
+    .describe('The relative weights of the kinds of operation. An omitted kind does not occur.'),
+  reads: keyword(['linearizable', 'lease'])
+    .default('linearizable')
+    .describe('The consistency mode that clients request for reads. `lease` requires `cluster.clock-drift`.'),
+  'reads-at': keyword(['served', 'each', 'all'])
+    .default('served')
+    .describe(
+      'Which replica a client reads from: the one that last served it (`served`), or each in turn (`each`). `all` is like `each`, and also reads from all other replicas at once whenever a write is acknowledged by a different replica than the previous write. With `writes-at: each` that happens after every write; writes of `outside` clients never trigger it.',
+    ),
+  'writes-at': keyword(['served', 'each'])
+    .default('served')
+    .describe(
+      'Which replica a client writes to: the one that last served it (`served`), or each in turn (`each`). A follower forwards the write to the leader.',
+    ),
+  outside: keyword(['none', 'half', 'all'])
+    .default('none')
+    .describe(
+      'Which clients run as separate processes and use `kontiki/client`, which chooses replicas itself. Each is located next to one machine and shares its network links.',
+    ),
+  'local-reads': flag()
+    .default(false)
+    .describe(
+      'Half of the reads of the `outside` clients have `local` consistency. These reads need not be linearizable, but must never go backwards for one client.',
+    ),
+  'long-queries': keyword(['none', 'some', 'all'])
+    .default('none')
+    .describe(
+      'Which queries the simulated state machine declares with the hook `longQueries`. An `outside` client must not resend them while their replica is running.',
+    ),
+  quiet: section({
+    at: duration({ positive: false }).describe(
+      'When the read-only period starts, measured from the election of the first leader.',
+    ),
+    for: duration({ positive: true }).describe('How long the read-only period lasts.'),
+    every: duration({ positive: true })
+      .optional()
+      .describe(
+        'The interval between the starts of consecutive read-only periods. Default: a single period.',
+      ),
+  })
+    .transform((quiet) => ({ atMs: quiet.at, forMs: quiet.for, everyMs: quiet.every ?? null }))
+    .optional()
+    .describe('A period in which clients only read, so that no new entries are appended.'),
+  timeout: duration({ positive: true })
+    .prefault('2s')
+    .describe(
+      'The client timeout. After it, a write or compare-and-set counts as having an unknown outcome, and a read as failed.',
+    ),
+  'lost-answers': percentage()
+    .prefault('0%')
+    .describe(
+      'The percentage of responses that are lost on the way to the client, which then waits until its timeout.',
+    ),
+  sessions: flag()
+    .default(false)
+    .describe(
+      'Each client writes in a session, and retries a write after `timeout` until it gets a response.',
+    ),
   overload: section({
     at: duration({ positive: false }).describe(
       'When the overload starts, measured from the election of the first leader.',
@@ -178,24 +244,7 @@ export const workloadSettings = {
     .describe(
       'A period of extra load. Extra clients arrive at a fixed rate, regardless of how many are still waiting. Each tries one operation, and gives up if it is refused as overloaded.',
     ),
-  quiet: section({
-    at: duration({ positive: false }).describe(
-      'When the read-only period starts, measured from the election of the first leader.',
-    ),
-    for: duration({ positive: true }).describe('How long the read-only period lasts.'),
-    every: duration({ positive: true })
-      .optional()
-      .describe(
-        'The interval between the starts of consecutive read-only periods. Default: a single period.',
-      ),
-  })
-    .transform((quiet) => ({ atMs: quiet.at, forMs: quiet.for, everyMs: quiet.every ?? null }))
-    .optional()
-    .describe('A period in which clients only read, so that no new entries are appended.'),
-  reads: keyword(['linearizable', 'lease'])
-    .default('linearizable')
-    .describe('The consistency mode that clients request for reads. `lease` requires `cluster.clock-drift`.'),
-};
+});
 
 /**
  * The schemas of the top-level sections of a scenario file, with their defaults. The keys are those used in
@@ -247,8 +296,8 @@ export const sections = {
     .describe('The replicas and their configuration.'),
 
   network: section(networkSettings)
-    .transform(({ latency, loss, duplicate, bandwidth, tcp }) => ({
-      ...(tcp && { tcp }),
+    .transform(({ latency, loss, duplicate, bandwidth, ...rest }) => ({
+      ...rest,
       latency,
       lossPerMille: loss,
       duplicatePerMille: duplicate,
@@ -263,73 +312,7 @@ export const sections = {
     .prefault({})
     .describe("The baseline behaviour of the replicas' disks."),
 
-  workload: section({
-    kind: keyword(['kv'])
-      .default('kv')
-      .describe('The kind of workload. `kv` clients read, write and compare-and-set keys.'),
-    clients: integer(1, 1000).default(5).describe('The number of concurrent clients.'),
-    'operations-per-second': integer(1, 100_000)
-      .default(100)
-      .describe('The combined request rate of all clients.'),
-    keys: integer(1, 10_000)
-      .default(5)
-      .describe(
-        'The number of keys. Fewer keys cause more conflicts, which makes the checks more sensitive.',
-      ),
-    mix: section({
-      read: integer(0, 1000).default(0),
-      write: integer(0, 1000).default(0),
-      cas: integer(0, 1000).default(0),
-    })
-      .refine((mix) => mix.read + mix.write + mix.cas > 0, { error: 'at least one weight above 0' })
-      .prefault({ read: 4, write: 4, cas: 2 })
-      .describe('The relative weights of the kinds of operation. An omitted kind does not occur.'),
-    reads: workloadSettings.reads,
-    'reads-at': keyword(['served', 'each', 'all'])
-      .default('served')
-      .describe(
-        'Which replica a client reads from: the one that last served it (`served`), or each in turn (`each`). `all` is like `each`, and also reads from all other replicas at once whenever a write is acknowledged by a different replica than the previous write. With `writes-at: each` that happens after every write; writes of `outside` clients never trigger it.',
-      ),
-    'writes-at': keyword(['served', 'each'])
-      .default('served')
-      .describe(
-        'Which replica a client writes to: the one that last served it (`served`), or each in turn (`each`). A follower forwards the write to the leader.',
-      ),
-    outside: keyword(['none', 'half', 'all'])
-      .default('none')
-      .describe(
-        'Which clients run as separate processes and use `kontiki/client`, which chooses replicas itself. Each is located next to one machine and shares its network links.',
-      ),
-    'local-reads': flag()
-      .default(false)
-      .describe(
-        'Half of the reads of the `outside` clients have `local` consistency. These reads need not be linearizable, but must never go backwards for one client.',
-      ),
-    'long-queries': keyword(['none', 'some', 'all'])
-      .default('none')
-      .describe(
-        'Which queries the simulated state machine declares with the hook `longQueries`. An `outside` client must not resend them while their replica is running.',
-      ),
-    quiet: workloadSettings.quiet,
-    timeout: duration({ positive: true })
-      .prefault('2s')
-      .describe(
-        'The client timeout. After it, a write or compare-and-set counts as having an unknown outcome, and a read as failed.',
-      ),
-    'lost-answers': percentage()
-      .prefault('0%')
-      .describe(
-        'The percentage of responses that are lost on the way to the client, which then waits until its timeout.',
-      ),
-    sessions: flag()
-      .default(false)
-      .describe(
-        'Each client writes in a session, and retries a write after `timeout` until it gets a response.',
-      ),
-    overload: workloadSettings.overload,
-    calls,
-    coordination,
-  })
+  workload: section(workloadSettings)
     .transform(
       ({
         timeout: timeoutMs,

@@ -1,6 +1,7 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeId } from '../../src/raft/identity.ts';
+import { features } from '../features/list.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { Operation } from '../workload/history.ts';
 import { ownBuild } from '../world/processes/builds.ts';
@@ -43,6 +44,7 @@ export async function runOnProcesses(scenario: Scenario, options: ProcessRunOpti
         new ProcessStage({
           scenario,
           seed,
+          features,
           sandbox,
           buildsOf: (machine) => builds?.get(machine) ?? [ownBuild],
           ...hooks,
@@ -66,7 +68,7 @@ export async function runOnProcesses(scenario: Scenario, options: ProcessRunOpti
       ...outcome,
       seed,
       world: 'processes',
-      notExpressed: [...notExpressed(scenario), ...checksSkippedForOtherBuilds(builds)],
+      notExpressed: [...notExpressed(scenario, features), ...checksSkippedForOtherBuilds(builds)],
       kept: keep ? sandbox.folder : null,
       digest: '',
       resources: stage.checker.resources,

@@ -1,4 +1,5 @@
 import { nodeClock } from '../../src/platform/node-clock.ts';
+import { features } from '../features/list.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { type PlayOptions, ScenarioRun } from '../world/scenario-run.ts';
@@ -52,7 +53,7 @@ async function play(
   const run = new ScenarioRun(
     scenario,
     options,
-    (hooks) => new CheckedCluster({ scenario, seed, endsAtMs, ...hooks }),
+    (hooks) => new CheckedCluster({ scenario, seed, features, endsAtMs, ...hooks }),
   );
   await run.play();
   return run;

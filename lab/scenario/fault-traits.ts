@@ -18,16 +18,19 @@ export function whyEndsByItself(fault: Fault): string | null {
     : null;
 }
 
-export function hasDrills({ timeline }: Scenario): boolean {
-  return timeline.some(({ fault }) => fault.kind === 'drill');
+/** The faults that a feature of the lab injects. */
+export type FeatureFault = Extract<Fault, { readonly kind: 'group' | 'drill' | 'upgrade' | 'consistency' }>;
+
+/** Returns the start of the fault's description in a report. The affected replicas follow it. */
+export function describeFeatureFault(fault: FeatureFault): string {
+  if (fault.kind === 'group') return `group ${fault.action}: ${fault.group} on`;
+  if (fault.kind === 'drill') return `drill ${fault.action}:`;
+  return `${fault.action}:${fault.kind === 'upgrade' ? ` version ${fault.version}` : ''} on`;
 }
 
-/** Whether the first group's state machine needs its hooks. */
-export function usesHooks({ cluster, timeline }: Scenario): boolean {
-  return (
-    cluster.hooks !== undefined ||
-    timeline.some(({ fault }) => fault.kind === 'upgrade' || fault.kind === 'consistency')
-  );
+/** Whether the timeline has a fault of one of these kinds. */
+export function hasFault({ timeline }: Scenario, ...kinds: readonly Fault['kind'][]): boolean {
+  return timeline.some(({ fault }) => kinds.includes(fault.kind));
 }
 
 /** Whether every timer fires on time, because no process is paused or blocked and no clock is changed. */
@@ -35,6 +38,23 @@ export function hasTrueClocks({ cluster, timeline }: Scenario): boolean {
   return (
     cluster.hooks?.migration?.blocks !== true &&
     !timeline.some(({ fault }) => ['clock', 'pause', 'suspend'].includes(fault.kind))
+  );
+}
+
+/**
+ * Whether the scenario's network, disks and load are such that only a fault can cause an election or wake an
+ * idle group.
+ */
+export function isBaselineCalm({ cluster, network, disk, workload }: Scenario): boolean {
+  const { fromMs } = cluster.electionTimeout;
+  return (
+    network.lossPerMille === 0 &&
+    (network.tcp?.resetsPerMille ?? 0) === 0 &&
+    (network.bytesPerSecond ?? null) === null &&
+    2 * (cluster.heartbeatMs + network.latency.toMs) < fromMs &&
+    disk.latency.toMs * 10 <= fromMs &&
+    (cluster.applyLatency?.toMs ?? 0) === 0 &&
+    workload.overload === null
   );
 }
 
@@ -60,18 +80,6 @@ export function holdsDurableState(files: RotTarget): boolean {
 /** Whether the storage has another copy of everything in this kind of file, so that its loss costs nothing. */
 export function isRedundant(files: unknown): boolean {
   return files === 'hard-state-copy' || files === 'indexes';
-}
-
-/** Whether the scenario damages blocks and nothing else that matters, and scrubs them every few seconds. */
-export function scrubFindsAllRot({ cluster, timeline }: Scenario): boolean {
-  const rots = timeline.flatMap(({ fault }) =>
-    'places' in fault && !isRedundant(fault.what) ? [fault] : [],
-  );
-  const isFast = cluster.options?.storage?.scrubBytesPerSecond === undefined;
-  const isFrequent = cluster.scrubIntervalMs > 0 && cluster.scrubIntervalMs <= 2_000;
-  // A scrub does not notice that a file is missing while the storage has it open.
-  const areFound = rots.every(({ what, places }) => what === 'blocks' && places !== 'missing-file');
-  return isFast && isFrequent && rots.length > 0 && areFound;
 }
 
 /** Whether the fault makes disk operations fail, which forces the replica to reopen its storage. */

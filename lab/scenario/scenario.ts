@@ -1,7 +1,15 @@
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { CoordinationSpec } from './coordination-spec.ts';
-import type { FailoverSpec } from './failover-spec.ts';
-import type { TcpSpec } from './tcp-spec.ts';
+import type {
+  CallsSpec,
+  CoordinationSpec,
+  Drill,
+  FailoverSpec,
+  GroupAction,
+  HooksSpec,
+  PersistenceSpec,
+  TcpSpec,
+} from './feature-specs.ts';
+import type { DurationRange } from './values/duration-range.ts';
 
 /** A validated scenario with its defaults filled in. Times are in milliseconds. */
 export interface Scenario {
@@ -18,12 +26,6 @@ export interface Scenario {
   /** The faults to inject, sorted by `atMs`. */
   readonly timeline: readonly TimelineStep[];
   readonly expect: Expectations;
-}
-
-/** A range of durations with both ends inclusive. A fixed duration has `fromMs === toMs`. */
-export interface DurationRange {
-  readonly fromMs: number;
-  readonly toMs: number;
 }
 
 export interface ClusterSpec {
@@ -176,34 +178,6 @@ export interface WorkloadSpec {
   readonly coordination?: CoordinationSpec | undefined;
 }
 
-/** The kinds of call in `workload.calls`. See docs/api-calls.md. */
-export const callKinds = [
-  'pipeline',
-  'session',
-  'visit',
-  'local-read',
-  'wait',
-  'snapshot',
-  'backup',
-  'step-down',
-  'transfer',
-  'abort-change',
-  'update',
-  'probe',
-  'large',
-  'misuse',
-  'set-up',
-] as const;
-
-export type CallKind = (typeof callKinds)[number];
-
-export interface CallsSpec {
-  readonly perSecond: number;
-  readonly kinds: readonly CallKind[];
-  /** Whether the replicas serve the admin API, and an operator uses it. */
-  readonly admin?: boolean | undefined;
-}
-
 /** Periods without writes. `atMs` is measured from the election of the first leader. */
 export interface QuietSpec {
   readonly atMs: number;
@@ -259,6 +233,18 @@ export type TriggerName =
   | 'snapshot-received'
   | 'snapshot-restored'
   | 'storage-opened';
+
+export const triggers = [
+  'leader-elected',
+  'election-begun',
+  'configuration-changed',
+  'log-truncated',
+  'log-compacted',
+  'snapshot-taken',
+  'snapshot-received',
+  'snapshot-restored',
+  'storage-opened',
+] as const satisfies readonly TriggerName[];
 
 export type Fault =
   /** A network partition, in one of several shapes. */
@@ -369,50 +355,6 @@ export type PartitionShape =
   | { readonly shape: 'bridge'; readonly on: Selector }
   /** Each replica reaches only its two neighbours in a ring. */
   | { readonly shape: 'ring'; readonly on: Selector };
-
-/** How the databases of persistent state machines behave. The chances are in thousandths. */
-export interface PersistenceSpec {
-  readonly syncLatency: DurationRange;
-  readonly lostPerMille: number;
-  readonly damagedPerMille: number;
-  readonly survivesWipePerMille: number;
-  /** The option `bytes` of `scalingSnapshotPolicy`, if that policy is used. */
-  readonly snapshotIntervalBytes?: number | undefined;
-}
-
-/** The hooks of the first group's state machine, and the options that concern them. */
-export interface HooksSpec {
-  readonly firstVersion: number;
-  readonly activation: 'explicit' | 'automatic';
-  readonly digest: boolean;
-  readonly isolate?: boolean | undefined;
-  /** If set, the state machine has the hook `tryMigrate`. */
-  readonly migration?: MigrationSpec | undefined;
-  /** If set, the state machine has timers, and refuses this share of them. */
-  readonly refusedTimersPerMille?: number | undefined;
-}
-
-/** How a migration and its trial behave. */
-export interface MigrationSpec {
-  /** The share of states on which a step of the migration fails. */
-  readonly failsPerMille: number;
-  readonly takes: DurationRange;
-  /** Whether the trial blocks the process while it takes its time. */
-  readonly blocks: boolean;
-}
-
-/** A recovery drill: what an operator does with copied data directories or with a backup. */
-export interface Drill {
-  readonly action: 'verify' | 'recover' | 'restore' | 'empty';
-  /** Null for the first group. */
-  readonly group: string | null;
-  readonly interrupted: boolean;
-  /** The `whenClusterChanges` option of a client that outlives the old cluster, or null for no such client. */
-  readonly client: 'fail' | 'follow' | null;
-}
-
-/** The action that a `group` fault takes on one of the groups of a host. */
-export type GroupAction = 'close' | 'remove' | 'recreate' | 'fail-snapshots' | 'leave' | 'demote';
 
 export type StateMachineFaultSpec =
   /** A fault that makes the state machine hang: no command finishes applying until the fault ends. */

@@ -1,4 +1,4 @@
-import type { ScenarioDocument, StepDocument } from '../fuzz/candidate.ts';
+import type { ScenarioDocument, StepDocument } from '../generators/document.ts';
 import { families, pick } from '../generators/families.ts';
 import { losesServer } from '../generators/fault-model.ts';
 import { isUnavailableFault } from '../world/processes/unsupported-features.ts';

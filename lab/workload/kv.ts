@@ -159,6 +159,14 @@ export function isKvCommand(value: unknown): value is KvCommand {
   return kind === 'write' || (kind === 'cas' && (expected === null || Number.isSafeInteger(expected)));
 }
 
+/**
+ * Whether a decoded value is a command of another workload that shares the log. Such a workload marks its commands
+ * with the time at which they were sent.
+ */
+export function isForeignCommand(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && 'sentAtMs' in value;
+}
+
 function requireCommand(command: unknown, meta: ApplyMeta): asserts command is KvCommand {
   if (!isKvCommand(command)) {
     throw new TypeError(

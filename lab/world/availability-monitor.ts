@@ -21,7 +21,7 @@ import {
 import type { Operation } from '../workload/history.ts';
 import { allAgree, describeMembers } from './agreement.ts';
 import { findHealthyQuorum } from './healthy-quorum.ts';
-import type { GroupUnderTest } from './stage.ts';
+import type { Driver, GroupUnderTest } from './stage.ts';
 
 /** When the faults of a run started and ended. These times are the same for all Raft groups in the run. */
 export interface FaultTimes {
@@ -75,8 +75,8 @@ export class AvailabilityMonitor {
 
   /** Returns null if the group has a leader, and otherwise a message that says it has none. */
   whyNoLeader(): string | null {
-    const { replicas, scenario, participants } = this.#group;
-    if (replicas.leader() !== null) return participants?.whyNotReady ?? null;
+    const { replicas, scenario } = this.#group;
+    if (replicas.leader() !== null) return this.#askDrivers('whyNotReady');
     // An election takes four disk operations in sequence: the candidate writes and syncs its vote, then each
     // voter does.
     const votesMs = 4 * scenario.disk.latency.fromMs;
@@ -104,7 +104,7 @@ export class AvailabilityMonitor {
 
   /** Describes a member that has not served its own callers since the load ended, or returns null. */
   whyNotServed(): string | null {
-    return this.#group.calls?.whyNotServed ?? null;
+    return this.#askDrivers('whyNotServed');
   }
 
   /**
@@ -112,12 +112,11 @@ export class AvailabilityMonitor {
    * member.
    */
   whyNotConverged(): string | null {
-    const { replicas, calls, participants } = this.#group;
-    // A participant that is stuck keeps renewing its leases, so the members would not converge either.
-    const whyBusy = participants?.whyNotIdle ?? null;
+    const { replicas } = this.#group;
+    const whyBusy = this.#askDrivers('whyStillWriting');
     if (whyBusy !== null) return whyBusy;
     return allAgree(replicas)
-      ? (calls?.whyNotIdle ?? null)
+      ? this.#askDrivers('whyNotIdle')
       : `the members did not converge: ${describeMembers(replicas)}`;
   }
 
@@ -134,7 +133,8 @@ export class AvailabilityMonitor {
    * Runs the availability checks that need the complete history of client operations, at the end of the run.
    */
   runFinalChecks(injected: FaultTimes): void {
-    const changedAtMs = [...injected.changedAtMs, ...(this.#group.calls?.disruptedAtMs ?? [])];
+    const disruptions = this.#group.drivers.flatMap(({ disruptedAtMs = [] }) => disruptedAtMs);
+    const changedAtMs = [...injected.changedAtMs, ...disruptions];
     const faultTimes = { ...injected, changedAtMs };
     const violation =
       this.#findUnavailable(faultTimes) ??
@@ -142,6 +142,10 @@ export class AvailabilityMonitor {
       this.#findUnsettled(faultTimes) ??
       this.#findOverloadNotRefused(faultTimes);
     if (violation !== null) this.#group.found(violation);
+  }
+
+  #askDrivers(question: keyof Driver & `why${string}`): string | null {
+    return this.#group.drivers.reduce<string | null>((why, driver) => why ?? driver[question] ?? null, null);
   }
 
   get #operations(): readonly Operation[] {

@@ -7,7 +7,8 @@ import { newcomersOf } from '../faults/membership.ts';
 import type { Link, LinkDegradation, ResolvedChange, World } from '../faults/world.ts';
 import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import { holdsDurableState } from '../scenario/fault-traits.ts';
-import type { DurationRange, RotPlaces, RotTarget, Scenario } from '../scenario/scenario.ts';
+import type { RotPlaces, RotTarget, Scenario } from '../scenario/scenario.ts';
+import type { DurationRange } from '../scenario/values/duration-range.ts';
 import {
   type RemoteOperator,
   requestedChange,
@@ -70,7 +71,8 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   awaitsTrial: (replica: NodeId) => boolean = () => false;
   readonly #operator: Operator;
   readonly #supervisor: Supervisor;
-  readonly #bootstrapIds: readonly NodeId[];
+  /** The initial members. */
+  readonly bootstrapIds: readonly NodeId[];
   /**
    * Ids that were removed from the cluster and later added again with an empty disk. A leader may have heard
    * from both the old and the new server (incarnation), so the id alone is ambiguous.
@@ -88,7 +90,7 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
     const machineIds = idsUpTo(cluster.replicas + cluster.spares);
     super({ machineIds, bootstrapIds, nowMs, isRunning: (id) => this.machine(id).running });
     this.#options = options;
-    this.#bootstrapIds = bootstrapIds;
+    this.bootstrapIds = bootstrapIds;
     this.machines = new Map(
       this.machineIds.map((id) => [
         id,
@@ -153,7 +155,7 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
    * change adds them.
    */
   start(): void {
-    for (const id of this.#bootstrapIds) this.machine(id).start();
+    for (const id of this.bootstrapIds) this.machine(id).start();
   }
 
   machine(id: NodeId): AnyMachine {
@@ -186,15 +188,12 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
     return error instanceof Retired && this.#durableStateRotted.has(machine);
   }
 
-  /**
-   * Returns a violation if the observation shows a replica stopping without a legitimate reason, and null
-   * otherwise.
-   */
-  unexpectedStop(machine: NodeId, observation: Observation): Violation | null {
-    if (observation.kind !== 'stopped' || this.mayStop(machine, observation.error)) return null;
+  /** Reports a violation if the observation shows a replica stopping without a legitimate reason. */
+  checkStop(machine: NodeId, observation: Observation): void {
+    if (observation.kind !== 'stopped' || this.mayStop(machine, observation.error)) return;
     const { error } = observation;
     const message = `${machine} stopped: ${error instanceof Error ? error.message : String(error)}`;
-    return { checker: 'no-failure', message, atMs: this.nowMs };
+    this.#options.found({ checker: 'no-failure', message, atMs: this.nowMs });
   }
 
   isHealthy({ id, incarnation, address }: Member): boolean {
@@ -238,7 +237,7 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
    * peer could then repair.
    */
   rotDisk(replica: NodeId, what: RotTarget, places: RotPlaces): void {
-    if (this.#bootstrapIds.length > 1 && !this.hasCommitted) return;
+    if (this.bootstrapIds.length > 1 && !this.hasCommitted) return;
     const damagedCount = this.machine(replica).rotDisk(what, places);
     if (damagedCount === 0) return;
     if (holdsDurableState(what)) this.#durableStateRotted.add(replica);
@@ -332,7 +331,7 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
    * current voters (its `seeds`) to admit it.
    */
   #startupFlagsOf(id: NodeId): StartupFlags {
-    return this.#bootstrapIds.includes(id) ? { members: this.#bootstrapIds } : { seeds: this.replicas };
+    return this.bootstrapIds.includes(id) ? { members: this.bootstrapIds } : { seeds: this.replicas };
   }
 
   /**

@@ -3,38 +3,43 @@ import { overloadRefused } from '../checkers/liveness/overload-refused.ts';
 import { serviceChecker } from '../checkers/liveness/service-obligations.ts';
 import { settlingChecker } from '../checkers/liveness/settling.ts';
 import { vacuousRunChecker } from '../checkers/liveness/vacuous-run.ts';
-import { callProperties } from '../features/calls/call-properties.ts';
-import { scrubFindsAllRot } from '../scenario/fault-traits.ts';
-import type { Fault, Scenario } from '../scenario/scenario.ts';
+import { hasFault } from '../scenario/fault-traits.ts';
+import type { Scenario } from '../scenario/scenario.ts';
 import { Cluster } from './cluster.ts';
 
 export const staleRead = 'stale-read';
-export const connectionsBounded = 'connections-bounded';
-export const framesIntact = 'frames-intact';
-export const namesIsolated = 'names-isolated';
-export const scrubRepairs = 'scrub-repairs';
 export const eventsAtMost = 'events-at-most';
+
+/** Maps the name of each property to its description, or to false if the scenario does not check it. */
+export type Properties = Readonly<Record<string, string | false>>;
+
+export interface CheckedFeature {
+  /** Lists the properties whose violations the feature reports itself, without a `Checker`. */
+  properties?(scenario: Scenario): Properties;
+}
 
 /**
  * Lists the names and descriptions of the properties that the scenario runner verifies itself for this
  * scenario, such as recovery time. The `Checker` objects list theirs separately.
  */
-export function expectationsOf(scenario: Scenario): { name: string; property: string }[] {
-  const { expect, network, timeline, workload } = scenario;
+export function expectationsOf(
+  scenario: Scenario,
+  features: readonly CheckedFeature[],
+): { name: string; property: string }[] {
+  const { expect, timeline } = scenario;
   const changesMembers = timeline.some(
     ({ fault }) =>
       fault.kind === 'membership' || (fault.kind === 'group' && ['leave', 'demote'].includes(fault.action)),
   );
-  const has = (kind: Fault['kind']): boolean => timeline.some(({ fault }) => fault.kind === kind);
-  // Maps each property's name to its description, or to false if this scenario does not check it.
-  const properties: Record<string, string | false> = {
+  const properties: Properties = {
     'no-failure': 'No replica stops by itself, and nothing throws unexpectedly.',
     [serviceChecker]: 'While a quorum is healthy and connected, clients are served, even during faults.',
     [vacuousRunChecker]: 'Clients are served, and every fault has a target to affect.',
     'recovery-within': `Within ${expect.recoveryWithinMs} ms after the last fault clients are served, and all replicas agree.`,
-    ...(workload.calls === undefined ? {} : callProperties),
+    ...Object.assign({}, ...features.map((feature) => feature.properties?.(scenario))),
     [Cluster.closes]:
-      has('close') && 'A replica that is asked to close does so in time, and its process exits.',
+      hasFault(scenario, 'close') &&
+      'A replica that is asked to close does so in time, and its process exits.',
     [Cluster.membership]:
       changesMembers &&
       'A membership change that is reported as complete is applied and committed, and no valid change is refused.',
@@ -54,18 +59,6 @@ export function expectationsOf(scenario: Scenario): { name: string; property: st
     [overloadRefused]:
       expect.overloadRefused &&
       'Under overload, some requests are refused immediately as overloaded and the rest are served.',
-    [connectionsBounded]:
-      network.tcp !== undefined &&
-      'Once the faults and the load have ended, no client holds a slot, and no connection is left over.',
-    [framesIntact]:
-      network.tcp !== undefined &&
-      'No replica rejects or skips a frame, however its bytes are split or joined.',
-    [namesIsolated]:
-      network.tcp?.dnsTimeoutMs !== undefined &&
-      'A host name that is slow to resolve does not hold up the lookups of others.',
-    [scrubRepairs]:
-      scrubFindsAllRot(scenario) &&
-      'Scrubs find damaged blocks that nothing else reads, and the replica repairs them.',
     [eventsAtMost]:
       expect.eventsAtMost !== undefined && `A simulated run ends within ${expect.eventsAtMost} events.`,
     'unavailable-at-most':

@@ -102,8 +102,7 @@ export class ScenarioRun<AnyStage extends Stage> {
       scenario,
       replicas: cluster,
       clients: stage.clients,
-      calls: stage.calls,
-      participants: stage.participants,
+      drivers: stage.drivers,
       found: (violation) => stage.found(violation),
     };
     this.#groups = [first, ...stage.otherGroups];
@@ -151,8 +150,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     const base = this.#nowMs;
     this.#loadBeganAt = base;
     for (const { clients } of this.#groups) clients.start();
-    for (const { calls } of this.#groups) calls?.start();
-    this.stage.participants?.start();
+    for (const { drivers } of this.#groups) for (const driver of drivers) driver.start?.();
     this.#timeline.start(timeline);
     const endsEarly = (): boolean => this.#options.endEarly?.aborted === true;
     await this.#runUntil(base + durationMs, endsEarly);
@@ -161,11 +159,10 @@ export class ScenarioRun<AnyStage extends Stage> {
     await this.#runUntil(this.#nowMs + durationMs, () => endsEarly() || this.#timeline.done);
     this.#loadEndedAt = this.#nowMs;
     this.#timeline.healAll();
-    const { finishUpgrades } = this.stage;
-    if (finishUpgrades !== undefined) await this.#whileSampling(finishUpgrades);
-    const healedAt = finishUpgrades === undefined ? (this.#timeline.lastHealedAtMs ?? base) : this.#nowMs;
-    for (const { calls } of this.#groups) calls?.onHealed();
-    this.stage.participants?.onHealed();
+    const { heal } = this.stage;
+    if (heal !== undefined) await this.#whileSampling(heal);
+    const healedAt = heal === undefined ? (this.#timeline.lastHealedAtMs ?? base) : this.#nowMs;
+    for (const { drivers } of this.#groups) for (const driver of drivers) driver.onHealed?.();
     this.#probeOtherGroups(within);
     if (!(await this.#waitForAllGroups((one) => one.whyNotRecovered(healedAt), within, healedAt))) return;
     let drained = false;
@@ -241,9 +238,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     };
     for (const monitor of this.#monitors) monitor.runFinalChecks(evidence);
     const vacuous = this.#findVacuousRun();
-    await stage.checkAtRest?.();
-    await stage.checkPromptService?.();
-    await stage.checkDirectories?.();
+    await stage.checkIdleCluster?.();
     if (vacuous !== null) stage.found(vacuous);
   }
 
@@ -296,7 +291,7 @@ export class ScenarioRun<AnyStage extends Stage> {
 
   /** The part of the run's result that is common to simulated and real-process runs. */
   get outcome(): Outcome {
-    const { clients, cluster, violation, results } = this.stage;
+    const { clients, cluster, violation, results, features } = this.stage;
     const histories = this.#groups.map((group) => group.clients.history);
     const counts = histories.map((history) => history.counts());
     const sum = (ended: keyof OperationCounts): number =>
@@ -317,7 +312,10 @@ export class ScenarioRun<AnyStage extends Stage> {
       longestUnavailableMs: longestOutage(clients.history.operations, this.#nowMs)?.durationMs ?? 0,
       checkers: [
         ...results,
-        ...expectationsOf(this.#scenario).map((one) => ({ ...one, passed: violation?.checker !== one.name })),
+        ...expectationsOf(this.#scenario, features).map((one) => ({
+          ...one,
+          passed: violation?.checker !== one.name,
+        })),
       ],
       violation: violation && { ...violation, sentence: violation.message },
       shown: this.#shown,

@@ -3,11 +3,11 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Checker, Violation, WorldObservation } from '../checkers/checker.ts';
 import type { CheckerResult } from '../checkers/checker-set.ts';
 import type { Leaders } from '../checkers/liveness/leadership-bounds.ts';
-import type { Participants } from '../features/coordination/participants.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { KvClients } from '../workload/kv-clients.ts';
 import type { ConvergingCluster } from './agreement.ts';
 import type { Cluster } from './cluster.ts';
+import type { CheckedFeature } from './expectations.ts';
 import type { Leadership } from './group-view.ts';
 import type { ClusterHealth } from './healthy-quorum.ts';
 import type { Machine } from './machine.ts';
@@ -28,12 +28,12 @@ export interface StageHooks {
  * clients, and checkers that verify every step. It injects no faults itself; its caller does.
  */
 export interface Stage {
+  readonly features: readonly CheckedFeature[];
   /** When a replica discarded its state for a repair. That can be long after the step that began the repair. */
   readonly repairedAtMs?: readonly number[];
   readonly cluster: Pick<Cluster<Machine>, keyof Cluster<Machine>>;
   readonly clients: KvClients;
-  readonly calls?: ExtraCalls | undefined;
-  readonly participants?: Participants | undefined;
+  readonly drivers: readonly Driver[];
   /**
    * The additional Raft groups on the same machines. This excludes the default group, to which `cluster` and
    * `clients` belong.
@@ -64,14 +64,10 @@ export interface Stage {
    * if any.
    */
   finish(): Violation | null | Promise<Violation | null>;
-  /** Completes a rolling deploy and repairs diverged replicas, after the faults. Undefined if there is neither. */
-  readonly finishUpgrades?: (() => Promise<void>) | undefined;
-  /** Keeps the cluster running after the clients have stopped, and checks that everything returns to its bound. */
-  checkAtRest?(): Promise<void>;
-  /** Removes all delays for a while, and checks that calls then wait for no timer. */
-  checkPromptService?(): Promise<void>;
-  /** Checks the data directories with the offline tools, and runs the drills. This may replace the cluster. */
-  checkDirectories?(): Promise<void>;
+  /** Completes the work that the features have begun, after the faults. Undefined if there is no such work. */
+  readonly heal?: (() => Promise<void>) | undefined;
+  /** Keeps the cluster running after the clients have stopped, for further checks. This may replace the cluster. */
+  checkIdleCluster?(): Promise<void>;
   readonly results: readonly CheckerResult[];
 }
 
@@ -87,20 +83,25 @@ export interface GroupUnderTest {
   readonly scenario: Scenario;
   readonly replicas: ObservedReplicas;
   readonly clients: KvClients;
-  readonly calls?: ExtraCalls | undefined;
-  readonly participants?: Participants | undefined;
+  readonly drivers: readonly Driver[];
   found(violation: Violation): void;
 }
 
-/** The calls of `workload.calls` on one group. */
-export interface ExtraCalls {
-  start(): void;
-  /** Stops starting calls, and asks every member to serve a read and a proposal. */
-  onHealed(): void;
-  /** The times at which a call deliberately disturbed the leader. */
-  readonly disruptedAtMs: readonly number[];
-  /** Describes a member that has not served its own callers since the faults ended, or is null. */
-  readonly whyNotServed: string | null;
-  /** Describes a call that has not ended, or is null. */
-  readonly whyNotIdle: string | null;
+/** The work of one feature in one group, beside the key-value clients. Each `why` is null once its wait is over. */
+export interface Driver {
+  readonly checkers?: readonly Checker[];
+  /** Describes what the workload waits for before it starts, in addition to a leader. */
+  readonly whyNotReady?: string | null;
+  /** Called when the clients start. */
+  start?(): void;
+  /** Called when all faults have healed. The driver must then bring its work to an end. */
+  onHealed?(): void;
+  /** Describes a request that the cluster must still serve after the clients have stopped. */
+  readonly whyNotServed?: string | null;
+  /** Describes unfinished work that keeps the members from converging. */
+  readonly whyStillWriting?: string | null;
+  /** Describes other unfinished work. */
+  readonly whyNotIdle?: string | null;
+  /** The times at which the driver deliberately disturbed the leader. */
+  readonly disruptedAtMs?: readonly number[];
 }

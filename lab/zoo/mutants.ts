@@ -22,7 +22,6 @@ import { sessionMutants } from './mutants/sessions.ts';
 import { snapshotMutants } from './mutants/snapshots.ts';
 import { sqliteMutants } from './mutants/sqlite.ts';
 import { storageMutants } from './mutants/storage.ts';
-import { transportMutants } from './mutants/transport.ts';
 import { upgradeMutants } from './mutants/upgrades.ts';
 import { whileLeaderMutants } from './mutants/while-leader.ts';
 
@@ -54,6 +53,5 @@ export const mutants: readonly Mutant[] = [
   ...snapshotMutants,
   ...sqliteMutants,
   ...storageMutants,
-  ...transportMutants,
   ...upgradeMutants,
 ].sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -1,9 +1,8 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
-import { isCoordinationCommand } from '../../features/coordination/coordinated-kv.ts';
 import { describeOperation } from '../../workload/describe-operation.ts';
 import type { History } from '../../workload/history.ts';
-import { isKvCommand } from '../../workload/kv.ts';
+import { isForeignCommand, isKvCommand } from '../../workload/kv.ts';
 import { type Applied as AppliedEntry, appliedCommand } from '../applied-command.ts';
 import { type Checker, endsProcess, type WorldObservation } from '../checker.ts';
 
@@ -88,7 +87,7 @@ export class AcknowledgedWrites implements Checker {
     const payload = appliedCommand(observation);
     if (payload === null) return null;
     const command = this.#decode(payload);
-    if (isCoordinationCommand(command)) return null;
+    if (isForeignCommand(command)) return null;
     if (!isKvCommand(command)) {
       return `${replica} applied entry ${entry.index}, which is not a command of the workload`;
     }

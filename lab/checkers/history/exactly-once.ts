@@ -1,10 +1,9 @@
 import type { SessionOutcome } from '../../../src/common/sessions/session-outcome.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
-import { isCoordinationCommand } from '../../features/coordination/coordinated-kv.ts';
 import { describeOperation } from '../../workload/describe-operation.ts';
 import type { History } from '../../workload/history.ts';
-import { isKvCommand } from '../../workload/kv.ts';
+import { isForeignCommand, isKvCommand } from '../../workload/kv.ts';
 import { type Applied, commandIn } from '../applied-command.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
 import type { StateDigest } from '../raft/replica-equality.ts';
@@ -105,7 +104,7 @@ export class ExactlyOnce implements Checker {
     if (outcome.kind !== 'executed' && outcome.kind !== 'repeated') return null;
     const payload = commandIn(entry.payload);
     const command = payload === null ? null : this.#options.decodeCommand(payload);
-    if (isCoordinationCommand(command)) return null;
+    if (isForeignCommand(command)) return null;
     if (!isKvCommand(command)) return `${at} applied something that is not a command of the workload`;
     const description = `the command that sets ${command.key} to ${command.value}`;
     if (outcome.result === null) return `${at} stored no result for ${description}`;

@@ -1,10 +1,11 @@
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
-import type { CallKind, CallsSpec } from '../../scenario/scenario.ts';
-import type { ExtraCalls } from '../../world/stage.ts';
+import type { CallKind, CallsSpec } from '../../scenario/feature-specs.ts';
+import type { GroupDriver } from '../../world/simulated/checked-group.ts';
 import { abortChange, stepDown, transfer, updateMember } from './admin-calls.ts';
 import { Caller, type CallerOptions } from './caller.ts';
 import { awaitLargeAnswer, large } from './large-calls.ts';
+import { MetadataKept } from './metadata-kept.ts';
 import { OwnCallers } from './own-callers.ts';
 import { checkPromptService } from './prompt-service.ts';
 import { RemoteAdmin } from './remote-admin.ts';
@@ -22,7 +23,8 @@ const ABORT_PER_MILLE = 350;
 const ADMIN_PER_MILLE = 400;
 
 /** Makes the calls of `workload.calls` on one group, and checks their outcomes. */
-export class ApiCalls implements ExtraCalls {
+export class ApiCalls implements GroupDriver {
+  readonly checkers = [new MetadataKept()];
   /** Null unless the scenario uses the admin API. */
   readonly remote: RemoteAdmin | null;
   readonly #spec: CallsSpec;

@@ -1,29 +1,20 @@
 import { CommandRefused, KontikiError } from '../../../src/common/errors.ts';
 import type { RequestOptions } from '../../../src/common/requests/request.ts';
-import type { RaftNode } from '../../../src/node/raft-node.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
-import type { Random } from '../../../src/platform/random.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
-import type { Dial } from '../../../src/transport/client-channel.ts';
 import type { Violation } from '../../checkers/checker.ts';
 import { hasTrueClocks } from '../../scenario/fault-traits.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { ExternalClient } from '../../workload/external-clients.ts';
 import type { KvCall, KvResult } from '../../workload/history.ts';
-import { isRefused, type KvCommand, type KvQuery, READ_ONLY_KEY } from '../../workload/kv.ts';
+import { isRefused, type KvCommand, READ_ONLY_KEY } from '../../workload/kv.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
+import type { KvNode } from '../../world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import type { ClientPlatform } from '../../world/simulated/wiring.ts';
 import type { ObservedReplicas } from '../../world/stage.ts';
 import type { CallProperty } from './call-properties.ts';
 import type { StateHistory } from './state-history.ts';
-
-export type KvNode = RaftNode<KvCommand, KvResult, KvQuery, KvResult>;
-
-export interface ClientPlatform {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly dial: Dial;
-}
 
 export interface CallerOptions {
   readonly scenario: Scenario;

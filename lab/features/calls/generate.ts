@@ -1,15 +1,13 @@
-import type { ScenarioDocument } from '../../fuzz/candidate.ts';
+import type { ScenarioDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
-import { callKinds } from '../../scenario/scenario.ts';
+import { callKinds } from '../../scenario/feature-specs.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 
 /** The share of scenarios, in thousandths, whose workload has `calls`. */
 const CALLS_PER_MILLE = 400;
 
 /** Adds calls of the whole public API to a share of the scenarios. Each uses a random subset of the kinds. */
-export function withCalls(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
-  const random = parent.stream(`calls of ${JSON.stringify(document)}`);
+export function withCalls(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   if (!random.chance(CALLS_PER_MILLE)) return document;
   const { cluster, workload, timeline } = document;
   const changesMembers = timeline.some(({ fault }) => 'membership' in fault);
@@ -31,12 +29,8 @@ export function withCalls(parent: SimulatedRandom, document: ScenarioDocument): 
 /** The share of the scenarios with `calls`, in thousandths, that also use the admin API. */
 const ADMIN_PER_MILLE = 400;
 
-export function withAdminCalls(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+export function withAdminCalls(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   const { workload } = document;
-  if (
-    !('calls' in workload) ||
-    !parent.stream(`admin of ${JSON.stringify(document)}`).chance(ADMIN_PER_MILLE)
-  )
-    return document;
+  if (!('calls' in workload) || !random.chance(ADMIN_PER_MILLE)) return document;
   return { ...document, workload: { ...workload, calls: { ...Object(workload.calls), admin: true } } };
 }

@@ -4,8 +4,9 @@ import { members } from '../../../src/raft/membership/configuration.ts';
 import { healAll } from '../../faults/active-fault.ts';
 import { type ExternalClient, hasExternalClients } from '../../workload/external-clients.ts';
 import type { KvCall, KvResult } from '../../workload/history.ts';
+import type { KvNode } from '../../world/simulated/checked-group.ts';
 import type { SimulatedCluster } from '../../world/simulated/cluster.ts';
-import type { Caller, ErrorClass, KvNode } from './caller.ts';
+import type { Caller, ErrorClass } from './caller.ts';
 
 /** The latency of every link, disk and state machine while the calls are timed. */
 const LATENCY_US = 20;

@@ -20,7 +20,7 @@ import {
 } from '../../../src/raft/membership/configuration.ts';
 import type { Dial } from '../../../src/transport/client-channel.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
-import type { CallsSpec } from '../../scenario/scenario.ts';
+import type { CallsSpec } from '../../scenario/feature-specs.ts';
 import type { RemoteOperator } from '../../world/admin-calls.ts';
 import { mayDepose } from './admin-calls.ts';
 import { type Caller, type Contract, type Ending, hadNoEffect } from './caller.ts';

@@ -4,7 +4,8 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
 import type { KvResult } from '../../workload/history.ts';
 import type { KvCommand } from '../../workload/kv.ts';
-import { type Caller, type Ending, hadNoEffect, type KvNode, Unreachable } from './caller.ts';
+import type { KvNode } from '../../world/simulated/checked-group.ts';
+import { type Caller, type Ending, hadNoEffect, Unreachable } from './caller.ts';
 import { proposeErrors, readErrors, sessionErrors } from './request-calls.ts';
 
 interface OpenSession {

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { callKinds } from '../../scenario/scenario.ts';
+import { callKinds } from '../../scenario/feature-specs.ts';
 import { flag, integer, keyword, section } from '../../scenario/settings.ts';
 
 /** The schema of `workload.calls`. */

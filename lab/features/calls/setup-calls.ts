@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../src/raft/message.ts';
-import type { Caller, KvNode } from './caller.ts';
+import type { KvNode } from '../../world/simulated/checked-group.ts';
+import type { Caller } from './caller.ts';
 import { type KvClient, SideCluster, type SideOptions } from './side-cluster.ts';
 
 /** A way to set up one member wrongly. */

@@ -9,8 +9,9 @@ import { memoryStorage } from '../../../src/storage/memory.ts';
 import { type MemoryNetwork, memoryNetwork } from '../../../src/transport/memory.ts';
 import type { KvResult } from '../../workload/history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.ts';
+import type { KvNode } from '../../world/simulated/checked-group.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
-import type { Caller, KvNode } from './caller.ts';
+import type { Caller } from './caller.ts';
 
 export type KvClient = Client<KvCommand, KvResult, KvQuery, KvResult>;
 export type SideOptions = Partial<GroupOptions<KvCommand, KvResult, KvQuery, KvResult>> & {

@@ -11,8 +11,9 @@ import {
   decodeBackupPrefix,
 } from '../../../src/storage/backup-format.ts';
 import { decodeKvSnapshot } from '../../workload/kv-snapshot.ts';
+import type { KvNode } from '../../world/simulated/checked-group.ts';
 import { decodeLevelKvSnapshot } from '../persistence/level-kv.ts';
-import { type Caller, type KvNode, Unreachable } from './caller.ts';
+import { type Caller, Unreachable } from './caller.ts';
 
 /** Takes a snapshot, and checks that it is stored and covers what the replica had applied. */
 export async function snapshot(caller: Caller): Promise<void> {

@@ -8,7 +8,8 @@ import { TransportFailed } from '../../../src/transport/errors.ts';
 import { memoryNetwork } from '../../../src/transport/memory.ts';
 import { tcpSettings } from '../../../src/transport/tcp-settings.ts';
 import { KvStateMachine } from '../../workload/kv.ts';
-import type { Caller, ErrorClass, KvNode } from './caller.ts';
+import type { KvNode } from '../../world/simulated/checked-group.ts';
+import type { Caller, ErrorClass } from './caller.ts';
 
 /** Wrong values, by the name of the option or argument that the error must mention. */
 type WrongValues = Readonly<Record<string, readonly unknown[]>>;

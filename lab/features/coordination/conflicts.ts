@@ -6,8 +6,8 @@ export function checkCoordination(scenario: PartialScenario): Contradiction[] {
 }
 
 /** Erasing the disks would also end a host's other groups, and would leave a persistent state behind. */
-function checkEmptyDrills({ hasCoordination, groups, timeline }: PartialScenario): Contradiction[] {
-  if (hasCoordination && (groups ?? 1) === 1) return [];
+function checkEmptyDrills({ written, groups, timeline }: PartialScenario): Contradiction[] {
+  if (written.workload.coordination !== undefined && (groups ?? 1) === 1) return [];
   return timeline
     .filter(({ step: { fault } }) => fault.kind === 'drill' && fault.action === 'empty')
     .map(({ faultPath }) => ({
@@ -17,10 +17,11 @@ function checkEmptyDrills({ hasCoordination, groups, timeline }: PartialScenario
 }
 
 function checkStateMachine(scenario: PartialScenario): Contradiction[] {
-  if (!scenario.hasCoordination) return [];
+  const { cluster, workload } = scenario.written;
+  if (workload.coordination === undefined) return [];
   const steps = scenario.timeline.filter(({ step }) => ['upgrade', 'consistency'].includes(step.fault.kind));
   const paths = [
-    ...scenario.stateMachineSettings.map((key) => ['cluster', key]),
+    ...['hooks', 'persistence'].filter((key) => cluster[key] !== undefined).map((key) => ['cluster', key]),
     ...steps.map(({ faultPath }) => faultPath),
   ];
   const expected = 'this only without `workload.coordination`, which has a state machine of its own';

@@ -6,9 +6,9 @@ import {
   type StateMachineHooks,
   type TimedMeta,
 } from '../../../src/node/base/state-machine.ts';
-import type { CoordinationSpec } from '../../scenario/coordination-spec.ts';
+import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
 import type { KvResult } from '../../workload/history.ts';
-import { type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.ts';
+import { isForeignCommand, type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.ts';
 import { describeEntry, LOCKS, type Recorder, type Transition } from './records.ts';
 
 /** A command of a `Coordinator`, with the true time at which it was proposed. */
@@ -17,8 +17,8 @@ export interface SentCommand {
   readonly sentAtMs: number;
 }
 
-export function isCoordinationCommand(command: unknown): command is SentCommand {
-  return typeof command === 'object' && command !== null && 'coordination' in command;
+function isCoordinationCommand(command: unknown): command is SentCommand {
+  return isForeignCommand(command);
 }
 
 /**

@@ -1,15 +1,14 @@
-import type { ScenarioDocument } from '../../fuzz/candidate.ts';
+import type { ScenarioDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
-import { withReplacedCluster } from '../drills/generate.ts';
 
 /** The share, in thousandths, of the scenarios whose state machine has no other hooks. It is a tenth of all. */
 const COORDINATION_PER_MILLE = 150;
+/** The share among scenarios with the coordination workload in which a client holds a lock while its cluster is replaced. */
+const REPLACED_PER_MILLE = 300;
 
 /** Adds the coordination workload, with short leases and often with small limits, to a share of the scenarios. */
-export function withCoordination(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
-  const random = parent.stream(`coordination of ${JSON.stringify(document)}`);
+export function withCoordination(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   const { cluster, workload } = document;
   if ('hooks' in cluster || 'persistence' in cluster || !random.chance(COORDINATION_PER_MILLE))
     return document;
@@ -35,4 +34,18 @@ export function withCoordination(parent: SimulatedRandom, document: ScenarioDocu
     workload: { ...workload, 'operations-per-second': rate, coordination },
   };
   return withReplacedCluster(random, coordinated);
+}
+
+/** Ends a share of the scenarios with a drill that replaces the first group's cluster under a client. */
+function withReplacedCluster(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  if (!random.chance(REPLACED_PER_MILLE)) return document;
+  const { cluster, timeline, duration } = document;
+  const action = pick(random, [
+    'restore',
+    'recover',
+    ...(Number(cluster.groups ?? 1) > 1 ? [] : ['empty', 'empty']),
+  ]);
+  const client = pick(random, ['follow', 'follow', 'follow', 'fail']);
+  const drill = { on: action === 'restore' ? '1 random' : 'all', do: action, client };
+  return { ...document, timeline: [...timeline, { at: duration * 1_000 - 1, fault: { drill } }] };
 }

@@ -2,7 +2,7 @@ import { Closed, KontikiError } from '../../../src/common/errors.ts';
 import { type CoordinationCluster, Coordinator } from '../../../src/coordination/index.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { Random } from '../../../src/platform/random.ts';
-import type { CoordinationSpec } from '../../scenario/coordination-spec.ts';
+import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
 import { PausableThread } from './pausable-thread.ts';
 import type { Recorder } from './records.ts';
 

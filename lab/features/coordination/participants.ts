@@ -4,8 +4,9 @@ import type { Clock } from '../../../src/platform/clock.ts';
 import type { Random } from '../../../src/platform/random.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { TIME_FORMAT } from '../../../src/storage/library-format.ts';
-import type { CoordinationSpec } from '../../scenario/coordination-spec.ts';
+import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
 import type { ExternalClient } from '../../workload/external-clients.ts';
+import type { Driver } from '../../world/stage.ts';
 import type { Recorder } from './records.ts';
 import { takePart } from './take-part.ts';
 
@@ -30,14 +31,14 @@ const FIRST_CLIENT = 2_000_000;
 const RETRY_MS = 100;
 
 /** Starts a new participant whenever one has ended, until the faults have healed. */
-export class Participants {
-  readonly #options: ParticipantsOptions;
+export class Participants implements Driver {
+  protected readonly options: ParticipantsOptions;
   /** The running participants, with the machine of those that run inside a member. */
   readonly #running = new Map<string, NodeId | null>();
   #isEnding = false;
 
   constructor(options: ParticipantsOptions) {
-    this.#options = options;
+    this.options = options;
   }
 
   /** A new cluster accepts commands with timers only once all of its members have been running. */
@@ -46,8 +47,9 @@ export class Participants {
     return isActive ? null : 'the format for timers and events was not activated';
   }
 
-  get whyNotIdle(): string | null {
-    const { members } = this.#options.cluster;
+  /** A participant that is stuck keeps renewing its leases, so the members would not converge either. */
+  get whyStillWriting(): string | null {
+    const { members } = this.options.cluster;
     for (const [name, machine] of this.#running) {
       if (machine === null || members.includes(machine))
         return `the participant ${name} did not get its locks and events, or did not release its locks,`;
@@ -58,12 +60,12 @@ export class Participants {
   }
 
   get #statuses(): NodeStatus[] {
-    const { cluster } = this.#options;
+    const { cluster } = this.options;
     return cluster.members.flatMap((id) => cluster.machine(id).node?.status() ?? []);
   }
 
   start(): void {
-    const { clients, members } = this.#options.spec;
+    const { clients, members } = this.options.spec;
     for (let number = 1; number <= clients; number += 1) void this.#runInClient(number);
     for (let number = 1; number <= members; number += 1) void this.#runInMembers(number);
   }
@@ -73,7 +75,7 @@ export class Participants {
   }
 
   async #runInClient(number: number): Promise<void> {
-    const { connect, random, ...shared } = this.#options;
+    const { connect, random, ...shared } = this.options;
     const client = connect(FIRST_CLIENT + number);
     const cluster = client as unknown as CoordinationCluster;
     for (let count = 1; !this.#isEnding; count += 1) {
@@ -88,8 +90,8 @@ export class Participants {
   }
 
   async #runInMembers(number: number): Promise<void> {
-    const { cluster, clock, takePartOn } = this.#options;
-    const random = this.#options.random(`m${number}`);
+    const { cluster, clock, takePartOn } = this.options;
+    const random = this.options.random(`m${number}`);
     for (let count = 1; !this.#isEnding; count += 1) {
       const machine = cluster.members[random.integer(0, cluster.members.length)] as NodeId;
       const name = `m${number}.${count}@${machine}`;

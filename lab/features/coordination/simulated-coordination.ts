@@ -1,55 +1,48 @@
 import type { CoordinationCluster } from '../../../src/coordination/index.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { CoordinationSpec } from '../../scenario/coordination-spec.ts';
+import type { Checker } from '../../checkers/checker.ts';
+import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
 import type { ExternalClient } from '../../workload/external-clients.ts';
-import type { KvResult } from '../../workload/history.ts';
-import type { KvCommand, KvQuery } from '../../workload/kv.ts';
-import type { SimulatedCluster } from '../../world/simulated/cluster.ts';
+import type { CheckedGroup, GroupDriver } from '../../world/simulated/checked-group.ts';
 import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
-import type { Simulation } from '../../world/simulated/engine/simulation.ts';
+import type { SimulatedRun } from '../../world/simulated/extension.ts';
+import { coordinationCheckers } from './checkers/coordination-checkers.ts';
 import { CoordinationHistory } from './checkers/coordination-history.ts';
 import { CoordinatedKv } from './coordinated-kv.ts';
 import { type DrillHolder, takeLock } from './drill-holder.ts';
 import { Participants } from './participants.ts';
 import { checkRebuiltCluster } from './rebuilt-cluster.ts';
-import type { Recorder } from './records.ts';
 import { takePart } from './take-part.ts';
 
-export interface SimulatedCoordinationOptions {
-  readonly spec: CoordinationSpec;
-  readonly simulation: Simulation;
-  readonly cluster: SimulatedCluster<KvCommand, KvResult, KvQuery, KvResult>;
-  readonly connect: (client: number) => ExternalClient;
-}
-
 /** `workload.coordination` in the simulator. */
-export class SimulatedCoordination {
-  readonly history = new CoordinationHistory();
-  readonly participants: Participants;
-  readonly #options: SimulatedCoordinationOptions;
-  readonly #clock: Clock;
+export class SimulatedCoordination extends Participants implements GroupDriver {
+  readonly checkers: readonly Checker[];
+  readonly #history: CoordinationHistory;
+  readonly #run: SimulatedRun;
 
-  constructor(options: SimulatedCoordinationOptions) {
-    const { spec, simulation, cluster, connect } = options;
-    this.#options = options;
+  constructor(spec: CoordinationSpec, run: SimulatedRun, group: CheckedGroup) {
+    const { scenario, simulation, cluster } = run;
     const name = 'participants';
-    this.#clock = new SimulatedClock({ simulation, name }).forProcess(new SimulatedProcess(simulation, name));
-    this.participants = new Participants({
+    const history = new CoordinationHistory();
+    super({
       spec,
       cluster,
-      connect,
-      clock: this.#clock,
-      trueNowMs: this.#trueNowMs,
+      connect: (client) => group.connect(client),
+      clock: new SimulatedClock({ simulation, name }).forProcess(new SimulatedProcess(simulation, name)),
+      trueNowMs: () => cluster.nowMs,
       random: (participant) => simulation.random.stream(`participant ${participant}`),
-      record: this.#record,
+      record: (record) => history.add(record, cluster.nowMs),
       takePartOn: (machine, participant) => this.#takePartOn(machine, participant),
     });
+    this.checkers = coordinationCheckers(scenario, history);
+    this.#history = history;
+    this.#run = run;
   }
 
   newStateMachine(): CoordinatedKv {
-    return new CoordinatedKv(this.#options.spec, this.#record);
+    return new CoordinatedKv(this.options.spec, this.options.record);
   }
 
   /**
@@ -59,24 +52,22 @@ export class SimulatedCoordination {
   beforeRebuild(
     lastIndex: number,
   ): ((client: ExternalClient, timeoutMs: number) => Promise<void>) | undefined {
-    const former = this.history.transitions;
+    const former = this.#history.transitions;
     if (!former.some(({ index }) => index <= lastIndex)) return undefined;
-    return (client, timeoutMs) => checkRebuiltCluster(former, client, this.#clock, timeoutMs);
+    return (client, timeoutMs) => checkRebuiltCluster(former, client, this.options.clock, timeoutMs);
   }
 
   takeLock(client: ExternalClient, timeoutMs: number): Promise<DrillHolder> {
-    return takeLock(client, this.#clock, timeoutMs);
+    return takeLock(client, this.options.clock, timeoutMs);
   }
-
-  readonly #trueNowMs = (): number => this.#options.simulation.nowUs / 1000;
-  readonly #record: Recorder = (record) => this.history.add(record, this.#trueNowMs());
 
   /**
    * The participant reads the machine's clock, and is paused and killed with the member. Its timers belong to a
    * process of their own, so that the checks of the member's timers do not count them.
    */
   #takePartOn(id: NodeId, name: string): Promise<void> | null {
-    const { spec, simulation, cluster } = this.#options;
+    const { simulation, cluster } = this.#run;
+    const { spec, trueNowMs, random, record } = this.options;
     const machine = cluster.machine(id);
     const process = new SimulatedProcess(simulation, name);
     const own = machine.clock.forProcess(process);
@@ -100,9 +91,9 @@ export class SimulatedCoordination {
           clock,
           cluster: node as unknown as CoordinationCluster,
           drifts: false,
-          trueNowMs: this.#trueNowMs,
-          random: simulation.random.stream(`participant ${name}`),
-          record: this.#record,
+          trueNowMs,
+          random: random(name),
+          record,
         },
         node,
       ),

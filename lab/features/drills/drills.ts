@@ -5,39 +5,21 @@ import { CoreInvariants } from '../../checkers/raft/core-invariants.ts';
 import { ElectionSafety } from '../../checkers/raft/election-safety.ts';
 import { ReplicaEquality } from '../../checkers/raft/replica-equality.ts';
 import { StateMachineSafety } from '../../checkers/raft/state-machine-safety.ts';
-import type { Drill, Scenario } from '../../scenario/scenario.ts';
+import type { Drill } from '../../scenario/feature-specs.ts';
 import { allAgree, describeMembers } from '../../world/agreement.ts';
-import type { ServingCluster } from '../../world/client-target.ts';
-import type { CheckedGroup, KvCluster } from '../../world/simulated/checked-group.ts';
+import type { CheckedGroup, GroupDriver } from '../../world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
-import { DIRECTORY, type DiskCopy } from '../../world/simulated/machine.ts';
+import type { SimulatedRun } from '../../world/simulated/extension.ts';
+import type { DiskCopy } from '../../world/simulated/hardware.ts';
+import { DIRECTORY } from '../../world/simulated/machine.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
-import type { ObservedReplicas } from '../../world/stage.ts';
 import { checkSuccession, closeHolder, type DrillHolder } from '../coordination/drill-holder.ts';
+import { SimulatedCoordination } from '../coordination/simulated-coordination.ts';
 import { expectClusterChanged, useFormerCluster, useNewCluster } from './new-cluster-calls.ts';
 import { type NewDirectories, OfflineOperator } from './offline-operator.ts';
-import {
-  drillChecker,
-  entriesToRecover,
-  type FormerCluster,
-  RebuiltCluster,
-  type RebuiltLog,
-} from './rebuild.ts';
+import { drillChecker, entriesToRecover, FormerCluster, RebuiltCluster, type RebuiltLog } from './rebuild.ts';
 import { findFalseDamage, findFalseVerdict, type Salvaged } from './verify-directory.ts';
 import { combine, folderOf, hasFiles } from './workbench.ts';
-
-type Group = CheckedGroup<ObservedReplicas & ServingCluster>;
-
-export interface DrillsOptions {
-  readonly scenario: Scenario;
-  readonly cluster: KvCluster;
-  readonly random: SimulatedRandom;
-  /** Returns the current generation of a group. */
-  readonly group: (name: GroupId) => Group;
-  readonly runUntil: (atMs: number, when: () => boolean) => Promise<void>;
-  /** Whether the run has found a violation or was cut short. */
-  readonly isOver: () => boolean;
-}
 
 /** A drill that has its data, and can replace the cluster. */
 interface Rebuild {
@@ -64,22 +46,33 @@ const TORN_COPIES = 3;
  * are in flight. The tools run afterwards, so that the other checkers see one cluster with a complete history.
  */
 export class Drills {
-  readonly #options: DrillsOptions;
+  readonly #run: SimulatedRun;
+  readonly #random: SimulatedRandom;
+  /** For each generation of a group, the record that its drills are checked against. */
+  readonly #records = new Map<CheckedGroup, FormerCluster>();
   readonly #copies: { readonly copy: Salvaged; readonly group: GroupId; readonly former: FormerCluster }[] =
     [];
   /** Directories without bit rot, as a power loss in the middle of a write would leave them. */
   readonly #torn: Pick<Salvaged, 'directory' | 'disk'>[] = [];
   #rebuild: Rebuild | null = null;
 
-  constructor(options: DrillsOptions) {
-    this.#options = options;
+  constructor(run: SimulatedRun) {
+    this.#run = run;
+    this.#random = run.simulation.random.stream('drills');
+  }
+
+  drive(group: CheckedGroup): GroupDriver {
+    const former = new FormerCluster((machine) => group.stateMachineOf(machine));
+    this.#records.set(group, former);
+    return { checkers: [former] };
   }
 
   /** Takes the data for a drill from these machines. */
   begin(drill: Drill, on: readonly NodeId[]): void {
-    const group = this.#options.group(drill.group ?? firstGroup);
-    const { former, name, replicas } = group;
-    if (former === null) return;
+    const group = this.#run.group(drill.group ?? firstGroup);
+    const { name, replicas } = group;
+    const former = this.#records.get(group);
+    if (former === undefined) return;
     if (drill.action === 'empty') {
       this.#rebuild = { drill, former, create: async () => (this.#hasMovedMember ? null : NO_DATA) };
       return;
@@ -104,9 +97,9 @@ export class Drills {
 
   /** Runs the tools, and replaces the cluster if a drill asks for that. Call it after all other checks. */
   async finish(): Promise<void> {
-    const { cluster, random, isOver } = this.#options;
+    const { cluster, isOver } = this.#run;
     const rebuild = this.#rebuild;
-    const operator = new OfflineOperator(random, rebuild?.drill.interrupted === true);
+    const operator = new OfflineOperator(this.#random, rebuild?.drill.interrupted === true);
     try {
       for (const { copy, group, former } of this.#copies) {
         const { value } = await operator.run(copy.disk, (platform) =>
@@ -121,12 +114,12 @@ export class Drills {
       if (rebuild !== null) await this.#replaceCluster(rebuild, operator);
     } catch (error) {
       const violation = { checker: drillChecker.name, message: messageOf(error), atMs: cluster.nowMs };
-      if (!isOver()) this.#options.group(firstGroup).found(violation);
+      if (!isOver()) this.#run.group(firstGroup).found(violation);
     }
   }
 
   get #members(): { id: NodeId; address: string }[] {
-    const { cluster } = this.#options;
+    const { cluster } = this.#run;
     return cluster.members.map((id) => ({ id, address: cluster.machine(id).address }));
   }
 
@@ -136,7 +129,7 @@ export class Drills {
   }
 
   #salvage(id: NodeId, group: GroupId, former: FormerCluster): Salvaged {
-    const machine = this.#options.cluster.machine(id);
+    const machine = this.#run.cluster.machine(id);
     const { hasRotted } = machine;
     const directory = `/${id}`;
     const isCertain = !hasRotted && !machine.groups.faultsOf(group).isRemovalDue;
@@ -146,8 +139,8 @@ export class Drills {
 
   /** A real power loss rarely tears a write, because few writes are in flight and most fit into one sector. */
   #takeTornCopies(id: NodeId): void {
-    const machine = this.#options.cluster.machine(id);
-    const random = this.#options.random.stream(`torn writes of ${id}`);
+    const machine = this.#run.cluster.machine(id);
+    const random = this.#random.stream(`torn writes of ${id}`);
     const directory = `/${id}`;
     for (let copies = 0; copies < TORN_COPIES; copies += 1) {
       machine.copyTornDisk(random, (copy) => {
@@ -159,7 +152,7 @@ export class Drills {
   }
 
   #takeBackup(drill: Drill, former: FormerCluster, on: readonly NodeId[]): void {
-    const { cluster, scenario } = this.#options;
+    const { cluster, scenario } = this.#run;
     for (const id of on) {
       const taking = cluster.machine(id).call(async (node) => {
         const { appliedIndex } = node.status();
@@ -181,24 +174,25 @@ export class Drills {
   }
 
   async #replaceCluster(rebuild: Rebuild, operator: OfflineOperator): Promise<void> {
-    const { scenario } = this.#options;
+    const { scenario } = this.#run;
     const { drill } = rebuild;
     const timeoutMs = scenario.expect.recoveryWithinMs;
     let created = await rebuild.create(operator);
     if (created === null) return;
-    const group = this.#options.group(drill.group ?? firstGroup);
+    const group = this.#run.group(drill.group ?? firstGroup);
     const members = this.#members;
     group.replaceCheckers([]);
-    const checkCoordination = group.coordination?.beforeRebuild(created.last.index);
+    const coordination = group.drivers.find((driver) => driver instanceof SimulatedCoordination);
+    const checkCoordination = coordination?.beforeRebuild(created.last.index);
     // A client of protocol version 1001 cannot always detect a new cluster (docs/clients.md).
     const mode = (scenario.network.tcp?.oldClientsPerMille ?? 0) > 0 ? null : drill.client;
     const client = mode && group.connect(OLD_CLIENT, { members, whenClusterChanges: mode });
     if (client !== null) await this.#await(useFormerCluster(client, timeoutMs).catch(() => {}));
     const hasRoom = (scenario.network.tcp?.transport.clientConnectionsMax ?? CONNECTIONS) >= CONNECTIONS;
     const takeLock = async (round: number): Promise<DrillHolder | null> => {
-      if (mode === null || !hasRoom || group.coordination === undefined) return null;
+      if (mode === null || !hasRoom || coordination === undefined) return null;
       const own = group.connect(FIRST_HOLDER + round, { members, whenClusterChanges: mode });
-      return this.#await(group.coordination.takeLock(own, timeoutMs));
+      return this.#await(coordination.takeLock(own, timeoutMs));
     };
     let holder = await takeLock(0);
     // Two clusters that are created from the same data issue the same lease ids, tokens and revisions.
@@ -225,8 +219,8 @@ export class Drills {
     created: NewDirectories & RebuiltLog,
     operator: OfflineOperator,
   ): Promise<boolean> {
-    const { cluster, runUntil } = this.#options;
-    const group = this.#options.group(drill.group ?? firstGroup);
+    const { cluster, runUnsampled } = this.#run;
+    const group = this.#run.group(drill.group ?? firstGroup);
     const members = this.#members.map(({ id }) => id);
     group.replaceCheckers([]);
     const releases = new Map(cluster.machineIds.map((id) => [id, cluster.keepDown(id)]));
@@ -239,10 +233,10 @@ export class Drills {
     const isEmpty = drill.action === 'empty';
     if (isEmpty) {
       for (const id of members) cluster.machine(id).setStartupFlags(() => ({ members }));
-      await runUntil(cluster.nowMs + DOWNTIME_MS, () => false);
+      await runUnsampled(cluster.nowMs + DOWNTIME_MS, () => false);
     }
     group.onClusterReplaced(cluster.members, created.last.index);
-    const digestOf = (id: NodeId): ReturnType<Group['stateMachineOf']> => group.stateMachineOf(id);
+    const digestOf = (id: NodeId): ReturnType<CheckedGroup['stateMachineOf']> => group.stateMachineOf(id);
     group.replaceCheckers([
       ...(isEmpty ? [] : [new RebuiltCluster(former, created, digestOf)]),
       new CoreInvariants(),
@@ -257,7 +251,7 @@ export class Drills {
 
   /** Returns null if bit rot has made a host's directory unusable. */
   async #newDiskOf(id: NodeId, created: DiskCopy, operator: OfflineOperator): Promise<DiskCopy | null> {
-    const { scenario, cluster } = this.#options;
+    const { scenario, cluster } = this.#run;
     if ((scenario.cluster.groups ?? 1) === 1) return created;
     const host = cluster.machine(id);
     return operator.adopt(created, host.copyDisk()).catch((error: unknown) => {
@@ -266,21 +260,21 @@ export class Drills {
     });
   }
 
-  async #awaitAgreement({ replicas }: Group): Promise<void> {
-    const { scenario, cluster, runUntil } = this.#options;
-    await runUntil(cluster.nowMs + scenario.expect.recoveryWithinMs, () => allAgree(replicas));
+  async #awaitAgreement({ replicas }: CheckedGroup): Promise<void> {
+    const { scenario, cluster, runUnsampled } = this.#run;
+    await runUnsampled(cluster.nowMs + scenario.expect.recoveryWithinMs, () => allAgree(replicas));
     if (!allAgree(replicas))
       throw new Error(`the new cluster did not converge: ${describeMembers(replicas)}`);
   }
 
   /** Runs the simulation until calls that have timeouts of their own have ended. */
   async #await<Result>(calls: Promise<Result>): Promise<Result> {
-    const { scenario, cluster, runUntil } = this.#options;
+    const { scenario, cluster, runUnsampled } = this.#run;
     let hasEnded = false;
     void Promise.allSettled([calls]).then(() => {
       hasEnded = true;
     });
-    await runUntil(cluster.nowMs + 10 * scenario.expect.recoveryWithinMs, () => hasEnded);
+    await runUnsampled(cluster.nowMs + 10 * scenario.expect.recoveryWithinMs, () => hasEnded);
     if (!hasEnded) throw new Error('a call of a client did not end');
     return calls;
   }

@@ -1,4 +1,4 @@
-import type { ScenarioDocument, Settings, StepDocument } from '../../fuzz/candidate.ts';
+import type { ScenarioDocument, Settings, StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 
@@ -7,13 +7,9 @@ const HOSTED_PER_MILLE = 350;
 const SINGLE_PER_MILLE = 150;
 /** The share among scenarios with bit rot, where the tools have the most to decide. */
 const DAMAGED_PER_MILLE = 500;
-/** The share among scenarios with the coordination workload in which a client holds a lock while its cluster is replaced. */
-const REPLACED_PER_MILLE = 300;
 
 /** Adds a recovery drill to a share of the scenarios. */
-export function withDrills(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
-  const random = parent.stream(`drills of ${JSON.stringify(document)}`);
+export function withDrills(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   const { cluster, timeline, duration } = document;
   const groups = Number(cluster.groups ?? 1);
   const rot = timeline.find(({ fault }) => 'rot' in Object(fault.disk));
@@ -38,18 +34,4 @@ export function withDrills(parent: SimulatedRandom, document: ScenarioDocument):
       : Math.min(lastMs, after.at + random.integer(1, (after.for ?? pick(random, [5, 2_000])) + 1));
   const step: StepDocument = { at, fault: { ...(random.chance(400) ? { burst: 10 } : {}), drill } };
   return { ...document, timeline: [...timeline, step] };
-}
-
-/** Ends a share of the scenarios with a drill that replaces the first group's cluster under a client. */
-export function withReplacedCluster(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  if (!random.chance(REPLACED_PER_MILLE)) return document;
-  const { cluster, timeline, duration } = document;
-  const action = pick(random, [
-    'restore',
-    'recover',
-    ...(Number(cluster.groups ?? 1) > 1 ? [] : ['empty', 'empty']),
-  ]);
-  const client = pick(random, ['follow', 'follow', 'follow', 'fail']);
-  const drill = { on: action === 'restore' ? '1 random' : 'all', do: action, client };
-  return { ...document, timeline: [...timeline, { at: duration * 1_000 - 1, fault: { drill } }] };
 }

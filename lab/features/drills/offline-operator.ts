@@ -8,7 +8,8 @@ import { recoverCluster } from '../../../src/storage/offline/recover-cluster.ts'
 import { restoreBackup } from '../../../src/storage/offline/restore-backup.ts';
 import type { ClusterSpec } from '../../scenario/scenario.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
-import { DIRECTORY, type DiskCopy } from '../../world/simulated/machine.ts';
+import type { DiskCopy } from '../../world/simulated/hardware.ts';
+import { DIRECTORY } from '../../world/simulated/machine.ts';
 import type { Salvaged } from './verify-directory.ts';
 import { combine, diskWithFile, folderOf, hasFiles, runTool, type Tool } from './workbench.ts';
 

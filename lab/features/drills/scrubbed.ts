@@ -1,4 +1,4 @@
-import { scrubFindsAllRot } from '../../scenario/fault-traits.ts';
+import { isRedundant } from '../../scenario/fault-traits.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { KvCluster } from '../../world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
@@ -8,6 +8,18 @@ import { OfflineOperator } from './offline-operator.ts';
 import { whyUnreadable } from './verify-directory.ts';
 
 const POLL_INTERVAL_MS = 3_000;
+
+/** Whether the scenario damages blocks and nothing else that matters, and scrubs them every few seconds. */
+export function scrubFindsAllRot({ cluster, timeline }: Scenario): boolean {
+  const rots = timeline.flatMap(({ fault }) =>
+    'places' in fault && !isRedundant(fault.what) ? [fault] : [],
+  );
+  const isFast = cluster.options?.storage?.scrubBytesPerSecond === undefined;
+  const isFrequent = cluster.scrubIntervalMs > 0 && cluster.scrubIntervalMs <= 2_000;
+  // A scrub does not notice that a file is missing while the storage has it open.
+  const areFound = rots.every(({ what, places }) => what === 'blocks' && places !== 'missing-file');
+  return isFast && isFrequent && rots.length > 0 && areFound;
+}
 
 /**
  * Keeps an idle cluster running until a copy of each damaged member's log can be read again. A replica that

@@ -6,7 +6,7 @@ import { entriesIn } from '../../../src/storage/offline/found-entries.ts';
 import { type GroupInspection, inspectDirectory } from '../../../src/storage/offline/inspection.ts';
 import { withStoppedDirectory } from '../../../src/storage/offline/stopped-directory.ts';
 import { identityIn, withCopy } from '../../../src/storage/offline/survivor.ts';
-import type { DiskCopy } from '../../world/simulated/machine.ts';
+import type { DiskCopy } from '../../world/simulated/hardware.ts';
 import type { FormerCluster, Holding } from './rebuild.ts';
 
 /** A copy of a replica's data directory, with what the lab knows about it. */

@@ -1,13 +1,10 @@
 import type { StoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
-import { SimulatedDatabases } from '../../world/simulated/database/databases.ts';
-import { SimulatedDevice } from '../../world/simulated/disk/device.ts';
-import { SimulatedDisk } from '../../world/simulated/disk/disk.ts';
-import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
+import type { SimulatedDisk } from '../../world/simulated/disk/disk.ts';
 import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { Simulation } from '../../world/simulated/engine/simulation.ts';
-import { simulatedWork } from '../../world/simulated/engine/work.ts';
-import type { DiskCopy } from '../../world/simulated/machine.ts';
+import type { DiskCopy } from '../../world/simulated/hardware.ts';
+import { Hardware } from '../../world/simulated/hardware.ts';
 
 export type Tool<T> = (platform: StoragePlatform) => Promise<T>;
 
@@ -35,25 +32,21 @@ export async function runTool<T>(
 ): Promise<ToolRun<T>> {
   const simulation = new Simulation({ seed: random.integer(0, 2 ** 31) });
   const name = 'operator';
-  const device = new SimulatedDevice({ simulation, name, random: simulation.random.stream('disk') });
-  const disk = new SimulatedDisk(device);
-  const databases = new SimulatedDatabases(device, disk);
+  const hardware = new Hardware({ simulation, name, random: simulation.random.stream('disk') });
+  const { disk, databases } = hardware;
   const stored = new Map(given.databases.filter(([path]) => given.files.folders.includes(path)));
   const origins = [...stored.keys()].map((path) => [`${path}${ORIGIN}`, Buffer.from(path)] as const);
   disk.replace({ folders: given.files.folders, files: [...given.files.files, ...origins] });
   databases.replace([...stored]);
   const process = new SimulatedProcess(simulation, name);
-  const openDatabase = databases.forProcess(process);
+  const platform = hardware.platformFor(process, simulation.random);
   let outcome: PromiseSettledResult<T> | null = null;
   const running = tool({
-    clock: new SimulatedClock({ simulation, name }).forProcess(process),
-    random: simulation.random.stream('storage'),
-    disk: disk.forProcess(process),
-    work: simulatedWork(process, simulation.random.stream('work')),
+    ...platform,
     openDatabase: (directory, ...options) => {
       const origin = originOf(disk, directory);
       if (origin !== directory) databases.load(directory, stored.get(origin) ?? []);
-      return openDatabase(directory, ...options);
+      return platform.openDatabase(directory, ...options);
     },
   });
   void Promise.allSettled([running]).then(([settled]) => {
@@ -61,8 +54,7 @@ export async function runTool<T>(
   });
   await simulation.run({ atUs: interruptAtUs ?? DURATION_MAX_US, when: () => outcome !== null });
   process.kill(true);
-  disk.crash({ power: true });
-  databases.crash({ power: true });
+  hardware.crashDisk({ power: true });
   const { folders, files } = disk.copy();
   const left = { folders, files: files.filter(([path]) => !path.endsWith(ORIGIN)) };
   return { outcome, disk: { files: left, databases: databases.copy() }, durationUs: simulation.nowUs };

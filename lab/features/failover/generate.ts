@@ -1,4 +1,4 @@
-import type { ScenarioDocument, StepDocument } from '../../fuzz/candidate.ts';
+import type { ScenarioDocument, StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import { driftPercent } from '../../generators/fault-model.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
@@ -9,9 +9,7 @@ const FAILOVER_PER_MILLE = 400;
  * Gives the replicas of some scenarios true, false and one-sided reports of lost peers, and makes them disagree
  * about fast failover and leases.
  */
-export function withFailover(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
-  const random = parent.stream(`failover of ${JSON.stringify(document)}`);
+export function withFailover(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   const { cluster, timeline, duration } = document;
   if (cluster.replicas === 1 || !random.chance(FAILOVER_PER_MILLE)) return document;
   const failover = {

@@ -1,4 +1,4 @@
-import type { FailoverSpec } from '../../scenario/failover-spec.ts';
+import type { FailoverSpec } from '../../scenario/feature-specs.ts';
 import { percentage, section } from '../../scenario/settings.ts';
 
 export const failover = section({

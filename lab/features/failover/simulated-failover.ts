@@ -1,11 +1,13 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { RaftOptions } from '../../../src/raft/options.ts';
-import type { LocalEndpoint, Transport } from '../../../src/transport/contract.ts';
+import type { LocalEndpoint } from '../../../src/transport/contract.ts';
 import type { Link } from '../../faults/world.ts';
-import type { FailoverSpec } from '../../scenario/failover-spec.ts';
+import type { FailoverSpec } from '../../scenario/feature-specs.ts';
 import type { NetworkSpec } from '../../scenario/scenario.ts';
+import type { StartingProcess } from '../../world/simulated/cluster-extension.ts';
 import type { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import type { Extension } from '../../world/simulated/extension.ts';
 import type { SimulatedNetwork } from '../../world/simulated/network/network.ts';
 
 interface OpenEndpoint {
@@ -17,7 +19,7 @@ interface OpenEndpoint {
  * Implements `cluster.failover`: it calls `peerLost` on the replicas as a transport would, after crashes and also
  * after partitions. Each report is delivered or dropped at random, so reports can be one-sided as well as false.
  */
-export class SimulatedFailover {
+export class SimulatedFailover implements Extension {
   readonly #network: SimulatedNetwork;
   readonly #spec: FailoverSpec;
   readonly #links: NetworkSpec;
@@ -33,7 +35,7 @@ export class SimulatedFailover {
   }
 
   /** Returns the options in which this process differs from the rest of the cluster. */
-  optionsOf({ name }: SimulatedProcess): Partial<RaftOptions> {
+  raftOptions({ name }: SimulatedProcess): Partial<RaftOptions> {
     const random = this.#random.stream(name);
     return {
       ...(random.chance(this.#spec.disabledPerMille) ? { fastFailover: false } : {}),
@@ -42,7 +44,7 @@ export class SimulatedFailover {
   }
 
   /** Makes the endpoint that opens `transport` get reports, and be the subject of reports. */
-  watch(transport: Transport, machine: NodeId, process: SimulatedProcess): void {
+  onProcessStart({ transport, machine, process }: StartingProcess): undefined {
     const open = transport.open.bind(transport);
     transport.open = (local) => {
       this.#endpoints.set(machine, { process, local });

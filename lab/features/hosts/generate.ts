@@ -1,7 +1,7 @@
-import type { ScenarioDocument, Settings, StepDocument } from '../../fuzz/candidate.ts';
+import type { ScenarioDocument, Settings, StepDocument } from '../../generators/document.ts';
 import { type Family, pick } from '../../generators/families.ts';
 import { generateStep } from '../../generators/generate-steps.ts';
-import type { GroupAction } from '../../scenario/scenario.ts';
+import type { GroupAction } from '../../scenario/feature-specs.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 
 /** The share of scenarios without membership changes, in thousandths, that run several groups per process. */
@@ -14,9 +14,7 @@ const OPERATIONS_PER_SECOND_MAX = 10;
  * groups, and adds faults of single groups. Scenarios that change the members of the first group are left
  * alone, because those changes start and stop whole processes.
  */
-export function withHosts(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
-  const random = parent.stream(`hosts of ${JSON.stringify(document)}`);
+export function withHosts(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   if ('spares' in document.cluster || !random.chance(HOSTED_PER_MILLE)) return document;
   const { cluster, workload } = document;
   const groups = pick(random, [2, 2, 3, 3, 3, 4]);

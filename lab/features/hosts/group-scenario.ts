@@ -1,4 +1,5 @@
 import type { GroupId } from '../../../src/raft/identity.ts';
+import { isBaselineCalm } from '../../scenario/fault-traits.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 
 /**
@@ -66,23 +67,6 @@ export function messageDelayMaxMs({ network, timeline }: Scenario): number {
     Math.max(...links.map(({ latency }) => latency?.toMs ?? 0)) +
     (isLimited ? QUEUE_DELAY_MS : 0) +
     (network.tcp === undefined ? 0 : RETRANSMISSION_MS)
-  );
-}
-
-/**
- * Whether the scenario's network, disks and load are such that only a fault can cause an election or wake an
- * idle group.
- */
-export function isBaselineCalm({ cluster, network, disk, workload }: Scenario): boolean {
-  const { fromMs } = cluster.electionTimeout;
-  return (
-    network.lossPerMille === 0 &&
-    (network.tcp?.resetsPerMille ?? 0) === 0 &&
-    (network.bytesPerSecond ?? null) === null &&
-    2 * (cluster.heartbeatMs + network.latency.toMs) < fromMs &&
-    disk.latency.toMs * 10 <= fromMs &&
-    (cluster.applyLatency?.toMs ?? 0) === 0 &&
-    workload.overload === null
   );
 }
 

@@ -1,5 +1,5 @@
 import type { GroupId } from '../../../src/raft/identity.ts';
-import type { Checker, Violation } from '../../checkers/checker.ts';
+import type { Checker } from '../../checkers/checker.ts';
 import { restWithinMs } from '../../checkers/liveness/cluster-at-rest.ts';
 import {
   findExcess,
@@ -9,37 +9,37 @@ import {
   WakesAtRest,
   watchAtRestMs,
 } from '../../checkers/liveness/hosts-at-rest.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
+import { isBaselineCalm } from '../../scenario/fault-traits.ts';
 import { usesClientProtocol } from '../../workload/external-clients.ts';
-import type { KvCluster } from '../../world/simulated/checked-group.ts';
+import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { BACKOFF_MS_MAX } from '../../world/simulated/network/stream.ts';
+import { firstGroup } from '../../world/simulated/program.ts';
 import { FreshReplica } from './fresh-replica.ts';
-import { groupName, isBaselineCalm, messageDelayMaxMs, undisturbedForMs } from './group-scenario.ts';
+import { groupName, messageDelayMaxMs, undisturbedForMs } from './group-scenario.ts';
 import { GroupsIsolated } from './groups-isolated.ts';
 import { Quiescence } from './quiescence.ts';
 
-export interface HostChecksOptions {
-  readonly scenario: Scenario;
-  readonly cluster: KvCluster;
-  /** When every group first had a leader, or null until then. No fault is injected earlier. */
-  readonly formedAtMs: () => number | null;
-  readonly found: (violation: Violation, group?: GroupId) => void;
-}
-
-type RunUntil = (atMs: number, when: () => boolean) => Promise<void>;
-
 /** Connects the checkers of hosts to a simulated cluster whose processes run several groups. */
 export class HostChecks {
-  readonly #options: HostChecksOptions;
+  readonly #run: SimulatedRun;
   readonly #groups = new Map<GroupId, Quiescence>();
+  readonly #checkers = new Map<GroupId, readonly Checker[]>();
+  /** When every group first had a leader, or null until then. No fault is injected earlier. */
+  #formedAtMs: number | null = null;
 
-  constructor(options: HostChecksOptions) {
-    this.#options = options;
+  constructor(run: SimulatedRun) {
+    this.#run = run;
   }
 
-  /** Creates the host checkers of one group. */
+  /** Returns the host checkers of one group, which follow it through all its generations. */
   checkersOf(group: GroupId): readonly Checker[] {
-    const { scenario, cluster, formedAtMs } = this.#options;
+    const checkers = this.#checkers.get(group) ?? this.#newCheckers(group);
+    this.#checkers.set(group, checkers);
+    return checkers;
+  }
+
+  #newCheckers(group: GroupId): readonly Checker[] {
+    const { scenario, cluster } = this.#run;
     const quiescence = new Quiescence({
       wakesWithinMs: 2 * scenario.cluster.electionTimeout.toMs + messageDelayMaxMs(scenario),
       isRunning: (id) => cluster.machine(id).running,
@@ -49,24 +49,27 @@ export class HostChecks {
     const forMs = undisturbedForMs(scenario, group);
     const isolated = new GroupsIsolated({
       hadStorageFault: (id) => cluster.machine(id).hadStorageFault(group),
-      isUndisturbed: (atMs) => atMs < (formedAtMs() ?? Number.NEGATIVE_INFINITY) + forMs,
+      isUndisturbed: (atMs) => atMs < (this.#formedAtMs ?? Number.NEGATIVE_INFINITY) + forMs,
     });
     this.#groups.set(group, quiescence);
-    return [isolated, new FreshReplica(), quiescence];
+    return [isolated, new FreshReplica(), quiescence, { ...hostsAtRest, watches: [] }];
   }
 
   /** Runs the checks that depend on the passing of time. Call it at short intervals. */
   sample(): void {
-    const { cluster, found } = this.#options;
+    const { cluster } = this.#run;
+    const hasLeader = (group: GroupId): boolean => this.#run.group(group).replicas.leader() !== null;
+    if (this.#formedAtMs === null && [...this.#groups.keys()].every(hasLeader))
+      this.#formedAtMs = cluster.nowMs;
     for (const [group, quiescence] of this.#groups) {
       const message = quiescence.sample(cluster.nowMs);
-      if (message !== null) found({ checker: quiescence.name, message, atMs: cluster.nowMs }, group);
+      if (message !== null) this.#report(message, group, quiescence.name);
     }
   }
 
   /** Keeps the cluster running without faults or load, and checks that its hosts come to rest. */
-  async checkAtRest(runUntil: RunUntil): Promise<void> {
-    const { scenario, cluster } = this.#options;
+  async checkAtRest(): Promise<void> {
+    const { scenario, cluster, runUntil } = this.#run;
     // A request that a fault held up is still retransmitted after its client has given up, and wakes its group.
     const losesData = scenario.timeline.some(
       ({ fault }) => fault.kind === 'partition' || fault.kind === 'network',
@@ -77,18 +80,18 @@ export class HostChecks {
     let excused: number;
     do {
       excused = wakes.excused;
-      if (!(await this.#comesToRest(runUntil)) || !this.#mustStayQuiescent) return;
-      await this.#watch(runUntil, wakes);
+      if (!(await this.#comesToRest()) || !this.#mustStayQuiescent) return;
+      await this.#watch(wakes);
     } while (wakes.excused > excused);
-    if (await this.#closeQuiescentFollower(runUntil)) await this.#comesToRest(runUntil);
+    if (await this.#closeQuiescentFollower()) await this.#comesToRest();
   }
 
   /**
    * Closes a follower of the second group until its leader has woken, which `Quiescence` requires. During the
    * timeline, a request or a fault usually wakes the leader first. Returns false if there is no such follower.
    */
-  async #closeQuiescentFollower(runUntil: RunUntil): Promise<boolean> {
-    const { scenario, cluster } = this.#options;
+  async #closeQuiescentFollower(): Promise<boolean> {
+    const { scenario, cluster, runUntil } = this.#run;
     const group = groupName(1);
     const follower = [...cluster.machines.values()].find(
       (machine) => machine.appliesAtFullSpeed && machine.nodeOf(group)?.status().role === 'follower',
@@ -102,8 +105,8 @@ export class HostChecks {
     return true;
   }
 
-  async #comesToRest(runUntil: RunUntil): Promise<boolean> {
-    const { scenario, cluster } = this.#options;
+  async #comesToRest(): Promise<boolean> {
+    const { scenario, cluster, runUntil } = this.#run;
     const withinMs = restWithinMs(scenario);
     const whyNot = (): string | null => this.#findAwake() ?? this.#findExcess();
     await runUntil(cluster.nowMs + withinMs, () => whyNot() === null);
@@ -121,14 +124,14 @@ export class HostChecks {
 
   /** Lost heartbeats, a failure that awaits the next disk operation, or unread bit rot may still wake a group. */
   get #mustStayQuiescent(): boolean {
-    const { scenario, cluster } = this.#options;
+    const { scenario, cluster } = this.#run;
     const machines = [...cluster.machines.values()];
     return isBaselineCalm(scenario) && machines.every((one) => one.device.isHealthy && !one.hasRotted);
   }
 
   /** Watches the quiescent groups until one wakes, or for long enough to show that none will. */
-  async #watch(runUntil: RunUntil, wakes: WakesAtRest): Promise<void> {
-    const { scenario, cluster } = this.#options;
+  async #watch(wakes: WakesAtRest): Promise<void> {
+    const { scenario, cluster, runUntil } = this.#run;
     const before = new Map([...this.#groups.keys()].map((group) => [group, this.#progressOf(group)]));
     const forMs = watchAtRestMs(scenario.cluster, [...before.values()]);
     await runUntil(cluster.nowMs + forMs, () => this.#findAwake() !== null);
@@ -143,10 +146,8 @@ export class HostChecks {
   }
 
   #progressOf(group: GroupId): GroupProgress {
-    const { machineIds } = this.#options.cluster;
-    const statuses = machineIds.flatMap(
-      (id) => this.#options.cluster.machine(id).nodeOf(group)?.status() ?? [],
-    );
+    const { machineIds } = this.#run.cluster;
+    const statuses = machineIds.flatMap((id) => this.#run.cluster.machine(id).nodeOf(group)?.status() ?? []);
     return {
       sessions: Math.min(...statuses.map(({ sessions }) => sessions)),
       lastIndex: Math.max(...statuses.map(({ lastIndex }) => lastIndex)),
@@ -155,7 +156,7 @@ export class HostChecks {
 
   #awakeIn(group: GroupId): string | undefined {
     const quiescence = this.#groups.get(group);
-    return this.#options.cluster.machineIds.find((id) => quiescence?.isQuiescent(id) !== true);
+    return this.#run.cluster.machineIds.find((id) => quiescence?.isQuiescent(id) !== true);
   }
 
   #findAwake(): string | null {
@@ -167,9 +168,9 @@ export class HostChecks {
   }
 
   #findExcess(): string | null {
-    const { scenario, cluster } = this.#options;
+    const { scenario, cluster } = this.#run;
     const groups = [...this.#groups.keys()];
-    const connections = cluster.tcp === undefined ? 0 : 2 * (cluster.machines.size - 1);
+    const connections = cluster.wiring.timersPerPeer * (cluster.machines.size - 1);
     for (const machine of cluster.machines.values()) {
       const { id, hostUsage } = machine;
       const mayKeepFiles = (group: GroupId): boolean =>
@@ -181,8 +182,7 @@ export class HostChecks {
     return null;
   }
 
-  #report(message: string, group?: GroupId): void {
-    const { cluster, found } = this.#options;
-    found({ checker: hostsAtRest.name, message, atMs: cluster.nowMs }, group);
+  #report(message: string, group = firstGroup, checker: string = hostsAtRest.name): void {
+    this.#run.group(group).found({ checker, message, atMs: this.#run.cluster.nowMs });
   }
 }

@@ -15,10 +15,9 @@ export class HostedGroup<Command, Result, Query, Answer> extends GroupView imple
   readonly #cluster: SimulatedCluster<Command, Result, Query, Answer>;
 
   constructor(name: GroupId, cluster: SimulatedCluster<Command, Result, Query, Answer>) {
-    const { machineIds } = cluster;
     super({
-      machineIds,
-      bootstrapIds: machineIds,
+      machineIds: cluster.machineIds,
+      bootstrapIds: cluster.bootstrapIds,
       nowMs: () => cluster.nowMs,
       isRunning: (id) => cluster.machine(id).running,
     });

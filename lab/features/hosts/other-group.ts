@@ -1,14 +1,17 @@
+import type { Observation } from '../../../src/node/base/observation.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import { endsProcess, type Violation, type WorldObservation } from '../../checkers/checker.ts';
 import { healAll } from '../../faults/active-fault.ts';
-import type { GroupAction, Scenario } from '../../scenario/scenario.ts';
+import type { GroupAction } from '../../scenario/feature-specs.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
 import type { KvResult } from '../../workload/history.ts';
 import type { KvCommand, KvQuery } from '../../workload/kv.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
 import { Holds } from '../../world/holds.ts';
-import { CheckedGroup, type CheckedGroupOptions } from '../../world/simulated/checked-group.ts';
+import type { CheckedGroup } from '../../world/simulated/checked-group.ts';
+import type { AdditionalGroup, SimulatedRun } from '../../world/simulated/extension.ts';
 import type { GroupFaults } from '../../world/simulated/group-faults.ts';
-import type { GroupUnderTest } from '../../world/stage.ts';
+import type { Driver } from '../../world/stage.ts';
 import { GroupMembership } from './group-membership.ts';
 import { messageDelayMaxMs } from './group-scenario.ts';
 import { HostedGroup } from './hosted-group.ts';
@@ -17,19 +20,16 @@ const POLL_INTERVAL_MS = 10;
 
 type Replicas = HostedGroup<KvCommand, KvResult, KvQuery, KvResult>;
 
-/** The additional `checkers` follow the group through all its generations. */
-export type OtherGroupOptions = Omit<CheckedGroupOptions<Replicas>, 'replicas'>;
-
 /**
  * A Raft group after the first, with the faults that affect it alone. A fault can remove the group from all
  * hosts and create it again. Each such *generation* is a new cluster, with its own clients, history and
  * checkers.
  */
-export class OtherGroup implements GroupUnderTest {
+export class OtherGroup implements AdditionalGroup {
   readonly name: GroupId;
   readonly scenario: Scenario;
   readonly membership: GroupMembership<KvCommand, KvResult, KvQuery, KvResult>;
-  readonly #options: OtherGroupOptions;
+  readonly #run: SimulatedRun;
   #current: CheckedGroup<Replicas>;
   #generation = 0;
   /** The conditions that the next generation waits for: the end of the faults, the removals and the old clients. */
@@ -37,13 +37,14 @@ export class OtherGroup implements GroupUnderTest {
   /** Lets the hosts open the group again. Null unless the group is being recreated. */
   #reopen: (() => void) | null = null;
 
-  constructor(options: OtherGroupOptions) {
-    this.#options = options;
-    this.name = options.name;
-    this.scenario = options.scenario;
+  constructor(run: SimulatedRun, name: GroupId, scenario: Scenario) {
+    this.#run = run;
+    this.name = name;
+    this.scenario = scenario;
     this.#current = this.#newGeneration();
     this.membership = new GroupMembership({
-      ...options,
+      simulation: run.simulation,
+      scenario,
       replicas: () => this.replicas,
       keepClosed: (id) => this.#faultsOn(id).keepClosed(),
       remove: (id, onRemoved) => this.#remove(id, onRemoved),
@@ -68,8 +69,8 @@ export class OtherGroup implements GroupUnderTest {
     return this.#current.clients;
   }
 
-  get calls(): GroupUnderTest['calls'] {
-    return this.#current.calls;
+  get drivers(): readonly Driver[] {
+    return this.#current.drivers;
   }
 
   found(violation: Violation): void {
@@ -78,18 +79,25 @@ export class OtherGroup implements GroupUnderTest {
 
   /** Passes an event of one of the group's replicas, or of its machine, to the group's checkers. */
   observe(event: WorldObservation): void {
-    const { replicas, trace, checkers } = this.#current;
+    const { replicas, trace } = this.#current;
     if (event.kind === 'replica') replicas.observe(event.replica, event.observation);
     else if (endsProcess(event)) replicas.ended(event.replica);
     trace.observe(event);
-    this.#current.calls?.observe(event);
-    const violation = checkers.observe(event);
-    if (violation !== null) this.found(violation);
+    this.#current.check(event);
+  }
+
+  /** Observes an event of one of the group's replicas, and checks that the replica stops only for a reason. */
+  observeReplica(machine: NodeId, observation: Observation): void {
+    const { cluster } = this.#run;
+    this.observe({ atMs: cluster.nowMs, replica: machine, kind: 'replica', observation });
+    if (observation.kind !== 'stopped' || this.membership.explainsStop(machine, observation.error)) return;
+    if (observation.error !== null || !cluster.machine(machine).hasClosed(this.name))
+      cluster.checkStop(machine, observation);
   }
 
   /** Runs the checks that need the complete history of the current generation. */
   finish(): void {
-    const violation = this.#current.checkers.finish(this.#options.cluster.nowMs);
+    const violation = this.#current.checkers.finish(this.#run.cluster.nowMs);
     if (violation !== null) this.found(violation);
   }
 
@@ -108,7 +116,7 @@ export class OtherGroup implements GroupUnderTest {
   #recreate(): () => void {
     const heal = this.#recreation.take();
     if (this.#reopen !== null) return heal;
-    const { cluster } = this.#options;
+    const { cluster } = this.#run;
     void this.clients.stop().then(this.#recreation.take());
     this.#current.onClusterReplaced(cluster.machineIds, Number.POSITIVE_INFINITY);
     for (const id of cluster.machineIds) {
@@ -124,21 +132,21 @@ export class OtherGroup implements GroupUnderTest {
    * message of the old cluster while it bootstraps must assume that this cluster exists (docs/decisions/0015).
    */
   #afterLastMessage(callback: () => void, waitedMs = 0): void {
-    const { simulation, name, cluster } = this.#options;
+    const { simulation, cluster } = this.#run;
     // A retransmission can be lost as well, so a connection may still be stalled after the usual delay.
     if (waitedMs >= messageDelayMaxMs(this.scenario) && !cluster.network.hasStall) {
       callback();
       return;
     }
-    simulation.schedule(POLL_INTERVAL_MS * 1000, `the messages of ${name} drain`, () =>
+    simulation.schedule(POLL_INTERVAL_MS * 1000, `the messages of ${this.name} drain`, () =>
       this.#afterLastMessage(callback, this.#mayHoldMessages ? 0 : waitedMs + POLL_INTERVAL_MS),
     );
   }
 
   /** A TCP connection keeps its data for as long as its link is faulty or one of its processes is paused. */
   get #mayHoldMessages(): boolean {
-    const { tcp, network, machineIds, machines } = this.#options.cluster;
-    if (tcp === undefined) return false;
+    const { network, machineIds, machines } = this.#run.cluster;
+    if (this.scenario.network.tcp === undefined) return false;
     return (
       [...machines.values()].some(({ running }) => !running) ||
       machineIds.some((from) => machineIds.some((to) => network.hasFault({ from, to })))
@@ -146,13 +154,13 @@ export class OtherGroup implements GroupUnderTest {
   }
 
   #remove(id: NodeId, onRemoved: () => void): void {
-    const { cluster } = this.#options;
+    const { cluster } = this.#run;
     cluster.machine(id).groups.remove(this.name, () => {
       // To the group's checkers, a removed replica is one whose disk was wiped.
       this.observe({ atMs: cluster.nowMs, replica: id, kind: 'wiped' });
       // A state without a log keeps its replica out of a new cluster, so the operator deletes both (docs/persistence.md).
       if (this.scenario.cluster.replicas === 1 || this.#reopen !== null)
-        this.#options.stateDisks?.of(id, this.name).delete();
+        for (const driver of this.#current.drivers) driver.deleteState?.(id);
       onRemoved();
     });
   }
@@ -167,11 +175,10 @@ export class OtherGroup implements GroupUnderTest {
   }
 
   #newGeneration(): CheckedGroup<Replicas> {
-    const { name, cluster } = this.#options;
-    return new CheckedGroup({ ...this.#options, replicas: new HostedGroup(name, cluster) });
+    return this.#run.newGroup(this.name, this.scenario, new HostedGroup(this.name, this.#run.cluster));
   }
 
   #faultsOn(id: NodeId): GroupFaults {
-    return this.#options.cluster.machine(id).groups.faultsOf(this.name);
+    return this.#run.cluster.machine(id).groups.faultsOf(this.name);
   }
 }

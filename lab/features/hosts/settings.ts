@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import type { Fault, GroupAction } from '../../scenario/scenario.ts';
+import type { GroupAction } from '../../scenario/feature-specs.ts';
+import type { Fault } from '../../scenario/scenario.ts';
 import { expecting, keyword, section, selector } from '../../scenario/settings.ts';
 
 const actions = [

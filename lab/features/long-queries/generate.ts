@@ -1,4 +1,4 @@
-import type { ScenarioDocument } from '../../fuzz/candidate.ts';
+import type { ScenarioDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 
@@ -6,11 +6,9 @@ import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 const LONG_QUERIES_PER_MILLE = 400;
 
 /** Declares queries as possibly long in a share of the scenarios. */
-export function withLongQueries(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+export function withLongQueries(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   const { workload } = document;
   if (!('outside' in workload)) return document;
-  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
-  const random = parent.stream(`long queries of ${JSON.stringify(document)}`);
   if (!random.chance(LONG_QUERIES_PER_MILLE)) return document;
   return { ...document, workload: { ...workload, 'long-queries': pick(random, ['some', 'all', 'all']) } };
 }

@@ -1,4 +1,4 @@
-import type { ScenarioDocument, StepDocument } from '../../fuzz/candidate.ts';
+import type { ScenarioDocument, StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 
@@ -12,9 +12,7 @@ const DAMAGED_FOLLOWERS_PER_MILLE = 15;
  * Keeps the state on disk in a share of the scenarios, and adds restarts, without which that changes little. Also adds
  * the loss of data directories.
  */
-export function withPersistence(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
-  const random = parent.stream(`persistence of ${JSON.stringify(document)}`);
+export function withPersistence(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   if (!random.chance(PERSISTENCE_PER_MILLE))
     return random.chance(DAMAGED_FOLLOWERS_PER_MILLE) ? withDamagedFollowers(random, document) : document;
   const { cluster, workload, timeline, duration } = document;

@@ -1,4 +1,4 @@
-import type { PersistenceSpec } from '../../scenario/scenario.ts';
+import type { PersistenceSpec } from '../../scenario/feature-specs.ts';
 import { durationRange, percentage, section, size } from '../../scenario/settings.ts';
 
 /** The schema of `cluster.persistence`. */

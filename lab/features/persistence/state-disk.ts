@@ -1,7 +1,7 @@
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import { healAll } from '../../faults/active-fault.ts';
-import type { PersistenceSpec } from '../../scenario/scenario.ts';
+import type { PersistenceSpec } from '../../scenario/feature-specs.ts';
 import type { KvStateMachine } from '../../workload/kv.ts';
 import { levelError, SimulatedDatabase } from '../../world/simulated/database/database.ts';
 import { NAME, SimulatedDevice, SYNC } from '../../world/simulated/disk/device.ts';

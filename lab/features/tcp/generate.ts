@@ -1,4 +1,4 @@
-import type { ScenarioDocument, Settings } from '../../fuzz/candidate.ts';
+import type { ScenarioDocument, Settings } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 
@@ -8,9 +8,7 @@ const TCP_PER_MILLE = 150;
 const HOSTED_PER_MILLE = 300;
 
 /** Makes a share of the generated scenarios run the production TCP transport over simulated byte streams. */
-export function withTcp(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
-  const random = parent.stream(`tcp of ${JSON.stringify(document)}`);
+export function withTcp(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   if (!random.chance('groups' in document.cluster ? HOSTED_PER_MILLE : TCP_PER_MILLE)) return document;
   const { network, workload } = document;
   const hasStalledClient = random.chance(250);

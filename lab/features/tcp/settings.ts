@@ -1,5 +1,5 @@
+import type { TcpSpec } from '../../scenario/feature-specs.ts';
 import { duration, durationRange, integer, percentage, section, size } from '../../scenario/settings.ts';
-import type { TcpSpec } from '../../scenario/tcp-spec.ts';
 
 export const tcp = section({
   buffer: size('256B')

@@ -9,16 +9,20 @@ import { tcpDial } from '../../../src/transport/tcp/dial.ts';
 import { SoleConnection, type TcpDialSettings } from '../../../src/transport/tcp/dialled-connection.ts';
 import { TcpEndpoint } from '../../../src/transport/tcp/transport.ts';
 import { tcpSettings } from '../../../src/transport/tcp-settings.ts';
-import type { Violation } from '../../checkers/checker.ts';
-import type { TcpSpec } from '../../scenario/tcp-spec.ts';
-import { connectionsBounded, framesIntact, namesIsolated } from '../../world/expectations.ts';
+import type { TcpSpec } from '../../scenario/feature-specs.ts';
 import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
+import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import type { SimulatedNetwork } from '../../world/simulated/network/network.ts';
+import type { ClientPlacement, ClientPlatform, Wiring } from '../../world/simulated/wiring.ts';
 import { FrameCount } from './frame-count.ts';
 import { simulatedResolver } from './name-service.ts';
 import { type NetOptions, type SimulatedNet, TcpStacks } from './net.ts';
 import type { SimulatedSocket, SocketOwner } from './socket.ts';
+
+export const connectionsBounded = 'connections-bounded';
+export const framesIntact = 'frames-intact';
+export const namesIsolated = 'names-isolated';
 
 /** The process of a replica, or of a host with several replicas. */
 export interface ServingProcess {
@@ -44,16 +48,19 @@ interface ClientOptions extends Partial<Pick<NetOptions, 'bufferBytes' | 'resets
 export const tcpAddress = (host: string): string => `${host}:7001`;
 
 /** Runs the production TCP transport, and the production dial of clients, on a simulated network. */
-export class TcpNetwork {
+export class TcpNetwork implements Wiring {
+  /** A replica dials two connections to each peer, and each has a keep-alive timer. */
+  readonly timersPerPeer = 2;
+  readonly addressOf = tcpAddress;
   readonly spec: TcpSpec;
   readonly #network: SimulatedNetwork;
   readonly #stacks: TcpStacks;
   readonly #servers: ServingProcess[] = [];
   readonly #clients = new Map<string, ClientProcess>();
-  readonly #found: (violation: Violation) => void;
+  readonly #report: SimulatedRun['report'];
 
-  constructor(network: SimulatedNetwork, spec: TcpSpec, found: (violation: Violation) => void) {
-    this.#found = found;
+  constructor(network: SimulatedNetwork, spec: TcpSpec, report: SimulatedRun['report']) {
+    this.#report = report;
     this.spec = spec;
     this.#network = network;
     this.#stacks = new TcpStacks(network);
@@ -92,6 +99,13 @@ export class TcpNetwork {
     this.#servers.push({ net, transport });
     net.aroundRead = this.#checkReads({ net, transport });
     return transport;
+  }
+
+  /** The clients of all groups that have the same number run in one process, and share its connections. */
+  clientPlatform({ number, name, machine, breaksPerMille }: ClientPlacement): ClientPlatform {
+    const resetsPerMille = Math.max(this.spec.resetsPerMille, breaksPerMille);
+    const { clock, dial } = this.client(`client ${number}`, { machine, resetsPerMille });
+    return { clock, random: this.#network.simulation.random.stream(name), dial };
   }
 
   /**
@@ -175,10 +189,6 @@ export class TcpNetwork {
           `${name} has ${clientConnections} client connections; at most ${clientConnectionsMax} were allowed`,
         );
     };
-  }
-
-  #report(checker: string, message: string): void {
-    this.#found({ checker, message, atMs: this.#network.simulation.nowUs / 1000 });
   }
 }
 

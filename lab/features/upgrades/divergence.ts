@@ -2,9 +2,10 @@ import type { ConsistencyCheck } from '../../../src/common/status/consistency.ts
 import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { isVoter, members } from '../../../src/raft/membership/configuration.ts';
-import type { KvNode } from '../calls/caller.ts';
+import type { KvNode } from '../../world/simulated/checked-group.ts';
+import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { TrueVerdicts } from './checkers/true-verdicts.ts';
-import { isDocumented, type OperatorOptions, persist } from './persist.ts';
+import { isDocumented, persist } from './persist.ts';
 import { type Corruption, intact, probeCommand } from './versioned-kv.ts';
 
 type StateMachineOf = (machine: NodeId) => { corruption: Corruption } | null;
@@ -12,14 +13,14 @@ type StateMachineOf = (machine: NodeId) => { corruption: Corruption } | null;
 /** Makes replicas of the first group diverge, and checks and repairs them as an operator would. */
 export class Divergence {
   readonly checker: TrueVerdicts;
-  readonly #options: OperatorOptions;
+  readonly #options: SimulatedRun;
   readonly #stateMachineOf: StateMachineOf;
   readonly #timeoutMs: number;
   #corruptions = 0;
   #probes = 0;
   #rounds = 0;
 
-  constructor(options: OperatorOptions, stateMachineOf: StateMachineOf) {
+  constructor(options: SimulatedRun, stateMachineOf: StateMachineOf) {
     const { cluster, scenario } = options;
     const { digest = false, isolate = digest } = scenario.cluster.hooks ?? {};
     this.#options = options;

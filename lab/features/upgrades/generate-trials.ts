@@ -1,4 +1,4 @@
-import type { ScenarioDocument, Settings, StepDocument } from '../../fuzz/candidate.ts';
+import type { ScenarioDocument, Settings, StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 

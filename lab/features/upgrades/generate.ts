@@ -1,4 +1,4 @@
-import type { ScenarioDocument, Settings, StepDocument } from '../../fuzz/candidate.ts';
+import type { ScenarioDocument, Settings, StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
@@ -11,9 +11,7 @@ const CONSISTENCY_PER_MILLE = 130;
 const PACED_PER_MILLE = 400;
 
 /** Gives the state machine hooks in a share of the scenarios, and adds the steps that use them. */
-export function withUpgrades(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
-  const random = parent.stream(`upgrades of ${JSON.stringify(document)}`);
+export function withUpgrades(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   return withTrialsAndTimers(random.stream('trials and timers'), withOperatorSteps(random, document));
 }
 

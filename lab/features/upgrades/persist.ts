@@ -1,17 +1,4 @@
-import type { Violation } from '../../checkers/checker.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
-import type { KvCluster } from '../../world/simulated/checked-group.ts';
-
-/** The parts of a run that the lab's operator works with. */
-export interface OperatorOptions {
-  readonly scenario: Scenario;
-  readonly cluster: KvCluster;
-  readonly found: (violation: Violation) => void;
-  /** Runs the simulation until `atMs` or until `when` returns true. */
-  readonly runUntil: (atMs: number, when: () => boolean) => Promise<void>;
-  /** Whether the run has found a violation or was cut short. */
-  readonly isOver: () => boolean;
-}
+import type { SimulatedRun } from '../../world/simulated/extension.ts';
 
 const RETRY_DELAY_MS = 100;
 
@@ -22,7 +9,7 @@ const RETRY_DELAY_MS = 100;
  * @param attempt - Must settle in virtual time, for example through the timeouts of its calls.
  */
 export async function persist(
-  { scenario, cluster, found, runUntil, isOver }: OperatorOptions,
+  { scenario, cluster, found, runUntil, isOver }: SimulatedRun,
   checker: string,
   attempt: () => Promise<string | null> | string | null,
 ): Promise<void> {

@@ -1,14 +1,15 @@
 import { ActivationRefused, NotLeader, StateMachineFailed } from '../../../src/common/errors.ts';
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
+import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { type Versioned, VersionSwitch } from './checkers/version-switch.ts';
-import { isDocumented, type OperatorOptions, persist } from './persist.ts';
+import { isDocumented, persist } from './persist.ts';
 import type { Trials } from './trials.ts';
 
 /** Deploys and activates versions of the first group's state machine, and completes the upgrade after the faults. */
 export class Rollout {
   readonly checker: VersionSwitch;
-  readonly #options: OperatorOptions;
+  readonly #options: SimulatedRun;
   readonly #stateMachineOf: (machine: NodeId) => Versioned | null;
   readonly #trials: Trials | undefined;
   readonly #first: number;
@@ -16,7 +17,7 @@ export class Rollout {
   readonly #deployed = new Map<NodeId, number>();
 
   constructor(
-    options: OperatorOptions,
+    options: SimulatedRun,
     stateMachineOf: (machine: NodeId) => Versioned | null,
     trials: Trials | undefined,
   ) {

@@ -1,4 +1,5 @@
-import type { Fault, HooksSpec, MigrationSpec } from '../../scenario/scenario.ts';
+import type { HooksSpec, MigrationSpec } from '../../scenario/feature-specs.ts';
+import type { Fault } from '../../scenario/scenario.ts';
 import {
   durationRange,
   expecting,

@@ -1,11 +1,11 @@
 import type { Migration } from '../../../src/node/base/state-machine.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { TrialWaits } from '../../checkers/liveness/trial-waits.ts';
-import type { MigrationSpec } from '../../scenario/scenario.ts';
+import type { MigrationSpec } from '../../scenario/feature-specs.ts';
+import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { rangeUs } from '../../world/simulated/machine.ts';
 import type { ApplyingProcess } from '../../world/simulated/state-machine-faults.ts';
 import { MigrationTrials } from './checkers/migration-trials.ts';
-import type { OperatorOptions } from './persist.ts';
 import type { TriedMigration } from './versioned-kv.ts';
 
 /** Makes the trials of the first group's migration take time or fail, as `cluster.hooks.migration` says. */
@@ -14,10 +14,10 @@ export class Trials {
   readonly waits = new TrialWaits();
   /** Whether the code that starts from now on has a migration that cannot fail. */
   isCorrected = false;
-  readonly #options: OperatorOptions;
+  readonly #options: SimulatedRun;
   readonly #spec: MigrationSpec;
 
-  constructor(options: OperatorOptions, spec: MigrationSpec) {
+  constructor(options: SimulatedRun, spec: MigrationSpec) {
     const { scenario, cluster } = options;
     this.#options = options;
     this.#spec = spec;

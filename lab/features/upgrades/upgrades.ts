@@ -1,25 +1,28 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { Checker, WorldObservation } from '../../checkers/checker.ts';
+import type { WorldObservation } from '../../checkers/checker.ts';
 import type { Targets } from '../../faults/active-fault.ts';
-import type { OperatorStep } from '../../faults/world.ts';
+import type { FeatureFault } from '../../scenario/fault-traits.ts';
+import { hasFault } from '../../scenario/fault-traits.ts';
+import type { CheckedGroup, GroupDriver } from '../../world/simulated/checked-group.ts';
+import type { Extension, SimulatedRun } from '../../world/simulated/extension.ts';
+import { firstGroup } from '../../world/simulated/program.ts';
 import { RefusedTimers } from './checkers/refused-timers.ts';
 import { Divergence } from './divergence.ts';
 import { KvTimers } from './kv-timers.ts';
-import type { OperatorOptions } from './persist.ts';
 import { Rollout } from './rollout.ts';
 import { Trials } from './trials.ts';
 import { VersionedKv } from './versioned-kv.ts';
 
-/** Carries out the `upgrade` and `consistency` steps of a scenario. See docs/upgrade-scenarios.md. */
-export class Upgrades {
-  readonly #options: OperatorOptions;
+/** Carries out the `upgrade` and `consistency` steps of a scenario. */
+export class Upgrades implements Extension {
+  readonly #options: SimulatedRun;
   readonly #rollout: Rollout;
   readonly #divergence: Divergence;
   readonly #trials: Trials | undefined;
   readonly #timers: RefusedTimers | undefined;
   readonly #stateMachines = new Map<NodeId, VersionedKv>();
 
-  constructor(options: OperatorOptions) {
+  constructor(options: SimulatedRun) {
     const stateMachineOf = (machine: NodeId): VersionedKv | null => this.#stateMachines.get(machine) ?? null;
     this.#options = options;
     const { migration, refusedTimersPerMille } = options.scenario.cluster.hooks ?? {};
@@ -33,16 +36,20 @@ export class Upgrades {
     this.#divergence = new Divergence(options, stateMachineOf);
   }
 
-  get checkers(): Checker[] {
-    return [
-      this.#rollout.checker,
-      this.#divergence.checker,
-      this.#trials?.checker ?? [],
-      this.#timers ?? [],
-    ].flat();
+  drive({ name }: CheckedGroup): GroupDriver | undefined {
+    if (name !== firstGroup) return undefined;
+    return {
+      checkers: [
+        this.#rollout.checker,
+        this.#divergence.checker,
+        this.#trials?.checker ?? [],
+        this.#timers ?? [],
+      ].flat(),
+      newStateMachine: (machine) => this.#newStateMachine(machine),
+    };
   }
 
-  newStateMachine(machine: NodeId): VersionedKv {
+  #newStateMachine(machine: NodeId): VersionedKv {
     const divergence = this.#divergence;
     const { scenario, cluster, found } = this.#options;
     const { digest = false, refusedTimersPerMille = 0 } = scenario.cluster.hooks ?? {};
@@ -63,7 +70,8 @@ export class Upgrades {
     return stateMachine;
   }
 
-  act(step: OperatorStep, { on, from }: Targets): void {
+  inject(step: FeatureFault, { on, from }: Targets): undefined {
+    if (step.kind !== 'upgrade' && step.kind !== 'consistency') return;
     if (step.action === 'corrupt' || step.action === 'misapply') {
       this.#divergence.corrupt(on, step.action === 'misapply');
       return;
@@ -93,10 +101,9 @@ export class Upgrades {
       this.#divergence.onSnapshotNotSent(replica, event.peer);
   }
 
-  /** Completes the upgrade, and repairs every diverged replica. Call it when all faults have healed. */
-  async finish(): Promise<void> {
+  /** Completes the upgrade, and repairs every diverged replica. */
+  async heal(): Promise<void> {
     await this.#rollout.finish();
-    if (this.#options.scenario.timeline.some(({ fault }) => fault.kind === 'consistency'))
-      await this.#divergence.finish();
+    if (hasFault(this.#options.scenario, 'consistency')) await this.#divergence.finish();
   }
 }

@@ -37,11 +37,6 @@ export function checkLeases(scenario: PartialScenario): Contradiction[] {
     const expected = '`cluster.clock-drift` to be set, for example to 10%, because lease reads depend on it';
     found.push({ path: ['workload', 'reads'], expected });
   }
-  if (reads === 'lease' && scenario.mixesLeases) {
-    const expected =
-      'no `cluster.failover.without-leases`, because a replica without leases refuses lease reads';
-    found.push({ path: ['workload', 'reads'], expected });
-  }
   if (expect?.staleRead !== true) return found;
   if (reads === 'linearizable') {
     found.push({

@@ -1,15 +1,5 @@
-import type { z } from 'zod';
-import { type FlatIssue, valueAt } from '../../parser/explain-issues.ts';
-import { acceptedFaultKeys, step as stepSchema } from '../../parser/fault-settings.ts';
-import { clusterSettings, networkSettings, sections, workloadSettings } from '../../parser/schema.ts';
-import type {
-  DurationRange,
-  Expectations,
-  LimitSpec,
-  OverloadSpec,
-  TimelineStep,
-  WorkloadSpec,
-} from '../scenario.ts';
+import type { Expectations, LimitSpec, OverloadSpec, TimelineStep, WorkloadSpec } from '../scenario.ts';
+import type { DurationRange } from '../values/duration-range.ts';
 import type { Path } from '../yaml-document.ts';
 
 /**
@@ -23,6 +13,8 @@ export type RepeatedStep = TimelineStep & { readonly everyMs: number; readonly t
  * others.
  */
 export interface PartialScenario {
+  /** The sections as they are written in the file. A feature reads its own settings from them. */
+  readonly written: Readonly<Record<'cluster' | 'network' | 'workload', Readonly<Record<string, unknown>>>>;
   readonly replicas: number | null;
   readonly spares: number | null;
   readonly groups: number | null;
@@ -34,13 +26,8 @@ export interface PartialScenario {
    * the setting is invalid.
    */
   readonly clockDriftPerMille: number | null | undefined;
-  /** Whether some processes start with leases off. */
-  readonly mixesLeases: boolean;
   readonly reads: WorkloadSpec['reads'] | null;
   readonly limits: LimitSpec | null;
-  readonly hasCoordination: boolean;
-  /** The settings under `cluster` that replace the first group's state machine. */
-  readonly stateMachineSettings: readonly string[];
   /**
    * The period of extra client load. Undefined if the scenario has none, and null if the setting is invalid.
    */
@@ -64,56 +51,4 @@ export interface PartialScenario {
 export interface Contradiction {
   readonly path: Path;
   readonly expected: string;
-}
-
-export function readPartially(value: unknown, issues: readonly FlatIssue[]): PartialScenario {
-  const root = mapping(withoutUnknownKeys(value, issues));
-  const cluster = mapping(root.cluster);
-  const items: unknown[] = Array.isArray(root.timeline) ? root.timeline : [];
-  const timeline = items.flatMap((item, index) => {
-    const step = read(stepSchema, item);
-    if (step === null) return [];
-    const path = ['timeline', index];
-    const faultPath = [...path, ...acceptedFaultKeys.filter((key) => mapping(item)[key] !== undefined)];
-    return [{ path, faultPath, step: { ...step, line: 0 } }];
-  });
-  return {
-    replicas: read(clusterSettings.replicas, cluster.replicas),
-    spares: read(clusterSettings.spares, cluster.spares),
-    groups: read(clusterSettings.groups, cluster.groups),
-    electionTimeout: read(clusterSettings['election-timeout'], cluster['election-timeout']),
-    heartbeatMs: read(clusterSettings.heartbeat, cluster.heartbeat),
-    latency: read(networkSettings.latency, mapping(root.network).latency),
-    clockDriftPerMille: read(clusterSettings['clock-drift'], cluster['clock-drift']),
-    mixesLeases: (read(clusterSettings.failover, cluster.failover)?.withoutLeasesPerMille ?? 0) > 0,
-    reads: read(workloadSettings.reads, mapping(root.workload).reads),
-    limits: read(clusterSettings.limits, cluster.limits),
-    hasCoordination: mapping(root.workload).coordination !== undefined,
-    stateMachineSettings: ['hooks', 'persistence'].filter((key) => cluster[key] !== undefined),
-    overload: read(workloadSettings.overload, mapping(root.workload).overload),
-    durationMs: read(sections.duration, root.duration),
-    timeline,
-    timelineComplete: timeline.length === items.length,
-    expect: read(sections.expect, root.expect),
-  };
-}
-
-function read<Schema extends z.ZodType>(schema: Schema, value: unknown): z.output<Schema> | null {
-  const result = schema.safeParse(value);
-  return result.success ? result.data : null;
-}
-
-function mapping(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? { ...value } : {};
-}
-
-function withoutUnknownKeys(value: unknown, issues: readonly FlatIssue[]): unknown {
-  const copy: unknown = structuredClone(value);
-  for (const { path, issue } of issues) {
-    if (issue.code !== 'unrecognized_keys') continue;
-    const at = valueAt(copy, path);
-    if (typeof at !== 'object' || at === null) continue;
-    for (const key of issue.keys) Reflect.deleteProperty(at, key);
-  }
-  return copy;
 }

@@ -136,11 +136,11 @@ class ClusterRun {
       simulation,
       scenario,
       stateMachine: (name) => this.#machines.create(this.#cluster.machine(name), this.#rollout.codeOf(name)),
-      operate: (step, { on }) => this.#rollout.act(step, on),
       codec: sentCommandCodec(subject.codec),
       observe: (observation) => this.#observe(observation),
       found: ({ message }) => this.#recordFault({ kind: 'stopped', message }),
     });
+    this.#cluster.extensions.push({ inject: (step, { on }) => this.#rollout.act(step, on) });
     const process = new SimulatedProcess(simulation, 'clients');
     this.#clients = new Clients({
       clock: new SimulatedClock({ simulation, name: 'clients', originUs: 0 }).forProcess(process),

@@ -4,13 +4,8 @@ import { StateMachineFailed } from '../../../src/common/errors.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../src/raft/message.ts';
-import type {
-  DiskOperation,
-  DurationRange,
-  RotPlaces,
-  RotTarget,
-  Scenario,
-} from '../../scenario/scenario.ts';
+import type { DiskOperation, RotPlaces, RotTarget, Scenario } from '../../scenario/scenario.ts';
+import type { DurationRange } from '../../scenario/values/duration-range.ts';
 import type { Machine, MachineHooks, OperatedNode, StartupFlags } from '../machine.ts';
 import { SimulatedRandom } from '../simulated/engine/random.ts';
 import type { ClosingProcess } from '../supervisor.ts';
@@ -25,6 +20,7 @@ import type { ReplicaFault, ReplicaMessage, ReplicaSetup, Routes } from './ipc/m
 import { type RemoteNode, remoteNode } from './ipc/remote-node.ts';
 import { fromRecorded } from './recording/observation-record.ts';
 import type { SchedulingDelay } from './recording/scheduling-delay.ts';
+import type { ReplicaProcessOptions } from './replica-process.ts';
 import { ReplicaProcess } from './replica-process.ts';
 import { isLocked } from './second-start.ts';
 
@@ -41,6 +37,7 @@ export interface ProcessMachineOptions extends MachineHooks {
   readonly folder: string;
   readonly startedAtNs: bigint;
   readonly nowMs: () => number;
+  readonly modules: ReplicaProcessOptions['modules'];
   readonly guardian: Guardian;
   /** Returns the advertised address of a machine's replica. */
   readonly addressOf: (machine: NodeId) => string;
@@ -351,6 +348,7 @@ export class ProcessMachine implements Machine {
     this.#spawnedAtMs = this.#options.nowMs();
     this.#process = new ReplicaProcess({
       setup,
+      modules: this.#options.modules,
       faults: this.#faults.requests,
       guardian,
       onReport: (report) => {

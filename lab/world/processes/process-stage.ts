@@ -8,7 +8,6 @@ import type { Dial } from '../../../src/transport/client-channel.ts';
 import { tcpDial } from '../../../src/transport/tcp/dial.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import { replicaCheckers } from '../../checkers/scenario-checkers.ts';
-import { Participants } from '../../features/coordination/participants.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { type ExternalClient, machineOfClient } from '../../workload/external-clients.ts';
 import { KvClients } from '../../workload/kv-clients.ts';
@@ -18,6 +17,7 @@ import { externalClient } from '../external-client.ts';
 import { SimulatedRandom } from '../simulated/engine/random.ts';
 import type { Stage, StageHooks } from '../stage.ts';
 import { ownBuild } from './builds.ts';
+import type { ProcessDriver, ProcessFeature } from './extension.ts';
 import { ProcessMachine } from './process-machine.ts';
 import { RunChecker } from './recording/run-checker.ts';
 import { RunLog } from './recording/run-log.ts';
@@ -28,6 +28,7 @@ import { oneProcess } from './second-start.ts';
 export interface ProcessStageOptions extends StageHooks {
   readonly scenario: Scenario;
   readonly seed: number;
+  readonly features: readonly ProcessFeature[];
   readonly sandbox: Sandbox;
   /**
    * Returns the directories of the Kontiki versions that a machine runs, in order. Each graceful close of its
@@ -45,7 +46,8 @@ const SLICE_MS = 20;
 export class ProcessStage implements Stage {
   readonly cluster: Cluster<ProcessMachine>;
   readonly clients: KvClients;
-  readonly participants: Participants | undefined;
+  readonly features: readonly ProcessFeature[];
+  readonly drivers: readonly ProcessDriver[];
   readonly otherGroups = [];
   readonly timelineRandom: Random;
   readonly checker: RunChecker;
@@ -55,7 +57,9 @@ export class ProcessStage implements Stage {
   #violation: Violation | null = null;
   #ended: Promise<void> | null = null;
 
-  constructor({ scenario, seed, sandbox, buildsOf, observe, checkers }: ProcessStageOptions) {
+  constructor({ scenario, seed, features, sandbox, buildsOf, observe, checkers }: ProcessStageOptions) {
+    const drivers = new Map<string, ProcessDriver>();
+    const modules: Record<string, string> = {};
     this.#sandbox = sandbox;
     const random = SimulatedRandom.fromSeed(seed);
     this.timelineRandom = random.stream('timeline');
@@ -73,6 +77,7 @@ export class ProcessStage implements Stage {
           scenario,
           seed,
           builds: buildsOf(id),
+          modules,
           folder,
           startedAtNs: sandbox.startedAtNs,
           nowMs,
@@ -100,8 +105,7 @@ export class ProcessStage implements Stage {
       observe: (replica, observation) => {
         const seen: WorldObservation = { atMs: nowMs(), replica, kind: 'replica', observation };
         observe(seen);
-        const violation = this.cluster.unexpectedStop(replica, observation);
-        if (violation !== null) this.found(violation);
+        this.cluster.checkStop(replica, observation);
       },
       onMachineEvent: (observation) => {
         this.#log.addMachineEvent(observation);
@@ -132,27 +136,32 @@ export class ProcessStage implements Stage {
       target: clientTarget(this.cluster, scenario.workload.reads),
       connect,
     });
-    const spec = scenario.workload.coordination;
-    this.participants =
-      spec &&
-      new Participants({
-        spec,
-        connect,
+    for (const feature of features) {
+      const { name } = feature;
+      const driver = feature.runOnProcesses?.({
+        scenario,
         cluster: this.cluster,
         clock: sandbox.clock,
-        trueNowMs: nowMs,
-        random: (participant) => random.stream(`participant ${participant}`),
+        random,
+        connect,
         record: (record) => {
           const atMs = nowMs();
-          this.#log.notify(atMs, () => this.checker.coordination.add(record, atMs));
+          this.#log.notify(atMs, () => drivers.get(name)?.onRecord?.(record, atMs));
         },
-        takePartOn: (machine, name) => this.cluster.machine(machine).call((node) => node.takePart(name)),
+        callReplica: (machine, argument) =>
+          this.cluster.machine(machine).call((node) => node.callFeature(name, argument)),
       });
+      if (driver !== undefined) drivers.set(name, driver);
+      if (driver?.replicaModule !== undefined) modules[name] = driver.replicaModule;
+    }
+    this.features = features;
+    this.drivers = [...drivers.values()];
     this.checker = new RunChecker({
       log: this.#log,
       scenario,
       history: this.clients.history,
-      checkers,
+      checkers: [...this.drivers.flatMap((driver) => driver.checkers ?? []), ...checkers],
+      onFeatureRecord: (feature, record, atMs) => drivers.get(feature)?.onRecord?.(record, atMs),
       perReplica: replicaCheckers(
         scenario,
         { pendingRequests: () => 0, diskBytes: () => 0 },

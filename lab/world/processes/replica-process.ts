@@ -17,6 +17,8 @@ import { canPauseProcesses } from './unsupported-features.ts';
 
 export interface ReplicaProcessOptions {
   readonly setup: ReplicaSetup;
+  /** The URL of each `ReplicaModule` that the process loads, by the name of its feature. */
+  readonly modules: Readonly<Record<string, string>>;
   readonly faults: readonly FaultRequest[];
   readonly guardian: Guardian;
   /** Called with each message from the process that is not the response to a call. */
@@ -40,17 +42,21 @@ export class ReplicaProcess {
   #lastCall = 0;
   #isKilled = false;
 
-  constructor({ setup, faults, guardian, onReport, onEnd }: ReplicaProcessOptions) {
+  constructor({ setup, modules, faults, guardian, onReport, onEnd }: ReplicaProcessOptions) {
     this.#name = setup.id;
     const outputFile = openSync(`${setup.paths.log}.out`, 'a');
-    this.#process = fork(fileURLToPath(new URL('./replica-program.js', import.meta.url)), {
-      serialization: 'advanced',
-      execArgv: [],
-      // Detach the child, so that Ctrl-C at the terminal reaches only the test runner, which then stops the
-      // child itself.
-      detached: true,
-      stdio: ['ignore', outputFile, outputFile, 'ipc'],
-    });
+    this.#process = fork(
+      fileURLToPath(new URL('./replica-program.js', import.meta.url)),
+      [JSON.stringify(modules)],
+      {
+        serialization: 'advanced',
+        execArgv: [],
+        // Detach the child, so that Ctrl-C at the terminal reaches only the test runner, which then stops the
+        // child itself.
+        detached: true,
+        stdio: ['ignore', outputFile, outputFile, 'ipc'],
+      },
+    );
     closeSync(outputFile);
     if (this.#process.pid !== undefined) guardian.watch(this.#process.pid);
     this.#process.on('message', (report: ReplicaMessage) => {

@@ -1,5 +1,4 @@
 import pino from 'pino';
-import type { CoordinationCluster } from '../../../src/coordination/index.ts';
 import type * as kontiki from '../../../src/index.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import { nodeOpenDatabase } from '../../../src/platform/files/node-database.ts';
@@ -8,14 +7,12 @@ import type * as storage from '../../../src/storage/index.ts';
 import type * as transport from '../../../src/transport/index.ts';
 import { CheckerSet } from '../../checkers/checker-set.ts';
 import { replicaCheckers } from '../../checkers/scenario-checkers.ts';
-import { CoordinatedKv } from '../../features/coordination/coordinated-kv.ts';
-import type { Recorder } from '../../features/coordination/records.ts';
-import { takePart } from '../../features/coordination/take-part.ts';
 import { usesClientProtocol } from '../../workload/external-clients.ts';
 import type { KvResult } from '../../workload/history.ts';
 import type { KvCommand, KvQuery } from '../../workload/kv.ts';
 import { nodeSettings, storageSettings } from '../node-settings.ts';
 import { libraryFiles, ownBuild } from './builds.ts';
+import type { ReplicaExtension, ReplicaModule } from './extension.ts';
 import { bytesIn } from './faults/disk-faults.ts';
 import { handleCall } from './ipc/call-handlers.ts';
 import type { ReplicaMessage, ReplicaSetup, RunnerMessage } from './ipc/messages.ts';
@@ -51,14 +48,19 @@ class ReplicaProgram {
   readonly #platform: ReplicaPlatform;
   readonly #recorder: RunRecorder;
   readonly #checkers: CheckerSet;
+  readonly #extensions = new Map<string, ReplicaExtension>();
   readonly #urgent = new UrgentFilter();
   #node: Node | null = null;
 
-  constructor(setup: ReplicaSetup) {
+  constructor(setup: ReplicaSetup, modules: ReadonlyMap<string, ReplicaModule>) {
     this.#setup = setup;
     const now = (): number => this.#now();
-    const { coordination } = setup.scenario.workload;
-    const kv = coordination && new CoordinatedKv(coordination, this.#recordCoordination);
+    for (const [feature, module] of modules) {
+      const record = (record: unknown): void =>
+        this.#recorder.write({ kind: 'feature', atMs: now(), feature, record });
+      this.#extensions.set(feature, module.extendReplica({ scenario: setup.scenario, nowMs: now, record }));
+    }
+    const kv = [...this.#extensions.values()].find(({ stateMachine }) => stateMachine)?.stateMachine;
     this.#platform = new ReplicaPlatform(setup, now, send, kv);
     this.#recorder = new RunRecorder(setup.paths.record, now);
     this.#checkers = new CheckerSet(
@@ -134,26 +136,9 @@ class ReplicaProgram {
     setInterval(() => this.#sample(), SAMPLE_EVERY_MS).unref();
   }
 
-  async takePart(node: Node, name: string): Promise<void> {
-    const spec = this.#setup.scenario.workload.coordination;
-    if (spec === undefined) return;
-    await takePart(
-      {
-        name,
-        spec,
-        cluster: node as unknown as CoordinationCluster,
-        clock: this.#platform.clock,
-        drifts: false,
-        trueNowMs: () => this.#now(),
-        random: this.#platform.random.stream(`participant ${name}`),
-        record: this.#recordCoordination,
-      },
-      node,
-    );
+  async callFeature(node: Node, feature: string, argument: unknown): Promise<void> {
+    await this.#extensions.get(feature)?.call?.(argument, node, this.#platform);
   }
-
-  readonly #recordCoordination: Recorder = (record) =>
-    this.#recorder.write({ kind: 'coordination', atMs: this.#now(), record });
 
   /**
    * Returns the milliseconds since the start of the run, on the monotonic clock that all processes on the
@@ -196,6 +181,11 @@ function send(report: ReplicaMessage): void {
   if (process.connected) process.send?.(report);
 }
 
+// Node.js holds the runner's messages back until there is a listener for them.
+const modules = new Map<string, ReplicaModule>();
+for (const [feature, url] of Object.entries<string>(JSON.parse(process.argv[2] ?? '{}')))
+  modules.set(feature, await import(url));
+
 let program: ReplicaProgram | null = null;
 process.on('message', (message: RunnerMessage) => {
   if (message.kind !== 'begin') {
@@ -204,7 +194,7 @@ process.on('message', (message: RunnerMessage) => {
   }
   const { user, system } = process.cpuUsage();
   send({ kind: 'begun', cpuMs: (user + system) / 1000 });
-  program = new ReplicaProgram(message.setup);
+  program = new ReplicaProgram(message.setup, modules);
   for (const fault of message.faults) program.handle({ kind: 'inject', ...fault });
   program.open().catch((error: unknown) => send({ kind: 'refused', error: serializeError(error) }));
 });

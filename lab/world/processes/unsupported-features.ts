@@ -1,5 +1,6 @@
 import type { Scenario } from '../../scenario/scenario.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
+import type { ProcessFeature } from './extension.ts';
 
 /**
  * The lowest bandwidth limit that the network proxy (Toxiproxy) supports, because it takes limits in whole kB
@@ -22,27 +23,16 @@ export function whyNotRunnable({ timeline }: Scenario): string | null {
     : `it has a \`${kind}\` fault, and Windows has no signal that pauses a process`;
 }
 
-/** Lists the features of a scenario that cannot be reproduced on real processes, with one phrase for each. */
-export function notExpressed({ cluster, expect, network, timeline, workload }: Scenario): string[] {
+/** Lists the parts of a scenario that cannot be reproduced on real processes, with one phrase for each. */
+export function notExpressed(scenario: Scenario, features: readonly ProcessFeature[]): string[] {
+  const { cluster, network, timeline, workload } = scenario;
   const faults = timeline.map(({ fault }) => fault);
   const links = [network, ...faults.filter((fault) => fault.kind === 'network')];
   const isLevel = cluster.backend === 'level';
-  const features = {
-    'several groups per process: each process runs only the first group': (cluster.groups ?? 1) > 1,
-    'the settings under `network.tcp`: real processes use TCP with its defaults': network.tcp !== undefined,
-    '`cluster.failover`: the TCP transport reports lost peers, and all replicas have the same options':
-      cluster.failover !== undefined,
-    'the calls of `workload.calls`: they are not made': workload.calls !== undefined,
-    '`cluster.persistence`: the state is in memory': cluster.persistence !== undefined,
-    '`workload.long-queries`: no query is declared as long': workload.longQueries !== undefined,
-    '`unmount` steps: they are skipped': faults.some(({ kind }) => kind === 'unmount'),
-    'recovery drills: they are skipped': faults.some(({ kind }) => kind === 'drill'),
-    '`expect.telemetry`: it is not checked': expect.telemetry === true,
+  const parts: Record<string, boolean> = {
+    ...Object.assign({}, ...features.map((feature) => feature.notOnProcesses?.(scenario))),
     'missing or unreadable files: all files of that kind are corrupted instead': faults.some(
       (fault) => 'places' in fault && typeof fault.places !== 'number' && fault.places !== 'all',
-    ),
-    '`upgrade` and `consistency` steps: they are skipped': faults.some(
-      ({ kind }) => kind === 'upgrade' || kind === 'consistency',
     ),
     'lost messages: TCP retransmits them': links.some(({ lossPerMille }) => (lossPerMille ?? 0) > 0),
     'duplicated messages: TCP discards the duplicates': links.some(
@@ -63,5 +53,5 @@ export function notExpressed({ cluster, expect, network, timeline, workload }: S
       (fault) => isLevel && fault.kind === 'disk' && fault.how !== 'rots',
     ),
   };
-  return Object.entries(features).flatMap(([what, isUsed]) => (isUsed ? [what] : []));
+  return Object.entries(parts).flatMap(([what, isUsed]) => (isUsed ? [what] : []));
 }

@@ -1,27 +1,27 @@
-import type { Logger } from 'pino';
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { Removed, Retired, StateMachineFailed } from '../../../src/common/errors.ts';
 import type { StateMachine } from '../../../src/node/base/state-machine.ts';
-import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import type { Targets } from '../../faults/active-fault.ts';
-import type { LinkDegradation, OperatorStep } from '../../faults/world.ts';
-import { SimulatedFailover } from '../../features/failover/simulated-failover.ts';
-import type { StateDisks } from '../../features/persistence/state-disk.ts';
-import { TcpNetwork } from '../../features/tcp/tcp-network.ts';
-import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
-import { hasDrills } from '../../scenario/fault-traits.ts';
-import type { Drill, GroupAction, RotPlaces, RotTarget, Scenario } from '../../scenario/scenario.ts';
+import { healAll } from '../../faults/active-fault.ts';
+import type { LinkDegradation } from '../../faults/world.ts';
+import type { FeatureFault } from '../../scenario/fault-traits.ts';
+import type { RotPlaces, RotTarget, Scenario } from '../../scenario/scenario.ts';
 import { usesClientProtocol } from '../../workload/external-clients.ts';
 import { Cluster, type Links } from '../cluster.ts';
 import type { MachineHooks, StartupFlags } from '../machine.ts';
+import type { ClusterExtension, GroupOnMachines } from './cluster-extension.ts';
 import type { SimulatedProcess } from './engine/process.ts';
 import type { Simulation } from './engine/simulation.ts';
-import { type DiskCopy, type GroupOnMachines, rangeUs, SimulatedMachine } from './machine.ts';
+import type { DiskCopy } from './hardware.ts';
+import { rangeUs, SimulatedMachine } from './machine.ts';
 import { type EnvelopeCodec, type LinkQuality, SimulatedNetwork, wireCodec } from './network/network.ts';
+import type { Wiring } from './wiring.ts';
+import { messageWiring } from './wiring.ts';
 
 export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly simulation: Simulation;
@@ -33,30 +33,12 @@ export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   ) => StateMachine<Command, Result, Query, Answer>;
   /** The codec that converts commands to bytes and back. Default: the default codec of `RaftNode`. */
   readonly codec?: CommandCodec<Command> | undefined;
-  /** Additional Raft groups on the same machines. Default: none. */
-  readonly groups?: readonly GroupOfCluster<Command, Result, Query, Answer>[];
-  /** The disks of the persistent state machines. Default: none. */
-  readonly stateDisks?: StateDisks | null;
-  readonly logger?: Logger | undefined;
   readonly observe: (observation: WorldObservation) => void;
-  /** Called when a recovery drill takes its data. Default: drills are skipped. */
-  readonly beginDrill?: (drill: Drill, on: readonly NodeId[]) => void;
-  /** Carries out `upgrade` and `consistency` steps. Default: they are skipped. */
-  readonly operate?: (step: OperatorStep, targets: Targets) => void;
-  /** Whether the replica stopped, or failed to open, because it was given code that is too old. */
-  readonly isTooOld?: (machine: NodeId, error: unknown) => boolean;
   /**
    * Called when the cluster detects a violation: a membership change or a replica's `close()` took too long,
    * or a replica responded incorrectly to a membership change request.
    */
   readonly found: (violation: Violation) => void;
-}
-
-/** An additional Raft group, with the faults that affect all its replicas. */
-interface GroupOfCluster<Command, Result, Query, Answer>
-  extends GroupOnMachines<Command, Result, Query, Answer> {
-  readonly hasCommitted: () => boolean;
-  readonly disrupt: (action: GroupAction, on: readonly NodeId[]) => () => void;
 }
 
 type Build<Command, Result, Query, Answer> = (
@@ -74,46 +56,34 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   SimulatedMachine<Command, Result, Query, Answer>
 > {
   readonly network: SimulatedNetwork;
-  /** Undefined unless the scenario selects the production TCP transport. */
-  readonly tcp: TcpNetwork | undefined;
-  readonly beginDrill: (drill: Drill, on: readonly NodeId[]) => void;
-  readonly operate: (step: OperatorStep, targets: Targets) => void;
-  readonly #isTooOld: (machine: NodeId, error: unknown) => boolean;
+  /** Add the extensions before the cluster starts. */
+  readonly extensions: ClusterExtension<Command, Result, Query, Answer>[];
+  readonly #messageWiring: Wiring;
   readonly #observe: (observation: WorldObservation) => void;
   readonly #build: Build<Command, Result, Query, Answer>;
   readonly #duplicates = new Map<NodeId, SimulatedMachine<Command, Result, Query, Answer>>();
   readonly #simulation: Simulation;
-  readonly #groups: readonly GroupOfCluster<Command, Result, Query, Answer>[];
   readonly #rotted = new Set<NodeId>();
   /** Machines whose disk has ever been rolled back. */
   readonly #rolledBack = new Set<NodeId>();
   /** The data directories that an `unmount` fault has taken away. */
   readonly #unmounted = new Map<NodeId, DiskCopy>();
-  readonly #stateDisks: StateDisks | null;
-  readonly #initialMembers: readonly NodeId[];
 
   constructor(options: SimulatedClusterOptions<Command, Result, Query, Answer>) {
-    const { simulation, scenario, stateMachine, codec, groups, observe, found } = options;
+    const { simulation, scenario, stateMachine, codec, observe, found } = options;
     const network = networkOf(simulation, scenario);
-    const tcp = scenario.network.tcp && new TcpNetwork(network, scenario.network.tcp, found);
-    const failover =
-      scenario.cluster.failover &&
-      new SimulatedFailover(network, scenario.cluster.failover, scenario.network);
+    const extensions: ClusterExtension<Command, Result, Query, Answer>[] = [];
     const nowMs = (): number => simulation.nowUs / 1000;
     const build: Build<Command, Result, Query, Answer> = (identity, hooks) =>
       new SimulatedMachine({
         simulation,
-        network,
-        tcp,
-        failover,
+        extensions: () => extensions,
+        wiring: () => this.wiring,
         cluster: scenario.cluster,
         disk: scenario.disk,
         stateMachine,
         codec,
-        groups,
-        logger: options.logger,
-        servesClients: tcp !== undefined || usesClientProtocol(scenario.workload) || hasDrills(scenario),
-        servesAdmin: scenario.workload.calls?.admin,
+        servesClients: usesClientProtocol(scenario.workload),
         ...identity,
         ...hooks,
       });
@@ -123,7 +93,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
       schedule: (delayMs, label, callback) => {
         simulation.schedule(delayMs * 1000, label, callback);
       },
-      links: linksOf(network, failover),
+      links: linksOf(network, extensions),
       build: (id, hooks) => build({ id, name: id, refused: (error) => this.#onRefusal(id, error) }, hooks),
       observe: (replica, observation) => observe({ atMs: nowMs(), replica, kind: 'replica', observation }),
       onMachineEvent: observe,
@@ -131,16 +101,19 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
       failed: (error, what) => simulation.fail(error, what),
     });
     this.network = network;
-    this.tcp = tcp;
-    this.beginDrill = options.beginDrill ?? (() => {});
-    this.operate = options.operate ?? (() => {});
-    this.#isTooOld = options.isTooOld ?? (() => false);
+    this.extensions = extensions;
+    this.#messageWiring = messageWiring(network);
     this.#simulation = simulation;
-    this.#groups = groups ?? [];
-    this.#stateDisks = options.stateDisks ?? null;
-    this.#initialMembers = idsUpTo(scenario.cluster.replicas);
     this.#observe = observe;
     this.#build = build;
+  }
+
+  get wiring(): Wiring {
+    return this.extensions.find(({ wiring }) => wiring)?.wiring ?? this.#messageWiring;
+  }
+
+  get #groups(): readonly GroupOnMachines<Command, Result, Query, Answer>[] {
+    return this.extensions.flatMap(({ groups = [] }) => groups);
   }
 
   override machine(id: NodeId): SimulatedMachine<Command, Result, Query, Answer> {
@@ -154,10 +127,8 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     this.restart(id);
   }
 
-  disruptGroup(group: GroupId, action: GroupAction, on: readonly NodeId[]): () => void {
-    const found = this.#groups.find(({ name }) => name === group);
-    if (found === undefined) throw new RangeError(`there is no group ${group}`);
-    return found.disrupt(action, on);
+  injectFeatureFault(fault: FeatureFault, targets: Targets): () => void {
+    return healAll(this.extensions.flatMap((one) => one.inject?.(fault, targets) ?? []));
   }
 
   /** Does nothing until every group has committed an entry, for the same reason as with a single group. */
@@ -169,7 +140,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
 
   override wipe(replica: NodeId, options?: { joins: boolean }): void {
     super.wipe(replica, options);
-    this.#stateDisks?.onWiped(replica);
+    for (const one of this.extensions) one.onWiped?.(replica);
   }
 
   /**
@@ -181,7 +152,8 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     const hasCommitted = this.hasCommitted && this.#groups.every((group) => group.hasCommitted());
     if (!hasCommitted || this.#unmounted.size > 0) return null;
     const hasMajority = 2 * this.replicas.filter((id) => !on.includes(id)).length > this.replicas.length;
-    const unprotect = hasMajority ? () => {} : this.#stateDisks?.protectOneOf(this.#initialMembers);
+    const owner = this.extensions.find(({ protectStates }) => protectStates);
+    const unprotect = hasMajority ? () => {} : owner?.protectStates?.(this.bootstrapIds);
     if (!unprotect) return null;
     for (const id of on) {
       this.crash(id, { power: false });
@@ -204,7 +176,11 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   /** Whether a member that knows of no other has refused to start with its state but without its directory. */
   #awaitsDirectory(replica: NodeId, error: unknown): boolean {
     const isMismatch = error instanceof StateMachineFailed && error.reason === 'state-mismatch';
-    return isMismatch && this.#initialMembers.length === 1 && this.#unmounted.has(replica);
+    return isMismatch && this.bootstrapIds.length === 1 && this.#unmounted.has(replica);
+  }
+
+  #isExplained(replica: NodeId, error: unknown): boolean {
+    return this.extensions.some((one) => one.explainsStop?.(replica, error));
   }
 
   #needsWipe(replica: NodeId, error: unknown): boolean {
@@ -220,7 +196,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
    * and restarts it, as an operator would. Any other error fails the simulation.
    */
   #onRefusal(replica: NodeId, error: unknown): void {
-    if (this.#isTooOld(replica, error)) {
+    if (this.#isExplained(replica, error)) {
       this.restartIfAlive(replica);
       return;
     }
@@ -242,7 +218,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
    * destroyed the only snapshot while it was being restored, or if the replica duplicates another replica's id.
    */
   override mayStop(machine: NodeId, error: unknown): boolean {
-    if (this.#isTooOld(machine, error) || super.mayStop(machine, error) || this.#needsWipe(machine, error))
+    if (this.#isExplained(machine, error) || super.mayStop(machine, error) || this.#needsWipe(machine, error))
       return true;
     if (error instanceof StateMachineFailed)
       return error.reason === 'snapshot-lost' && this.#rotted.has(machine);
@@ -327,10 +303,13 @@ function cachingCodec(): EnvelopeCodec {
  */
 type BytesWithEnvelope = Uint8Array & { envelope?: Envelope };
 
-function linksOf(network: SimulatedNetwork, failover: SimulatedFailover | undefined): Links {
+function linksOf(
+  network: SimulatedNetwork,
+  extensions: readonly Pick<ClusterExtension<never, never, never, never>, 'onCut'>[],
+): Links {
   return {
     cut: (links) => {
-      failover?.onCut(links);
+      for (const one of extensions) one.onCut?.(links);
       return network.cut(links);
     },
     flap: (links, turn) => network.flap(links, rangeUs(turn)),

@@ -12,11 +12,10 @@ const FAILURE_LATENCY_US = 1_000;
 export class MachineGroups {
   /** The logs that had a snapshot folder when the removal of their group was requested. */
   readonly removedLogs = new Set<string>();
-  readonly #faults: ReadonlyMap<GroupId, GroupFaults>;
+  readonly #faults = new Map<GroupId, GroupFaults>();
   readonly #disk: SimulatedDisk;
 
-  constructor(groups: readonly GroupId[], disk: SimulatedDisk) {
-    this.#faults = new Map(groups.map((group) => [group, new GroupFaults()]));
+  constructor(disk: SimulatedDisk) {
     this.#disk = disk;
   }
 
@@ -27,8 +26,8 @@ export class MachineGroups {
   }
 
   faultsOf(group: GroupId): GroupFaults {
-    const faults = this.#faults.get(group);
-    if (faults === undefined) throw new RangeError(`there is no group ${group}`);
+    const faults = this.#faults.get(group) ?? new GroupFaults();
+    this.#faults.set(group, faults);
     return faults;
   }
 
@@ -48,9 +47,8 @@ export class MachineGroups {
     }
   }
 
-  /** Returns the disk for one process, on which `failSnapshots` takes effect. Open files keep working. */
-  diskFor(process: SimulatedProcess): Disk {
-    const disk = this.#disk.forProcess(process);
+  /** Wraps the disk of one process, so that `failSnapshots` takes effect on it. Open files keep working. */
+  withFaults(disk: Disk, process: SimulatedProcess): Disk {
     if (this.#faults.size === 1) return disk;
     const unlessFailing =
       <Rest extends unknown[], T>(operation: (path: string, ...rest: Rest) => Promise<T>) =>

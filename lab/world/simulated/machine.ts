@@ -1,4 +1,3 @@
-import type { Logger } from 'pino';
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { GroupOptions, RaftHostOptions } from '../../../src/host/host-options.ts';
@@ -11,46 +10,32 @@ import { fileStorage } from '../../../src/storage/index.ts';
 import { REGISTRY } from '../../../src/storage/log-records.ts';
 import type { HostUsage } from '../../checkers/liveness/hosts-at-rest.ts';
 import { healAll } from '../../faults/active-fault.ts';
-import { serveAdminOn } from '../../features/calls/intruder.ts';
-import type { SimulatedFailover } from '../../features/failover/simulated-failover.ts';
-import { type TcpNetwork, tcpAddress } from '../../features/tcp/tcp-network.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
-import type {
-  ClusterSpec,
-  DiskOperation,
-  DiskSpec,
-  DurationRange,
-  RotPlaces,
-  RotTarget,
-} from '../../scenario/scenario.ts';
+import type { ClusterSpec, DiskOperation, DiskSpec, RotPlaces, RotTarget } from '../../scenario/scenario.ts';
+import type { DurationRange } from '../../scenario/values/duration-range.ts';
 import type { Machine, MachineHooks, StartupFlags } from '../machine.ts';
 import { nodeSettings, storageSettings } from '../node-settings.ts';
 import { isRotTarget } from '../rot-target.ts';
 import { Closing } from './closing.ts';
-import { type DatabasesCopy, SimulatedDatabases } from './database/databases.ts';
-import { SimulatedDevice } from './disk/device.ts';
-import { SimulatedDisk } from './disk/disk.ts';
-import type { TreeCopy } from './disk/file-tree.ts';
-import { SimulatedClock } from './engine/clock.ts';
+import type { ClusterExtension, GroupOnMachines } from './cluster-extension.ts';
 import { SimulatedProcess } from './engine/process.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
 import type { Simulation } from './engine/simulation.ts';
-import { simulatedWork } from './engine/work.ts';
+import type { DiskCopy } from './hardware.ts';
+import { Hardware } from './hardware.ts';
 import { MachineGroups } from './machine-groups.ts';
-import type { SimulatedNetwork } from './network/network.ts';
-import { simulatedTransport } from './network/transport.ts';
 import { firstGroup, Program, type ProgramGroup } from './program.ts';
 import { startupOptions } from './startup-options.ts';
 import { StateMachineFaults } from './state-machine-faults.ts';
 import { successiveObservers } from './successive-observers.ts';
+import type { Wiring } from './wiring.ts';
 import { withoutDeleteLog } from './without-delete-log.ts';
 
 export interface MachineOptions<Command, Result, Query, Answer> extends MachineHooks {
   readonly simulation: Simulation;
-  readonly network: SimulatedNetwork;
-  /** If set, the replica uses the production TCP transport. */
-  readonly tcp?: TcpNetwork | undefined;
-  readonly failover?: SimulatedFailover | undefined;
+  /** Returns the cluster's extensions, which are complete by the time that the machine starts. */
+  readonly extensions: () => readonly ClusterExtension<Command, Result, Query, Answer>[];
+  readonly wiring: () => Wiring;
   /** The id of the replica. */
   readonly id: NodeId;
   /** The name of the machine, which is also its address. Default: the replica's id. */
@@ -64,36 +49,10 @@ export interface MachineOptions<Command, Result, Query, Answer> extends MachineH
   ) => StateMachine<Command, Result, Query, Answer>;
   /** The codec that converts commands to bytes and back. Default: the default codec of `RaftNode`. */
   readonly codec?: CommandCodec<Command> | undefined;
-  /**
-   * Additional Raft groups that have a replica on this machine. If there are any, each process runs a
-   * multi-group `RaftHost` instead of a single `RaftNode`.
-   */
-  readonly groups?: readonly GroupOnMachines<Command, Result, Query, Answer>[] | undefined;
   /** Whether the replica accepts connections from external clients. */
-  readonly servesClients?: boolean;
-  readonly servesAdmin?: boolean | undefined;
-  readonly logger?: Logger | undefined;
+  readonly servesClients: boolean;
   /** Called when a replica fails to open. Default: the simulation fails. */
   readonly refused?: (error: unknown) => void;
-}
-
-/** An additional Raft group with a replica on every machine. */
-export interface GroupOnMachines<Command, Result, Query, Answer> {
-  readonly name: GroupId;
-  /** Creates a new state machine each time the group's replica on a machine is opened. */
-  readonly stateMachine: (
-    machine: NodeId,
-    process: SimulatedProcess,
-  ) => StateMachine<Command, Result, Query, Answer>;
-  readonly observe: (machine: NodeId, observation: Observation) => void;
-  /** Whether the group was created after the start of the run. All its members then bootstrap it. */
-  readonly isRecreated: () => boolean;
-}
-
-/** A point-in-time copy of a machine's disk. */
-export interface DiskCopy {
-  readonly files: TreeCopy;
-  readonly databases: DatabasesCopy;
 }
 
 /**
@@ -110,19 +69,15 @@ const QUARANTINE_PREFIX = `${DIRECTORY}/damaged-`;
  * One machine of a simulated cluster. Its clock and disk outlive the successive processes that run its
  * replica. The replica is the production `RaftNode` on the production storage.
  */
-export class SimulatedMachine<Command, Result, Query, Answer> implements Machine {
+export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware implements Machine {
   readonly id: NodeId;
   readonly name: NodeId;
-  readonly clock: SimulatedClock;
-  readonly device: SimulatedDevice;
   readonly stateMachineFaults: StateMachineFaults;
   readonly groups: MachineGroups;
   /** Whether a replica has written to its log or hard state since the disk was last wiped. */
   hasWritten = false;
   readonly #options: MachineOptions<Command, Result, Query, Answer>;
   readonly #rotRandom: SimulatedRandom;
-  readonly #disk: SimulatedDisk;
-  readonly #databases: SimulatedDatabases;
   /** The number of disk operations that had failed when the current process started. */
   #failedBeforeStart = 0;
   #hasClockJumped = false;
@@ -148,30 +103,20 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   readonly #intactIncarnations = new Map<GroupId, Incarnation>();
 
   constructor(options: MachineOptions<Command, Result, Query, Answer>) {
+    const { simulation, id, name = id, disk } = options;
+    const random = simulation.random.stream(`disk of ${name}`);
+    super({ simulation, name, random, latency: rangeUs(disk.latency) });
     this.#options = options;
     this.#getFlags = options.flags;
-    const { simulation, id, name = id, disk } = options;
     this.id = id;
     this.name = name;
-    this.clock = new SimulatedClock({ simulation, name });
-    const operation = rangeUs(disk.latency);
     const applyRandom = simulation.random.stream(`state machine of ${name}`);
     this.stateMachineFaults = new StateMachineFaults(
       applyRandom,
       rangeUs(options.cluster.applyLatency ?? { fromMs: 0, toMs: 0 }),
     );
-    const random = simulation.random.stream(`disk of ${name}`);
     this.#rotRandom = random.stream('rot');
-    this.device = new SimulatedDevice({
-      simulation,
-      name,
-      random,
-      latency: { read: operation, write: operation, sync: operation },
-    });
-    this.#disk = new SimulatedDisk(this.device);
-    this.#databases = new SimulatedDatabases(this.device, this.#disk);
-    const others = (options.groups ?? []).map((group) => group.name);
-    this.groups = new MachineGroups([firstGroup, ...others], this.#disk);
+    this.groups = new MachineGroups(this.disk);
   }
 
   /** The running replica. Null while the process is down or its storage is being opened. */
@@ -265,10 +210,11 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     this.#process = process;
     const failuresBefore = this.#injectedFailures;
     this.#failedBeforeStart = this.device.failedOperations;
+    const groups = this.#groupOptions(process);
     this.groups.attach(process, (group) => this.#program?.reconcile(group));
     this.#program = new Program({
-      shared: this.#sharedOptions(process),
-      groups: this.#groupOptions(process),
+      shared: this.#sharedOptions(process, groups),
+      groups,
       mayRetry: (group, error) =>
         group !== firstGroup && !(error instanceof StorageRefused) && this.hadStorageFault(group),
       failed: (error) => {
@@ -299,11 +245,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   }
 
   get address(): string {
-    return this.#addressOf(this.#moves === 0 ? this.name : `${this.name}.${this.#moves}`);
-  }
-
-  #addressOf(host: string): string {
-    return this.#options.tcp === undefined ? host : tcpAddress(host);
+    return this.#options.wiring().addressOf(this.#moves === 0 ? this.name : `${this.name}.${this.#moves}`);
   }
 
   async close(): Promise<void> {
@@ -328,8 +270,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     this.#process = null;
     this.#program = null;
     this.#intactIncarnations.clear();
-    this.#disk.crash(options);
-    this.#databases.crash(options);
+    this.crashDisk(options);
     for (const reject of [...this.#calls]) {
       reject(new OutcomeUnknown(`the connection to ${this.name} broke: its process died`));
     }
@@ -342,30 +283,15 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
    * @throws Error if the process is alive.
    */
   wipeDisk(): void {
-    this.#disk.wipe();
+    this.disk.wipe();
     this.hasWritten = false;
     this.groups.removedLogs.clear();
-    this.#databases.wipe();
-  }
-
-  /** Takes a point-in-time copy of the data directory while the replica keeps running. */
-  copyDisk(): DiskCopy {
-    return { files: this.#disk.copy(), databases: this.#databases.copy() };
+    this.databases.wipe();
   }
 
   /** Takes a copy in which the next write is torn. See `SimulatedDisk.copyTorn`. */
   copyTornDisk(random: SimulatedRandom, onCopy: (copy: DiskCopy) => void): void {
-    this.#disk.copyTorn(random, (files) => onCopy({ files, databases: this.#databases.copy() }));
-  }
-
-  /**
-   * Replaces the disk's contents with the given copy.
-   *
-   * @throws Error if the process is alive.
-   */
-  replaceDisk({ files, databases }: DiskCopy): void {
-    this.#disk.replace(files);
-    this.#databases.replace(databases);
+    this.disk.copyTorn(random, (files) => onCopy({ files, databases: this.databases.copy() }));
   }
 
   /**
@@ -376,15 +302,15 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   rotDisk(what: RotTarget, places: RotPlaces): number {
     this.#rots += 1;
     if (what === 'blocks' && this.#options.cluster.backend === 'level') {
-      return this.#databases.rot(places, this.#rotRandom, (path) => !path.startsWith(QUARANTINE_PREFIX));
+      return this.databases.rot(places, this.#rotRandom, (path) => !path.startsWith(QUARANTINE_PREFIX));
     }
     const isTarget = (path: string): boolean => isRotTarget(what, path.slice(DIRECTORY.length));
-    return this.#disk.rot(isTarget, places, this.#rotRandom);
+    return this.disk.rot(isTarget, places, this.#rotRandom);
   }
 
   /** The number of bytes stored on the disk. */
   get diskBytes(): number {
-    return this.#disk.size + this.#databases.size;
+    return this.disk.size + this.databases.size;
   }
 
   /**
@@ -458,38 +384,32 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     });
   }
 
-  #flagsOf(group: GroupOnMachines<Command, Result, Query, Answer>): StartupFlags {
+  #flagsOf(group: Pick<GroupOnMachines<Command, Result, Query, Answer>, 'isRecreated'>): StartupFlags {
     this.#flags ??= this.#getFlags();
     return group.isRecreated() ? { members: idsUpTo(this.#options.cluster.replicas) } : this.#flags;
   }
 
-  #sharedOptions(process: SimulatedProcess): RaftHostOptions {
-    const { simulation, network, id, cluster } = this.#options;
-    const random = simulation.random.stream(process.name);
-    const clock = this.clock.forProcess(process);
+  #sharedOptions(
+    process: SimulatedProcess,
+    groups: ReadonlyMap<GroupId, ProgramGroup<Command, Result, Query, Answer>>,
+  ): RaftHostOptions {
+    const { simulation, id, cluster, wiring, extensions } = this.#options;
+    const platform = this.platformFor(process);
+    const { clock } = platform;
     const storage = fileStorage({
       directory: DIRECTORY,
       ...storageSettings(cluster),
-      platform: {
-        clock,
-        random: random.stream('storage'),
-        disk: this.groups.diskFor(process),
-        work: simulatedWork(process, random.stream('work')),
-        openDatabase: this.#databases.forProcess(process),
-      },
+      platform: { ...platform, disk: this.groups.withFaults(platform.disk, process) },
     });
-    const transport =
-      this.#options.tcp?.transport(process, clock, this.name, this.address) ??
-      simulatedTransport(network, process, this.name, this.address);
-    this.#options.failover?.watch(transport, this.name, process);
-    return {
+    const transport = wiring().transport(process, clock, this.name, this.address);
+    const options = {
       id,
-      logger: this.#options.logger,
-      platform: { clock, random: random.stream('node') },
+      platform: { clock, random: simulation.random.stream(process.name).stream('node') },
       storage: cluster.deletesLogs === false ? withoutDeleteLog(storage) : storage,
       transport,
-      ...(this.#options.servesAdmin ? serveAdminOn(transport) : {}),
     };
+    const starting = { machine: this.name, process, transport, groups };
+    return Object.assign(options, ...extensions().map((one) => one.onProcessStart?.(starting)));
   }
 
   /**
@@ -499,8 +419,10 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   #groupOptions(
     process: SimulatedProcess,
   ): ReadonlyMap<GroupId, ProgramGroup<Command, Result, Query, Answer>> {
-    const { cluster, codec, servesClients, stateMachine, observe, groups = [] } = this.#options;
-    const first: GroupOnMachines<Command, Result, Query, Answer> = {
+    const { cluster, codec, servesClients, stateMachine, observe, wiring } = this.#options;
+    const extensions = this.#options.extensions();
+    const groups = extensions.flatMap((one) => one.groups ?? []);
+    const first: Omit<GroupOnMachines<Command, Result, Query, Answer>, 'hasCommitted'> = {
       name: firstGroup,
       stateMachine,
       observe: (_, observation) => observe(observation),
@@ -517,9 +439,9 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
         const options = (): GroupOptions<Command, Result, Query, Answer> => ({
           stateMachine: this.stateMachineFaults.wrap(group.stateMachine(this.name, process), process),
           codec,
-          ...startupOptions(this, (host) => this.#addressOf(host), this.#flagsOf(group), position),
-          serveClients: servesClients,
-          ...nodeSettings(cluster, this.#options.failover?.optionsOf(process)),
+          ...startupOptions(this, (host) => wiring().addressOf(host), this.#flagsOf(group), position),
+          serveClients: servesClients || extensions.some((one) => one.servesClients),
+          ...nodeSettings(cluster, Object.assign({}, ...extensions.map((one) => one.raftOptions?.(process)))),
           observer: observerOfNextNode(),
         });
         return [group.name, { options, faults: this.groups.faultsOf(group.name) }];

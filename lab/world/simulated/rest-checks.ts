@@ -6,7 +6,7 @@ import type { KvCluster } from './checked-group.ts';
 import { firstGroup } from './program.ts';
 
 /**
- * Describes a bound to which a member has not returned, or returns null. `HostChecks` checks the timers and
+ * Describes a bound to which a member has not returned, or returns null. The `hosts` feature checks the timers and
  * files of hosts, which their groups share.
  */
 export function whyNotAtRest(
@@ -24,7 +24,7 @@ export function whyNotAtRest(
     if (groups.length > 1) continue;
     const machine = cluster.machine(id);
     const usage = { ...machine.hostUsage, groups };
-    const connections = cluster.tcp === undefined ? 0 : 2 * (cluster.members.length - 1);
+    const connections = cluster.wiring.timersPerPeer * (cluster.members.length - 1);
     const why =
       findExcess(id, groups, usage, connections) ??
       findLeftovers(id, usage, () => machine.hadStorageFault(firstGroup));

@@ -1,14 +1,9 @@
 import { RaftHost, type RaftHostOptions } from '../../../src/index.ts';
 import { fileStorage, type StoragePlatform } from '../../../src/storage/index.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
-import { SimulatedDatabases } from './database/databases.ts';
-import { SimulatedDevice } from './disk/device.ts';
-import { SimulatedDisk } from './disk/disk.ts';
-import { SimulatedClock } from './engine/clock.ts';
 import { SimulatedProcess } from './engine/process.ts';
 import { Simulation } from './engine/simulation.ts';
-import { simulatedWork } from './engine/work.ts';
-import { rangeUs } from './machine.ts';
+import { Hardware } from './hardware.ts';
 import { SimulatedNetwork } from './network/network.ts';
 import { simulatedTransport } from './network/transport.ts';
 
@@ -79,13 +74,9 @@ export class SimulatedHosts {
   }
 }
 
-class Machine {
+class Machine extends Hardware {
   readonly #world: SimulatedHosts;
   readonly #id: string;
-  readonly clock: SimulatedClock;
-  readonly device: SimulatedDevice;
-  readonly disk: SimulatedDisk;
-  readonly #databases: SimulatedDatabases;
   /** The scrub interval that the storage gets from the next start on. */
   scrubIntervalMs = 3_600_000;
   #process: SimulatedProcess | null = null;
@@ -93,23 +84,15 @@ class Machine {
 
   constructor(world: SimulatedHosts, id: string) {
     const { simulation } = world;
+    const latency = { fromUs: 100, toUs: 300 };
+    super({ simulation, name: id, random: simulation.random.stream(`disk of ${id}`), latency });
     this.#world = world;
     this.#id = id;
-    this.clock = new SimulatedClock({ simulation, name: id });
-    const latency = rangeUs({ fromMs: 0.1, toMs: 0.3 });
-    this.device = new SimulatedDevice({
-      simulation,
-      name: id,
-      random: simulation.random.stream(`disk of ${id}`),
-      latency: { read: latency, write: latency, sync: latency },
-    });
-    this.disk = new SimulatedDisk(this.device);
-    this.#databases = new SimulatedDatabases(this.device, this.disk);
   }
 
   open(options: Partial<RaftHostOptions>): Promise<RaftHost> {
     const process = this.#start();
-    const platform = this.#platformOf(process);
+    const platform = this.platformFor(process);
     const { clock } = platform;
     return RaftHost.open({
       id: this.#id,
@@ -122,7 +105,7 @@ class Machine {
 
   /** Returns the platform interfaces for an operator's tool, which runs as a separate process. */
   platform(): StoragePlatform {
-    return this.#platformOf(this.#start());
+    return this.platformFor(this.#start());
   }
 
   #start(): SimulatedProcess {
@@ -131,22 +114,10 @@ class Machine {
     return this.#process;
   }
 
-  #platformOf(process: SimulatedProcess): StoragePlatform {
-    const random = this.#world.simulation.random.stream(process.name);
-    return {
-      clock: this.clock.forProcess(process),
-      random: random.stream('storage'),
-      disk: this.disk.forProcess(process),
-      work: simulatedWork(process, random.stream('work')),
-      openDatabase: this.#databases.forProcess(process),
-    };
-  }
-
   /** Kills the process like SIGKILL, or simulates a power loss if `power` is set. */
   kill({ power = false } = {}): void {
     this.#process?.kill();
-    this.disk.crash({ power });
-    this.#databases.crash({ power });
+    this.crashDisk({ power });
   }
 
   pause(): () => void {

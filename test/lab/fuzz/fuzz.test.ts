@@ -1,18 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { bucketOf } from '../../../lab/fuzz/bucket.ts';
 import { runCampaign } from '../../../lab/fuzz/campaign.ts';
-import {
-  readDocument,
-  type ScenarioDocument,
-  type Settings,
-  type StepDocument,
-  toYaml,
-} from '../../../lab/fuzz/candidate.ts';
+import { readDocument, toYaml } from '../../../lab/fuzz/candidate.ts';
 import { counterexampleFile } from '../../../lab/fuzz/counterexample-file.ts';
 import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
 import type { CandidateOutcome, CandidateRequest } from '../../../lab/fuzz/run-candidate.ts';
 import { shrink } from '../../../lab/fuzz/shrink.ts';
 import { inlinePool, type WorkerPool } from '../../../lab/fuzz/worker-pool.ts';
+import type { ScenarioDocument, Settings, StepDocument } from '../../../lab/generators/document.ts';
 import { restrictToFaultModel } from '../../../lab/generators/fault-model.ts';
 import { parseScenario } from '../../../lab/parser/parse.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';

@@ -3,8 +3,8 @@ import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { Term } from '../../../../src/raft/log/entry.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 import { type Checker, endsProcess, type WorldObservation } from '../../../checkers/checker.ts';
+import { isBaselineCalm } from '../../../scenario/fault-traits.ts';
 import type { Scenario } from '../../../scenario/scenario.ts';
-import { isBaselineCalm } from '../../hosts/group-scenario.ts';
 
 /** What is known of one replica since its state machine was created. */
 interface Life {

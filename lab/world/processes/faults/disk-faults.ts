@@ -1,7 +1,8 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Disk, DiskFile } from '../../../../src/platform/disk.ts';
-import type { DiskOperation, DurationRange } from '../../../scenario/scenario.ts';
+import type { DiskOperation } from '../../../scenario/scenario.ts';
+import type { DurationRange } from '../../../scenario/values/duration-range.ts';
 import { addUntilHealed, Holds } from '../../holds.ts';
 import { deviceError } from '../../simulated/disk/device.ts';
 import type { SimulatedRandom } from '../../simulated/engine/random.ts';

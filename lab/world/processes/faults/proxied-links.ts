@@ -2,7 +2,8 @@ import { type ICreateToxicBody, type Proxy as Proxied, type Toxic, Toxiproxy } f
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { SandboxUnavailable } from '../../../../src/tooling/sandbox-unavailable.ts';
 import type { Link, LinkDegradation } from '../../../faults/world.ts';
-import type { DurationRange, NetworkSpec } from '../../../scenario/scenario.ts';
+import type { NetworkSpec } from '../../../scenario/scenario.ts';
+import type { DurationRange } from '../../../scenario/values/duration-range.ts';
 import type { Links } from '../../cluster.ts';
 import type { SimulatedRandom } from '../../simulated/engine/random.ts';
 import { rangeUs } from '../../simulated/machine.ts';

@@ -10,8 +10,7 @@ type Node = RaftNode<KvCommand, KvResult, KvQuery, KvResult>;
 
 /** The services that a replica's program offers beside its node. */
 interface Program {
-  /** Runs a participant of the coordination workload. */
-  takePart(node: Node, name: string): Promise<void>;
+  callFeature(node: Node, feature: string, argument: unknown): Promise<void>;
 }
 
 /**
@@ -30,8 +29,8 @@ export const callHandlers = {
     node.changeMembership(...args),
   transferLeadership: (node: Node, ...args: Parameters<Node['transferLeadership']>) =>
     node.transferLeadership(...args),
-  takePart(this: Program, node: Node, name: string) {
-    return this.takePart(node, name);
+  callFeature(this: Program, node: Node, feature: string, argument: unknown) {
+    return this.callFeature(node, feature, argument);
   },
 };
 

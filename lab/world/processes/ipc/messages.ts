@@ -1,7 +1,8 @@
 import type { NodeStatus } from '../../../../src/common/status/node-status.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../../src/raft/message.ts';
-import type { DiskOperation, DurationRange, Scenario } from '../../../scenario/scenario.ts';
+import type { DiskOperation, Scenario } from '../../../scenario/scenario.ts';
+import type { DurationRange } from '../../../scenario/values/duration-range.ts';
 import type { RecordedObservation } from '../recording/observation-record.ts';
 import type { SerializedError } from './serialized-error.ts';
 
@@ -56,7 +57,7 @@ export type CalledMethod =
   | 'retryInSession'
   | 'changeMembership'
   | 'transferLeadership'
-  | 'takePart';
+  | 'callFeature';
 
 export interface FaultRequest {
   readonly id: number;

@@ -6,7 +6,9 @@ import type { CalledMethod } from './messages.ts';
 
 /** The `RaftNode` methods that the test runner calls over IPC on a replica in another process. */
 export type RemoteNode = ServingNode &
-  Pick<OperatedNode, 'changeMembership' | 'transferLeadership'> & { takePart(name: string): Promise<void> };
+  Pick<OperatedNode, 'changeMembership' | 'transferLeadership'> & {
+    callFeature(feature: string, argument: unknown): Promise<void>;
+  };
 
 /** Returns an IPC stub for the node in another process. */
 export function remoteNode(process: ReplicaProcess): RemoteNode {
@@ -24,7 +26,7 @@ export function remoteNode(process: ReplicaProcess): RemoteNode {
       };
     },
     changeMembership: (...args) => call('changeMembership', args),
-    takePart: (name) => call('takePart', [name]),
+    callFeature: (...args) => call('callFeature', args),
     transferLeadership: (...args) => call('transferLeadership', args),
   };
 }

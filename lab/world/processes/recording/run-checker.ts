@@ -3,8 +3,6 @@ import type { Checker, Violation, WorldObservation } from '../../../checkers/che
 import { CheckerSet } from '../../../checkers/checker-set.ts';
 import type { StateDigest } from '../../../checkers/raft/replica-equality.ts';
 import { clusterCheckers } from '../../../checkers/scenario-checkers.ts';
-import { coordinationCheckers } from '../../../features/coordination/checkers/coordination-checkers.ts';
-import { CoordinationHistory } from '../../../features/coordination/checkers/coordination-history.ts';
 import type { Scenario } from '../../../scenario/scenario.ts';
 import type { History } from '../../../workload/history.ts';
 import type { ResourceSample } from '../../results/run-result.ts';
@@ -26,6 +24,8 @@ export interface RunCheckerOptions {
   readonly history: History;
   /** Checkers to run in addition to the standard ones. */
   readonly checkers: readonly Checker[];
+  /** Called with each record that a feature wrote in a replica's process. */
+  readonly onFeatureRecord?: (feature: string, record: unknown, atMs: number) => void;
   /**
    * The checkers that run inside each replica's process. They are not run here, and are passed only so that
    * their names appear in the results.
@@ -42,7 +42,7 @@ export interface RunCheckerOptions {
 export class RunChecker {
   /** Periodic samples of each process's resource use. */
   readonly resources: ResourceSample[] = [];
-  readonly coordination = new CoordinationHistory();
+  readonly #onFeatureRecord: RunCheckerOptions['onFeatureRecord'];
   readonly #log: RunLog;
   readonly #wasPaused: RunCheckerOptions['wasPaused'];
   readonly #trace = new StepTrace(TRACE_LINES);
@@ -55,16 +55,21 @@ export class RunChecker {
   #events = 0;
   #isRead = false;
 
-  constructor({ log, scenario, history, checkers, perReplica, wasPaused }: RunCheckerOptions) {
+  constructor({
+    log,
+    scenario,
+    history,
+    checkers,
+    onFeatureRecord,
+    perReplica,
+    wasPaused,
+  }: RunCheckerOptions) {
+    this.#onFeatureRecord = onFeatureRecord;
     this.#log = log;
     this.#perReplica = perReplica;
     this.#wasPaused = wasPaused;
     const digestOf = (machine: NodeId): StateDigest | null => this.#digests.get(machine) ?? null;
-    this.#checkers = new CheckerSet([
-      ...clusterCheckers(scenario, history, digestOf),
-      ...coordinationCheckers(scenario, this.coordination),
-      ...checkers,
-    ]);
+    this.#checkers = new CheckerSet([...clusterCheckers(scenario, history, digestOf), ...checkers]);
   }
 
   get results(): ReturnType<CheckerSet['results']> {
@@ -143,8 +148,8 @@ export class RunChecker {
       case 'found':
         this.#foundByReplica ??= record.violation;
         return record.violation;
-      case 'coordination':
-        this.coordination.add(record.record, atMs);
+      case 'feature':
+        this.#onFeatureRecord?.(record.feature, record.record, atMs);
         return null;
       case 'resources': {
         const { kind: _, ...sample } = record;

@@ -3,7 +3,6 @@ import type { Observation } from '../../../../src/node/base/observation.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 import type { Violation } from '../../../checkers/checker.ts';
 import type { StateDigest } from '../../../checkers/raft/replica-equality.ts';
-import type { CoordinationRecord } from '../../../features/coordination/records.ts';
 import type { ResourceSample } from '../../results/run-result.ts';
 import { appendFrame, readFrames } from './frames.ts';
 import { type RecordedObservation, toRecorded } from './observation-record.ts';
@@ -22,7 +21,7 @@ export type RunRecord =
     }
   /** A violation found by the checkers that run inside this replica's process. */
   | { readonly kind: 'found'; readonly atMs: number; readonly violation: Violation }
-  | { readonly kind: 'coordination'; readonly atMs: number; readonly record: CoordinationRecord }
+  | { readonly kind: 'feature'; readonly atMs: number; readonly feature: string; readonly record: unknown }
   /** A sample of the process's resource use. */
   | ({ readonly kind: 'resources' } & Omit<ResourceSample, 'replica'>)
   /** The operating system did not schedule the process from `fromMs` until `atMs`. */

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { WorldObservation } from '../../../../lab/checkers/checker.ts';
+import type { OtherGroup } from '../../../../lab/features/hosts/other-group.ts';
+import { features } from '../../../../lab/features/list.ts';
 import { parseScenario } from '../../../../lab/parser/parse.ts';
 import { ScenarioRun } from '../../../../lab/world/scenario-run.ts';
 import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
@@ -13,10 +15,10 @@ async function play(text: string, seed = 1) {
   const run = new ScenarioRun(
     scenario,
     { observe },
-    (hooks) => new CheckedCluster({ scenario, seed, ...hooks }),
+    (hooks) => new CheckedCluster({ scenario, seed, features, ...hooks }),
   );
   await run.play();
-  return { run, stage: run.stage, groups: run.stage.otherGroups, killed };
+  return { run, stage: run.stage, groups: run.stage.otherGroups as OtherGroup[], killed };
 }
 
 const restarts = `

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { features } from '../../../../../lab/features/list.ts';
+import type { TcpNetwork } from '../../../../../lab/features/tcp/tcp-network.ts';
 import { parseScenario } from '../../../../../lab/parser/parse.ts';
 import { runScenario } from '../../../../../lab/runner/run-scenario.ts';
 import { CheckedCluster } from '../../../../../lab/world/simulated/checked-cluster.ts';
@@ -28,11 +30,11 @@ describe('a scenario with `network.tcp`', () => {
       cluster: {replicas: 1, groups: 2}
       network: {tcp: {old-clients: ${old}}}
       workload: {clients: 1, operations-per-second: 10, outside: all}`);
-    const stage = new CheckedCluster({ scenario, seed: 1 });
+    const stage = new CheckedCluster({ scenario, seed: 1, features });
     stage.cluster.start();
     for (const { clients } of [stage, ...stage.otherGroups]) clients.start();
     await stage.runUntil(30_000, () => stage.otherGroups[0]?.clients.history.counts().acknowledged === 1);
-    const [server] = stage.cluster.tcp?.servers ?? [];
+    const [server] = (stage.cluster.wiring as TcpNetwork).servers;
     expect(server?.transport.stats()).toMatchObject({ clients: 2, clientConnections: connections });
   });
 });

@@ -1,0 +1,47 @@
+import { firstGroup } from '../../world/simulated/program.ts';
+import type { Feature } from '../contract.ts';
+import { coordinationCheckers } from './checkers/coordination-checkers.ts';
+import { CoordinationHistory } from './checkers/coordination-history.ts';
+import { checkCoordination } from './conflicts.ts';
+import { withCoordination } from './generate.ts';
+import { Participants } from './participants.ts';
+import type { CoordinationRecord } from './records.ts';
+import { coordination } from './settings.ts';
+import { SimulatedCoordination } from './simulated-coordination.ts';
+
+/** `workload.coordination`: participants that use `kontiki/coordination`. See docs/coordination-scenarios.md. */
+export const coordinationFeature: Feature = {
+  name: 'coordination',
+  settings: { workload: { coordination } },
+  findConflicts: checkCoordination,
+  generate: withCoordination,
+  simulate(run) {
+    const spec = run.scenario.workload.coordination;
+    return (
+      spec && {
+        drive: (group) =>
+          group.name === firstGroup ? new SimulatedCoordination(spec, run, group) : undefined,
+      }
+    );
+  },
+  runOnProcesses({ scenario, cluster, clock, random, connect, record, callReplica }) {
+    const spec = scenario.workload.coordination;
+    if (spec === undefined) return undefined;
+    const history = new CoordinationHistory();
+    const participants = new Participants({
+      spec,
+      connect,
+      cluster,
+      clock,
+      trueNowMs: () => cluster.nowMs,
+      random: (participant) => random.stream(`participant ${participant}`),
+      record,
+      takePartOn: callReplica,
+    });
+    return Object.assign(participants, {
+      checkers: coordinationCheckers(scenario, history),
+      replicaModule: new URL('./in-replica.js', import.meta.url).href,
+      onRecord: (one: CoordinationRecord, atMs: number) => history.add(one, atMs),
+    });
+  },
+};

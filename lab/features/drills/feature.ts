@@ -1,0 +1,41 @@
+import { hostsAtRest } from '../../checkers/liveness/hosts-at-rest.ts';
+import { hasFault } from '../../scenario/fault-traits.ts';
+import type { Feature } from '../contract.ts';
+import { Drills } from './drills.ts';
+import { findUnerased } from './erased.ts';
+import { withDrills } from './generate.ts';
+import { findUnscrubbed, scrubFindsAllRot } from './scrubbed.ts';
+import { drill } from './settings.ts';
+
+const scrubRepairs = 'scrub-repairs';
+
+/** The `drill` steps, and the other checks that use the offline tools on the data directories. */
+export const drillsFeature: Feature = {
+  name: 'drills',
+  settings: { timeline: { drill: drill.optional() } },
+  generate: withDrills,
+  properties: (scenario) => ({
+    [scrubRepairs]:
+      scrubFindsAllRot(scenario) &&
+      'Scrubs find damaged blocks that nothing else reads, and the replica repairs them.',
+  }),
+  notOnProcesses: (scenario) => ({ 'recovery drills: they are skipped': hasFault(scenario, 'drill') }),
+  simulate(run) {
+    const { scenario, simulation, cluster, report, runUntil, isOver } = run;
+    const drills = hasFault(scenario, 'drill') ? new Drills(run) : undefined;
+    return {
+      servesClients: drills !== undefined,
+      drive: (group) => drills?.drive(group),
+      inject(fault, { on }): undefined {
+        if (fault.kind === 'drill') drills?.begin(fault, on);
+      },
+      async checkDirectories() {
+        const random = simulation.random.stream('scrub');
+        const damage = await findUnscrubbed(scenario, cluster, random, (atMs) => runUntil(atMs, () => false));
+        if (!isOver()) report(scrubRepairs, damage);
+        if (!isOver()) report(hostsAtRest.name, await findUnerased(scenario, cluster, random));
+        if (!isOver()) await drills?.finish();
+      },
+    };
+  },
+};

@@ -1,0 +1,24 @@
+import type { Feature } from '../contract.ts';
+import { withFailover } from './generate.ts';
+import { failover } from './settings.ts';
+import { SimulatedFailover } from './simulated-failover.ts';
+
+/** `cluster.failover`: reports of lost peers, on which replicas fail over without an election timeout. */
+export const failoverFeature: Feature = {
+  name: 'failover',
+  settings: { cluster: { failover }, listedBefore: 'snapshots' },
+  findConflicts({ written, reads }) {
+    if (reads !== 'lease' || !failover.safeParse(written.cluster.failover).data?.withoutLeasesPerMille)
+      return [];
+    const expected =
+      'no `cluster.failover.without-leases`, because a replica without leases refuses lease reads';
+    return [{ path: ['workload', 'reads'], expected }];
+  },
+  generate: withFailover,
+  notOnProcesses: ({ cluster }) => ({
+    '`cluster.failover`: the TCP transport reports lost peers, and all replicas have the same options':
+      cluster.failover !== undefined,
+  }),
+  simulate: ({ scenario: { cluster, network }, cluster: simulated }) =>
+    cluster.failover && new SimulatedFailover(simulated.network, cluster.failover, network),
+};

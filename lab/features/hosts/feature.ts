@@ -1,0 +1,54 @@
+import type { GroupId } from '../../../src/raft/identity.ts';
+import type { Extension, SimulatedRun } from '../../world/simulated/extension.ts';
+import type { Feature } from '../contract.ts';
+import { checkGroups } from './conflicts.ts';
+import { withHosts } from './generate.ts';
+import { groupName, scenarioOfGroup } from './group-scenario.ts';
+import { HostChecks } from './host-checks.ts';
+import { OtherGroup } from './other-group.ts';
+import { group } from './settings.ts';
+
+/** `cluster.groups` and the `group` faults: every process is a `RaftHost` with a replica of each group. */
+export const hostsFeature: Feature = {
+  name: 'hosts',
+  settings: { timeline: { group: group.optional() } },
+  findConflicts: checkGroups,
+  generate: withHosts,
+  notOnProcesses: ({ cluster }) => ({
+    'several groups per process: each process runs only the first group': (cluster.groups ?? 1) > 1,
+  }),
+  simulate: (run) => ((run.scenario.cluster.groups ?? 1) > 1 ? simulateHosts(run) : undefined),
+};
+
+function simulateHosts(run: SimulatedRun): Extension {
+  const names = Array.from({ length: (run.scenario.cluster.groups ?? 1) - 1 }, (_, at) => groupName(at + 1));
+  const checks = new HostChecks(run);
+  let others: readonly OtherGroup[] = [];
+  const other = (name: GroupId): OtherGroup => {
+    const found = others.find((one) => one.name === name);
+    if (found === undefined) throw new RangeError(`there is no group ${name}`);
+    return found;
+  };
+  return {
+    groups: names.map((name) => ({
+      name,
+      stateMachine: (machine, process) => other(name).current.newStateMachine(machine, process),
+      isRecreated: () => other(name).generation > 0,
+      hasCommitted: () => other(name).replicas.hasCommitted,
+      observe: (machine, observation) => other(name).observeReplica(machine, observation),
+    })),
+    createGroups() {
+      others = names.map((name, at) => new OtherGroup(run, name, scenarioOfGroup(run.scenario, at + 1)));
+      return others;
+    },
+    inject: (fault, { on }) =>
+      fault.kind === 'group' ? other(fault.group).disrupt(fault.action, on) : undefined,
+    drive: ({ name }) => ({ checkers: checks.checkersOf(name) }),
+    sample: () => checks.sample(),
+    async checkAtRest() {
+      // The operator gives up on a change that takes too long, and reports it.
+      await run.runUntil(Infinity, () => others.every(({ membership }) => !membership.isChanging));
+      if (!run.isOver()) await checks.checkAtRest();
+    },
+  };
+}

@@ -1,0 +1,43 @@
+import type { Feature } from '../contract.ts';
+import { findExcessConnections } from './connection-bounds.ts';
+import { withTcp } from './generate.ts';
+import { tcp } from './settings.ts';
+import { startStalledClients } from './stalled-client.ts';
+import { connectionsBounded, framesIntact, namesIsolated, TcpNetwork } from './tcp-network.ts';
+
+/** `network.tcp`: the production TCP transport over simulated byte streams. See docs/simulated-tcp.md. */
+export const tcpFeature: Feature = {
+  name: 'tcp',
+  settings: { network: { tcp } },
+  generate: withTcp,
+  properties: ({ network }) => ({
+    [connectionsBounded]:
+      network.tcp !== undefined &&
+      'Once the faults and the load have ended, no client holds a slot, and no connection is left over.',
+    [framesIntact]:
+      network.tcp !== undefined &&
+      'No replica rejects or skips a frame, however its bytes are split or joined.',
+    [namesIsolated]:
+      network.tcp?.dnsTimeoutMs !== undefined &&
+      'A host name that is slow to resolve does not hold up the lookups of others.',
+  }),
+  notOnProcesses: ({ network }) => ({
+    'the settings under `network.tcp`: real processes use TCP with its defaults': network.tcp !== undefined,
+  }),
+  simulate({ scenario, cluster, report, runUntil }) {
+    if (scenario.network.tcp === undefined) return undefined;
+    const network = new TcpNetwork(cluster.network, scenario.network.tcp, report);
+    startStalledClients(network, scenario, cluster.machineIds);
+    return {
+      wiring: network,
+      servesClients: true,
+      async checkAtRest() {
+        report(framesIntact, network.findBadFrames());
+        const excess = await findExcessConnections(network, (forMs, when) =>
+          runUntil(cluster.nowMs + forMs, when),
+        );
+        report(connectionsBounded, excess);
+      },
+    };
+  },
+};

@@ -1,0 +1,117 @@
+// The parsed settings of the features in lab/features. They are part of the public type `Scenario`.
+
+import type { DurationRange } from './values/duration-range.ts';
+
+/** The kinds of call in `workload.calls`. See docs/api-calls.md. */
+export const callKinds = [
+  'pipeline',
+  'session',
+  'visit',
+  'local-read',
+  'wait',
+  'snapshot',
+  'backup',
+  'step-down',
+  'transfer',
+  'abort-change',
+  'update',
+  'probe',
+  'large',
+  'misuse',
+  'set-up',
+] as const;
+
+export type CallKind = (typeof callKinds)[number];
+
+export interface CallsSpec {
+  readonly perSecond: number;
+  readonly kinds: readonly CallKind[];
+  /** Whether the replicas serve the admin API, and an operator uses it. */
+  readonly admin?: boolean | undefined;
+}
+
+/** How the databases of persistent state machines behave. The chances are in thousandths. */
+export interface PersistenceSpec {
+  readonly syncLatency: DurationRange;
+  readonly lostPerMille: number;
+  readonly damagedPerMille: number;
+  readonly survivesWipePerMille: number;
+  /** The option `bytes` of `scalingSnapshotPolicy`, if that policy is used. */
+  readonly snapshotIntervalBytes?: number | undefined;
+}
+
+/** The hooks of the first group's state machine, and the options that concern them. */
+export interface HooksSpec {
+  readonly firstVersion: number;
+  readonly activation: 'explicit' | 'automatic';
+  readonly digest: boolean;
+  readonly isolate?: boolean | undefined;
+  /** If set, the state machine has the hook `tryMigrate`. */
+  readonly migration?: MigrationSpec | undefined;
+  /** If set, the state machine has timers, and refuses this share of them. */
+  readonly refusedTimersPerMille?: number | undefined;
+}
+
+/** How a migration and its trial behave. */
+export interface MigrationSpec {
+  /** The share of states on which a step of the migration fails. */
+  readonly failsPerMille: number;
+  readonly takes: DurationRange;
+  /** Whether the trial blocks the process while it takes its time. */
+  readonly blocks: boolean;
+}
+
+/** A recovery drill: what an operator does with copied data directories or with a backup. */
+export interface Drill {
+  readonly action: 'verify' | 'recover' | 'restore' | 'empty';
+  /** Null for the first group. */
+  readonly group: string | null;
+  readonly interrupted: boolean;
+  /** The `whenClusterChanges` option of a client that outlives the old cluster, or null for no such client. */
+  readonly client: 'fail' | 'follow' | null;
+}
+
+/** The action that a `group` fault takes on one of the groups of a host. */
+export type GroupAction = 'close' | 'remove' | 'recreate' | 'fail-snapshots' | 'leave' | 'demote';
+
+/** The settings under `workload.coordination`. See docs/coordination-scenarios.md. */
+export interface CoordinationSpec {
+  /** The numbers of participants that run at a time, in external clients and inside members. */
+  readonly clients: number;
+  readonly members: number;
+  readonly ttlMs: number;
+  readonly driftPerMille: number;
+  readonly historyRevisions: number;
+  readonly watchersMax: number;
+  readonly valueBytes: number;
+}
+
+/** The reports of lost peers that replicas get, and which replicas act on them. Shares are in thousandths. */
+export interface FailoverSpec {
+  readonly crashesReportedPerMille: number;
+  readonly cutsReportedPerMille: number;
+  readonly disabledPerMille: number;
+  readonly withoutLeasesPerMille: number;
+}
+
+/** The settings of a simulated run that uses the production TCP transport. */
+export interface TcpSpec {
+  /** How many bytes can be sent on a connection before the receiving process must read some. */
+  readonly bufferBytes: number;
+  /** The probability, in thousandths, that a connection is reset when data arrives on it. */
+  readonly resetsPerMille: number;
+  /** The share of client processes, in thousandths, that speak protocol version 1001. */
+  readonly oldClientsPerMille: number;
+  readonly stalledClients: number;
+  /** How long the lookup of a replica that is down takes. If absent, host names are not looked up. */
+  readonly dnsTimeoutMs?: number;
+  /** The options of each replica's `tcpTransport`. */
+  readonly transport: {
+    readonly frameBytesMax: number;
+    readonly queueBytesMax: number;
+    readonly clientConnectionsMax: number;
+    readonly handshakeTimeoutMs: number;
+    readonly keepAliveMs: number;
+    readonly reconnect: { readonly fromMs: number; readonly toMs: number };
+  };
+}

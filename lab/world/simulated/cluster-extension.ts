@@ -1,0 +1,60 @@
+import type { AnyGroupOptions, RaftHostOptions } from '../../../src/host/host-options.ts';
+import type { Observation } from '../../../src/node/base/observation.ts';
+import type { StateMachine } from '../../../src/node/base/state-machine.ts';
+import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
+import type { RaftOptions } from '../../../src/raft/options.ts';
+import type { Transport } from '../../../src/transport/contract.ts';
+import type { Targets } from '../../faults/active-fault.ts';
+import type { Link } from '../../faults/world.ts';
+import type { FeatureFault } from '../../scenario/fault-traits.ts';
+import type { SimulatedProcess } from './engine/process.ts';
+import type { Wiring } from './wiring.ts';
+
+/** The hooks through which a feature changes the machines of a simulated cluster, and injects its own faults. */
+export interface ClusterExtension<Command, Result, Query, Answer> {
+  /** Replaces the default wiring. */
+  readonly wiring?: Wiring;
+  /** Additional Raft groups. If there are any, each process runs a `RaftHost` instead of a single `RaftNode`. */
+  readonly groups?: readonly GroupOnMachines<Command, Result, Query, Answer>[];
+  /** Whether the replicas must accept connections from external clients. */
+  readonly servesClients?: boolean;
+  /** Called before a process opens its node or host. May return further options for it. */
+  onProcessStart?(starting: StartingProcess): Partial<RaftHostOptions> | undefined;
+  /** Returns the options in which the replicas of this process differ from the rest of the cluster. */
+  raftOptions?(process: SimulatedProcess): Partial<RaftOptions>;
+  /** Called with every fault that belongs to a feature. Returns a function that heals it, if it lasts. */
+  inject?(fault: FeatureFault, targets: Targets): (() => void) | undefined;
+  /** Called just before a partition cuts these links. */
+  onCut?(links: readonly Link[]): void;
+  /** Called when a `wipe` has erased the machine's Raft directory. */
+  onWiped?(machine: NodeId): void;
+  /**
+   * Keeps faults from deleting the stored states of one of these machines, until the returned function is called.
+   * Returns null if none has such states.
+   */
+  protectStates?(machines: readonly NodeId[]): (() => void) | null;
+  /** Whether the feature has caused a replica to stop, or to fail to open. In the latter case its process restarts. */
+  explainsStop?(machine: NodeId, error: unknown): boolean;
+}
+
+export interface StartingProcess {
+  readonly machine: NodeId;
+  readonly process: SimulatedProcess;
+  readonly transport: Transport;
+  /** The function that returns the options of each group, whenever its replica is opened. */
+  readonly groups: ReadonlyMap<GroupId, { readonly options: () => AnyGroupOptions }>;
+}
+
+/** An additional Raft group with a replica on every machine. */
+export interface GroupOnMachines<Command, Result, Query, Answer> {
+  readonly name: GroupId;
+  /** Creates a new state machine each time the group's replica on a machine is opened. */
+  readonly stateMachine: (
+    machine: NodeId,
+    process: SimulatedProcess,
+  ) => StateMachine<Command, Result, Query, Answer>;
+  readonly observe: (machine: NodeId, observation: Observation) => void;
+  readonly hasCommitted: () => boolean;
+  /** Whether the group was created after the start of the run. All its members then bootstrap it. */
+  readonly isRecreated: () => boolean;
+}
