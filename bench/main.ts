@@ -4,6 +4,7 @@ import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { benchBuilds } from './builds.ts';
+import { benchCalls } from './calls.ts';
 import { benchClient } from './client.ts';
 import { benchCoordination, COORDINATION_PARTS } from './coordination.ts';
 import { benchCore } from './core.ts';
@@ -28,7 +29,7 @@ import { benchToxiproxy } from './toxiproxy.ts';
  * The directory for benchmark data. It is inside the checkout, so the benchmarks measure the checkout's disk.
  */
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
-/** README.md describes these flags with their sections: `coordination`, `builds` and `peers`. */
+/** README.md describes these flags with their sections: `calls`, `coordination`, `builds` and `peers`. */
 const { values: flags, positionals } = parseArgs({
   options: {
     part: { type: 'string', multiple: true },
@@ -42,6 +43,7 @@ const { values: flags, positionals } = parseArgs({
 const parts = flags.part ?? COORDINATION_PARTS;
 const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>> = {
   core: () => benchCore(),
+  calls: () => benchCalls(flags.other),
   memory: () => benchMemory(),
   storage: () => benchStorage(scratch),
   replication: () => benchReplication(scratch),

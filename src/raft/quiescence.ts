@@ -138,7 +138,7 @@ export function quiesceUnder(state: RaftState, leader: NodeId, leaderState: Idle
  * Runs in every `takeEffects()` call.
  */
 export function wakeIfBusy(context: Context): void {
-  if (context.state.rests && idleStateOf(context.state) === null) wake(context, 0);
+  if (idleStateOf(context.state) === null) wake(context, 0);
 }
 
 /**

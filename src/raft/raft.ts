@@ -77,6 +77,8 @@ export type { RaftStart } from './start.ts';
  * stop, and its state must not be used again.
  */
 export class Raft {
+  /** The core's live state, for inspection only. Do not modify it. */
+  readonly state: RaftState;
   readonly #context: Context;
 
   /**
@@ -84,16 +86,12 @@ export class Raft {
    * @throws InvariantViolation if the recovered log is inconsistent.
    */
   constructor(start: RaftStart, random: RandomSource) {
-    this.#context = { state: initialState(start, random), random, effects: [] };
+    this.state = initialState(start, random);
+    this.#context = { state: this.state, random, effects: [] };
     // If the stored compaction point is behind the one in memory, the replica crashed after storing a
     // snapshot but before storing the new compaction point. Store it now.
     if (this.state.log.floorIndex > start.recovered.floor.index) issueFloor(this.#context);
     this.#campaignIfAlone();
-  }
-
-  /** The core's live state, for inspection only. Do not modify it. */
-  get state(): RaftState {
-    return this.#context.state;
   }
 
   /** The time at which `tick` is next due, on the same clock as `now`, or null if no timer is set. */
@@ -109,17 +107,18 @@ export class Raft {
   takeEffects(): Effect[] {
     const { state } = this.#context;
     if (!state.failed) {
-      wakeIfBusy(this.#context);
-      finishReceiving(this.#context);
-      compact(this.#context);
-      advanceRecovery(this.#context);
+      if (state.rests) wakeIfBusy(this.#context);
+      if (state.receiving !== null) finishReceiving(this.#context);
+      if (state.snapshot !== null) compact(this.#context);
+      if (state.hardState.missing !== undefined) advanceRecovery(this.#context);
       sendDurableResponses(this.#context);
       if (state.role === 'leader') advanceMembership(this.#context);
-      if (state.role === 'leader') advanceLeadershipTransfer(this.#context);
+      if (state.role === 'leader' && state.leadershipTransfer !== null)
+        advanceLeadershipTransfer(this.#context);
       if (state.role === 'leader') replicate(this.#context);
-      advanceReads(this.#context);
-      issueApply(this.#context);
-      issueWrite(this.#context);
+      if (state.reads.length > 0) advanceReads(this.#context);
+      if (state.commitIndex > state.appliedIndex) issueApply(this.#context);
+      if (state.unissued !== null) issueWrite(this.#context);
     }
     const { effects } = this.#context;
     this.#context.effects = [];

@@ -102,7 +102,7 @@ class MemoryInstance implements StorageInstance {
   readonly #syncLatency = new Histogram();
   readonly #opened = new Set<GroupId>();
   readonly #closed = new Set<GroupId>();
-  #failure: StorageFailed | null = null;
+  failure: StorageFailed | null = null;
   #closing: Promise<void> | null = null;
 
   constructor(state: MemoryState, identity: StorageIdentity, isShared: boolean) {
@@ -119,12 +119,8 @@ class MemoryInstance implements StorageInstance {
     return [...this.#state.groups].filter(([, { hardState }]) => hardState.term > 0).map(([name]) => name);
   }
 
-  get failure(): StorageFailed | null {
-    return this.#failure;
-  }
-
   async adoptCluster(clusterId: ClusterId): Promise<void> {
-    if (this.#failure !== null) throw this.#failure;
+    if (this.failure !== null) throw this.failure;
     const known = this.#identity.clusterId;
     if (known !== null && known !== clusterId)
       throw this.fail(`it belongs to cluster ${known}, not to ${clusterId}`);
@@ -133,7 +129,7 @@ class MemoryInstance implements StorageInstance {
   }
 
   async openLog(name: GroupId): Promise<LogStorage> {
-    if (this.#failure !== null) throw this.#failure;
+    if (this.failure !== null) throw this.failure;
     refuseBadName('group', name);
     if (this.#opened.has(name)) throw new Error(`the log of group ${name} is already open`);
     this.#opened.add(name);
@@ -154,7 +150,7 @@ class MemoryInstance implements StorageInstance {
   async deleteLog(name: GroupId, onErased: () => void): Promise<void> {
     refuseBadName('group', name);
     await this.closeLog(name);
-    if (this.#failure !== null) throw this.#failure;
+    if (this.failure !== null) throw this.failure;
     this.group(name).failure = new StorageFailed(`the log of group ${name} was deleted`);
     this.#state.groups.delete(name);
     this.#closed.delete(name);
@@ -164,7 +160,7 @@ class MemoryInstance implements StorageInstance {
   snapshots(name: GroupId): SnapshotStorage {
     refuseBadName('group', name);
     const group = this.group(name);
-    return group.snapshots.view(() => this.#failure ?? group.failure ?? null);
+    return group.snapshots.view(() => this.failure ?? group.failure ?? null);
   }
 
   stats(): StorageStats {
@@ -202,8 +198,8 @@ class MemoryInstance implements StorageInstance {
   }
 
   fail(why: string): StorageFailed {
-    this.#failure ??= new StorageFailed(`the memory storage failed: ${why}`);
-    return this.#failure;
+    this.failure ??= new StorageFailed(`the memory storage failed: ${why}`);
+    return this.failure;
   }
 
   /** Returns the error for a failure of one log, and fails the storage too unless several groups share it. */
@@ -213,11 +209,11 @@ class MemoryInstance implements StorageInstance {
 
   /** Applies one write in a microtask, in call order. */
   async scheduleWrite(bytes: number, apply: () => void): Promise<void> {
-    if (this.#failure !== null) throw this.#failure;
+    if (this.failure !== null) throw this.failure;
     this.#counts.pendingWrites += 1;
     await Promise.resolve();
     this.#counts.pendingWrites -= 1;
-    if (this.#failure !== null) throw this.#failure;
+    if (this.failure !== null) throw this.failure;
     apply();
     this.#counts.writes += 1;
     this.#counts.blocks += 1;

@@ -65,7 +65,7 @@ export function memoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork
     });
   const fabric: Fabric = {
     endpoints,
-    isCut: (link) => cuts.has(linkKey(link)),
+    isCut: (link) => cuts.size > 0 && cuts.has(linkKey(link)),
     later: clock
       ? (deliver) => void clock.setTimer(latencyMs, deliver)
       : (deliver) => queueMicrotask(deliver),

@@ -25,6 +25,8 @@ const SLOTS = 256;
  * distribution gets coarser.
  */
 export class EntryTimes {
+  /** The last index of the oldest batch that is being timed. `reach` has nothing to do below it. */
+  nextIndex = Number.POSITIVE_INFINITY;
   readonly #histogram: Histogram;
   /**
    * The batches of entries being timed, in a ring buffer. It grows only on demand, because a process may host
@@ -52,14 +54,7 @@ export class EntryTimes {
     if (this.#size === 0) this.#head = 0;
     this.#slots[(this.#head + this.#size) % SLOTS] = batch;
     this.#size += 1;
-  }
-
-  /**
-   * Whether any batch that is still being timed ends at or before `index`, so that `reach(index)` has work to
-   * do.
-   */
-  hasReached(index: Index): boolean {
-    return this.#size > 0 && this.#at(0).to <= index;
+    this.nextIndex = this.#slots[this.#head]?.to ?? batch.to;
   }
 
   /**
@@ -70,11 +65,12 @@ export class EntryTimes {
    * @param termAt - Looks up a term in the log. Pass null if waiting entries can no longer be overwritten.
    */
   reach(index: Index, now: number, termAt: ((index: Index) => Term | null) | null): void {
-    while (this.hasReached(index)) {
+    while (this.nextIndex <= index) {
       const { to, term, count, since } = this.#at(0);
       if (termAt === null || termAt(to) === term) this.#histogram.observe(now - since, count);
       this.#head = (this.#head + 1) % SLOTS;
       this.#size -= 1;
+      this.nextIndex = this.#size === 0 ? Number.POSITIVE_INFINITY : this.#at(0).to;
     }
   }
 

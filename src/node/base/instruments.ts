@@ -121,26 +121,27 @@ export class Instruments {
    */
   observe(state: ObservedState): void {
     const { commitIndex, durable, log } = state;
-    const observed = this.#track(state);
+    const observed = this.#observed?.state === state ? this.#observed : this.#track(state);
     const hasChanges =
       commitIndex > observed.commitIndex ||
       durable.index !== observed.durableIndex ||
-      this.#appending.hasReached(durable.index) ||
-      this.#committing.hasReached(commitIndex) ||
-      this.#applying.hasReached(log.floorIndex);
+      this.#appending.nextIndex <= durable.index ||
+      this.#committing.nextIndex <= commitIndex ||
+      this.#applying.nextIndex <= log.floorIndex;
     if (!hasChanges) return;
     const now = this.clock.now();
     const term = (index: Index): Term | null => termAt(log, index);
-    this.#appending.reach(durable.index, now, term);
-    this.#committing.reach(commitIndex, now, term);
+    if (this.#appending.nextIndex <= durable.index) this.#appending.reach(durable.index, now, term);
+    if (this.#committing.nextIndex <= commitIndex) this.#committing.reach(commitIndex, now, term);
     // Entries at or below the compaction point that are still waiting to be applied were replaced by a
     // snapshot. They will never be applied, so no apply latency is recorded for them.
-    this.#applying.reach(log.floorIndex, now, () => null);
-    if (durable.index > observed.durableIndex)
+    if (this.#applying.nextIndex <= log.floorIndex) this.#applying.reach(log.floorIndex, now, () => null);
+    if (durable.index > observed.durableIndex && channels.persist.hasSubscribers)
       this.#publish('persist', state, observed.durableIndex + 1, durable.index);
     if (commitIndex > observed.commitIndex) {
       this.#waitForApply(state, observed.commitIndex + 1, now);
-      this.#publish('commit', state, observed.commitIndex + 1, commitIndex);
+      if (channels.commit.hasSubscribers)
+        this.#publish('commit', state, observed.commitIndex + 1, commitIndex);
     }
     observed.durableIndex = durable.index;
     observed.commitIndex = commitIndex;
@@ -148,7 +149,7 @@ export class Instruments {
 
   /** Records that the state machine finished applying this entry. */
   applied(index: Index): void {
-    if (this.#applying.hasReached(index)) this.#applying.reach(index, this.clock.now(), null);
+    if (this.#applying.nextIndex <= index) this.#applying.reach(index, this.clock.now(), null);
   }
 
   entriesRepaired(count: number): void {
@@ -165,8 +166,8 @@ export class Instruments {
     return drops;
   }
 
+  /** Starts observing the state of a new Raft core. */
   #track(state: ObservedState): Observed {
-    if (this.#observed?.state === state) return this.#observed;
     addDrops(this.#dropsBefore, this.#observed?.state.drops ?? {});
     this.#observed = { state, durableIndex: state.durable.index, commitIndex: state.commitIndex };
     return this.#observed;
@@ -185,7 +186,6 @@ export class Instruments {
    * it.
    */
   #publish(stage: 'persist' | 'commit', { log }: ObservedState, from: Index, to: Index): void {
-    if (!channels[stage].hasSubscribers) return;
     for (const [position, { term, firstIndex }] of log.runs.entries()) {
       const lastIndex = (log.runs[position + 1]?.firstIndex ?? log.lastIndex + 1) - 1;
       const range = { from: Math.max(from, firstIndex), to: Math.min(to, lastIndex) };

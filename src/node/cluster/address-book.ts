@@ -1,6 +1,10 @@
 import { sameMember } from '../../raft/identity.ts';
-import { type Configuration, type Member, members } from '../../raft/membership/configuration.ts';
-import { currentConfiguration } from '../../raft/membership/membership.ts';
+import {
+  type Configuration,
+  emptyConfiguration,
+  type Member,
+  members,
+} from '../../raft/membership/configuration.ts';
 import type { Newcomer } from '../../raft/membership/state.ts';
 import type { BootstrapMember } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
@@ -60,7 +64,7 @@ export class AddressBook {
    * @returns The configuration if it has voters and has changed since the last call, otherwise null.
    */
   follow(state: RaftState, hints: readonly Peer[]): Configuration | null {
-    const configuration = currentConfiguration(state);
+    const configuration = state.configurations.at(-1)?.configuration ?? emptyConfiguration;
     const before = previousConfiguration(state);
     const isNewConfiguration = configuration !== this.#configuration;
     const hasChanged = isNewConfiguration || before !== this.#previous;
@@ -97,8 +101,9 @@ function previousConfiguration({ configurations, commitIndex, progress }: RaftSt
   const latest = configurations.at(-1);
   const before = configurations.at(-2);
   if (latest === undefined || before === undefined) return null;
-  const isNeeded = latest.index > commitIndex || progress.some(({ departing }) => departing !== null);
-  return isNeeded ? before.configuration : null;
+  if (latest.index > commitIndex) return before.configuration;
+  for (const { departing } of progress) if (departing !== null) return before.configuration;
+  return null;
 }
 
 /**

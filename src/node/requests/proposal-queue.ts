@@ -59,6 +59,8 @@ interface ProposalQueueParts {
 export class ProposalQueue<Command, Result> {
   /** The proposals that are waiting to be forwarded to the leader. */
   readonly outgoing: OutgoingProposals;
+  /** Whether no proposal waits for `flush`. Only this class changes it. */
+  isEmpty = true;
   readonly #timers: SharedTimer;
   readonly #limits: ProposalLimits;
   readonly #codec: CommandCodec<Command>;
@@ -193,10 +195,6 @@ export class ProposalQueue<Command, Result> {
     return caller;
   }
 
-  get isEmpty(): boolean {
-    return this.#proposals.length === 0;
-  }
-
   /**
    * Passes all queued proposals to the Raft core in batches, so that if the core's limits cannot take them
    * all, the first batches are still accepted. During a leadership transfer the proposals stay queued instead
@@ -319,11 +317,13 @@ export class ProposalQueue<Command, Result> {
   #enqueue(proposal: QueuedProposal): void {
     this.#queuedBytes += proposal.payload.length;
     this.#proposals.push(proposal);
+    this.isEmpty = false;
   }
 
   /** Empties the queue, and returns the proposals that have not settled yet. */
   #takeQueued(): QueuedProposal[] {
     this.#queuedBytes = 0;
+    this.isEmpty = true;
     return this.#proposals.splice(0).filter(({ request }) => !request.settled);
   }
 }

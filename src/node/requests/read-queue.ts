@@ -204,7 +204,7 @@ export class ReadQueue<Query, Answer> {
       for (const read of reads) read.batch = batch;
       this.#requestReadIndex(batch);
     }
-    this.answerReady();
+    if (this.#unsettled > 0) this.answerReady();
   }
 
   /**

@@ -11,12 +11,12 @@ import type { Clock } from '../../platform/clock.ts';
  */
 export function bindClockToAsyncContext(clock: Clock): Clock {
   const resource = new AsyncResource('KontikiNode');
-  const bind = (callback: () => void) => (): void => resource.runInAsyncScope(callback);
+  const run: (callback: () => void) => void = resource.runInAsyncScope;
   return {
     now: clock.now.bind(clock),
     wall: clock.wall.bind(clock),
-    setTimer: (delayMs, callback) => clock.setTimer(delayMs, bind(callback)),
+    setTimer: (delayMs, callback) => clock.setTimer(delayMs, run.bind(resource, callback)),
     clearTimer: clock.clearTimer.bind(clock),
-    endOfTurn: (callback) => clock.endOfTurn(bind(callback)),
+    endOfTurn: (callback) => clock.endOfTurn(run.bind(resource, callback)),
   };
 }

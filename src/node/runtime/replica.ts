@@ -73,7 +73,9 @@ export class Replica implements ReplicaHandle {
    * Notifies the `RaftHost` of any activity of this replica, so that the host can wake a group whose
    * heartbeats were paused while it was idle.
    */
-  notifyActivity = (): void => {};
+  notifyActivity: (() => void) | null = null;
+  /** The open storage and its Raft core. Null while the storage is being reopened, and after stopping. */
+  boot: Boot | null = null;
   readonly #settings: ReplicaSettings;
   readonly #parts: ReplicaParts;
   readonly #timer: WakeTimer;
@@ -101,14 +103,6 @@ export class Replica implements ReplicaHandle {
    */
   get running(): RunningBoot | null {
     return this.#running;
-  }
-
-  /**
-   * The open storage and its Raft core. Null while the storage is being reopened, and after the replica has
-   * stopped.
-   */
-  get boot(): Boot | null {
-    return this.#running?.boot ?? null;
   }
 
   /**
@@ -184,6 +178,7 @@ export class Replica implements ReplicaHandle {
   attach(running: RunningBoot): void {
     const { instance, log } = running.boot;
     this.#running = running;
+    this.boot = running.boot;
     this.#lastState = running.state;
     const { recovered } = log;
     const { appliedIndex } = this.#parts.applier;
@@ -201,7 +196,8 @@ export class Replica implements ReplicaHandle {
   detach(): void {
     const running = this.#running;
     this.#running = null;
-    this.notifyActivity();
+    this.boot = null;
+    this.notifyActivity?.();
     this.#timer.disarm();
     running?.end();
   }
@@ -298,7 +294,7 @@ export class Replica implements ReplicaHandle {
       this.#parts.reads.flush();
       return;
     }
-    this.notifyActivity();
+    this.notifyActivity?.();
     this.#isDraining = true;
     try {
       this.#drainBoot(running);

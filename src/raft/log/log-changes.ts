@@ -7,6 +7,7 @@ import type { RaftState, UnissuedWrite } from '../state.ts';
 import type { Entry, Index } from './entry.ts';
 import {
   append,
+  cacheBytes,
   cachedRange,
   evict,
   type LogState,
@@ -208,12 +209,14 @@ export function markPersisted(state: RaftState, writeId: RequestId): boolean {
  */
 export function trimCache(state: RaftState): void {
   const { durable, appliedIndex, applyingIndex, log, options } = state;
+  const unneededBytesMax = Math.min(options.cacheBytesMax, UNNEEDED_CACHE_BYTES_MAX);
+  if (cacheBytes(log) <= unneededBytesMax) return;
   let upTo = durable.index;
   const settled = uncommittedBaseIndex(state);
   if (settled !== null && settled < upTo) upTo = settled;
   if (applyingIndex > durable.index && appliedIndex < upTo) upTo = appliedIndex;
   const lastUnneeded = Math.min(upTo, appliedIndex, minPeerMatchIndex(state));
-  evict(log, lastUnneeded, Math.min(options.cacheBytesMax, UNNEEDED_CACHE_BYTES_MAX));
+  evict(log, lastUnneeded, unneededBytesMax);
   evict(log, upTo, options.cacheBytesMax);
 }
 

@@ -40,6 +40,9 @@ export function lastTerm(log: LogState): Term {
 export function termAt(log: LogState, index: Index): Term | null {
   if (index === log.floorIndex) return log.floorTerm;
   if (index < log.floorIndex || index > log.lastIndex) return null;
+  const last = log.runs[log.runs.length - 1];
+  // Nearly every lookup is for an entry of the latest term.
+  if (last !== undefined && last.firstIndex <= index) return last.term;
   return log.runs[runOf(log, index)]?.term ?? null;
 }
 
@@ -143,7 +146,8 @@ export function bytesBetween(log: LogState, index: Index, to: Index): number {
 
 /** Returns the memory used by all cached entries. */
 export function cacheBytes(log: LogState): number {
-  return memoryBytesAfter(log, firstCachedIndex(log) - 1);
+  const encodedBytes = (log.bytesThrough.at(-1) ?? log.bytesBefore) - log.bytesBefore;
+  return encodedBytes + log.cache.length * MEMORY_OVERHEAD_BYTES;
 }
 
 /** Returns the memory used by the entries after `index`. All of them must be cached. */
@@ -159,6 +163,7 @@ export function lastWithin(
   log: LogState,
   { from, to, bytesMax }: { readonly from: Index; readonly to: Index; readonly bytesMax: number },
 ): Index {
+  if (from === to) return to;
   const limit = bytesThrough(log, from - 1) + bytesMax;
   if (bytesThrough(log, to) <= limit) return to;
   let low = from;
@@ -183,7 +188,7 @@ export function memoryBytesBetween(log: LogState, index: Index, to: Index): numb
  * `LogState.bytesThrough`). That entry must be cached or directly precede the first cached entry.
  */
 function bytesThrough(log: LogState, index: Index): number {
-  const position = index - firstCachedIndex(log);
+  const position = log.cache.length - 1 - (log.lastIndex - index);
   if (position === -1) return log.bytesBefore;
   const bytes = log.bytesThrough[position];
   if (bytes === undefined)
@@ -278,13 +283,11 @@ function evictOldest(log: LogState, count: number): void {
 }
 
 /**
- * Returns the position in `log.runs` of the run (consecutive entries of one term) that contains `index`. The
- * last run is tried first, as it nearly always matches.
+ * Returns the position in `log.runs` of the run (consecutive entries of one term) that contains `index`.
  */
 function runOf(log: LogState, index: Index): number {
   let high = log.runs.length - 1;
-  if ((log.runs[high]?.firstIndex ?? 0) <= index) return high;
-  let low = 0;
+  let low = Math.min(0, high);
   while (low < high) {
     const middle = (low + high + 1) >> 1;
     if ((log.runs[middle]?.firstIndex ?? 0) <= index) low = middle;

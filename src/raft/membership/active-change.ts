@@ -186,7 +186,10 @@ export function advanceMembership(context: Context): void {
   // Append a configuration only after the previous one is committed, and only after this leader has committed
   // an entry of its own term (Ongaro's single-server membership bug, raft-dev, 2015).
   const latest = state.configurations[state.configurations.length - 1];
-  if (latest === undefined || latest.index > state.commitIndex || !ownTermIsCommitted(state)) return;
+  if (latest === undefined || latest.index > state.commitIndex) return;
+  const { outgoing } = latest.configuration;
+  const isSettled = change === null && outgoing.length === 0 && isVoter(latest.configuration, state.self);
+  if (isSettled || !ownTermIsCommitted(state)) return;
   // Append no configuration while the target of a leadership transfer is campaigning, because a new entry
   // could make it lose. A membership change whose last entry is already committed can still end.
   const mayAppend = !hasSentTimeoutNow(state);

@@ -41,7 +41,6 @@ import { nextRound } from './waiting-reads.ts';
  */
 export function advanceReads(context: Context): void {
   const { state } = context;
-  if (state.reads.length === 0) return;
   if (state.role === 'leader') confirmReads(context);
   else sendReadIndexRequest(context);
 }

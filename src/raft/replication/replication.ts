@@ -43,8 +43,9 @@ export function replicate(context: Context): void {
     if (progress.mode === 'probe') sendProbe(context, progress);
     else if (progress.mode === 'replicate') {
       const { nextIndex } = progress;
-      sendEntries(context, progress);
-      notifyForwarderOfCommit(context, progress, progress.nextIndex > nextIndex);
+      if (nextIndex <= state.log.lastIndex || progress.inDoubt) sendEntries(context, progress);
+      if (progress.awaited !== null)
+        notifyForwarderOfCommit(context, progress, progress.nextIndex > nextIndex);
     }
   }
   sendSnapshots(context);
@@ -115,6 +116,7 @@ export function onAcknowledged(
  */
 export function advanceCommit(context: Context): void {
   const { state } = context;
+  if (state.commitIndex === state.log.lastIndex) return;
   const commitIndex = quorumCommitIndex(state);
   if (commitIndex <= state.commitIndex) return;
   advanceCommitIndex(context, commitIndex);

@@ -12,7 +12,7 @@ import type { RaftState } from '../state.ts';
  */
 export function sendDurableResponses(context: Context): void {
   const { state } = context;
-  if (ownVoteIsMissing(state) && isVoteDurable(state)) requestVotes(context);
+  if (state.role === 'candidate' && ownVoteIsMissing(state) && isVoteDurable(state)) requestVotes(context);
   if (state.owed.vote !== null && isVoteDurable(state)) {
     const { term } = state.hardState;
     send(context, state.owed.vote.candidate, { kind: 'VoteResponse', term, granted: true });

@@ -59,8 +59,11 @@ export class ByteWriter {
 
   number(value: number): void {
     if (value >>> 0 === value) {
-      if (value < 0x80) this.uint8(value);
-      else this.sized(UNSIGNED, value);
+      if (value < 0x80 && this.#length < this.#buffer.length) this.#buffer[this.#length++] = value;
+      else if (value < 0x80) this.uint8(value);
+      else if (value <= 0xff) this.tagged8(0xcc, value);
+      else if (value <= 0xffff) this.tagged16(0xcd, value);
+      else this.tagged32(0xce, value);
     } else if (value >> 0 === value) {
       if (value >= -0x20) this.uint8(value);
       else if (value >= -0x80) this.tagged8(0xd0, value);
@@ -87,7 +90,7 @@ export class ByteWriter {
   }
 
   uint8(value: number): void {
-    const at = this.#reserve(1);
+    const at = this.#length < this.#buffer.length ? this.#length++ : this.#reserve(1);
     this.#buffer[at] = value;
   }
 
@@ -175,7 +178,6 @@ export class ByteWriter {
 }
 
 const TEXT: SizeTags = { in8: 0xd9, in16: 0xda, in32: 0xdb };
-const UNSIGNED: SizeTags = { in8: 0xcc, in16: 0xcd, in32: 0xce };
 /** Up to this size, copying byte by byte is faster than creating a typed-array view. */
 const BYTEWISE_COPY_BYTES_MAX = 64;
 const BUFFER_BYTES = 8 * 1024;

@@ -28,13 +28,19 @@ export class HeaderReader {
   arrayLength(label: string): number {
     const first = this.#byte(label);
     if ((first & 0xf0) === 0x90) return first & 0x0f;
-    if (first === 0xdc) return this.#requireShortest(this.#uint(2, label), 0x10, label);
-    if (first === 0xdd) return this.#requireShortest(this.#uint(4, label), 0x1_0000, label);
+    if (first === 0xdc) return this.#uint(2, 0x10, label);
+    if (first === 0xdd) return this.#uint(4, 0x1_0000, label);
     return this.#unexpected(label, 'an array', first);
   }
 
   /** Reads a safe integer that is at least `min`. */
   integer(label: string, min = 0): number {
+    // Most integers of a header are small enough to be their own first byte.
+    const first = this.#bytes[this.position] ?? 0xff;
+    if (first < 0x80 && first >= min) {
+      this.position += 1;
+      return first;
+    }
     return checkInteger(label, this.#number(label, 'an integer'), min);
   }
 
@@ -88,8 +94,8 @@ export class HeaderReader {
   unicode(label: string): string {
     const first = this.#byte(label);
     let length = first & 0x1f;
-    if (first === 0xd9) length = this.#requireShortest(this.#uint(1, label), 0x20, label);
-    else if (first === 0xda) length = this.#requireShortest(this.#uint(2, label), 0x100, label);
+    if (first === 0xd9) length = this.#uint(1, 0x20, label);
+    else if (first === 0xda) length = this.#uint(2, 0x100, label);
     else if ((first & 0xe0) !== 0xa0) return this.#unexpected(label, 'a string', first);
     const start = this.#advance(length, label);
     try {
@@ -107,11 +113,15 @@ export class HeaderReader {
   }
 
   #text(label: string): CachedString {
-    const first = this.#byte(label);
+    const first = this.#bytes[this.position++];
+    if (first === undefined) throw endsInside(label);
     let length = first & 0x1f;
-    if (first === 0xd9) length = this.#requireShortest(this.#uint(1, label), 0x20, label);
+    if (first === 0xd9) length = this.#uint(1, 0x20, label);
     else if ((first & 0xe0) !== 0xa0) return this.#unexpected(label, 'a string', first);
-    const known = stringAt(this.#bytes, this.#advance(length, label), this.position);
+    const start = this.position;
+    this.position += length;
+    if (this.position > this.#bytes.length) throw endsInside(label);
+    const known = stringAt(this.#bytes, start, this.position);
     if (known === null) throw new MalformedFrame(`${label} has characters other than printable ASCII`);
     return known;
   }
@@ -119,9 +129,9 @@ export class HeaderReader {
   #number(label: string, expected: string): number {
     const first = this.#byte(label);
     if (first < 0x80) return first;
-    if (first === 0xcc) return this.#requireShortest(this.#uint(1, label), 0x80, label);
-    if (first === 0xcd) return this.#requireShortest(this.#uint(2, label), 0x100, label);
-    if (first === 0xce) return this.#requireShortest(this.#uint(4, label), 0x1_0000, label);
+    if (first === 0xcc) return this.#uint(1, 0x80, label);
+    if (first === 0xcd) return this.#uint(2, 0x100, label);
+    if (first === 0xce) return this.#uint(4, 0x1_0000, label);
     if (first !== 0xcb) return this.#unexpected(label, expected, first);
     const value = bufferOf(this.#bytes).readDoubleBE(this.#advance(8, label));
     // Reject a float64 that holds a 32-bit integer. The encoder writes such a number in a shorter integer
@@ -133,27 +143,26 @@ export class HeaderReader {
   }
 
   #byte(label: string): number {
-    return this.#bytes[this.#advance(1, label)] ?? 0;
+    const value = this.#bytes[this.position++];
+    if (value === undefined) throw endsInside(label);
+    return value;
   }
 
-  #uint(length: number, label: string): number {
+  /** Reads an unsigned integer of `length` bytes. A value below `min` has a shorter form, and is refused. */
+  #uint(length: number, min: number, label: string): number {
     let value = 0;
-    for (let at = this.#advance(length, label); at < this.position; at += 1)
-      value = value * 256 + (this.#bytes[at] ?? 0);
+    const end = this.position + length;
+    if (end > this.#bytes.length) throw endsInside(label);
+    while (this.position < end) value = value * 256 + (this.#bytes[this.position++] ?? 0);
+    if (value < min) throw new MalformedFrame(`${label} is not in its shortest form`);
     return value;
   }
 
   #advance(length: number, label: string): number {
     const start = this.position;
-    if (start + length > this.#bytes.length)
-      throw new MalformedFrame(`the frame ends in the middle of ${label}`);
+    if (start + length > this.#bytes.length) throw endsInside(label);
     this.position = start + length;
     return start;
-  }
-
-  #requireShortest(value: number, min: number, label: string): number {
-    if (value < min) throw new MalformedFrame(`${label} is not in its shortest form`);
-    return value;
   }
 
   #unexpected(label: string, expected: string, first: number): never {
@@ -161,6 +170,10 @@ export class HeaderReader {
       `${label}: expected ${expected}, found byte 0x${first.toString(16).padStart(2, '0')}`,
     );
   }
+}
+
+function endsInside(label: string): MalformedFrame {
+  return new MalformedFrame(`the frame ends in the middle of ${label}`);
 }
 
 /**

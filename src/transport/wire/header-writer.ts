@@ -32,7 +32,8 @@ export class HeaderWriter {
   }
 
   integer(label: string, value: number, min = 0): this {
-    return this.#push(checkInteger(label, value, min));
+    this.#values.push(checkInteger(label, value, min));
+    return this;
   }
 
   /** Writes a finite, non-negative number, which need not be an integer. */

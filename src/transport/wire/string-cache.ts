@@ -24,18 +24,16 @@ export function stringAt(bytes: Uint8Array, from: number, to: number): CachedStr
   for (let at = Math.max(from, to - HASHED_BYTES); at < to; at += 1)
     slot = (slot * 31 + (bytes[at] ?? 0)) & (SLOTS - 1);
   const cached = slots[slot];
-  if (cached !== undefined && cached.text.length === to - from && matchesAt(cached.text, bytes, from))
-    return cached;
+  if (cached !== undefined && cached.text.length === to - from) {
+    let at = from;
+    while (at < to && cached.text.charCodeAt(at - from) === bytes[at]) at += 1;
+    if (at === to) return cached;
+  }
   const text = bufferOf(bytes).toString('latin1', from, to);
   if (!printable.test(text)) return null;
   const found = { text, isName: namePattern.test(text), isHexId: hexIdPattern.test(text) };
   slots[slot] = found;
   return found;
-}
-
-function matchesAt(text: string, bytes: Uint8Array, from: number): boolean {
-  for (let at = 0; at < text.length; at += 1) if (text.charCodeAt(at) !== bytes[from + at]) return false;
-  return true;
 }
 
 const SLOTS = 4096;
