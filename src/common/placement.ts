@@ -3,6 +3,7 @@ import type { Index, Term } from '../raft/log/entry.ts';
 import type { Configuration, ConfigurationId, Member } from '../raft/membership/configuration.ts';
 import type { MembershipChange } from '../raft/membership/membership-change.ts';
 import type { BootstrapMember } from '../raft/message.ts';
+import type { ReplicaProblem } from './group-health.ts';
 
 /** The admin operations of a `RaftHost`. All but `hosts.list` concern the group that the call names. */
 export interface HostOperations {
@@ -34,6 +35,8 @@ export interface CopyStatus {
     readonly isCommitted: boolean;
     /** Whether the replica is carrying out a membership change as the leader. */
     readonly isChanging: boolean;
+    /** Absent if the replica has no problem, or its host runs a release that does not report problems. */
+    readonly problem?: ReplicaProblem;
   } | null;
 }
 

@@ -1,4 +1,5 @@
 import { InvalidOptions } from '../common/errors.ts';
+import { replicaProblemOf } from '../common/group-health.ts';
 import { type CopyDeletion, type CopyStatus, indexOfConfiguration } from '../common/placement.ts';
 import type { RaftNode } from '../node/raft-node.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
@@ -151,7 +152,9 @@ export class PlacedGroups {
 }
 
 function statusOfCopy(node: Node): CopyStatus {
-  const { incarnation, clusterId, term, role, configuration, commitIndex, change } = node.status();
+  const status = node.status();
+  const { incarnation, clusterId, term, role, configuration, commitIndex, change } = status;
+  const problem = replicaProblemOf(status);
   const isCommitted = indexOfConfiguration(configuration) <= commitIndex;
   const replica = {
     term,
@@ -159,6 +162,7 @@ function statusOfCopy(node: Node): CopyStatus {
     configuration,
     isCommitted,
     isChanging: change !== null,
+    ...(problem === null ? {} : { problem }),
   };
   return { group: node.group, incarnation, clusterId, replica };
 }

@@ -86,7 +86,7 @@ export function whyUnavailable({ clusterIds, leader, isSettled }: GroupLayout): 
 export function healthOf({ configuration, clusterIds, copies }: GroupLayout): GroupHealth {
   return new GroupHealth(configuration, (member) => {
     const copy = copies.get(member.id);
-    const report = copy?.replica ? { ...copy, problem: null } : null;
+    const report = copy?.replica ? { ...copy, problem: copy.replica.problem ?? null } : null;
     return memberProblemOf(member, clusterIds[0] ?? null, report);
   });
 }

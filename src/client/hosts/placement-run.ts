@@ -6,7 +6,7 @@ import type { GroupId, NodeId } from '../../raft/identity.ts';
 import type { AdminServers } from '../admin/admin-servers.ts';
 import type { CallScope } from '../admin/call-scope.ts';
 import { HostCaller } from './host-caller.ts';
-import type { GroupLayout, Layout, PlacementProblem } from './layout.ts';
+import { type GroupLayout, healthOf, type Layout, type PlacementProblem } from './layout.ts';
 import type { Declines } from './member-plan.ts';
 import type { PlacementStep, Plan } from './plan.ts';
 import { type CallHost, GroupDeclined, GroupSteps } from './steps.ts';
@@ -52,6 +52,8 @@ export type Phase = (layout: Layout, declines: Declines) => Plan;
 
 /** An operation gives up after this many rounds without progress, which takes about 20 seconds. */
 const STALLED_ROUNDS_MAX = 10;
+/** An operation that has reached its goal waits this many rounds, a few seconds, for members to become ready. */
+const READINESS_ROUNDS_MAX = 5;
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 4000;
 
@@ -90,11 +92,18 @@ export class PlacementRun {
     // running hosts are comparable, since a plan leaves out the moves that need a host that is down.
     const smallest = new Map<string, number>();
     const stalledRounds = new Map<string, number>();
+    let readinessRounds = 0;
     for (let layout = await this.#caller.survey(); ; layout = await this.#surveyAgain()) {
       const surveyed = layout;
       const plans = phases.map((phase) => phase(surveyed, declines));
       const plan = plans.find(({ stepCount }) => stepCount > 0) ?? plans.find(({ size }) => size > 0);
-      if (plan === undefined) return { ...summaryOf(layout), steps: this.#steps };
+      if (plan === undefined) {
+        // After a move or a transfer, members need a heartbeat or two to confirm that they are up to date.
+        if (!layout.groups.some(hasUnreadyMember) || readinessRounds === READINESS_ROUNDS_MAX)
+          return { ...summaryOf(layout), steps: this.#steps };
+        await this.#pause(readinessRounds++);
+        continue;
+      }
       const situation = [plans.indexOf(plan), ...layout.up.keys()].join(' ');
       const declinedBefore = this.#declined.size;
       const failures = await this.#runSteps(layout, plan);
@@ -193,3 +202,6 @@ export class PlacementRun {
     return this.#scope.sleep(this.#servers.settings.random.integer(ms / 2, ms * 1.5));
   }
 }
+
+const hasUnreadyMember = (group: GroupLayout): boolean =>
+  healthOf(group).problems.some(({ problem }) => problem === 'not-ready');

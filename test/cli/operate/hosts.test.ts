@@ -42,3 +42,22 @@ it('kontiki hosts lists, moves and drains groups, and explains what it cannot do
   const drained = await run(drainCommand, { host: 'a', concurrency, json: true });
   expect(JSON.parse(drained.out).steps.transfer).toBe(2);
 });
+
+it('a host with a nearly full disk is listed as a problem, and is not counted when another is drained', async () => {
+  const cluster = new PlacementCluster(1, ['a', 'b', 'c'], 1);
+  await cluster.bootstrapped();
+  const { world } = cluster;
+  const { device } = world.machine('b');
+  device.registerUsage(() => 1e9);
+  device.fill(1e7);
+  // The storage checks its free space only while it writes.
+  await world.advance(1500);
+  cluster.write('g0');
+  await world.advance(1500);
+  const { hosts } = cluster.operator('operator');
+  expect((await world.settle(hosts.list())).groups).toMatchObject([{ problem: 'b has a nearly full disk' }]);
+  await expect(world.settle(hosts.drain('c'))).rejects.toThrow(
+    /without c, too few .* b has a nearly full disk/,
+  );
+  await world.settle(hosts.drain('b'));
+});
