@@ -104,7 +104,13 @@ export const hostMutants: readonly Mutant[] = [
     description: 'A host starts one more timer for its heartbeats each time a group is opened.',
     source: 'docs/groups.md',
     file: 'src/host/quiescence-coordinator.js',
-    edits: [{ find: 'if (this.#timer === null)', plant: '' }],
+    edits: [
+      {
+        find: 'new Timer(clock)',
+        plant:
+          '{ start(ms, run) { this.last = clock.setTimer(ms, run); }, stop() { if (this.last) clock.clearTimer(this.last); } }',
+      },
+    ],
   },
   {
     name: 'sole-voter-steps-down-after-waking',
