@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { dirname, join, sep } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
+import { temporaryFolder } from './support/folders.ts';
 
 const refused = [
   ['src/raft/a.ts', "import '../platform/clock.ts';"],
@@ -53,8 +53,7 @@ const allowed = [
 
 it('the linter refuses exactly the imports that break the layer rules', () => {
   // The rules see absolute paths, so a checkout below a folder named src must not confuse them.
-  const scratch = mkdtempSync(join(tmpdir(), 'kontiki-layers-'));
-  onTestFinished(() => rmSync(scratch, { recursive: true, force: true }));
+  const scratch = temporaryFolder();
   const root = join(scratch, 'src', 'kontiki');
   for (const [file, code] of [...refused, ...allowed]) {
     mkdirSync(dirname(join(root, file)), { recursive: true });

@@ -1,9 +1,10 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
+import { temporaryFolder } from './support/folders.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
@@ -22,18 +23,14 @@ it.each([
   const programs = [...text.matchAll(/```js\n([\s\S]*?)```/g)].map(([, program = '']) => program);
   expect(programs).toHaveLength(count);
   // Use a directory inside the package, so that `kontiki` resolves to the built package as it does for users.
-  const directory = await mkdtemp(join(root, 'dist', 'readme-'));
-  try {
-    for (const program of programs) {
-      const expectedOutput = /console\.log\(.*\); \/\/ (.*)/.exec(program)?.[1];
-      expect(expectedOutput).toBeDefined();
-      const file = join(directory, 'program.mjs');
-      await writeFile(file, program);
-      const { stdout } = await promisify(execFile)(process.execPath, [file], { cwd: directory });
-      expect(stdout.trim()).toBe(expectedOutput);
-    }
-  } finally {
-    await rm(directory, { recursive: true });
+  const directory = temporaryFolder(join(root, 'dist'));
+  for (const program of programs) {
+    const expectedOutput = /console\.log\(.*\); \/\/ (.*)/.exec(program)?.[1];
+    expect(expectedOutput).toBeDefined();
+    const file = join(directory, 'program.mjs');
+    await writeFile(file, program);
+    const { stdout } = await promisify(execFile)(process.execPath, [file], { cwd: directory });
+    expect(stdout.trim()).toBe(expectedOutput);
   }
 });
 
@@ -76,15 +73,11 @@ it('the code examples in doc comments run in sequence without errors', async () 
     const exporter = new ConsoleMetricExporter();
     ${examples.join('\n')}
     process.exit();`;
-  const directory = await mkdtemp(join(root, 'dist', 'comments-'));
-  try {
-    // Node.js 20 does not support `await using`.
-    await writeFile(join(directory, 'program.mjs'), program.replaceAll('await using', 'const'));
-    const { stdout } = await promisify(execFile)(process.execPath, ['program.mjs'], { cwd: directory });
-    expect(stdout).toBe('true\n');
-  } finally {
-    await rm(directory, { recursive: true });
-  }
+  const directory = temporaryFolder(join(root, 'dist'));
+  // Node.js 20 does not support `await using`.
+  await writeFile(join(directory, 'program.mjs'), program.replaceAll('await using', 'const'));
+  const { stdout } = await promisify(execFile)(process.execPath, ['program.mjs'], { cwd: directory });
+  expect(stdout).toBe('true\n');
 });
 
 it("importing kontiki loads neither the lab's dependencies nor optional peer dependencies", async () => {

@@ -1,6 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { Registry, type RegistryContentType } from 'prom-client';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -8,6 +6,7 @@ import { collectMetrics, type MetricsSource } from '../../src/adapters/prom-clie
 import { fileStorage } from '../../src/storage/index.ts';
 import { ServedCluster } from '../client/served-cluster.ts';
 import type { Node } from '../node/nodes.ts';
+import { temporaryFolderForFile } from '../support/folders.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { certificateOf } from '../transport/certificates.ts';
 
@@ -75,6 +74,8 @@ function capture(node: Node): void {
   sources.push({ id: node.id, group: node.group, metrics: () => metrics });
 }
 
+const directory = temporaryFolderForFile();
+
 // Some series exist only on a leader with peers, after a failure, with TLS, or on a real disk.
 beforeAll(async () => {
   await VirtualCluster.play(async (cluster) => {
@@ -87,13 +88,11 @@ beforeAll(async () => {
     await cluster.close();
   });
   const served = new ServedCluster();
-  const directory = mkdtempSync(join(tmpdir(), 'kontiki-monitoring-'));
   try {
     const storage = fileStorage({ directory });
     capture((await served.openAlone('n1', { tls: certificateOf('n1') }, { storage })).node);
   } finally {
     await served.close();
-    rmSync(directory, { recursive: true });
   }
 });
 

@@ -24,7 +24,9 @@ import {
 } from '../../src/adapters/opentelemetry.ts';
 import { type MetricSample, metricCatalogue } from '../../src/index.ts';
 import { HeldStorage } from '../node/held-storage.ts';
-import { eventually, Nodes, truth } from '../node/nodes.ts';
+import { Nodes } from '../node/nodes.ts';
+import { electedAmong } from '../support/replicas.ts';
+import { until } from '../support/waiting.ts';
 import { prometheusName, type Series } from './prometheus-names.ts';
 
 const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
@@ -32,17 +34,13 @@ const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } 
 /** Long election timeouts, so that load from other tests does not depose the leader. */
 const steady = { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 3_000 };
 
-let nodes: Nodes;
+const nodes = Nodes.perTest();
 beforeAll(() => {
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
 });
 afterAll(() => {
   context.disable();
 });
-beforeEach(() => {
-  nodes = new Nodes();
-});
-afterEach(() => nodes.close());
 
 describe('OpenTelemetry metrics', () => {
   const exporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
@@ -231,7 +229,7 @@ describe('OpenTelemetry traces', () => {
     const result = await context.with(trace.setSpan(context.active(), caller), () => node.propose(5));
     caller.end();
     expect(result).toBe(5);
-    await eventually(() => truth(named('raft.propose').length === 1));
+    await until(() => named('raft.propose').length === 1);
     const [propose] = named('raft.propose');
     const [apply] = named('raft.apply');
     const [work] = named('own work');
@@ -267,7 +265,7 @@ describe('OpenTelemetry traces', () => {
         context.with(trace.setSpan(context.active(), caller), () => node.propose(i)),
       ),
     );
-    await eventually(() => truth(named('raft.propose').length === 3));
+    await until(() => named('raft.propose').length === 3);
     const proposals = named('raft.propose');
     expect(proposals.map(parentOf)).toEqual(callers.map((caller) => caller.spanContext().spanId));
     expect(named('raft.apply').map(parentOf)).toEqual(proposals.map((span) => span.spanContext().spanId));
@@ -277,7 +275,7 @@ describe('OpenTelemetry traces', () => {
     const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     await leader.propose(1);
     const index = leader.status().lastIndex;
-    await eventually(() => truth(followers.every((node) => node.status().appliedIndex >= index)));
+    await until(() => followers.every((node) => node.status().appliedIndex >= index));
     expect(named('raft.apply').map(({ attributes }) => attributes['raft.replica'])).toEqual([leader.id]);
   });
 
@@ -297,7 +295,7 @@ describe('OpenTelemetry traces', () => {
     await node.waitForLeader();
     await node.propose(1).catch(() => {});
     expect(named('raft.apply')[0]?.status).toEqual({ code: 2, message: 'no such account' });
-    await eventually(() => truth(named('raft.propose').length === 1));
+    await until(() => named('raft.propose').length === 1);
     expect(named('raft.propose')[0]?.status.code).toBe(2);
   });
 
@@ -315,9 +313,7 @@ describe('OpenTelemetry traces', () => {
     });
     const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], options);
     await leader.propose(1);
-    await eventually(() =>
-      truth(followers.every((node) => node.status().appliedIndex === leader.status().appliedIndex)),
-    );
+    await until(() => followers.every((node) => node.status().appliedIndex === leader.status().appliedIndex));
     for (const { id } of followers) {
       nodes.network.cut({ from: leader.id, to: id });
       nodes.network.cut({ from: id, to: leader.id });
@@ -325,8 +321,8 @@ describe('OpenTelemetry traces', () => {
     exporter.reset();
     applied.length = 0;
     const lost = leader.propose(100).catch((error: { code: string }) => error.code);
-    const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
-    await eventually(() => truth(next.status().commitIndex === next.status().lastIndex));
+    const next = await electedAmong(followers);
+    await until(() => next.status().commitIndex === next.status().lastIndex);
     for (const { id } of followers) {
       nodes.network.heal({ from: leader.id, to: id });
       nodes.network.heal({ from: id, to: leader.id });
@@ -343,7 +339,7 @@ describe('OpenTelemetry traces', () => {
     const node = await nodes.open({ ...alone });
     await node.waitForLeader();
     expect(await node.read('total')).toBe(0);
-    await eventually(() => truth(named('raft.read').length === 1));
+    await until(() => named('raft.read').length === 1);
     expect(named('raft.read')[0]?.attributes).toEqual({ 'raft.replica': 'n1', 'raft.group': 'default' });
   });
 
@@ -353,7 +349,7 @@ describe('OpenTelemetry traces', () => {
     await node.waitForLeader();
     storage.holding = true;
     const result = node.propose(1);
-    await eventually(() => truth(storage.waiting === 1));
+    await until(() => storage.waiting === 1);
     expect(named('raft.propose')).toEqual([]);
     stop();
     expect(named('raft.propose').map(({ events }) => events.map(({ name }) => name))).toEqual([

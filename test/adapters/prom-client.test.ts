@@ -1,5 +1,5 @@
 import { Gauge, Registry } from 'prom-client';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { collectMetrics } from '../../src/adapters/prom-client.ts';
 import { type MetricSample, type Metrics, metricCatalogue } from '../../src/index.ts';
 import { type Node, Nodes } from '../node/nodes.ts';
@@ -8,11 +8,7 @@ import { histogramsOf, parsePrometheus } from './prometheus-text.ts';
 /** Long election timeouts, so that load from other tests does not depose the leader. */
 const steady = { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 3_000 };
 
-let nodes: Nodes;
-beforeEach(() => {
-  nodes = new Nodes();
-});
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 /** Freezes a node's current metrics, so that a test sees the same values each time it reads them. */
 function frozenMetricsOf(node: Node): { id: string; group: string; metrics(): Metrics; calls: number } {

@@ -1,9 +1,9 @@
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { publish } from '../../bench/peers/publish.ts';
 import { CALLERS, type Results } from '../../bench/peers/results.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 /** Returns the results of a run in which no other system was installed. */
 function resultsWith(perSecond: number): Results {
@@ -33,8 +33,7 @@ function resultsWith(perSecond: number): Results {
 
 /** Copies the repository's two pages into a temporary directory. */
 function copyPages(): { root: string; read: (path: string) => string } {
-  const root = mkdtempSync(join(tmpdir(), 'kontiki-publish-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = temporaryFolder();
   for (const folder of ['bench', 'docs/images']) mkdirSync(join(root, folder), { recursive: true });
   for (const page of ['README.md', 'bench/README.md'])
     copyFileSync(new URL(`../../${page}`, import.meta.url), join(root, page));

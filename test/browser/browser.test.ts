@@ -1,11 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect } from 'vitest';
+import { expect } from 'vitest';
+import { temporaryFolderForFile } from '../support/folders.ts';
 import { itInBrowser, openPage } from './browser.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'kontiki-page-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = temporaryFolderForFile();
 
 function pageOf(name: string, content: string): string {
   const file = join(folder, name);

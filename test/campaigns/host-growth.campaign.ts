@@ -1,7 +1,5 @@
 import { type ChildProcess, execFile, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -9,6 +7,7 @@ import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { connect, connectAdmin, type Placement } from '../../src/client/index.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const GROUPS = Number(process.env.KONTIKI_GROUPS ?? 300);
 const WRITERS = 8;
@@ -19,13 +18,10 @@ async function kill(child: ChildProcess): Promise<void> {
 }
 
 it(`three hosts with ${GROUPS} groups grow to four under load, and no write fails`, async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'kontiki-growth-'));
+  const directory = temporaryFolder();
   const members = (await freePorts(4)).map((port, at) => `${'abcd'[at]}=127.0.0.1:${port}`);
   const children: ChildProcess[] = [];
-  onTestFinished(async () => {
-    await Promise.all(children.map(kill));
-    await rm(directory, { recursive: true });
-  });
+  onTestFinished(async () => void (await Promise.all(children.map(kill))));
   const start = async (id: string): Promise<void> => {
     const parameters = [id, join(directory, id), `${GROUPS}`, ...members];
     const child = fork(pathOf('growing-host.mjs'), parameters, { execArgv: [] });

@@ -1,10 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { eventually, KvCluster } from '../examples/kv-cluster.ts';
 import { KvWriter } from '../examples/kv-writer.ts';
 import { seeded } from '../raft/seeded.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const KILLS = Number(process.env.KONTIKI_KILLS ?? 50);
 const seed = Number(process.env.KONTIKI_SEED ?? 1);
@@ -13,7 +11,7 @@ it.each(['files', 'level'] as const)(
   `killing a random replica ${KILLS} times under load loses no acknowledged write: %s`,
   async (backend) => {
     const { integer } = seeded(seed);
-    const directory = mkdtempSync(join(tmpdir(), 'kontiki-kills-'));
+    const directory = temporaryFolder();
     const cluster = await KvCluster.start(directory, backend);
     try {
       await cluster.leader();
@@ -48,7 +46,6 @@ it.each(['files', 'level'] as const)(
       );
     } finally {
       await cluster.stop();
-      rmSync(directory, { recursive: true, force: true });
     }
   },
 );

@@ -1,11 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { eventually, KvCluster } from '../examples/kv-cluster.ts';
 import { KvWriter } from '../examples/kv-writer.ts';
 import { builtRelease, noHistory, releaseNames } from '../promises/releases.ts';
 import { seeded } from '../raft/seeded.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const ROUNDS = Number(process.env.KONTIKI_UPGRADES ?? 5);
 const seed = Number(process.env.KONTIKI_SEED ?? 1);
@@ -22,7 +21,7 @@ it.each(cases)(
     if (release === null) throw new Error(noHistory);
     const released = join(release, 'dist', 'examples', 'kv', 'server.js');
     const { integer } = seeded(seed);
-    const directory = mkdtempSync(join(tmpdir(), 'kontiki-upgrades-'));
+    const directory = temporaryFolder();
     const cluster = await KvCluster.start(directory, backend, ['--snapshot-entries', '500']);
     const writers = Array.from({ length: CLIENTS }, (_, at) => new KvWriter(cluster, `client-${at}-`));
     const acknowledged = (): number => writers.reduce((sum, writer) => sum + writer.acknowledged.size, 0);
@@ -66,7 +65,6 @@ it.each(cases)(
       );
     } finally {
       await cluster.stop();
-      rmSync(directory, { recursive: true, force: true });
     }
   },
 );

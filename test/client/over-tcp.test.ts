@@ -1,10 +1,7 @@
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import { ServedCluster } from './served-cluster.ts';
 
-let cluster: ServedCluster;
-beforeEach(() => {
-  cluster = new ServedCluster();
-});
+const cluster = new ServedCluster();
 afterEach(() => cluster.close());
 
 it('a client makes many concurrent proposals and reads over TCP', async () => {

@@ -1,12 +1,12 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Client, connect } from 'kontiki/client';
 import { expect } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { temporaryFolder } from '../support/folders.ts';
 import { certificateOf } from '../transport/certificates.ts';
 
 const IDS = ['n1', 'n2', 'n3'] as const;
@@ -37,7 +37,7 @@ export function expectExactlyOnce({ acknowledged, applied, failures }: WriterRep
 
 /** Three replica processes connected over TLS, and a client process that writes continuously. */
 export class ProcessCluster {
-  readonly #directory = mkdtempSync(join(tmpdir(), 'kontiki-client-'));
+  readonly #directory = temporaryFolder();
   readonly #replicas = new Map<Id, ChildProcess>();
   #members: { id: string; address: string }[] = [];
   #writer: ChildProcess | null = null;
@@ -117,7 +117,6 @@ export class ProcessCluster {
   async close(): Promise<void> {
     await this.#observer?.close();
     for (const child of [...this.#replicas.values(), this.#writer]) child?.kill('SIGKILL');
-    rmSync(this.#directory, { recursive: true, force: true });
   }
 
   async #ask<Answer>(what: 'gap' | 'stop'): Promise<Answer> {

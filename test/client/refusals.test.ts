@@ -8,8 +8,9 @@ import type { ClientRefusal, Dial } from '../../src/transport/client-channel.ts'
 import { decodeClientAnswer, otherClientVersion } from '../../src/transport/client-handshake.ts';
 import { encodeRefusal } from '../../src/transport/handshake.ts';
 import { tcpTransport } from '../../src/transport/index.ts';
-import { eventually, Total, truth } from '../node/nodes.ts';
+import { Total } from '../node/nodes.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
+import { until } from '../support/waiting.ts';
 import { VirtualClient } from './virtual-client.ts';
 
 const ids = ['a', 'b', 'c'];
@@ -130,7 +131,7 @@ it("a host's client waits for a group to open, but not for one that refuses clie
 
   await using early = clientOf('late');
   const proposed = early.propose(1);
-  await eventually(() => truth(transport.stats().refusedHandshakes >= 3));
+  await until(() => transport.stats().refusedHandshakes >= 3);
   const late = await open('late', true);
   expect(await proposed).toBe(1);
 

@@ -8,6 +8,7 @@ import {
   type RangeOptions,
 } from '../../src/coordination/index.ts';
 import { Compacted, ForeignCursor } from '../../src/index.ts';
+import { gate } from '../support/waiting.ts';
 import { Cluster, collect, type User } from './cluster.ts';
 
 /** No lease expires during a test, so only the change of cluster can end one. */
@@ -254,10 +255,8 @@ describe('a wrapper', () => {
     const { kv, leases } = user.coordinator;
     const former = await cluster.settle(leases.grant());
     user.clusterId = () => former.clusterId;
-    let resume = (): void => {};
-    user.afterRead = new Promise((resolve) => {
-      resume = resolve;
-    });
+    const [resumed, resume] = gate();
+    user.afterRead = resumed;
     const late = kv.get('a');
     user.afterRead = null;
     await cluster.sleep(100);
@@ -398,10 +397,8 @@ describe('when another cluster has issued the same revision', () => {
     await fill(cluster, user);
     const observer = elections.observe('boss');
     await cluster.settle(observer.next());
-    let resume = (): void => {};
-    user.afterRead = new Promise((resolve) => {
-      resume = resolve;
-    });
+    const [resumed, resume] = gate();
+    user.afterRead = resumed;
     const watch = collect(kv.watch({ initial: true }));
     await cluster.sleep(100);
     user.afterRead = null;

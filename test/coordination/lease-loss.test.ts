@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Coordinator, Lock } from '../../src/coordination/index.ts';
+import { gate } from '../support/waiting.ts';
 import { Cluster, collect } from './cluster.ts';
 
 /** No renewal is due during a test, so only the call can show the loss. */
@@ -50,10 +51,8 @@ describe('a holder learns that its lease was revoked', () => {
     const lagging = elections.observe('job');
     await cluster.settle(lagging.next());
     await cluster.settle(elections.campaign('job', 'a').then(({ resign }) => resign()));
-    let resume = (): void => {};
-    user.afterRead = new Promise((resolve) => {
-      resume = resolve;
-    });
+    const [resumed, resume] = gate();
+    user.afterRead = resumed;
     const early = Promise.all([locks.query('job'), locks.list(), elections.leader('job')]);
     user.afterRead = null;
     await cluster.sleep(100);

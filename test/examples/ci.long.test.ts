@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { packageFolder } from '../../src/tooling/package.ts';
-import { temporaryFolder } from '../lab/cli/test-machine.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 // These tests execute the commands of examples/ci, and play the part of the CI system around them.
 

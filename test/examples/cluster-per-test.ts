@@ -1,7 +1,5 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterEach } from 'vitest';
+import { temporaryFolder } from '../support/folders.ts';
 import type { KvCluster } from './kv-cluster.ts';
 
 /**
@@ -10,19 +8,15 @@ import type { KvCluster } from './kv-cluster.ts';
  */
 export function clusterPerTest(): (start: (directory: string) => Promise<KvCluster>) => Promise<KvCluster> {
   let cluster: KvCluster | null = null;
-  let directory: string | null = null;
 
   afterEach(async (context) => {
     await cluster?.stop();
     if (context.task.result?.state === 'fail') console.error(cluster?.output.join(''));
-    if (directory !== null) await rm(directory, { recursive: true, force: true });
     cluster = null;
-    directory = null;
   });
 
   return async (start) => {
-    directory = await mkdtemp(join(tmpdir(), 'kontiki-kv-'));
-    cluster = await start(directory);
+    cluster = await start(temporaryFolder());
     return cluster;
   };
 }

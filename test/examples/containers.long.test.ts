@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const hasIpv6 = Object.values(networkInterfaces()).some((list) =>
@@ -28,8 +29,7 @@ interface Server {
 /** Starts an example as a cluster of one server, whose addresses have the given host. */
 async function start(example: Example, host: string, env: NodeJS.ProcessEnv = {}): Promise<Server> {
   // Use a directory inside the package, so that `kontiki` resolves to the build.
-  mkdirSync(join(root, '.kontiki'), { recursive: true });
-  const cwd = mkdtempSync(join(root, '.kontiki', 'server-'));
+  const cwd = temporaryFolder(join(root, '.kontiki'));
   const [raftPort, port = 0] = await freePorts(2);
   const self = { id: 'n1', address: `${host}:${raftPort}`, http: `${host}:${port}` };
   cpSync(join(root, 'examples', 'counters'), cwd, { recursive: true });
@@ -48,7 +48,6 @@ async function start(example: Example, host: string, env: NodeJS.ProcessEnv = {}
   onTestFinished(async () => {
     child.kill('SIGKILL');
     await exited;
-    rmSync(cwd, { recursive: true });
   });
   return { child, port, exited };
 }

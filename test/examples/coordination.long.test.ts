@@ -1,6 +1,6 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -8,6 +8,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { initCommand } from '../../cli/lab/starting/init.ts';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const IDS = ['n1', 'n2', 'n3'];
 const PATIENTLY = { timeout: 90_000, interval: 100 };
@@ -16,7 +17,7 @@ let project: string;
 
 beforeEach(() => {
   // Inside the package, and without a manifest of its own, the project imports the build as `kontiki`.
-  project = mkdtempSync(fileURLToPath(new URL('../../dist/template-', import.meta.url)));
+  project = temporaryFolder(fileURLToPath(new URL('../../dist', import.meta.url)));
   expect(initCommand({ folder: project, template: 'coordination' }, testMachine())).toBe(0);
   rmSync(join(project, 'package.json'));
 });
@@ -25,7 +26,6 @@ afterEach(async () => {
   for (const { child } of servers.values()) child.kill('SIGKILL');
   await Promise.all([...servers.values()].map(({ exited }) => exited));
   servers.clear();
-  rmSync(project, { recursive: true });
 });
 
 it('the coordination template passes its own test', async () => {

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { formatMembers, type KvMember } from '../../examples/kv/member-list.ts';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import type { Configuration, Metrics, NodeStatus } from '../../src/index.ts';
+import { eventually as poll } from '../support/waiting.ts';
 import { BlockingProxy } from './blocking-proxy.ts';
 
 const SERVER = fileURLToPath(new URL('../../dist/examples/kv/server.js', import.meta.url));
@@ -292,19 +293,8 @@ function hasExited(child: ChildProcess): boolean {
 /**
  * Polls until the result is not null, and returns that result.
  *
- * @throws Error containing `description` if `withinMs` passes first.
+ * @throws Error containing `what` if `withinMs` passes first.
  */
-export async function eventually<T>(
-  description: string,
-  withinMs: number,
-  get: () => Promise<T | null>,
-): Promise<T> {
-  const until = performance.now() + withinMs;
-  for (;;) {
-    const answer = await get();
-    if (answer !== null) return answer;
-    if (performance.now() > until)
-      throw new Error(`timed out after ${withinMs} ms waiting until: ${description}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+export function eventually<T>(what: string, withinMs: number, get: () => Promise<T | null>): Promise<T> {
+  return poll<T>(async () => (await get()) ?? undefined, { what, withinMs, everyMs: 20 });
 }

@@ -1,14 +1,11 @@
 import { expect, it } from 'vitest';
 import { Store } from '../../examples/kv/store.ts';
+import { inPieces } from '../support/chunks.ts';
 
 function storeOf(entries: Readonly<Record<string, string>>): Store {
   const store = new Store();
   for (const [key, value] of Object.entries(entries)) store.apply({ kind: 'put', key, value });
   return store;
-}
-
-async function* inPieces(bytes: Uint8Array, length: number): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < bytes.length; at += length) yield bytes.subarray(at, at + length);
 }
 
 const entries = { plain: 'value', 'new\nline': '"quoted"\n', ключ: '值 🦆', empty: '', lone: '\ud800' };

@@ -7,6 +7,7 @@ import { underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
 import { JobQueue } from '../../examples/queue/job-queue.ts';
 import type { Claim, Command, Query } from '../../examples/queue/protocol.ts';
+import { gate } from '../support/waiting.ts';
 import { LEASE_MS, QueueWorld } from './queue-cluster.ts';
 
 /** Allows for the lateness of a timer and the commits after it, in simulated time. */
@@ -222,10 +223,7 @@ describe('a worker', () => {
   it('does not start a job whose claim expired before the answer arrived', async () => {
     const cluster = await QueueWorld.ready();
     await cluster.add();
-    let deliver = (): void => {};
-    const delivered = new Promise<void>((resolve) => {
-      deliver = resolve;
-    });
+    const [delivered, deliver] = gate();
     cluster.intercept = (_command, send) => send().finally(() => delivered);
     cluster.worker('w1');
     await cluster.sleep(LEASE_MS + SLACK_MS);

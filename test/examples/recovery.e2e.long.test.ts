@@ -1,13 +1,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createWriteStream } from 'node:fs';
-import { mkdir, mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../support/folders.ts';
 import { allocateMembers, eventually, KvCluster } from './kv-cluster.ts';
 import { KvWriter } from './kv-writer.ts';
 
@@ -17,8 +17,8 @@ const FLAGS = ['--snapshot-entries', '40'];
 let directory: string;
 const running = new Set<KvCluster>();
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'kontiki-recovery-'));
+beforeEach(() => {
+  directory = temporaryFolder();
 });
 afterEach(async (context) => {
   for (const cluster of running) {
@@ -26,7 +26,6 @@ afterEach(async (context) => {
     if (context.task.result?.state === 'fail') console.error(cluster.output.join(''));
   }
   running.clear();
-  await rm(directory, { recursive: true, force: true });
 });
 
 function track(cluster: KvCluster): KvCluster {

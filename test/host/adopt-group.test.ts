@@ -15,6 +15,7 @@ import { inspectDirectory } from '../../src/storage/offline/inspection.ts';
 import { Machine } from '../storage/disk/machine.ts';
 import { MemoryDisk } from '../storage/disk/memory-disk.ts';
 import { backupOf } from '../storage/offline/replicas.ts';
+import { leaderOf } from '../support/replicas.ts';
 import { HostWorld, type Node } from './world.ts';
 
 const memberOf = (id: string) => ({ id, address: id });
@@ -50,12 +51,6 @@ const closeAll = (world: HostWorld, hosts: readonly RaftHost[]): Promise<unknown
 async function reopen(world: HostWorld, group: string, hosts: readonly RaftHost[]): Promise<Node[]> {
   return world.bootstrap(group, hosts);
 }
-
-const leaderOf = (nodes: readonly Node[]): Node => {
-  const leader = nodes.find((node) => node.status().role === 'leader');
-  if (leader === undefined) throw new Error('no node is the leader');
-  return leader;
-};
 
 it('one group can be restored from its backup without affecting the other groups', async () => {
   const world = new HostWorld();

@@ -1,11 +1,9 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { expect, onTestFinished } from 'vitest';
+import { expect } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 export interface Sample {
   readonly cycles: number;
@@ -27,8 +25,7 @@ export type Samples = readonly [Sample, Sample, Sample, Sample];
  * churn-process.mjs). The process must exit by itself once its hosts are closed.
  */
 export async function churn(cycles: number): Promise<Samples> {
-  const directory = await mkdtemp(join(tmpdir(), 'kontiki-churn-'));
-  onTestFinished(() => rm(directory, { recursive: true }));
+  const directory = temporaryFolder();
   const program = fileURLToPath(new URL('churn-process.mjs', import.meta.url));
   const parameters = [directory, cycles, ...(await freePorts(2))].map(String);
   // Compiled code counts as heap, and keeps growing for thousands of cycles.

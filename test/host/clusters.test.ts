@@ -1,13 +1,12 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { RaftHost, RaftNode } from 'kontiki';
 import { connect } from 'kontiki/client';
 import { fileStorage, memoryStorage } from 'kontiki/storage';
 import { memoryNetwork, type TransportEvent, tcpTransport } from 'kontiki/transport';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
-import { eventually, Total } from '../node/nodes.ts';
+import { Total } from '../node/nodes.ts';
+import { temporaryFolder } from '../support/folders.ts';
+import { eventually } from '../support/waiting.ts';
 
 const alone = [{ id: 'n1', address: 'n1' }];
 const group = (members = alone) => ({
@@ -65,8 +64,7 @@ it('hosts from different clusters can share a group and serve its clients once t
 
 describe('a data directory used alternately by single-group (standalone) nodes and multi-group hosts', () => {
   async function folder() {
-    const directory = await mkdtemp(join(tmpdir(), 'kontiki-host-'));
-    onTestFinished(() => rm(directory, { recursive: true }));
+    const directory = temporaryFolder();
     return () => ({
       id: 'n1',
       storage: fileStorage({ directory }),

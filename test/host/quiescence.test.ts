@@ -1,13 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { RaftHost } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
+import { leaderOf } from '../support/replicas.ts';
 import { HostWorld, type Node } from './world.ts';
-
-const leaderOf = (nodes: readonly Node[]): Node => {
-  const leader = nodes.find((node) => node.status().role === 'leader');
-  if (leader === undefined) throw new Error('no node is the leader');
-  return leader;
-};
 
 /**
  * Starts three hosts with these groups. `sentInASecond` counts the messages that they send in the next

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RaftHost } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
+import { leaderOf } from '../support/replicas.ts';
 import { HostWorld, type Node, type Options } from './world.ts';
 
 const ids = ['n1', 'n2', 'n3'];
@@ -9,11 +10,6 @@ async function three(world: HostWorld): Promise<RaftHost[]> {
   return [await world.host('n1'), await world.host('n2'), await world.host('n3')];
 }
 
-const leaderOf = (nodes: readonly Node[]): Node => {
-  const leader = nodes.find((node) => node.status().role === 'leader');
-  if (leader === undefined) throw new Error('no node is the leader');
-  return leader;
-};
 const bootstrap = { members: ids.map((id) => ({ id, address: id })) };
 const options = (): Options => ({ stateMachine: new Total(), bootstrap });
 

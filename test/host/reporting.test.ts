@@ -7,7 +7,8 @@ import { nodeClock } from '../../src/platform/node-clock.ts';
 import { nodeRandom } from '../../src/platform/node-random.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { type LocalEndpoint, memoryNetwork, type TransportEvent } from '../../src/transport/index.ts';
-import { eventually, Total, truth } from '../node/nodes.ts';
+import { Total } from '../node/nodes.ts';
+import { until } from '../support/waiting.ts';
 
 const warnings: string[] = [];
 const opened: { close(): Promise<void> }[] = [];
@@ -105,9 +106,7 @@ describe('an event of the shared transport', () => {
       const node = await host.open(group, { stateMachine: new Total(), bootstrap: listOf('a', peer), raft });
       node.on('transport', () => emitted.push(group));
     }
-    await eventually(() =>
-      truth([...host.nodes.values()].every((node) => node.status().bootstrap !== undefined)),
-    );
+    await until(() => [...host.nodes.values()].every((node) => node.status().bootstrap !== undefined));
     await new Promise(setImmediate);
     const groupsThatEmit = (event: TransportEvent): string[] => {
       raise(event);

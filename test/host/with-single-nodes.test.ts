@@ -1,14 +1,15 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as present from 'kontiki';
 import * as presentStorage from 'kontiki/storage';
 import * as presentTransport from 'kontiki/transport';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
-import { eventually, Total } from '../node/nodes.ts';
+import { Total } from '../node/nodes.ts';
 import { firstRelease, noHistory } from '../promises/first-release.ts';
 import { OwnStorage } from '../promises/programs/own-storage.ts';
+import { temporaryFolder } from '../support/folders.ts';
+import { electedAmong } from '../support/replicas.ts';
+import { eventually, until } from '../support/waiting.ts';
 import type { Node } from './world.ts';
 
 type Release = typeof present & typeof presentStorage & typeof presentTransport;
@@ -26,8 +27,7 @@ async function first(): Promise<Release | null> {
 it("a multi-group host can open the data directory of a standalone node of Kontiki's first release, and that node can open it again afterwards", async (context) => {
   const release = await first();
   if (release === null) return context.skip(noHistory);
-  const root = await mkdtemp(join(tmpdir(), 'kontiki-host-'));
-  onTestFinished(() => rm(root, { recursive: true }));
+  const root = temporaryFolder();
   const members = (await freePorts(3)).map((port, at) => ({
     id: `n${at + 1}`,
     address: `127.0.0.1:${port}`,
@@ -40,8 +40,7 @@ it("a multi-group host can open the data directory of a standalone node of Konti
   const group = () => ({ stateMachine: new Total(), bootstrap: { members }, raft });
   const openStandalone = (id: string): Promise<Node> =>
     release.RaftNode.open({ ...optionsOf(id, release), ...group() }) as Promise<Node>;
-  const leaderOf = (nodes: readonly Node[]): Promise<Node> =>
-    eventually(() => nodes.find((node) => node.status().role === 'leader'));
+  const leaderOf = (nodes: readonly Node[]): Promise<Node> => electedAmong(nodes);
 
   const oldNodes = await Promise.all(members.map(({ id }) => openStandalone(id)));
   expect(await (await leaderOf(oldNodes)).propose(1)).toBe(1);
@@ -96,7 +95,7 @@ it('a multi-group host works with a custom storage that can reopen a log only by
   await again.waitForLeader();
   expect(await again.read('total')).toBe(5);
   // Reopening one group forced both groups onto a new storage instance.
-  await eventually(() => (b?.status().boot === 2 && b.status().role === 'leader' ? true : undefined));
+  await until(() => b?.status().boot === 2 && b.status().role === 'leader');
   expect(await b?.propose(1)).toBe(8);
   await host.close();
 });

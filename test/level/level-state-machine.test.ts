@@ -1,5 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { Level } from 'level';
@@ -13,18 +12,17 @@ import {
 } from '../../src/level/index.ts';
 import { anchorKey, ownKeys, seal } from '../../src/level/layout.ts';
 import { goldenFile } from '../golden-file.ts';
+import { inPieces, itemsOf } from '../support/chunks.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 type Db = LevelTransaction<string, string>;
 const binary = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
 const positionAt = (index: number) => ({ index, term: 1, cluster: 'c' });
 
 function newLevel(): Level {
-  const directory = mkdtempSync(join(tmpdir(), 'kontiki-level-'));
+  const directory = temporaryFolder();
   const level = new Level(directory);
-  onTestFinished(async () => {
-    await level.close();
-    rmSync(directory, { recursive: true, force: true });
-  });
+  onTestFinished(() => level.close());
   return level;
 }
 
@@ -53,7 +51,7 @@ function machineOn(database: LevelDatabase<string, string>) {
       });
       await commit();
     },
-    content: async () => machine.query(async (db) => Object.fromEntries(await all(db.iterator()))),
+    content: async () => machine.query(async (db) => Object.fromEntries(await itemsOf(db.iterator()))),
     restore: (chunks: AsyncIterable<Uint8Array>) =>
       machine.restore(chunks, {
         version: 1,
@@ -75,21 +73,10 @@ async function reopen(database: LevelDatabase<string, string>) {
   return { ...subject, stored: await subject.persistence.open() };
 }
 
-async function all<T>(items: AsyncIterable<T> | Iterable<T>): Promise<T[]> {
-  const found: T[] = [];
-  for await (const item of items) found.push(item);
-  return found;
-}
-
-async function* inPieces(bytes: Buffer, size: number, error?: Error): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
-  if (error) throw error;
-}
-
 async function snapshotOf(entries: Record<string, string>): Promise<Buffer> {
   const source = await opened();
   await source.put(entries);
-  return Buffer.concat(await all(source.machine.snapshot()));
+  return Buffer.concat(await itemsOf(source.machine.snapshot()));
 }
 
 const large = Object.fromEntries(['x', 'y', 'z'].map((key) => [key, key.repeat(1_100_000)]));
@@ -131,7 +118,7 @@ describe('commands', () => {
                 (lt === undefined || order(name, lt) < 0) && (lte === undefined || order(name, lte) <= 0),
             )
             .sort(([a], [b]) => (reverse ? order(b, a) : order(a, b)));
-          expect(await all(db.iterator(given))).toEqual(limit < 0 ? expected : expected.slice(0, limit));
+          expect(await itemsOf(db.iterator(given))).toEqual(limit < 0 ? expected : expected.slice(0, limit));
         }
       });
       if (commits) await commit();
@@ -177,7 +164,7 @@ describe('commands', () => {
         db.put(bytes, bytes);
         bytes.fill(0);
         (await db.get(Buffer.of(255)))?.fill(1);
-        return all(db.iterator());
+        return itemsOf(db.iterator());
       },
       query() {},
     });
@@ -196,7 +183,7 @@ describe('commands', () => {
       const answer = machine.query(async (db) => {
         await db.get('a');
         await batch.mock.results[0]?.value;
-        return [await db.get('a'), await all(db.iterator())];
+        return [await db.get('a'), await itemsOf(db.iterator())];
       });
       await put({ a: '2' });
       expect(await answer).toEqual(['1', [['a', '1']]]);
@@ -284,7 +271,7 @@ describe('persistence', () => {
     await put({ a: 'intact' });
     for (const [key, value] of await level.iterator<Buffer, Buffer>(binary).all())
       if (value.includes('intact')) await level.put(key, value.fill('X', 6), binary);
-    await expect(all(machine.snapshot())).rejects.toThrow(StateDamaged);
+    await expect(itemsOf(machine.snapshot())).rejects.toThrow(StateDamaged);
     await expect(commit()).rejects.toThrow(StateDamaged);
     await expect(reopen(level)).rejects.toThrow(StateDamaged);
   });
@@ -341,7 +328,7 @@ describe('snapshots', () => {
     await put({ a: '2', c: '3' });
     const target = await opened();
     await target.put({ old: '0' });
-    await target.restore(inPieces(Buffer.concat(await all(chunks)), 3));
+    await target.restore(inPieces(Buffer.concat(await itemsOf(chunks)), 3));
     expect(await target.content()).toEqual({ a: '1', b: '' });
     expect(await target.machine[hooks].digest?.()).toBe(await digest);
     expect(await machine[hooks].digest?.()).not.toBe(await digest);

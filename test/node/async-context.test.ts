@@ -1,10 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { afterEach, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { snapshotPolicy } from '../../src/index.ts';
-import { eventually, Nodes, Total, truth } from './nodes.ts';
+import { until } from '../support/waiting.ts';
+import { Nodes, Total } from './nodes.ts';
 
-const nodes = new Nodes();
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 const callerName = new AsyncLocalStorage<string>();
 
@@ -58,7 +58,7 @@ it.each([false, true])(
     await both(() => node.propose(1));
     await both(async () => (await node.session()).propose(1));
     await both(() => node.read('total'));
-    await eventually(() => truth(taken > 0));
+    await until(() => taken > 0);
     expect([...stateMachine.seen].sort()).toEqual([
       'apply as the program',
       'listener as the program',

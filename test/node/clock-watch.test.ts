@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { ClockWatch } from '../../src/platform/clock-watch.ts';
 import { nodeClock } from '../../src/platform/node-clock.ts';
 import { nodeRandom } from '../../src/platform/node-random.ts';
@@ -23,11 +23,7 @@ describe('the detector of machine suspensions, which compares the wall clock wit
   });
 });
 
-let nodes: Nodes;
-beforeEach(() => {
-  nodes = new Nodes();
-});
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 describe('a leader whose machine was suspended', () => {
   const slept = { forMs: 0 };

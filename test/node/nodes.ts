@@ -1,8 +1,14 @@
+import { afterEach } from 'vitest';
 import { RaftNode, type RaftNodeEvents, type RaftNodeOptions, type StateMachine } from '../../src/index.ts';
 import type { Storage } from '../../src/storage/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { type MemoryNetwork, memoryNetwork } from '../../src/transport/index.ts';
+import { electedAmong, membersOf } from '../support/replicas.ts';
+import { until } from '../support/waiting.ts';
 import { wrapInstance } from './wrap-instance.ts';
+
+// The compatibility tests in test/promises import it from this file.
+export { eventually } from '../support/waiting.ts';
 
 export type Node = RaftNode<number, number, string, number>;
 export type Options = RaftNodeOptions<number, number, string, number>;
@@ -41,8 +47,18 @@ const fast = { electionTimeoutMinMs: 400, electionTimeoutMaxMs: 800, heartbeatIn
 
 /** Opens and closes test nodes on one in-memory network. A node's address defaults to its id. */
 export class Nodes {
-  readonly network: MemoryNetwork = memoryNetwork();
+  network: MemoryNetwork = memoryNetwork();
   readonly #open = new Set<Node>();
+
+  /** Returns an instance that closes its nodes, and gets a new network, after each test. */
+  static perTest(): Nodes {
+    const nodes = new Nodes();
+    afterEach(async () => {
+      await nodes.close();
+      nodes.network = memoryNetwork();
+    });
+    return nodes;
+  }
 
   async open({ at, ...options }: Partial<Options> & { id: string; at?: string }): Promise<Node> {
     const node: Node = await RaftNode.open<number, number, string, number>({
@@ -63,12 +79,12 @@ export class Nodes {
     ids: readonly string[],
     options: (id: string) => Partial<Options> = () => ({}),
   ): Promise<{ nodes: Node[]; leader: Node; followers: Node[] }> {
-    const members = ids.map((id) => ({ id, address: id }));
+    const members = membersOf(ids);
     const nodes = await Promise.all(
       ids.map((id) => this.open({ id, bootstrap: { members }, ...options(id) })),
     );
-    const leader = await eventually(() => nodes.find((node) => node.status().role === 'leader'));
-    await eventually(() => (nodes.every((node) => node.status().leader !== null) ? true : undefined));
+    const leader = await electedAmong(nodes);
+    await until(() => nodes.every((node) => node.status().leader !== null));
     return { nodes, leader, followers: nodes.filter((node) => node !== leader) };
   }
 
@@ -76,16 +92,6 @@ export class Nodes {
     const nodes = [...this.#open];
     this.#open.clear();
     await Promise.all(nodes.map((node) => node.close()));
-  }
-}
-
-export async function eventually<T>(probe: () => T | undefined): Promise<T> {
-  const until = performance.now() + 10_000;
-  for (;;) {
-    const value = probe();
-    if (value !== undefined) return value;
-    if (performance.now() > until) throw new Error('the condition was not met within 10 s');
-    await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }
 
@@ -99,8 +105,6 @@ export function next<Name extends keyof RaftNodeEvents>(
       resolve(event)) as never);
   });
 }
-
-export const truth = (condition: boolean): true | undefined => (condition ? true : undefined);
 
 /** Wraps a storage so that its next `faults.failures` snapshot writes fail with a disk error. */
 export function withFailingSnapshots(storage: Storage, faults: { failures: number }): Storage {

@@ -1,13 +1,13 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { OutcomeUnknown, SessionExpired } from '../../src/index.ts';
 import { fileStorage, memoryStorage } from '../../src/storage/index.ts';
-import { eventually, type Node, Nodes, Total, truth } from './nodes.ts';
+import { temporaryFolder } from '../support/folders.ts';
+import { electedAmong } from '../support/replicas.ts';
+import { until } from '../support/waiting.ts';
+import { type Node, Nodes, Total } from './nodes.ts';
 
-const nodes = new Nodes();
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 const ids = ['n1', 'n2', 'n3'];
 const members = ids.map((id) => ({ id, address: id }));
@@ -28,11 +28,11 @@ describe('6.3: "a command may be executed multiple times" when its client retrie
     }));
     const aborted = new AbortController();
     const lost = leader.propose(10, { signal: aborted.signal });
-    await eventually(() => truth(followers.every(({ id }) => machines.get(id)?.total === 10)));
+    await until(() => followers.every(({ id }) => machines.get(id)?.total === 10));
     aborted.abort();
     await lost.catch(() => {});
     await leader.close();
-    const successor = await eventually(() => followers.find((node) => node.status().role === 'leader'));
+    const successor = await electedAmong(followers);
     expect(await successor.propose(10)).toBe(20);
   });
 
@@ -44,10 +44,10 @@ describe('6.3: "a command may be executed multiple times" when its client retrie
     const session = await leader.session();
     const { token } = session;
     await session.propose(10);
-    await eventually(() => truth(followers.every(({ id }) => machines.get(id)?.total === 10)));
+    await until(() => followers.every(({ id }) => machines.get(id)?.total === 10));
     // Simulate a lost answer: the client resumes with the token that it had before proposing.
     await leader.close();
-    const successor = await eventually(() => followers.find((node) => node.status().role === 'leader'));
+    const successor = await electedAmong(followers);
     await successor.propose(1_000);
     const resumed = await successor.session({ resume: { ...token, nextSequence: 2, unanswered: [1] } });
     expect(await resumed.retry(10)).toBe(10);
@@ -63,15 +63,15 @@ describe('6.3: "a command may be executed multiple times" when its client retrie
     await isolate(leader, followers, 'cut');
     const first = session.propose(10, { timeoutMs: 100 });
     await expect(first).rejects.toBeInstanceOf(OutcomeUnknown);
-    const successor = await eventually(() => followers.find((node) => node.status().role === 'leader'));
+    const successor = await electedAmong(followers);
     const resumed = await successor.session({ resume: session.token });
     expect(await resumed.retry(10)).toBe(10);
     await isolate(leader, followers, 'heal');
     // Retry once more after the partition heals: every retry returns the first result.
-    await eventually(() => truth(leader.status().appliedIndex === successor.status().appliedIndex));
+    await until(() => leader.status().appliedIndex === successor.status().appliedIndex);
     const again = await successor.session({ resume: session.token });
     expect(await again.retry(10)).toBe(10);
-    await eventually(() => truth(leader.status().appliedIndex === successor.status().appliedIndex));
+    await until(() => leader.status().appliedIndex === successor.status().appliedIndex);
     expect([...machines.values()].map(({ total }) => total)).toEqual([10, 10, 10]);
   });
 });
@@ -92,7 +92,7 @@ describe('6.3: "each client is given a unique identifier"', () => {
 
 describe('6.3: "the server tracks the latest serial number processed, along with the response"', () => {
   it('the response survives a restart of the entire cluster, from the log and from a snapshot', async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'kontiki-sessions-'));
+    const directory = temporaryFolder();
     try {
       const open = () =>
         Promise.all(
@@ -105,8 +105,7 @@ describe('6.3: "the server tracks the latest serial number processed, along with
             }),
           ),
         );
-      const leading = (all: readonly Node[]) =>
-        eventually(() => all.find((node) => node.status().role === 'leader'));
+      const leading = (all: readonly Node[]) => electedAmong(all);
       let all = await open();
       let leader = await leading(all);
       const session = await leader.session();
@@ -124,7 +123,6 @@ describe('6.3: "the server tracks the latest serial number processed, along with
       }
     } finally {
       await nodes.close();
-      await rm(directory, { recursive: true });
     }
   });
 });
@@ -166,7 +164,7 @@ describe('6.3: "servers must agree on when to expire a client\'s session"', () =
     const { nodes: all, leader } = await nodes.bootstrap(ids, () => ({ sessionTimeoutMs: 300 }));
     const from = performance.now();
     await leader.session();
-    await eventually(() => truth(all.every((node) => node.status().sessions === 0)));
+    await until(() => all.every((node) => node.status().sessions === 0));
     expect(performance.now() - from).toBeGreaterThanOrEqual(300);
     for (const node of all) expect(node.metrics().raft_sessions_expired_total).toBe(1);
     // Once no sessions remain, no more timestamps are written, even after status calls and reads.

@@ -11,7 +11,9 @@ import {
 } from '../../src/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
-import { Nodes, truth } from './nodes.ts';
+import { electedAmong } from '../support/replicas.ts';
+import { eventually, until } from '../support/waiting.ts';
+import { Nodes } from './nodes.ts';
 
 type Node = RaftNode<number, number, string, number>;
 
@@ -145,11 +147,9 @@ describe('a single replica', () => {
       broken.id = leader.id;
       await expect(leader.propose(13)).rejects.toMatchObject({ code: 'KONTIKI_OUTCOME_UNKNOWN' });
       const others = nodes.filter((node) => node !== leader);
-      const next = await eventually(() => others.find((node) => node.status().role === 'leader'));
+      const next = await electedAmong(others);
       expect(await next.propose(7)).toBe(7);
-      await eventually(() =>
-        truth(others.every((node) => node.status().appliedIndex === next.status().appliedIndex)),
-      );
+      await until(() => others.every((node) => node.status().appliedIndex === next.status().appliedIndex));
       expect(nodes.map((node) => node.status().state).sort()).toEqual(['running', 'running', 'stopped']);
     } finally {
       await cluster.close();
@@ -217,7 +217,7 @@ describe('three replicas', () => {
     const { leader, followers } = await openThree();
     expect(await leader.propose(5)).toBe(5);
     await leader.close();
-    const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
+    const next = await electedAmong(followers);
     expect(await next.propose(1)).toBe(6);
     expect(next.metrics().raft_leader_changes).toBeGreaterThanOrEqual(2);
   });
@@ -286,13 +286,3 @@ describe('cluster bootstrap', () => {
     expect(emptied.status()).toMatchObject({ clusterId: null, term: 0 });
   });
 });
-
-async function eventually<T>(probe: () => T | undefined): Promise<T> {
-  const until = performance.now() + 10_000;
-  for (;;) {
-    const found = probe();
-    if (found !== undefined) return found;
-    if (performance.now() > until) throw new Error('the condition was not met within 10 s');
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}

@@ -1,13 +1,11 @@
-import { afterEach, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { Closed, ReadFailed } from '../../src/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
-import { eventually, type Node, Nodes } from './nodes.ts';
+import { electedAmong } from '../support/replicas.ts';
+import { eventually } from '../support/waiting.ts';
+import { type Node, Nodes } from './nodes.ts';
 
-let nodes = new Nodes();
-afterEach(async () => {
-  await nodes.close();
-  nodes = new Nodes();
-});
+const nodes = Nodes.perTest();
 
 const three = ['n1', 'n2', 'n3'];
 const members = three.map((id) => ({ id, address: id }));
@@ -39,9 +37,7 @@ it('wiping each disk in turn loses no data if each step waits for ready()', asyn
   const running = new Map(initialNodes.map((node) => [node.id, node]));
   let acknowledged = 0;
   const write = async (): Promise<void> => {
-    const leader = await eventually(() =>
-      [...running.values()].find((node) => node.status().role === 'leader'),
-    );
+    const leader = await electedAmong([...running.values()]);
     await leader.propose(1);
     acknowledged += 1;
   };

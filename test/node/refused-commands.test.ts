@@ -1,10 +1,10 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { CommandRefused, msgpackCodec } from '../../src/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
-import { eventually, type Node, Nodes, Total, truth } from './nodes.ts';
+import { until } from '../support/waiting.ts';
+import { type Node, Nodes, Total } from './nodes.ts';
 
-const nodes = new Nodes();
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 const ids = ['n1', 'n2', 'n3'];
 
@@ -38,7 +38,7 @@ const refused = {
 
 async function snapshots(all: readonly Node[]): Promise<Set<string>> {
   const last = Math.max(...all.map((node) => node.status().appliedIndex));
-  await eventually(() => truth(all.every((node) => node.status().appliedIndex === last)));
+  await until(() => all.every((node) => node.status().appliedIndex === last));
   const taken = await Promise.all(all.map((node) => node.snapshot()));
   expect(taken).not.toContain(null);
   return new Set(taken.map((meta) => String(meta?.digest)));

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ReadFailed } from '../../src/index.ts';
 import { type LogPosition, memoryStorage, type Storage } from '../../src/storage/index.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
+import { gate } from '../support/waiting.ts';
 import { DamagedStorage } from './damaged-storage.ts';
 import { HeldStorage } from './held-storage.ts';
 import { type Node, type Options, Total } from './nodes.ts';
@@ -44,10 +45,7 @@ describe('a local read after a restart', () => {
     return withCluster(storage, async (cluster, n3) => {
       await n3.close();
       const total = new Total();
-      let resume = (): void => {};
-      const resumed = new Promise<void>((resolve) => {
-        resume = resolve;
-      });
+      const [resumed, resume] = gate();
       const apply = async (amount: number) => {
         if (amount === 10) await resumed;
         return total.apply(amount);

@@ -1,15 +1,14 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { StorageFailed } from '../../src/storage/errors.ts';
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';
 import type { Transport } from '../../src/transport/index.ts';
-import { eventually, Nodes, next, truth } from './nodes.ts';
+import { nextTurn, until } from '../support/waiting.ts';
+import { Nodes, next } from './nodes.ts';
 import { wrapInstance } from './wrap-instance.ts';
 
-const nodes = new Nodes();
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 const bootstrap = { members: [{ id: 'a', address: 'a' }] };
-const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 function gate() {
   let open: () => void = () => {};
@@ -79,11 +78,11 @@ describe('a node that is closed while its storage is being reopened', () => {
       seen.fails = true;
       node.propose(1).catch(() => {});
       await failed;
-      await eventually(() => truth(seen.openCalls === 2));
+      await until(() => seen.openCalls === 2);
       const closed = node.close();
       const [first, second] = isTransportFirst ? [closing, reopening] : [reopening, closing];
       first.open();
-      for (let turns = 0; turns < 10; turns += 1) await turn();
+      for (let turns = 0; turns < 10; turns += 1) await nextTurn();
       expect(events).toEqual([]);
       second.open();
       await closed;

@@ -1,11 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readdir, rm, utimes } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it, type TestContext } from 'vitest';
 import { builtRelease, noHistory } from '../promises/releases.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const HOLDER = fileURLToPath(new URL('./lock-holder.mjs', import.meta.url));
@@ -16,14 +16,13 @@ let folder: string;
 let directory: string;
 const children: ChildProcess[] = [];
 
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'kontiki-lock-test-'));
+beforeEach(() => {
+  folder = temporaryFolder();
   // The path is too long for the address of a socket.
   directory = join(folder, 'd'.repeat(120));
 });
-afterEach(async () => {
+afterEach(() => {
   for (const child of children.splice(0)) child.kill('SIGKILL');
-  await rm(folder, { recursive: true, force: true });
 });
 
 async function start(context: TestContext, build: Build, mode: 'files' | 'level' | 'reader' = 'files') {

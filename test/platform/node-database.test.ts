@@ -1,10 +1,10 @@
-import { mkdtemp, readdir, rm, truncate } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { AbstractBatchOptions } from 'abstract-level';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Database } from '../../src/platform/database.ts';
 import { nodeOpenDatabase } from '../../src/platform/files/node-database.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const openDatabase = nodeOpenDatabase();
 await openDatabase.load?.();
@@ -22,12 +22,11 @@ async function open(folder = 'shard'): Promise<Database> {
 const synced: AbstractBatchOptions<Uint8Array, Uint8Array> & { sync: boolean } = { sync: true };
 const key = (...bytes: number[]): Uint8Array => Uint8Array.from(bytes);
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'kontiki-database-'));
+beforeEach(() => {
+  directory = temporaryFolder();
 });
 afterEach(async () => {
   for (const database of opened.splice(0)) await database.close();
-  await rm(directory, { recursive: true, force: true });
 });
 
 describe('nodeOpenDatabase', () => {

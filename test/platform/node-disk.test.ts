@@ -1,24 +1,23 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { nodeDisk } from '../../src/platform/files/node-disk.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const disk = nodeDisk();
 let directory: string;
 const children: ChildProcess[] = [];
 const at = (...names: string[]): string => join(directory, ...names);
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'kontiki-disk-'));
+beforeEach(() => {
+  directory = temporaryFolder();
 });
-afterEach(async () => {
+afterEach(() => {
   for (const child of children.splice(0)) child.kill('SIGKILL');
-  await rm(directory, { recursive: true, force: true });
 });
 
 describe('nodeDisk', () => {

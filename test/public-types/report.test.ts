@@ -1,15 +1,14 @@
 import { execFile } from 'node:child_process';
-import { cp, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
+import { temporaryFolder } from '../support/folders.ts';
 import { skipOnWindows } from '../windows.ts';
 
 /** Creates a package with the given files and a copy of the report program, and returns a function that runs it. */
 async function packageOf(files: Record<string, string>) {
-  const root = await mkdtemp(join(tmpdir(), 'kontiki-public-types-'));
-  onTestFinished(() => rm(root, { recursive: true }));
+  const root = temporaryFolder();
   const write = (name: string, text: string): Promise<void> => writeFile(join(root, name), text);
   await write('package.json', JSON.stringify({ name: 'shop', exports: { '.': { types: './index.d.ts' } } }));
   for (const [name, text] of Object.entries(files)) await write(name, text);

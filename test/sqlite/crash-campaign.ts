@@ -6,8 +6,8 @@ import { restoreBackup } from 'kontiki/storage';
 import { expect, onTestFinished } from 'vitest';
 import { eventually } from '../examples/kv-cluster.ts';
 import { seeded } from '../raft/seeded.ts';
+import { temporaryFolder } from '../support/folders.ts';
 import { CrashCluster } from './crash-cluster.ts';
-import { scratchDirectory } from './driven-machine.ts';
 
 interface Note {
   readonly id: number;
@@ -30,7 +30,7 @@ const NOTES = 'SELECT * FROM notes ORDER BY id';
  * @returns a summary of what was exercised.
  */
 export async function runCrashCampaign({ kills, seed }: { kills: number; seed: number }): Promise<string> {
-  const cluster = await CrashCluster.create(scratchDirectory(), 200);
+  const cluster = await CrashCluster.create(temporaryFolder(), 200);
   onTestFinished(() => cluster.stop());
   for (const id of cluster.ids) cluster.spawn(id);
   const writers = new Writers(cluster, 'first');

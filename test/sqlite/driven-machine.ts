@@ -1,6 +1,4 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { cpSync } from 'node:fs';
 import { hooks, type Persistence, type StoredState } from 'kontiki';
 import {
   type SqlConnection,
@@ -11,17 +9,11 @@ import {
 } from 'kontiki/sqlite';
 import { onTestFinished } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 /** Commands and queries are functions here, because no codec is involved. */
 type Call = (db: SqlConnection) => unknown;
 type Options = Partial<SqliteOptions<Call, unknown, Call, unknown>>;
-
-/** Returns a directory that is removed after the test. */
-export function scratchDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'kontiki-sqlite-'));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  return directory;
-}
 
 /** An SQLite state machine whose hooks the test calls, as a node would. It is closed after the test. */
 export class DrivenMachine {
@@ -32,7 +24,7 @@ export class DrivenMachine {
   index = 0;
 
   constructor(options: Options = {}, create = sqliteStateMachine) {
-    this.directory = options.directory ?? scratchDirectory();
+    this.directory = options.directory ?? temporaryFolder();
     this.machine = create<Call, unknown, Call, unknown>({
       connect: connectSqlite,
       migrations: ['CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE)'],
@@ -94,7 +86,7 @@ export class DrivenMachine {
 
   /** Returns a copy of the files as a crash of the process would leave them now. */
   crashImage(): string {
-    const copy = scratchDirectory();
+    const copy = temporaryFolder();
     cpSync(this.directory, copy, { recursive: true, filter: (path) => !/(-shm|[\\/]lock)$/.test(path) });
     return copy;
   }

@@ -5,18 +5,14 @@ import { StateDamaged } from 'kontiki';
 import { describe, expect, it } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
 import { goldenFile } from '../golden-file.ts';
-import { DrivenMachine, recordsOf, scratchDirectory } from './driven-machine.ts';
+import { bytesOf } from '../support/chunks.ts';
+import { temporaryFolder } from '../support/folders.ts';
+import { DrivenMachine, recordsOf } from './driven-machine.ts';
 
 const MIB = 1024 * 1024;
 const sizeOf = ({ directory }: DrivenMachine, name: string): number => statSync(join(directory, name)).size;
 /** Writes enough for a checkpoint to be due. */
 const BALLAST = `CREATE TABLE IF NOT EXISTS ballast (a); INSERT INTO ballast VALUES (zeroblob(${4 * MIB}))`;
-
-async function bytesOf(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const parts = [];
-  for await (const chunk of chunks) parts.push(chunk);
-  return Buffer.concat(parts);
-}
 
 /** Yields the bytes in pieces whose boundaries fall inside the header and inside pages. */
 async function* chunksOf(bytes: Buffer): AsyncGenerator<Uint8Array> {
@@ -59,7 +55,7 @@ describe('opening', () => {
     await driven.persistence.close();
     const bytes = readFileSync(join(driven.directory, 'state.db'));
     for (const damaged of [Buffer.from(bytes).fill(7, 0, 100), bytes.subarray(0, 8192)]) {
-      const directory = scratchDirectory();
+      const directory = temporaryFolder();
       writeFileSync(join(directory, 'state.db'), damaged);
       const reopened = new DrivenMachine({ directory });
       await expect(reopened.persistence.open()).rejects.toThrow(StateDamaged);
@@ -111,7 +107,7 @@ describe('opening', () => {
   it("refuses a directory that is in use, and another program's database", async () => {
     const { directory } = await DrivenMachine.open();
     await expect(DrivenMachine.open({ directory })).rejects.toMatchObject({ code: 'ELOCKED' });
-    const path = join(scratchDirectory(), 'state.db');
+    const path = join(temporaryFolder(), 'state.db');
     const foreign = connectSqlite(path);
     foreign.exec('CREATE TABLE precious (a)');
     foreign.close();
@@ -341,7 +337,7 @@ describe('format 1', () => {
       await persistence.close();
       return gzipSync(readFileSync(join(directory, 'state.db')));
     });
-    const directory = scratchDirectory();
+    const directory = temporaryFolder();
     writeFileSync(join(directory, 'state.db'), gunzipSync(golden));
     const [opened, current] = [await DrivenMachine.open({ directory }), await example()];
     expect(opened.stored?.position).toEqual({ index: 1, term: 1, cluster: 'first' });

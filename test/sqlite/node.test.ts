@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { CommandRefused, RaftNode } from 'kontiki';
 import { type SqliteOptions, sqliteStateMachine } from 'kontiki/sqlite';
 import { fileStorage } from 'kontiki/storage';
-import { memoryNetwork } from 'kontiki/transport';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
-import { scratchDirectory } from './driven-machine.ts';
+import { temporaryFolder } from '../support/folders.ts';
+import { singleNode } from '../support/replicas.ts';
 
 type Options = Partial<SqliteOptions<string, unknown, string, unknown>>;
 
@@ -18,10 +18,8 @@ async function open(
   options: Options = {},
 ): Promise<RaftNode<string, unknown, string, unknown>> {
   const node = await RaftNode.open({
-    id: 'a',
-    bootstrap: { members: [{ id: 'a', address: 'a' }] },
+    ...singleNode('a'),
     storage: fileStorage({ directory: join(directory, 'raft') }),
-    transport: memoryNetwork().transport('a'),
     requestTimeoutMs: 60_000,
     stateMachine: sqliteStateMachine<string, unknown, string, unknown>({
       directory: join(directory, 'sqlite'),
@@ -38,7 +36,7 @@ async function open(
 }
 
 it('a restart applies nothing again, and keeps the results of a session and the migrated schema', async () => {
-  const directory = scratchDirectory();
+  const directory = temporaryFolder();
   const migrations = [TABLE, 'ALTER TABLE t ADD w DEFAULT 2'];
   const insert = 'INSERT INTO t (v) VALUES (1) RETURNING v';
   const first = await open(directory, { migrations });
@@ -59,7 +57,7 @@ it('a restart applies nothing again, and keeps the results of a session and the 
 describe('a corrupt page', () => {
   /** Returns a directory with a snapshot of one row, a second row in the log, and a database whose table is corrupt. */
   async function corrupted(): Promise<string> {
-    const directory = scratchDirectory();
+    const directory = temporaryFolder();
     const node = await open(directory);
     await node.propose('INSERT INTO t VALUES (1)');
     await node.snapshot();
@@ -100,7 +98,7 @@ it('a timer changes the database and emits an event', async () => {
   const sequence = new Promise<number>((resolve) => {
     fired = resolve;
   });
-  const node = await open(scratchDirectory(), {
+  const node = await open(temporaryFolder(), {
     apply: (_db, name, meta) => meta.timers?.set(name, 0),
     events: { fired: {} },
     timers: {
@@ -116,5 +114,5 @@ it('a timer changes the database and emits an event', async () => {
 
 it('a query receives its signal with the option querySignal', async () => {
   const query: Options['query'] = (_db, _sql, context) => context?.signal.aborted;
-  expect(await (await open(scratchDirectory(), { query, querySignal: true })).read('')).toBe(false);
+  expect(await (await open(temporaryFolder(), { query, querySignal: true })).read('')).toBe(false);
 });

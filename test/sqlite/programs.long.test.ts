@@ -1,7 +1,7 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -9,7 +9,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { sqliteDriverName } from '../../bench/support/sqlite-driver.ts';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { eventually } from '../examples/kv-cluster.ts';
-import { scratchDirectory } from './driven-machine.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -19,8 +19,7 @@ it('the program that ends the guide prints the output shown in its comment', asy
   const driver = `import { connectSqlite } from '../bench/support/sqlite-driver.js';
     function DatabaseSync(path) { return connectSqlite(path); }`;
   // Use a directory inside the package, so that `kontiki` resolves to the built package as it does for users.
-  const directory = await mkdtemp(join(root, 'dist', 'guide-'));
-  onTestFinished(() => rm(directory, { recursive: true }));
+  const directory = temporaryFolder(join(root, 'dist'));
   // A busy machine can take longer than the default timeout to elect a leader.
   const patient = program.replace(/(connect|RaftNode\.open)\(\{/g, '$& requestTimeoutMs: 120_000,');
   await writeFile(join(directory, 'theatre.mjs'), patient.replace(/^.*'node:sqlite';/, driver));
@@ -30,7 +29,7 @@ it('the program that ends the guide prints the output shown in its comment', asy
 
 it('examples/sql runs atomic batches and queries, refuses bad requests, and keeps its data', async () => {
   const [raftPort, port] = await freePorts(2);
-  const cwd = scratchDirectory();
+  const cwd = temporaryFolder();
   const post = async (path: string, body: unknown): Promise<[number, unknown]> => {
     const text = typeof body === 'string' ? body : JSON.stringify(body);
     const response = await fetch(`http://127.0.0.1:${port}${path}`, { method: 'POST', body: text });

@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import type { Connect } from 'kontiki/sqlite';
 import { onTestFinished } from 'vitest';
-import { scratchDirectory } from './driven-machine.ts';
+import { temporaryFolder } from '../support/folders.ts';
 import { interceptedConnect } from './intercepted-connect.ts';
 
 const FILES = ['state.db', 'state.db-wal'] as const;
@@ -16,7 +16,7 @@ const BLOCK_BYTES = 4096;
  * a checkpoint syncs the WAL before it copies pages, and the database file after it has copied the last one.
  */
 export class SyncRecorder {
-  readonly directory = scratchDirectory();
+  readonly directory = temporaryFolder();
   /** The number of changed bytes that SQLite has synced on the main thread, in whole blocks. */
   mainThreadBytes = 0;
   readonly #durable = new Map<FileName, Buffer>();
@@ -73,7 +73,7 @@ export class SyncRecorder {
 
   /** Returns a copy of the files as a power loss that discards every unsynced write would leave them now. */
   powerLossImage(): string {
-    const copy = scratchDirectory();
+    const copy = temporaryFolder();
     for (const [name, content] of this.#durable) fs.writeFileSync(join(copy, name), content);
     return copy;
   }

@@ -1,17 +1,16 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { build } from 'rolldown';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
+import { temporaryFolder } from '../support/folders.ts';
 
 const STORAGE = fileURLToPath(new URL('../../dist/src/storage/index.js', import.meta.url));
 
 it.each(['esm', 'cjs'] as const)('a file storage opens in a one-file bundle: %s', async (format) => {
-  const cwd = await mkdtemp(join(tmpdir(), 'kontiki-bundle-'));
-  onTestFinished(() => rm(cwd, { recursive: true, force: true }));
+  const cwd = temporaryFolder();
   const [input, file] = [join(cwd, 'input.js'), join(cwd, format === 'esm' ? 'bundle.mjs' : 'bundle.cjs')];
   await writeFile(
     input,

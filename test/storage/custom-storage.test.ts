@@ -1,9 +1,10 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
+import { temporaryFolder } from '../support/folders.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -15,8 +16,7 @@ it('the example storage in docs/storage.md passes the conformance suite when run
     throw new Error('docs/storage.md lacks the example storage or its test suite');
   expect(others).toEqual([]);
   // Create the folder inside the package, so that the examples import `kontiki` as its users do.
-  const directory = await mkdtemp(join(root, 'dist', 'own-storage-'));
-  onTestFinished(() => rm(directory, { recursive: true }));
+  const directory = temporaryFolder(join(root, 'dist'));
   await writeFile(join(directory, 'one-file-storage.mjs'), storage);
   await writeFile(join(directory, 'suite.mjs'), suite);
   const run = promisify(execFile)(process.execPath, ['--test-reporter=tap', join(directory, 'suite.mjs')]);

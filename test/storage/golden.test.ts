@@ -1,11 +1,11 @@
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { FORMAT_VERSION } from '../../src/storage/disk/metadata/identity-file.ts';
 import { fileStorage } from '../../src/storage/index.ts';
 import { contentOf, writeReplicaContent } from '../fixtures/replica-content.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const fixtures = fileURLToPath(new URL('../fixtures', import.meta.url));
 const backends = ['files', 'level'] as const;
@@ -30,7 +30,7 @@ if (process.env.MAKE_GOLDEN === '1' && !formats.includes(current)) {
 }
 
 async function copyOf(directory: string): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'kontiki-golden-'));
+  const folder = temporaryFolder();
   await mkdir(join(folder, 'n1'));
   await cp(directory, join(folder, 'n1'), { recursive: true });
   return join(folder, 'n1');
@@ -77,7 +77,6 @@ describe.each(formats)('the checked-in sample (golden) directory of %s', (format
     async (backend) => {
       const expected: unknown = JSON.parse(await readFile(join(fixtures, format, `${backend}.json`), 'utf8'));
       const directory = await copyOf(join(fixtures, format, backend));
-      onTestFinished(() => rm(join(directory, '..'), { recursive: true }));
       expect(await contentOf(directory, { backend })).toEqual(expected);
       const reopened = await contentOf(directory, { backend });
       expect(reopened).toEqual({ ...(expected as object), boot: (expected as { boot: number }).boot + 1 });
@@ -87,7 +86,6 @@ describe.each(formats)('the checked-in sample (golden) directory of %s', (format
 
 it.each(backends)('the checked-in directory with a committed position returns it (%s)', async (backend) => {
   const directory = await copyOf(join(fixtures, 'committed-position', backend));
-  onTestFinished(() => rm(join(directory, '..'), { recursive: true }));
   const instance = await fileStorage({ directory, backend }).open({ id: 'n1' });
   const { recovered } = await instance.openLog('default');
   await instance.close();

@@ -12,7 +12,7 @@ import { formatSummary, Results, type Verdict } from '../../tools/fuzz-mutants/r
 import { ENABLED_VARIABLE, type Switch, withSwitches } from '../../tools/fuzz-mutants/switches.ts';
 import { killByTests, readTestFiles, relatedFiles } from '../../tools/fuzz-mutants/test-stage.ts';
 import { Workspace } from '../../tools/fuzz-mutants/workspace.ts';
-import { temporaryFolder } from '../lab/cli/test-machine.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const path = 'src/raft/log/log.ts';
 const mutantsIn = (code: string): GeneratedMutant[] => mutantsOf({ path, code, lineAt: () => 1 });

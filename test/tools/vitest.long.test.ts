@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { packageFolder } from '../../src/tooling/package.ts';
 import { vitestIn } from '../../tools/fuzz-mutants/vitest.ts';
-import { temporaryFolder } from '../lab/cli/test-machine.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 function projectWith(tests: Record<string, string>): string {
   const folder = temporaryFolder();

@@ -3,10 +3,10 @@ import { connect as connectTls } from 'node:tls';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { RaftNode, snapshotPolicy } from '../../src/index.ts';
-import { memoryStorage } from '../../src/storage/index.ts';
 import type { TransportStats } from '../../src/transport/contract.ts';
 import { type TcpTransport, tcpTransport } from '../../src/transport/tcp/transport.ts';
 import { Total } from '../node/nodes.ts';
+import { singleNode } from '../support/replicas.ts';
 import { certificateOf } from './certificates.ts';
 import { FRAMES_PER_CONNECTION, generator, hostileStreams, type Role } from './hostile-streams.ts';
 import { identityOf } from './tcp/world.ts';
@@ -97,11 +97,9 @@ async function openEndpoint(transport: TcpTransport): Promise<Target> {
 
 async function openNode(transport: TcpTransport): Promise<Target> {
   const node = await RaftNode.open<number, number, string, number>({
-    id: 'n1',
-    storage: memoryStorage(),
+    ...singleNode('n1'),
     transport,
     stateMachine: new Total(),
-    bootstrap: { members: [{ id: 'n1', address: 'n1' }] },
     serveClients: true,
     sessionsMax: 100,
     snapshots: snapshotPolicy({ entries: 1000, keepEntries: 0 }),

@@ -6,9 +6,9 @@ import {
 } from '../../../src/common/client-protocol/client-request.ts';
 import { msgpackCodec, RaftNode, type StateMachine } from '../../../src/index.ts';
 import { nodeRandom } from '../../../src/platform/node-random.ts';
-import { memoryStorage } from '../../../src/storage/index.ts';
 import type { AcceptClient, ChannelOwner, ClientChannel } from '../../../src/transport/client-channel.ts';
 import { memoryNetwork } from '../../../src/transport/index.ts';
+import { singleNode } from '../../support/replicas.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 const MiB = 1024 * 1024;
@@ -89,11 +89,9 @@ async function openNode(answer: (value: Buffer) => unknown = (value) => value, p
     }
   };
   const node = await RaftNode.open({
-    id: 'a',
-    storage: memoryStorage(),
+    ...singleNode('a'),
     transport,
     stateMachine,
-    bootstrap: { members: [{ id: 'a', address: 'a' }] },
     serveClients: true,
     pendingRequestsMax,
     platform: { clock, random: nodeRandom() },

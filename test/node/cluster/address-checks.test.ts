@@ -1,5 +1,5 @@
 import { networkInterfaces } from 'node:os';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { clientSettings } from '../../../src/client/options.ts';
 import { InvalidOptions, RaftHost } from '../../../src/index.ts';
@@ -8,8 +8,7 @@ import { tcpTransport } from '../../../src/transport/index.ts';
 import { tcpAddressMistake } from '../../../src/transport/tcp/address-mistake.ts';
 import { Nodes, type Options } from '../nodes.ts';
 
-const nodes = new Nodes();
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 /** An address that is reserved for documentation, and so belongs to no interface of this machine. */
 const remote = '192.0.2.1:7001';

@@ -1,14 +1,12 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { Retired } from '../../../src/index.ts';
 import type { Envelope, JoinOutcome } from '../../../src/raft/message.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
-import { eventually, type Node, Nodes, next, truth } from '../nodes.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { until } from '../../support/waiting.ts';
+import { type Node, Nodes, next } from '../nodes.ts';
 
-let nodes = new Nodes();
-afterEach(async () => {
-  await nodes.close();
-  nodes = new Nodes();
-});
+const nodes = Nodes.perTest();
 
 const list = (...ids: string[]) => ids.map((id) => ({ id, address: id }));
 const openWith = (id: string, members: { id: string; address: string }[]): Promise<Node> =>
@@ -27,7 +25,7 @@ describe('two nodes with different lists of initial members (bootstrap lists)', 
         openWith('n2', theirs),
         openWith('n3', ours),
       ]);
-      await eventually(() => truth(first?.status().bootstrap?.differing.length === 1));
+      await until(() => first?.status().bootstrap?.differing.length === 1);
       expect(first?.status().bootstrap).toEqual({
         members: ours,
         unanswered: [],
@@ -43,7 +41,7 @@ describe('two nodes with different lists of initial members (bootstrap lists)', 
       expect(third?.status().bootstrap).toBeUndefined();
       // The coordinator keeps querying and keeps getting the same answer.
       const asked = first?.metrics().transport_messages_received_total ?? 0;
-      await eventually(() => truth((first?.metrics().transport_messages_received_total ?? 0) > asked + 5));
+      await until(() => (first?.metrics().transport_messages_received_total ?? 0) > asked + 5);
       expect([first, second, third].map((node) => node?.status().clusterId)).toEqual([null, null, null]);
     },
   );
@@ -51,7 +49,7 @@ describe('two nodes with different lists of initial members (bootstrap lists)', 
   it('bootstrap a cluster once their lists are made equal', async () => {
     const first = await openWith('n1', list('n1', 'n2'));
     const wrong = await openWith('n2', list('n1', 'n2', 'n3'));
-    await eventually(() => truth(first.status().bootstrap?.differing.length === 1));
+    await until(() => first.status().bootstrap?.differing.length === 1);
     await wrong.close();
     const right = await openWith('n2', list('n1', 'n2'));
     await Promise.all([first.waitForLeader(), right.waitForLeader()]);
@@ -62,7 +60,7 @@ describe('two nodes with different lists of initial members (bootstrap lists)', 
   it("both report the difference, even if the node that coordinates the bootstrap is not in the other's list", async () => {
     const stranger = await openWith('n9', list('n9', 'n2'));
     const second = await openWith('n2', list('n1', 'n2'));
-    await eventually(() => truth(stranger.status().bootstrap?.differing.length === 1));
+    await until(() => stranger.status().bootstrap?.differing.length === 1);
     expect(stranger.status().bootstrap?.differing).toEqual([{ id: 'n2', members: list('n1', 'n2') }]);
     expect(second.status().bootstrap?.differing).toEqual([{ id: 'n9', members: list('n9', 'n2') }]);
   });
@@ -91,7 +89,7 @@ describe('a bootstrap node that was removed from the cluster', () => {
     });
     await leader.propose(0);
     await leader.changeMembership({ remove: ['n1'] });
-    await eventually(() => truth(reached.join() === 'n3'));
+    await until(() => reached.join() === 'n3');
   });
 });
 
@@ -107,21 +105,20 @@ describe('wiping the disks of cluster members', () => {
       await before?.close();
       const restarted = await openWith(wiped, list('n1', 'n2', 'n3'));
       const others = all.filter((node) => node !== before);
-      await eventually(() =>
-        truth(
+      await until(
+        () =>
           others.some(({ id }) => id === restarted.status().leader?.id) &&
-            restarted
-              .status()
-              .configuration.voters.some((voter) => voter.incarnation === restarted.status().incarnation) &&
-            restarted.status().configuration.outgoing.length === 0,
-        ),
+          restarted
+            .status()
+            .configuration.voters.some((voter) => voter.incarnation === restarted.status().incarnation) &&
+          restarted.status().configuration.outgoing.length === 0,
       );
       const { configuration } = restarted.status();
       expect(configuration.voters.map(({ id }) => id).sort()).toEqual(['n1', 'n2', 'n3']);
       expect(configuration.retired).toEqual([{ id: wiped, incarnation }]);
       expect(restarted.status().clusterId).toBe(clusterId);
-      await eventually(() => truth(restarted.status().appliedIndex >= 3));
-      const leading = await eventually(() => others.find((node) => node.status().role === 'leader'));
+      await until(() => restarted.status().appliedIndex >= 3);
+      const leading = await electedAmong(others);
       expect(await leading.propose(1)).toBe(6);
     },
   );
@@ -134,7 +131,7 @@ describe('wiping the disks of cluster members', () => {
     await Promise.all(all.filter((node) => node !== remaining).map((node) => node.close()));
     const wiped = await Promise.all(['n1', 'n2'].map((id) => openWith(id, list('n1', 'n2', 'n3'))));
     const status = () => remaining?.status();
-    await eventually(() => truth(status()?.newcomers.length === 2 && status()?.quorum.missing.length === 2));
+    await until(() => status()?.newcomers.length === 2 && status()?.quorum.missing.length === 2);
     expect(
       status()
         ?.newcomers.map(({ id, answer }) => `${id} ${answer}`)
@@ -161,7 +158,7 @@ describe('a member that restarts at a new address', () => {
     const all = [leader, ...followers];
     await all.find(({ id }) => id === 'n3')?.close();
     const others = all.filter(({ id }) => id !== 'n3');
-    const leading = await eventually(() => others.find((node) => node.status().role === 'leader'));
+    const leading = await electedAmong(others);
     await leading.propose(5);
     const moved = await nodes.open({
       id: 'n3',
@@ -169,7 +166,7 @@ describe('a member that restarts at a new address', () => {
       storage,
       bootstrap: { members: list('n1', 'n2', 'n3') },
     });
-    await eventually(() => truth(moved.status().appliedIndex === leading.status().appliedIndex));
+    await until(() => moved.status().appliedIndex === leading.status().appliedIndex);
     const { voters } = leading.status().configuration;
     expect(voters.find(({ id }) => id === 'n3')?.address).toBe('new-place');
   });
@@ -218,7 +215,7 @@ describe("the answer to a replica's request to join the cluster", () => {
     const storage = memoryStorage();
     const node = await nodes.open({ id: 'n1', join, storage });
     const { incarnation } = node.status();
-    await eventually(() => truth(asked.length >= 2));
+    await until(() => asked.length >= 2);
     expect(asked[0]).toBe(`${incarnation} 1`);
     expect(node.status().incarnation).not.toBe(incarnation);
     expect(asked[1]).toBe(`${node.status().incarnation} 1`);
@@ -234,7 +231,7 @@ describe("the answer to a replica's request to join the cluster", () => {
       id === 'n1' ? { storage } : {},
     );
     await leader.propose(5);
-    await eventually(() => truth([leader, ...followers].every((node) => node.status().appliedIndex >= 3)));
+    await until(() => [leader, ...followers].every((node) => node.status().appliedIndex >= 3));
     const first = [leader, ...followers].find(({ id }) => id === 'n1');
     const second = [leader, ...followers].find(({ id }) => id === 'n2');
     const { incarnation } = first?.status() ?? {};
@@ -270,11 +267,11 @@ describe("the answer to a replica's request to join the cluster", () => {
       });
     transport.setPeers([{ id: 'n1', incarnation: null, address: 'n1' }]);
     answer(1, incarnation);
-    await eventually(() => truth(node.metrics().transport_messages_received_total === 1));
-    await eventually(() => truth(node.metrics().transport_messages_sent_total > 0));
+    await until(() => node.metrics().transport_messages_received_total === 1);
+    await until(() => node.metrics().transport_messages_sent_total > 0);
     answer(2, incarnation);
     answer(1, '0000000000000000');
-    await eventually(() => truth(node.metrics().transport_messages_received_total === 3));
+    await until(() => node.metrics().transport_messages_received_total === 3);
     expect(answers).toEqual([]);
     expect(node.status().state).toBe('running');
     answer(1, incarnation);

@@ -1,11 +1,11 @@
-import { afterEach, it } from 'vitest';
+import { it } from 'vitest';
 import { freePorts } from '../../../lab/world/processes/free-ports.ts';
 import { type TcpTransportOptions, tcpTransport } from '../../../src/transport/index.ts';
+import { until } from '../../support/waiting.ts';
 import { certificateOf } from '../../transport/certificates.ts';
-import { eventually, type Node, Nodes, truth } from '../nodes.ts';
+import { type Node, Nodes } from '../nodes.ts';
 
-const nodes = new Nodes();
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 it('a bootstrap over TCP reports a member that is down, has another id, or has no certificate', async () => {
   const ports = await freePorts(2);
@@ -16,8 +16,7 @@ it('a bootstrap over TCP reports a member that is down, has another id, or has n
     return nodes.open({ id, transport, ...(id === members[at]?.id ? { bootstrap: { members } } : {}) });
   };
   const n1 = await open(0, 'n1', certificateOf('n1'));
-  const reports = (node: Node, pattern: RegExp) =>
-    eventually(() => truth(pattern.test(node.status().notReady ?? '')));
+  const reports = (node: Node, pattern: RegExp) => until(() => pattern.test(node.status().notReady ?? ''));
   await reports(n1, /n2 is unreachable \(127\.0\.0\.1:\d+: connect ECONNREFUSED/);
 
   const duplicate = await open(1, 'n1', certificateOf('n1'));

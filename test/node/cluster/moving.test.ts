@@ -1,12 +1,10 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
-import { eventually, type Node, Nodes, type Options, truth } from '../nodes.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { until } from '../../support/waiting.ts';
+import { type Node, Nodes, type Options } from '../nodes.ts';
 
-let nodes: Nodes;
-beforeEach(() => {
-  nodes = new Nodes();
-});
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 const ids = ['n1', 'n2', 'n3'];
 const listAt = (suffix: string, subset = ids) => subset.map((id) => ({ id, address: `${id}${suffix}` }));
@@ -17,14 +15,12 @@ async function bootstrapped() {
   const storageOf = (id: string): Storage => storages.get(id) ?? memoryStorage();
   const { nodes: all, leader } = await nodes.bootstrap(ids, (id) => ({ storage: storageOf(id) }));
   await leader.propose(5);
-  await eventually(() => truth(all.every((node) => node.status().appliedIndex >= 3)));
+  await until(() => all.every((node) => node.status().appliedIndex >= 3));
   const open = (id: string, at: string, members = listAt(''), more: Partial<Options> = {}) =>
     nodes.open({ id, at, storage: storageOf(id), bootstrap: { members }, ...more });
   return { all, leader, open };
 }
 
-const leaderOf = (subset: readonly Node[]): Promise<Node> =>
-  eventually(() => subset.find((node) => node.status().role === 'leader'));
 const addressesIn = (node: Node): string[] =>
   node
     .status()
@@ -36,9 +32,9 @@ describe('a cluster whose servers all moved to new addresses', () => {
     const { all, open } = await bootstrapped();
     await Promise.all(all.map((node) => node.close()));
     const moved = await Promise.all(ids.map((id) => open(id, `${id}-new`, listAt('-new'))));
-    const leader = await leaderOf(moved);
+    const leader = await electedAmong(moved);
     expect(await leader.read('')).toBe(5);
-    await eventually(() => truth(moved.every((node) => addressesIn(node).join() === 'n1-new,n2-new,n3-new')));
+    await until(() => moved.every((node) => addressesIn(node).join() === 'n1-new,n2-new,n3-new'));
     expect(leader.status().leader?.address).toBe(`${leader.id}-new`);
   });
 
@@ -47,10 +43,10 @@ describe('a cluster whose servers all moved to new addresses', () => {
     await Promise.all(all.map((node) => node.close()));
     const members = [...listAt('-new', ['n1', 'n2']), { id: 'n3', address: 'n3' }];
     const moved = await Promise.all(['n1', 'n2'].map((id) => open(id, `${id}-new`, members)));
-    const leader = await leaderOf(moved);
+    const leader = await electedAmong(moved);
     const unaware = await open('n3', 'n3');
     expect(await leader.propose(1)).toBe(6);
-    await eventually(() => truth(unaware.status().appliedIndex >= leader.status().commitIndex));
+    await until(() => unaware.status().appliedIndex >= leader.status().commitIndex);
     expect(unaware.status().leader?.id).toBe(leader.id);
   });
 });
@@ -64,7 +60,7 @@ it('a replica that has probed its own address clears the probe timer when it clo
     const { all, open } = await bootstrapped();
     await Promise.all(all.map((node) => node.close()));
     const moved = await Promise.all(ids.map((id) => open(id, `${id}-new`, listAt('-new'))));
-    await eventually(() => truth(moved.every((node) => addressesIn(node).join() === 'n1-new,n2-new,n3-new')));
+    await until(() => moved.every((node) => addressesIn(node).join() === 'n1-new,n2-new,n3-new'));
     expect(probeTimers()).not.toEqual([]);
     await Promise.all(moved.map((node) => node.close()));
     const clearedTimers = new Set(cleared.mock.calls.map(([timer]) => timer));
@@ -79,7 +75,7 @@ describe('a member whose address an operator changed in the configuration', () =
   it('keeps that address when it restarts with its original bootstrap list', async () => {
     const { all, open } = await bootstrapped();
     await all.find(({ id }) => id === 'n2')?.close();
-    const leader = await leaderOf(all.filter(({ id }) => id !== 'n2'));
+    const leader = await electedAmong(all.filter(({ id }) => id !== 'n2'));
     await leader.changeMembership({ update: [{ id: 'n2', address: 'n2-new' }] });
     // With a wildcard listening address, the bootstrap list is the only address that the replica could
     // advertise.
@@ -88,7 +84,7 @@ describe('a member whose address an operator changed in the configuration', () =
       const restarted = await open('n2', 'n2-new', listAt(''), {
         transport: Object.defineProperty(transport, 'listensEverywhere', { value: true }),
       });
-      await eventually(() => truth(restarted.status().appliedIndex >= leader.status().commitIndex));
+      await until(() => restarted.status().appliedIndex >= leader.status().commitIndex);
       return restarted;
     };
     await (await start()).close();
@@ -97,7 +93,7 @@ describe('a member whose address an operator changed in the configuration', () =
     await new Promise((resolve) => setTimeout(resolve, 1_200));
     expect(addressesIn(leader)).toEqual(['n1', 'n2-new', 'n3']);
     expect(await leader.propose(1)).toBe(6);
-    await eventually(() => truth(restarted.status().appliedIndex >= leader.status().commitIndex));
+    await until(() => restarted.status().appliedIndex >= leader.status().commitIndex);
   });
 });
 
@@ -136,11 +132,11 @@ describe('a member that was down while the majority was replaced', () => {
       add: [{ id: 'n4' }, { id: 'n5' }],
       remove: [first, ...others].map(({ id }) => id),
     });
-    const leader = await leaderOf(replacements);
+    const leader = await electedAmong(replacements);
     await Promise.all([first, ...others].map((node) => node.close()));
     const restarted = await open(away.id, away.id);
     expect(await leader.propose(1)).toBe(6);
-    await eventually(() => truth(restarted.status().appliedIndex >= leader.status().commitIndex));
+    await until(() => restarted.status().appliedIndex >= leader.status().commitIndex);
     expect(await restarted.read('')).toBe(6);
   });
 });

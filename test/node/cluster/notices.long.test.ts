@@ -1,13 +1,13 @@
-import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../lab/world/processes/free-ports.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import { noticeIn } from '../../../src/node/cluster/notices.ts';
 import { tcpTransport } from '../../../src/transport/index.ts';
 import { builtRelease, noHistory } from '../../promises/releases.ts';
-import { eventually, type Node, Nodes, Total, truth } from '../nodes.ts';
+import { until } from '../../support/waiting.ts';
+import { type Node, Nodes, Total } from '../nodes.ts';
 
-const nodes = new Nodes();
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 it.for(['first', 'second'] as const)(
   'a bootstrap node of the %s release ignores notices, and creates the cluster once the member takes part',
@@ -38,7 +38,7 @@ it.for(['first', 'second'] as const)(
     old.on('transport', (event) => event.kind === 'bad-frame' && reactions.push(event));
     const transport = () => tcpTransport({ listen: second, reconnect });
     const joiner = await nodes.open({ id: 'n2', join: { seeds: members }, transport: transport() });
-    await eventually(() => truth(notices >= 6));
+    await until(() => notices >= 6);
     expect(reactions).toEqual([]);
     await joiner.close();
     await (await nodes.open({ id: 'n2', bootstrap: { members }, transport: transport() })).ready();

@@ -1,19 +1,14 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import { fileStorage, memoryStorage } from '../../../src/storage/index.ts';
-import { eventually, Nodes, truth } from '../nodes.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { until } from '../../support/waiting.ts';
+import { Nodes } from '../nodes.ts';
 
-let nodes = new Nodes();
+const nodes = Nodes.perTest();
 let directory = '';
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'kontiki-'));
-});
-afterEach(async () => {
-  await nodes.close();
-  await rm(directory, { recursive: true });
-  nodes = new Nodes();
+beforeEach(() => {
+  directory = temporaryFolder();
 });
 
 const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
@@ -27,8 +22,8 @@ it('a replica with a misspelled `group` option reports which group its peers ser
     open('n1', 'counters'),
     open('n2', 'counters'),
   ]);
-  await eventually(() =>
-    truth(/n\d serves group counters, but this replica serves countres/.test(wrong.status().notReady ?? '')),
+  await until(() =>
+    /n\d serves group counters, but this replica serves countres/.test(wrong.status().notReady ?? ''),
   );
   await wrong.close();
   const right = await open('n3', 'counters', { storage });
@@ -39,10 +34,10 @@ it('the first initial member can create the cluster with the same directory once
   const storage = fileStorage({ directory });
   const [wrong, second] = await Promise.all([open('n1', 'countres', { storage }), open('n2', 'counters')]);
   const isBlamed = () => /n1 serves group countres/.test(second.status().notReady ?? '');
-  await eventually(() => truth(isBlamed()));
+  await until(() => isBlamed());
   await wrong.close();
   const right = await open('n1', 'counters', { storage });
-  await eventually(() => truth(!isBlamed()));
+  await until(() => !isBlamed());
   await open('n3', 'counters');
   await right.ready();
 });
@@ -74,7 +69,7 @@ it.each([
   const wrong = await start('countres');
   const errors: unknown[] = [];
   for (const node of wrong) node.on('stopped', ({ error }) => errors.push(error));
-  await eventually(() => truth(errors.length > 0));
+  await until(() => errors.length > 0);
   expect(errors[0]).toMatchObject({
     code: 'KONTIKI_STORAGE_REFUSED',
     reason: 'wrong-options',

@@ -1,11 +1,12 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { OwnAddress } from '../../../src/node/cluster/own-address.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { FoundBy, Transport } from '../../../src/transport/contract.ts';
 import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
-import { eventually, Nodes } from '../nodes.ts';
+import { eventually } from '../../support/waiting.ts';
+import { Nodes } from '../nodes.ts';
 
 const self = { id: 'n1', incarnation: 'i', boot: 1 };
 const configuredAt = (address: string | null): RaftState => {
@@ -84,11 +85,7 @@ describe('the address that a replica advertises', () => {
 });
 
 describe('a replica that listens on every interface', () => {
-  let nodes: Nodes;
-  beforeEach(() => {
-    nodes = new Nodes();
-  });
-  afterEach(() => nodes.close());
+  const nodes = Nodes.perTest();
 
   const everywhere = (id: string): Transport =>
     Object.defineProperty(nodes.network.transport(id), 'listensEverywhere', { value: true });

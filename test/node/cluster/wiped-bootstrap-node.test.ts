@@ -1,16 +1,14 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { freePorts } from '../../../lab/world/processes/free-ports.ts';
 import { newClusterId } from '../../../src/node/cluster/cluster-id.ts';
 import { nodeRandom } from '../../../src/platform/node-random.ts';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
 import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
-import { eventually, type Node, Nodes, next, type Options, truth } from '../nodes.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { until } from '../../support/waiting.ts';
+import { type Node, Nodes, next, type Options } from '../nodes.ts';
 
-let nodes: Nodes;
-beforeEach(() => {
-  nodes = new Nodes();
-});
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 const list = (...ids: string[]) => ids.map((id) => ({ id, address: id }));
 
@@ -21,7 +19,7 @@ async function grownCluster(initialMembers: readonly string[], joiners: readonly
   const join = { seeds: list(...initialMembers) };
   const later = await Promise.all(joiners.map((id) => nodes.open({ id, join })));
   await leader.changeMembership({ add: joiners.map((id) => ({ id })) });
-  await eventually(() => truth([...first, ...later].every((node) => node.status().appliedIndex >= 3)));
+  await until(() => [...first, ...later].every((node) => node.status().appliedIndex >= 3));
   return { first, later };
 }
 
@@ -39,10 +37,10 @@ describe('the node that created a cluster (bootstrap node), restarted with an em
     const { knownBy = [] } = await next(restarted, 'bootstrap-waiting');
     expect(knownBy).toContainEqual({ id: 'n2', clusterId });
     expect(restarted.status().bootstrap?.knownBy).toEqual(knownBy);
-    await eventually(() => truth(isVoterAgain(restarted)));
+    await until(() => isVoterAgain(restarted));
     expect(restarted.status().clusterId).toBe(clusterId);
     expect(await restarted.read('')).toBe(5);
-    const leading = await eventually(() => later.find((node) => node.status().role === 'leader'));
+    const leading = await electedAmong(later);
     expect(leading.status().configuration.voters).toHaveLength(3);
   });
 
@@ -50,9 +48,9 @@ describe('the node that created a cluster (bootstrap node), restarted with an em
     const { first, later } = await grownCluster(['n1'], ['n2']);
     await first[0]?.close();
     const restarted = await nodes.open({ id: 'n1', bootstrap: { members: list('n1') } });
-    await eventually(() => truth(restarted.status().bootstrap?.knownBy?.[0]?.id === 'n2'));
+    await until(() => restarted.status().bootstrap?.knownBy?.[0]?.id === 'n2');
     // The node asks the remaining member, which has no quorum and can only report the request in its status.
-    await eventually(() => truth(later[0]?.status().newcomers[0]?.id === 'n1'));
+    await until(() => later[0]?.status().newcomers[0]?.id === 'n1');
     await later[0]?.close();
     expect(restarted.status()).toMatchObject({ clusterId: null, role: 'follower', lastIndex: 0 });
     await expect(restarted.read('', { timeoutMs: 500 })).rejects.toThrow(/the read did not finish/);
@@ -64,7 +62,7 @@ describe('the node that created a cluster (bootstrap node), restarted with an em
     await Promise.all(first.map((node) => node.close()));
     const members = list('n1', 'n2');
     const restarted = await Promise.all(['n1', 'n2'].map((id) => nodes.open({ id, bootstrap: { members } })));
-    await eventually(() => truth(restarted.every(isVoterAgain)));
+    await until(() => restarted.every(isVoterAgain));
     expect([...restarted, ...later].map((node) => node.status().clusterId)).toEqual(Array(5).fill(clusterId));
   });
 
@@ -86,9 +84,9 @@ describe('the node that created a cluster (bootstrap node), restarted with an em
     const others = await Promise.all(['n2', 'n3'].map((id) => open(id, { join: { seeds: bootstrapNode } })));
     await first.changeMembership({ add: [{ id: 'n2' }, { id: 'n3' }] });
     await first.close();
-    await eventually(() => truth(others.some((node) => node.status().role === 'leader')));
+    await until(() => others.some((node) => node.status().role === 'leader'));
     const restarted = await open('n1', { bootstrap: { members: bootstrapNode } });
-    await eventually(() => truth(isVoterAgain(restarted)));
+    await until(() => isVoterAgain(restarted));
     expect(restarted.status().clusterId).toBe(clusterId);
     expect(await restarted.read('')).toBe(5);
   });
@@ -107,12 +105,12 @@ describe('the node that created a cluster (bootstrap node), if it lost its disk 
       open('n2'),
       open('n3'),
     ]);
-    await eventually(() => truth(others.every((node) => node.status().clusterId !== null)));
+    await until(() => others.every((node) => node.status().clusterId !== null));
     const lost = others[0]?.status().clusterId;
     expect(others.map((node) => node.status().lastIndex)).toEqual([0, 0]);
     await bootstrapNode?.close();
     const all = [await open('n1'), ...others];
-    await eventually(() => truth(all.every((node) => node.status().leader !== null)));
+    await until(() => all.every((node) => node.status().leader !== null));
     expect(new Set(all.map((node) => node.status().clusterId)).size).toBe(1);
     expect(all[0]?.status().clusterId).not.toBe(lost);
   });
@@ -131,7 +129,7 @@ describe('a replica whose storage is left over from a different cluster than tha
       nodes.open({ id, bootstrap: { members }, ...options });
     const [leftover, other] = await Promise.all([open('n1', { storage }), open('n2'), open('n3')]);
     const waitForNotReady = (node: Node, text: string) =>
-      eventually(() => truth(node.status().notReady?.includes(text) === true));
+      until(() => node.status().notReady?.includes(text) === true);
     await waitForNotReady(
       leftover,
       `belongs to cluster ${clusterId}, but that cluster's data is missing on n2, n3`,
@@ -150,7 +148,7 @@ describe('a replica of another group that starts at the address of a stopped mem
     const open = (id: string, given = memoryStorage()): Promise<Node> =>
       nodes.open({ id, bootstrap: { members }, group: 'theatre', storage: given });
     const stray = await open('n1', storage);
-    await eventually(() => truth(stray.status().bootstrap?.knownBy?.[0]?.clusterId === clusterId));
+    await until(() => stray.status().bootstrap?.knownBy?.[0]?.clusterId === clusterId);
     // Wait longer than the others would take to replace an unresponsive member with an admitted one.
     await expect(stray.waitForLeader({ timeoutMs: 1_500 })).rejects.toThrow(
       'To create a new cluster instead, stop those servers first',
@@ -197,7 +195,7 @@ describe('a bootstrap node that was killed after persisting the cluster id but b
     const open = async (id: string): Promise<Node> =>
       nodes.open({ id, bootstrap: { members }, storage: await storageOf(id) });
     const all = await Promise.all(members.map(({ id }) => open(id)));
-    await eventually(() => truth(all.every((node) => node.status().leader !== null)));
+    await until(() => all.every((node) => node.status().leader !== null));
     expect(all.map((node) => node.status().clusterId)).toEqual(Array(3).fill(bootstrapNode.clusterId));
     expect(all.map((node) => node.status().bootstrap)).toEqual([undefined, undefined, undefined]);
   });
@@ -220,7 +218,7 @@ describe('the node that created a cluster (bootstrap node), if it lost its disk 
     );
     expect(restarted.status()).toMatchObject({ role: 'follower', term: 0, lastIndex: 0 });
     for (const link of links) nodes.network.heal(link);
-    await eventually(() => truth(isVoterAgain(restarted)));
+    await until(() => isVoterAgain(restarted));
     expect(await restarted.read('')).toBe(5);
     expect([restarted, ...later].map((node) => node.status().clusterId)).toEqual(Array(3).fill(clusterId));
   });
@@ -233,7 +231,7 @@ describe('the node that created a cluster (bootstrap node), if it lost its disk 
       return nodes.open({ id, bootstrap: { members }, storage });
     };
     const all = await Promise.all(members.map(({ id }) => open(id)));
-    await eventually(() => truth(all.every((node) => node.status().leader !== null)));
+    await until(() => all.every((node) => node.status().leader !== null));
     expect(new Set(all.map((node) => node.status().clusterId)).size).toBe(1);
     expect(all[0]?.status().clusterId).not.toBe(another);
   });

@@ -1,12 +1,10 @@
 import { expect, it } from 'vitest';
 import { hooks, snapshotPolicy } from '../../../src/index.ts';
+import { gate } from '../../support/waiting.ts';
 import { Ledger, Ledgers, ones } from './ledgers.ts';
 
 it('commands continue during a concurrent digest, and later snapshots do not start another', () => {
-  let finish = (): void => {};
-  const finished = new Promise<void>((resolve) => {
-    finish = resolve;
-  });
+  const [finished, finish] = gate();
   const begun: string[] = [];
   const cluster = new Ledgers((id) => {
     const machine = new Ledger();

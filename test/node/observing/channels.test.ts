@@ -8,8 +8,10 @@ import type {
   StorageWriteMessage,
 } from '../../../src/index.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { until } from '../../support/waiting.ts';
 import { HeldStorage } from '../held-storage.ts';
-import { eventually, Nodes, Total, truth } from '../nodes.ts';
+import { Nodes, Total } from '../nodes.ts';
 
 const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
 
@@ -103,11 +105,11 @@ describe('the `node:diagnostics_channel` channels of a replica', () => {
     }));
     await leader.propose(1);
     await leader.close();
-    const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
+    const next = await electedAmong(followers);
     await next.propose(1);
     const { commitIndex, term } = next.status();
     // The status is current at once, but the channel publishes only at the end of the event-loop turn.
-    await eventually(() => truth(followers.every(({ id }) => ranges.get(id)?.at(-1)?.to === commitIndex)));
+    await until(() => followers.every(({ id }) => ranges.get(id)?.at(-1)?.to === commitIndex));
     for (const { id } of all.filter((node) => node !== leader)) {
       const published = ranges.get(id) ?? [];
       expect(published[0]?.from).toBe(1);
@@ -158,7 +160,7 @@ describe('the `node:diagnostics_channel` channels of a replica', () => {
     const node = await nodes.open({ ...alone, stateMachine });
     await node.waitForLeader();
     const result = node.propose(1);
-    await eventually(() => truth(stages.length === 2));
+    await until(() => stages.length === 2);
     expect(stages).toEqual(['start -', 'end -']);
     release(7);
     expect(await result).toBe(7);
@@ -207,9 +209,9 @@ describe('the `node:diagnostics_channel` channels of a replica', () => {
     ]);
     storage.holding = true;
     const lost = node.propose(1).catch(() => null);
-    await eventually(() => truth(storage.waiting === 1));
+    await until(() => storage.waiting === 1);
     storage.failAll();
-    await eventually(() => truth(published.some(([stage]) => stage === 'error')));
+    await until(() => published.some(([stage]) => stage === 'error'));
     expect(published.slice(2, 5)).toEqual([
       ['start', 1, 17, undefined],
       ['error', 1, 17, 'the disk is gone'],

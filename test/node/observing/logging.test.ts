@@ -1,12 +1,9 @@
 import { pino } from 'pino';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { eventually, Nodes, next, truth } from '../nodes.ts';
+import { describe, expect, it } from 'vitest';
+import { until } from '../../support/waiting.ts';
+import { Nodes, next } from '../nodes.ts';
 
-let nodes: Nodes;
-beforeEach(() => {
-  nodes = new Nodes();
-});
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 interface Line {
   readonly level: number;
@@ -27,7 +24,7 @@ describe('the diagnostic logging of a replica', () => {
     const newcomer = await nodes.open({ id: 'n2', join: { seeds }, logger });
     const answers: string[] = [];
     newcomer.on('joining', ({ answer }) => answers.push(answer));
-    await eventually(() => truth(answers.length >= 3));
+    await until(() => answers.length >= 3);
     expect(lines.filter(({ msg }) => /join request/.test(msg)).map(({ msg }) => msg)).toEqual([
       'join request answered by n1: waiting-for-operator',
     ]);

@@ -1,7 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { type HistogramValue, type Metrics, RaftNode } from '../../../src/index.ts';
 import { nodeRandom } from '../../../src/platform/node-random.ts';
-import { memoryNetwork } from '../../../src/transport/index.ts';
 import { HeldStorage } from '../held-storage.ts';
 import { ManualClock } from '../manual-clock.ts';
 
@@ -20,18 +19,14 @@ async function settle(clock: ManualClock): Promise<void> {
 }
 
 /** Opens a single-node cluster whose clock and disk the test controls. */
-async function singleNode(
-  apply: (command: string, clock: ManualClock) => string | Promise<string> = (c) => c,
-) {
+async function openNode(apply: (command: string, clock: ManualClock) => string | Promise<string> = (c) => c) {
   const clock = new ManualClock();
   const storage = new HeldStorage();
   const opened = await RaftNode.open<string, string, string, string>({
-    id: 'n1',
+    ...singleNode('n1'),
     group: 'orders',
     storage,
-    transport: memoryNetwork().transport('n1'),
     stateMachine: { apply: (command) => apply(command, clock), query: () => 'answer' },
-    bootstrap: { members: [{ id: 'n1', address: 'n1' }] },
     platform: { clock, random: nodeRandom() },
     pendingRequestsMax: 5,
     commandBytesMax: 100,
@@ -53,7 +48,7 @@ const reasons = (samples: Metrics['raft_proposals_failed_total']): Record<string
 
 describe('proposal latency metrics', () => {
   it('include the time spent writing to disk, and count every command of a batch', async () => {
-    const { clock, storage, node, settled } = await singleNode();
+    const { clock, storage, node, settled } = await openNode();
     const before = node.metrics();
     storage.holding = true;
     const results = Promise.all(['a', 'b', 'c'].map((command) => node.propose(command)));
@@ -76,7 +71,7 @@ describe('proposal latency metrics', () => {
   });
 
   it('measure the time inside apply, and the time from commit until an entry is applied', async () => {
-    const { node, settled } = await singleNode((command, clock) => {
+    const { node, settled } = await openNode((command, clock) => {
       clock.advance(7);
       return command;
     });
@@ -93,7 +88,7 @@ describe('proposal latency metrics', () => {
 
   it('measure an asynchronous apply, and show a backlog while it runs', async () => {
     const waiting: (() => void)[] = [];
-    const { clock, node, settled } = await singleNode(
+    const { clock, node, settled } = await openNode(
       (command) => new Promise((resolve) => waiting.push(() => resolve(command))),
     );
     const before = node.metrics();
@@ -115,7 +110,7 @@ describe('proposal latency metrics', () => {
   });
 
   it('exclude a proposal that failed', async () => {
-    const { clock, storage, node, settled } = await singleNode();
+    const { clock, storage, node, settled } = await openNode();
     const before = node.metrics();
     storage.holding = true;
     const proposal = node.propose('a', { timeoutMs: 50 }).catch((error: { code: string }) => error.code);
@@ -132,7 +127,7 @@ describe('proposal latency metrics', () => {
 
 describe('read metrics', () => {
   it('are measured and counted separately from proposals', async () => {
-    const { clock, storage, node, settled } = await singleNode();
+    const { clock, storage, node, settled } = await openNode();
     const before = node.metrics();
     storage.holding = true;
     const answer = node.read('x');
@@ -153,7 +148,7 @@ describe('read metrics', () => {
 
 describe("the request counters in a replica's metrics", () => {
   it('count a command that its session refuses as a failure, and ignore the internal entries that only advance the session clock', async () => {
-    const { clock, node, settled } = await singleNode();
+    const { clock, node, settled } = await openNode();
     const opening = node.session();
     await settled();
     const session = await opening;
@@ -181,7 +176,7 @@ describe("the request counters in a replica's metrics", () => {
   });
 
   it('count every request as pending, succeeded, or failed with a reason', async () => {
-    const { clock, storage, node, settled } = await singleNode();
+    const { clock, storage, node, settled } = await openNode();
     const outcomes: Promise<unknown>[] = [];
     const propose = (command: string, options = {}): void => {
       outcomes.push(node.propose(command, options).catch((error: unknown) => error));
@@ -233,7 +228,7 @@ describe("the request counters in a replica's metrics", () => {
 
 describe("reopening a replica's storage", () => {
   it('does not reset the metrics counters, and metrics stay available meanwhile', async () => {
-    const { clock, storage, node, settled } = await singleNode();
+    const { clock, storage, node, settled } = await openNode();
     for (let i = 0; i < 5; i += 1) {
       const result = node.propose(`${i}`);
       await settled();

@@ -1,15 +1,12 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { type MetricSample, type Metrics, metricCatalogue, snapshotPolicy } from '../../../src/index.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
+import { eventually, until } from '../../support/waiting.ts';
 import { HeldStorage } from '../held-storage.ts';
-import { eventually, type Node, Nodes, next, Total, truth } from '../nodes.ts';
+import { type Node, Nodes, next, Total } from '../nodes.ts';
 import { emptyHead } from '../sessions/snapshot-bytes.ts';
 
-let nodes: Nodes;
-beforeEach(() => {
-  nodes = new Nodes();
-});
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 /** Long election timeouts, so that load from other tests does not cause a leader change. */
 const steady = { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 3_000 };
@@ -49,7 +46,7 @@ describe('the metrics of a cluster', () => {
   it('report peer progress and the age of the last quorum confirmation only on the leader', async () => {
     const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     await proposeOnes(leader, 3);
-    await eventually(() => truth(leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0)));
+    await until(() => leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0));
     const metrics = leader.metrics();
     const ids = followers.map(({ id }) => id).sort();
     for (const name of [
@@ -81,10 +78,10 @@ describe('the metrics of a cluster', () => {
     const [away, near] = followers;
     if (away === undefined || near === undefined) throw new Error('no followers');
     await proposeOnes(leader, 1);
-    await eventually(() => truth(leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0)));
+    await until(() => leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0));
     for (const other of [leader, near]) setLink(away, other, 'cut');
     await proposeOnes(leader, 40);
-    await eventually(() => truth(valueFor(leader.metrics().raft_peer_match_lag, near.id) === 0));
+    await until(() => valueFor(leader.metrics().raft_peer_match_lag, near.id) === 0);
     const cut = leader.metrics();
     expect(valueFor(cut.raft_peer_match_lag, away.id)).toBe(40);
     expect(cut.raft_last_index - away.metrics().raft_durable_index).toBe(40);
@@ -92,17 +89,13 @@ describe('the metrics of a cluster', () => {
       ({ labels }) => labels.reason === 'disconnected',
     );
     expect(dropped?.value).toBeGreaterThan(0);
-    await eventually(() =>
-      truth((valueFor(leader.metrics().raft_peer_contact_age_seconds, away.id) ?? 0) > 0.2),
-    );
-    await eventually(() => truth(away.metrics().raft_leader_known === 0));
+    await until(() => (valueFor(leader.metrics().raft_peer_contact_age_seconds, away.id) ?? 0) > 0.2);
+    await until(() => away.metrics().raft_leader_known === 0);
     for (const other of [leader, near]) setLink(away, other, 'heal');
-    await eventually(() => truth(leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0)));
+    await until(() => leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0));
     expect(valueFor(leader.metrics().raft_peer_inflight_bytes, away.id)).toBe(0);
-    await eventually(() =>
-      truth((valueFor(leader.metrics().raft_peer_contact_age_seconds, away.id) ?? 9) < 0.2),
-    );
-    await eventually(() => truth(away.metrics().raft_apply_latency_seconds.count >= 40));
+    await until(() => (valueFor(leader.metrics().raft_peer_contact_age_seconds, away.id) ?? 9) < 0.2);
+    await until(() => away.metrics().raft_apply_latency_seconds.count >= 40);
   });
 
   it('count entries that are not yet durable on a follower as lag', async () => {
@@ -110,12 +103,12 @@ describe('the metrics of a cluster', () => {
     const options = (id: string) => ({ raft: steady, storage: storages.get(id) ?? new HeldStorage() });
     const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], options);
     await leader.propose(1);
-    await eventually(() => truth(leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0)));
+    await until(() => leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0));
     const before = leader.metrics();
     for (const { id } of followers) (storages.get(id) ?? new HeldStorage()).holding = true;
     const result = leader.propose(1);
     const { count } = before.raft_append_latency_seconds;
-    await eventually(() => truth(leader.metrics().raft_append_latency_seconds.count > count));
+    await until(() => leader.metrics().raft_append_latency_seconds.count > count);
     const meanwhile = leader.metrics();
     expect(meanwhile.raft_peer_match_lag.map(({ value }) => value)).toEqual([1, 1]);
     expect(meanwhile.raft_peer_inflight_messages.map(({ value }) => value)).toEqual([1, 1]);
@@ -190,7 +183,7 @@ describe('the metrics of a cluster', () => {
     const held = away.status().lastIndex;
     await leader.propose(100);
     await proposeOnes(leader, 30);
-    await eventually(() => truth(leader.metrics().raft_floor_index > held));
+    await until(() => leader.metrics().raft_floor_index > held);
     const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
     const restarted = await nodes.open({
       ...options(away.id),
@@ -213,8 +206,8 @@ describe('the metrics of a cluster', () => {
     expect(valueFor(half?.raft_peer_snapshot_size_bytes ?? [], restarted.id)).toBe(size);
     expect(valueFor(half?.raft_peer_snapshot_acknowledged_bytes ?? [], restarted.id)).toBeLessThan(size);
     expect(received).toMatchObject({ raft_snapshot_receiving: 1, raft_snapshot_receiving_size_bytes: size });
-    await eventually(() => truth(restarted.metrics().raft_snapshots_installed_total === 1));
-    await eventually(() => truth(valueFor(leader.metrics().raft_peer_match_lag, restarted.id) === 0));
+    await until(() => restarted.metrics().raft_snapshots_installed_total === 1);
+    await until(() => valueFor(leader.metrics().raft_peer_match_lag, restarted.id) === 0);
     expect(restarted.metrics()).toMatchObject({
       raft_snapshot_receiving: 0,
       raft_snapshot_received_bytes: null,

@@ -1,12 +1,13 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import type { EventMessage } from '../../../src/index.ts';
 import { fileStorage, type PutAside, type Quarantine } from '../../../src/storage/index.ts';
-import { eventually, type Node, Nodes, type Options, truth } from '../nodes.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { until } from '../../support/waiting.ts';
+import { type Node, Nodes, type Options } from '../nodes.ts';
 
 const nodes = new Nodes();
 const published: string[] = [];
@@ -16,7 +17,7 @@ let quarantine: unknown;
 
 // Leaves a storage that has lost both copies of its hard state.
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'kontiki-quarantine-'));
+  directory = temporaryFolder();
   quarantine = { directory: `${directory}/damaged-1`, why: expect.stringMatching(/hard.state/) };
   const instance = await fileStorage({ directory }).open({ id: 'n1' });
   await instance.adoptCluster('00000000000000cc');
@@ -34,7 +35,6 @@ afterEach(async () => {
   unsubscribe('kontiki:event', onMessage);
   vi.restoreAllMocks();
   await nodes.close();
-  await rm(directory, { recursive: true, force: true });
 });
 
 /** Opens a node on the damaged storage, and closes it once it has reported the quarantine. */
@@ -47,7 +47,7 @@ async function run(listen: (node: Node) => void, options: Partial<Options> = {})
     ...options,
   });
   listen(node);
-  await eventually(() => truth(published.includes('storage-put-aside')));
+  await until(() => published.includes('storage-put-aside'));
   await node.close();
 }
 

@@ -1,8 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { RaftNode } from '../../../src/index.ts';
-import { memoryStorage } from '../../../src/storage/index.ts';
-import { memoryNetwork } from '../../../src/transport/index.ts';
-import { eventually, truth } from '../nodes.ts';
+import { singleNode } from '../../support/replicas.ts';
+import { until } from '../../support/waiting.ts';
 
 const warnings: string[] = [];
 const exitCode = process.exitCode;
@@ -23,10 +22,7 @@ afterEach(() => {
  */
 async function open(changes: object = {}) {
   const node = await RaftNode.open<string, unknown, null, null>({
-    id: 'a',
-    bootstrap: { members: [{ id: 'a', address: 'a' }] },
-    storage: memoryStorage(),
-    transport: memoryNetwork().transport('a'),
+    ...singleNode('a'),
     stateMachine: {
       apply: (command) => {
         if (command === 'bad') throw new Error('cannot');
@@ -42,7 +38,7 @@ async function open(changes: object = {}) {
 
 async function fail(node: Awaited<ReturnType<typeof open>>) {
   await expect(node.propose('bad')).rejects.toMatchObject({ outcomeKnown: false });
-  await eventually(() => truth(node.status().state === 'stopped'));
+  await until(() => node.status().state === 'stopped');
   await node.close();
 }
 
@@ -98,7 +94,7 @@ it('a failed snapshot causes a warning, because the log grows until one succeeds
     },
   };
   const node = await open({ stateMachine, snapshots: { due: () => true, keepEntries: 0 } });
-  await eventually(() => truth(warnings.length > 0));
+  await until(() => warnings.length > 0);
   await node.close();
   expect(warnings[0]).toMatch(
     /^replica a failed to take a snapshot at entry 1, and will not compact its log until a snapshot succeeds: no state/,

@@ -8,8 +8,8 @@ import { nodeClock } from '../../../src/platform/node-clock.ts';
 import { nodeRandom } from '../../../src/platform/node-random.ts';
 import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
-import { memoryNetwork } from '../../../src/transport/index.ts';
-import { scratchDirectory } from '../../sqlite/driven-machine.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { singleNode } from '../../support/replicas.ts';
 
 /** Longer than the test can run, so the timer fires only when the test moves the clock. */
 const DELAY_MS = 24 * 3_600_000;
@@ -51,7 +51,7 @@ const adapters: Record<string, (path: string, apply: Apply) => StateMachine<stri
   };
 
 it.each(Object.entries(adapters))('timers and events survive a restart on %s', async (_name, create) => {
-  const directory = scratchDirectory();
+  const directory = temporaryFolder();
   const real = nodeClock();
   let skippedMs = 0;
   const applied: string[] = [];
@@ -63,10 +63,8 @@ it.each(Object.entries(adapters))('timers and events survive a restart on %s', a
   };
   const open = async () => {
     const node = await RaftNode.open({
-      id: 'a',
-      bootstrap: { members: [{ id: 'a', address: 'a' }] },
+      ...singleNode('a'),
       storage: fileStorage({ directory: join(directory, 'raft') }),
-      transport: memoryNetwork().transport('a'),
       platform: { clock: { ...real, now: () => real.now() + skippedMs }, random: nodeRandom() },
       requestTimeoutMs: 2 * DELAY_MS,
       stateMachine: create(join(directory, 'state'), apply),

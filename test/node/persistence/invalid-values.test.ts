@@ -13,9 +13,8 @@ import {
 } from '../../../src/index.ts';
 import { type LevelTransaction, levelStateMachine } from '../../../src/level/index.ts';
 import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
-import { memoryStorage } from '../../../src/storage/index.ts';
-import { memoryNetwork } from '../../../src/transport/index.ts';
-import { scratchDirectory } from '../../sqlite/driven-machine.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { singleNode } from '../../support/replicas.ts';
 
 type Db = LevelTransaction<unknown, unknown>;
 /** What a command does after it has written a row. `db` is the Level transaction, if there is one. */
@@ -26,7 +25,7 @@ type Machine = StateMachine<number, unknown, null, unknown>;
 const timed = { timers: { fire: () => {} }, events: { s: {} } };
 
 function onLevel(steps: readonly Step[], valueEncoding: unknown = 'json'): Machine {
-  const directory = join(scratchDirectory(), 'level');
+  const directory = join(temporaryFolder(), 'level');
   return levelStateMachine({
     ...timed,
     database: new Level<unknown, unknown>(directory, { valueEncoding: valueEncoding as string }),
@@ -45,7 +44,7 @@ function onLevel(steps: readonly Step[], valueEncoding: unknown = 'json'): Machi
 function onSqlite(steps: readonly Step[]): Machine {
   return sqliteStateMachine({
     ...timed,
-    directory: scratchDirectory(),
+    directory: temporaryFolder(),
     connect: connectSqlite,
     migrations: ['CREATE TABLE t (v)'],
     apply(db, step: number, meta) {
@@ -58,10 +57,7 @@ function onSqlite(steps: readonly Step[]): Machine {
 
 async function open(stateMachine: Machine): Promise<RaftNode<number, unknown, null, unknown>> {
   const node = await RaftNode.open({
-    id: 'a',
-    bootstrap: { members: [{ id: 'a', address: 'a' }] },
-    storage: memoryStorage(),
-    transport: memoryNetwork().transport('a'),
+    ...singleNode('a'),
     requestTimeoutMs: 60_000,
     stateMachine,
   });

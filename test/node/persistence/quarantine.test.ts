@@ -7,7 +7,8 @@ import { Level } from 'level';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connectSqlite } from '../../../bench/support/sqlite-driver.ts';
 import { type LevelDatabase, levelStateMachine } from '../../../src/level/index.ts';
-import { DrivenMachine, scratchDirectory } from '../../sqlite/driven-machine.ts';
+import { DrivenMachine } from '../../sqlite/driven-machine.ts';
+import { temporaryFolder } from '../../support/folders.ts';
 
 const position = { index: 1, term: 1, cluster: 'first' };
 
@@ -37,7 +38,7 @@ describe('the SQLite adapter', () => {
   });
 
   it('keeps a file that is no database byte for byte', async () => {
-    const directory = scratchDirectory();
+    const directory = temporaryFolder();
     const bytes = Buffer.alloc(5000, 'encrypted');
     writeFileSync(join(directory, 'state.db'), bytes);
     const { persistence } = new DrivenMachine({ directory });
@@ -64,7 +65,7 @@ describe('the SQLite adapter', () => {
     connection.close();
     await expect(DrivenMachine.open({ directory })).rejects.toThrow(/holds data, but not the log position/);
     const seeded = {
-      directory: scratchDirectory(),
+      directory: temporaryFolder(),
       migrations: ['CREATE TABLE t (id, v); INSERT INTO t VALUES (1, 2)'],
     };
     await (await DrivenMachine.open(seeded)).persistence.close();
@@ -87,7 +88,7 @@ describe('the SQLite adapter', () => {
   it.each(['runs', 'fails to open'])(
     'warns by default where the old state is, if the node %s',
     async (outcome) => {
-      const directory = scratchDirectory();
+      const directory = temporaryFolder();
       const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
       onTestFinished(() => warnings.mockRestore());
       const open = (transport = memoryNetwork().transport('a')) =>
@@ -143,7 +144,7 @@ describe('the Level adapter', () => {
   it.each(['by default', 'with a `destroy` that deletes the whole directory'])(
     'moves its files aside %s',
     async (how) => {
-      const directory = join(scratchDirectory(), 'level');
+      const directory = join(temporaryFolder(), 'level');
       const destroy = async (): Promise<void> => rmSync(directory, { recursive: true });
       const { persistence, store, value } = levelOn(
         new Level(directory),
@@ -159,7 +160,7 @@ describe('the Level adapter', () => {
   );
 
   it('copies the keys of a sublevel to a sublevel of it, keeps three, and then refuses', async () => {
-    const root = new Level(scratchDirectory());
+    const root = new Level(temporaryFolder());
     onTestFinished(() => root.close());
     const sublevel = root.sublevel('state');
     const { persistence, store, value } = levelOn(sublevel);
@@ -175,7 +176,7 @@ describe('the Level adapter', () => {
   });
 
   it('keeps the tables of a database that has lost its CURRENT file', async () => {
-    const directory = scratchDirectory();
+    const directory = temporaryFolder();
     const first = levelOn(new Level(directory));
     await first.persistence.open();
     await first.store('precious');
@@ -190,7 +191,7 @@ describe('the Level adapter', () => {
   });
 
   it("discards only its own keys if another program's have appeared", async () => {
-    const database = new Level(scratchDirectory());
+    const database = new Level(temporaryFolder());
     const { persistence, store, value } = levelOn(database);
     await persistence.open();
     await store('replaceable');

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   Closed,
   InvalidOptions,
@@ -7,11 +7,12 @@ import {
   TooStale,
   TransferFailed,
 } from '../../../src/index.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { eventually } from '../../support/waiting.ts';
 import { HeldStorage } from '../held-storage.ts';
-import { eventually, type Node, Nodes, Total } from '../nodes.ts';
+import { type Node, Nodes, Total } from '../nodes.ts';
 
-const nodes = new Nodes();
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 const outcome = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error: unknown) => error);
 
@@ -155,7 +156,7 @@ describe('a leadership transfer', () => {
     const closing = leader.close();
     expect(await outcome(leader.propose(1))).toBeInstanceOf(Closed);
     await closing;
-    const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
+    const next = await electedAmong(followers);
     expect(await next.propose(1)).toBe(2);
     expect(reasons).toContain(`leadership transfer from ${leader.id}`);
   });
@@ -181,7 +182,7 @@ describe('stepping down', () => {
     const { leader, followers } = await nodes.bootstrap(['a', 'b', 'c']);
     leader.stepDown();
     expect(leader.status().role).toBe('follower');
-    const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
+    const next = await electedAmong(followers);
     expect(() => leader.stepDown()).toThrow(NotLeader);
     expect(await next.propose(1)).toBe(1);
   });
@@ -210,7 +211,7 @@ describe('a stalled leader', () => {
     // Block the process for so long that every core distrusts its clock. Acknowledged commands must survive
     // this.
     blockEventLoop(700);
-    const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
+    const next = await electedAmong(followers);
     expect(stalled).toEqual(['storage']);
     expect(await next.propose(1)).toBe(3);
     const answered = new Promise((resolve) => leader.once('stall-ended', resolve));
@@ -242,7 +243,7 @@ describe('a stalled leader', () => {
     if (machine === undefined) throw new Error('no machine');
     machine.sticks = true;
     const stuck = outcome(leader.propose(7));
-    const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
+    const next = await electedAmong(followers);
     expect(await next.propose(1)).toBe(9);
     expect(leader.status().role).toBe('follower');
     for (const resolve of release.splice(0)) resolve();

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   type Configuration,
   MembershipAborted,
@@ -9,13 +9,11 @@ import {
   Removed,
 } from '../../../src/index.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
-import { eventually, type Node, Nodes, next, truth } from '../nodes.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { until } from '../../support/waiting.ts';
+import { type Node, Nodes, next } from '../nodes.ts';
 
-let nodes = new Nodes();
-afterEach(async () => {
-  await nodes.close();
-  nodes = new Nodes();
-});
+const nodes = Nodes.perTest();
 
 const votersOf = (node: Node): string[] =>
   node
@@ -126,7 +124,7 @@ describe('a server that joins a cluster', () => {
     ];
     await nodes.open({ id: 'n2', ...joinVia('n1') });
     const bootstrapNode = await nodes.open({ id: 'n1', bootstrap: { members } });
-    await eventually(() => truth(bootstrapNode.status().bootstrap?.notEmpty.join() === 'n2'));
+    await until(() => bootstrapNode.status().bootstrap?.notEmpty.join() === 'n2');
     expect(bootstrapNode.status().clusterId).toBeNull();
   });
 });
@@ -177,7 +175,7 @@ describe('a membership change', () => {
     const unreachable = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
     const change = leader.changeMembership({ add: [unreachable] });
     const settled = expect(change).rejects.toBeInstanceOf(MembershipAborted);
-    await eventually(() => truth(leader.status().change?.progress.phase === 'catching-up'));
+    await until(() => leader.status().change?.progress.phase === 'catching-up');
     expect(leader.status().change?.progress).toMatchObject({ members: [{ id: 'n2', caughtUp: false }] });
     await expect(leader.changeMembership({ remove: ['n2'] })).rejects.toMatchObject({
       reason: 'change-in-progress',
@@ -198,7 +196,7 @@ describe('a membership change', () => {
     const unreachable = { id: 'n3', address: 'nowhere', incarnation: '0123456789abcdef' };
     const change = leader.changeMembership({ add: [{ id: 'n2' }, unreachable] });
     const settled = expect(change).rejects.toBeInstanceOf(MembershipAborted);
-    await eventually(() => truth(newcomer.status().appliedIndex > 0));
+    await until(() => newcomer.status().appliedIndex > 0);
     await leader.abortMembershipChange();
     await settled;
     expect((await stopped).error).toBeInstanceOf(Removed);
@@ -250,7 +248,7 @@ describe('a membership change', () => {
     const unreachable = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
     const controller = new AbortController();
     const change = leader.changeMembership({ add: [unreachable] }, { signal: controller.signal });
-    await eventually(() => truth(leader.status().change !== null));
+    await until(() => leader.status().change !== null);
     controller.abort(new Error('enough'));
     await expect(change).rejects.toThrow(/the membership change is still in progress: aborted by the caller/);
     await expect(change).rejects.toBeInstanceOf(OutcomeUnknown);
@@ -264,7 +262,7 @@ describe('a membership change', () => {
     const unreachable = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
     const change = leader.changeMembership({ add: [unreachable] });
     const settled = expect(change).rejects.toBeInstanceOf(OutcomeUnknown);
-    await eventually(() => truth(leader.status().change !== null));
+    await until(() => leader.status().change !== null);
     await leader.close();
     await settled;
   });
@@ -280,15 +278,15 @@ describe('a membership change', () => {
     ] as const) {
       const newcomer = await nodes.open({ id, ...joinVia(...members.map((node) => node.id)) });
       members = [...members, newcomer];
-      const leading = await eventually(() => members.find((node) => node.status().role === 'leader'));
+      const leading = await electedAmong(members);
       const leaving = members.find((node) => node.id === old);
       const stopped = leaving === undefined ? Promise.reject(new Error('gone')) : next(leaving, 'stopped');
-      await eventually(() => truth(leading.status().commitIndex >= 2));
+      await until(() => leading.status().commitIndex >= 2);
       await retrying(() => leading.changeMembership({ replace: [{ id: old, by: { id } }] }));
       expect((await stopped).error).toBeInstanceOf(Removed);
       members = members.filter((node) => node.id !== old);
     }
-    const leading = await eventually(() => members.find((node) => node.status().role === 'leader'));
+    const leading = await electedAmong(members);
     expect(votersOf(leading)).toEqual(['n4', 'n5', 'n6']);
     expect(await leading.propose(1)).toBe(6);
   });
@@ -305,7 +303,7 @@ describe('a removed member', () => {
     expect(removed.configuration.id).toBe(configuration.id);
     expect(error).toBeInstanceOf(Removed);
     await expect(leader.propose(1)).rejects.toThrow(/this replica was removed from the cluster/);
-    const next1 = await eventually(() => followers.find((node) => node.status().role === 'leader'));
+    const next1 = await electedAmong(followers);
     expect(await next1.propose(1)).toBe(2);
   });
 
@@ -317,7 +315,7 @@ describe('a removed member', () => {
     const away = [leader, ...followers].find(({ id }) => id === 'n3');
     await away?.close();
     const others = [leader, ...followers].filter((node) => node !== away);
-    const leading = await eventually(() => others.find((node) => node.status().role === 'leader'));
+    const leading = await electedAmong(others);
     await leading.propose(1);
     await retrying(() => leading.changeMembership({ remove: ['n3'] }));
     const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));

@@ -1,11 +1,10 @@
-import { afterEach, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import type { WaitingBoot } from '../../../src/node/base/replica-handle.ts';
 import { whyReadsWait } from '../../../src/node/requests/why-no-leader.ts';
 import { Single } from '../../raft/single.ts';
 import { Nodes, next } from '../nodes.ts';
 
-const nodes = new Nodes();
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
 

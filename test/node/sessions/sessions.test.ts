@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { encodeSessionRecord } from '../../../src/common/sessions/session-record.ts';
 import { InvalidOptions, msgpackCodec, NotLeader, RaftNode, StateMachineFailed } from '../../../src/index.ts';
 import { AppliedSessions } from '../../../src/node/sessions/applied-sessions.ts';
@@ -7,11 +7,12 @@ import { PendingRequests } from '../../../src/node/state/pending-requests.ts';
 import { snapshotPolicy } from '../../../src/node/state/snapshots/snapshot-policy.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
 import { memoryNetwork } from '../../../src/transport/index.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { eventually, until } from '../../support/waiting.ts';
 import { ManualClock } from '../manual-clock.ts';
-import { eventually, type Node, Nodes, next, Total, truth } from '../nodes.ts';
+import { type Node, Nodes, next, Total } from '../nodes.ts';
 
-const nodes = new Nodes();
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
 const every = (entries: number, keepEntries = 2) => ({ snapshots: snapshotPolicy({ entries, keepEntries }) });
@@ -28,7 +29,7 @@ function add(state: Buffer, amount: number): Buffer {
  */
 async function digests(all: readonly Node[]): Promise<Set<string>> {
   const last = Math.max(...all.map((node) => node.status().appliedIndex));
-  await eventually(() => truth(all.every((node) => node.status().appliedIndex === last)));
+  await until(() => all.every((node) => node.status().appliedIndex === last));
   const metas = await Promise.all(all.map((node) => node.snapshot()));
   expect(metas).not.toContain(null);
   return new Set(metas.map((meta) => `${meta?.index} ${meta?.digest}`));
@@ -43,9 +44,7 @@ describe('a client session, which deduplicates retried commands,', () => {
     expect(await session.propose(5)).toBe(5);
     const aborted = new AbortController();
     const lost = session.propose(7, { signal: aborted.signal });
-    await eventually(() =>
-      truth(node.status().lastIndex > node.status().commitIndex || stateMachine.total === 12),
-    );
+    await until(() => node.status().lastIndex > node.status().commitIndex || stateMachine.total === 12);
     aborted.abort();
     await lost.catch(() => {});
     expect(await node.propose(100)).toBe(112);
@@ -308,7 +307,7 @@ describe('replicas with different session options', () => {
     // The states also stay identical under another leader.
     await leader.close();
     const remaining = all.filter((node) => node !== leader);
-    const successor = await eventually(() => remaining.find((node) => node.status().role === 'leader'));
+    const successor = await electedAmong(remaining);
     const session = await eventually(() => successor.session().catch(() => undefined) as never);
     await (session as Awaited<ReturnType<Node['session']>>).propose(7).catch(() => {});
     expect((await digests(remaining)).size).toBe(1);
@@ -445,7 +444,7 @@ describe('a follower that caught up from a snapshot', () => {
     expect(await session.propose(5)).toBe(5);
     const token = { ...session.token, unanswered: [1] };
     for (let i = 0; i < 40; i += 1) await leader.propose(1);
-    await eventually(() => truth(leader.status().floorIndex > 20));
+    await until(() => leader.status().floorIndex > 20);
 
     const members = ids.map((id) => ({ id, address: id }));
     const fresh = new Total();
@@ -455,10 +454,10 @@ describe('a follower that caught up from a snapshot', () => {
       ...options(away.id),
       stateMachine: fresh,
     });
-    await eventually(() => truth(restarted.status().appliedIndex === leader.status().appliedIndex));
+    await until(() => restarted.status().appliedIndex === leader.status().appliedIndex);
     expect([fresh.restored, restarted.status().sessions]).toEqual([1, 1]);
     await leader.transferLeadership(restarted.id);
-    await eventually(() => truth(restarted.status().role === 'leader'));
+    await until(() => restarted.status().role === 'leader');
     const resumed = await restarted.session({ resume: token });
     expect(await resumed.retry(5)).toBe(5);
     expect(await restarted.read('total')).toBe(45);

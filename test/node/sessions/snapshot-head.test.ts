@@ -4,7 +4,7 @@ import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import type { SessionTableContent } from '../../../src/node/sessions/session-content.ts';
 import { readSnapshotHead, withSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
 import { StorageRefused } from '../../../src/storage/index.ts';
-import { bytesOf } from '../../support/chunks.ts';
+import { bytesOf, inPieces } from '../../support/chunks.ts';
 import { emptyHead } from './snapshot-bytes.ts';
 
 const content: SessionTableContent = {
@@ -35,11 +35,8 @@ const content: SessionTableContent = {
 };
 const encoded = await bytesOf(withSnapshotHead(content, []));
 
-async function* inChunks(bytes: Uint8Array, length: number): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < bytes.length; at += length) yield bytes.subarray(at, at + length);
-}
 const read = (bytes: Uint8Array, length = 7) =>
-  readSnapshotHead(new ChunkReader(inChunks(bytes, length)), bytes.length);
+  readSnapshotHead(new ChunkReader(inPieces(bytes, length)), bytes.length);
 
 describe("the snapshot header, which stores the client sessions ahead of the user's data,", () => {
   it.each([1, 2, 13, 1_000])(
@@ -66,7 +63,7 @@ describe("the snapshot header, which stores the client sessions ahead of the use
     async (length) => {
       for (const user of ['', 'u', 'the state of the user']) {
         const bytes = Buffer.concat([encoded, Buffer.from(user)]);
-        const reader = new ChunkReader(inChunks(bytes, length));
+        const reader = new ChunkReader(inPieces(bytes, length));
         await readSnapshotHead(reader, bytes.length);
         expect((await bytesOf(reader.rest())).toString()).toBe(user);
       }

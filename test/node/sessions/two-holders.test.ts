@@ -1,7 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { RaftNode, snapshotPolicy } from '../../../src/index.ts';
-import { memoryStorage } from '../../../src/storage/index.ts';
-import { memoryNetwork } from '../../../src/transport/index.ts';
+import { singleNode } from '../../support/replicas.ts';
 
 type Payment = { readonly pay: string };
 
@@ -14,10 +13,7 @@ afterEach(async () => {
 async function bank(changes: object = {}) {
   const paid: string[] = [];
   const node = await RaftNode.open<Payment, string, null, readonly string[]>({
-    id: 'n1',
-    bootstrap: { members: [{ id: 'n1', address: 'n1' }] },
-    storage: memoryStorage(),
-    transport: memoryNetwork().transport('n1'),
+    ...singleNode('n1'),
     stateMachine: {
       apply: ({ pay }) => {
         paid.push(pay);

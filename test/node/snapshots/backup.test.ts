@@ -1,10 +1,9 @@
 import { createWriteStream } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { BackupFailed, Closed, type StateMachine, snapshotPolicy } from '../../../src/index.ts';
 import {
   fileStorage,
@@ -13,26 +12,24 @@ import {
   restoreBackup,
   type Storage,
 } from '../../../src/storage/index.ts';
-import { eventually, type Node, Nodes, Total, truth } from '../nodes.ts';
+import { bytesOf } from '../../support/chunks.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { until } from '../../support/waiting.ts';
+import { type Node, Nodes, Total } from '../nodes.ts';
 import { wrapInstance } from '../wrap-instance.ts';
 
-const nodes = new Nodes();
+const nodes = Nodes.perTest();
 let directory: string;
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'kontiki-backup-'));
-});
-afterEach(async () => {
-  await nodes.close();
-  await rm(directory, { recursive: true, force: true });
+beforeEach(() => {
+  directory = temporaryFolder();
 });
 
 const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
 const rareSnapshots = snapshotPolicy({ entries: 1_000_000 });
 
 async function readBackup(node: Pick<Node, 'backup'>): Promise<Buffer> {
-  const pieces: Uint8Array[] = [];
-  for await (const piece of node.backup()) pieces.push(piece);
-  return Buffer.concat(pieces);
+  return bytesOf(node.backup());
 }
 
 /** Restores a backup into a new cluster with these members, and opens it on the same network. */
@@ -47,7 +44,7 @@ async function restored(
   const opened = await Promise.all(
     ids.map((id) => nodes.open({ id, storage: fileStorage({ directory: join(out, id) }) })),
   );
-  const leader = await eventually(() => opened.find((node) => node.status().role === 'leader'));
+  const leader = await electedAmong(opened);
   return { cluster, leader, nodes: opened };
 }
 
@@ -64,7 +61,7 @@ describe('a backup', () => {
     expect(await next.read('total')).toBe(40);
     expect(await next.propose(2)).toBe(42);
     for (const node of fresh) {
-      await eventually(() => truth(node.status().appliedIndex === next.status().appliedIndex));
+      await until(() => node.status().appliedIndex === next.status().appliedIndex);
       const { configuration, clusterId, term } = node.status();
       expect(clusterId).toBe(cluster.clusterId);
       expect(configuration.voters.map(({ id }) => id)).toEqual(['m1', 'm2']);
@@ -83,7 +80,7 @@ describe('a backup', () => {
     const writer = (async () => {
       while (proposing) resolved = await node.propose(1);
     })();
-    await eventually(() => truth(resolved > 10));
+    await until(() => resolved > 10);
     for (let round = 0; round < 5; round += 1) {
       const atCall = resolved;
       const backup = await readBackup(node);
@@ -121,7 +118,7 @@ describe('a backup', () => {
         pieces.push(next.value as Uint8Array);
         expect(counted.held).toBe(1);
       }
-      await eventually(() => truth((node.status().floorIndex ?? 0) > index + 10));
+      await until(() => (node.status().floorIndex ?? 0) > index + 10);
       for await (const piece of backup) pieces.push(piece);
       expect(counted.held).toBe(0);
       for (const piece of pieces) expect(piece.length).toBeLessThanOrEqual(1024 * 1024);
@@ -153,7 +150,7 @@ describe('a backup', () => {
       createWriteStream(join(directory, 'backup')),
     );
     await expect(interrupted).rejects.toThrow('the disk is full');
-    await eventually(() => truth(counted.held === 0));
+    await until(() => counted.held === 0);
     // A backup that was never started pins no snapshot.
     await node.backup().return(undefined);
     expect(counted.held).toBe(0);

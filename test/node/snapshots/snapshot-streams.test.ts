@@ -6,8 +6,8 @@ import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import type { SnapshotStorage } from '../../../src/storage/index.ts';
 import { memoryStorage, StorageRefused } from '../../../src/storage/index.ts';
+import { nextTurn } from '../../support/waiting.ts';
 
-const turn = () => new Promise((resolve) => setImmediate(resolve));
 const at = { index: 7, term: 2, configuration: emptyConfiguration };
 
 async function storageWith(content: string): Promise<{ snapshots: SnapshotStorage; meta: SnapshotMeta }> {
@@ -69,7 +69,7 @@ describe('streaming a snapshot from the state machine to the storage', () => {
     expect(await textOf(new SnapshotSource([Buffer.from('a'), Buffer.from('b')]))).toEqual(['a', 'b']);
     async function* slowly() {
       yield Buffer.from('a');
-      await turn();
+      await nextTurn();
       yield Buffer.from('b');
     }
     expect(await textOf(new SnapshotSource(slowly()))).toEqual(['a', 'b']);
@@ -114,7 +114,7 @@ describe('streaming a snapshot from the state machine to the storage', () => {
       [Symbol.asyncIterator]: () => ({ next: () => new Promise<IteratorResult<Uint8Array>>(() => {}) }),
     });
     const reading = expect(textOf(source)).rejects.toThrow(/the snapshot was cancelled/);
-    await turn();
+    await nextTurn();
     source.cancel();
     await reading;
     expect(source.failure).toBeNull();
@@ -148,13 +148,13 @@ describe('a snapshot received from the leader', () => {
   it('is written chunk by chunk with progress reports, and becomes visible only when complete', async () => {
     const { meta, snapshots, calls, send } = await receiving();
     send(0, 'abc');
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['written 3']);
     expect(await snapshots.latest()).toBeNull();
     send(3, 'def');
-    await turn();
+    await nextTurn();
     send(6, 'gh');
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['written 3', 'written 6', 'written 8', 'stored 7']);
     expect(await snapshots.latest()).toEqual(meta);
   });
@@ -167,7 +167,7 @@ describe('a snapshot received from the leader', () => {
       digest: 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855',
     };
     send(0, '', transferId, empty);
-    await turn();
+    await nextTurn();
     expect(calls.at(-1)).toBe('stored 7');
     expect(await snapshots.latest()).toEqual(empty);
   });
@@ -175,7 +175,7 @@ describe('a snapshot received from the leader', () => {
   it('is refused if its content does not match the announced digest', async () => {
     const { snapshots, calls, send } = await receiving();
     send(0, 'abcdefgX');
-    await turn();
+    await nextTurn();
     expect(calls.at(-1)).toBe('failed: SnapshotMismatch');
     expect(await snapshots.latest()).toBeNull();
   });
@@ -183,17 +183,17 @@ describe('a snapshot received from the leader', () => {
   it('is discarded when its transfer is abandoned, and a new transfer can start', async () => {
     const { meta, snapshots, calls, receiver, send } = await receiving();
     send(0, 'abc');
-    await turn();
+    await nextTurn();
     receiver.abandon({ boot: 1, sequence: 3 });
     send(3, 'de');
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['written 3', 'written 5']);
     receiver.abandon(transferId);
     send(5, 'fgh');
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['written 3', 'written 5']);
     send(0, 'abcdefgh', { boot: 1, sequence: 5 });
-    await turn();
+    await nextTurn();
     expect(calls.slice(2)).toEqual(['written 8', 'stored 7']);
     expect(await snapshots.latest()).toEqual(meta);
   });
@@ -217,7 +217,7 @@ describe('a snapshot received from the leader', () => {
       offset: 0,
       data: Buffer.from('abc'),
     });
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['EIO']);
   });
 });

@@ -8,9 +8,9 @@ import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import { SnapshotMismatch } from '../../../src/storage/errors.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
+import { nextTurn } from '../../support/waiting.ts';
 
 const entry = (index: number): Entry => ({ kind: 'command', index, term: 1, payload: new Uint8Array(10) });
-const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 /**
  * Creates a `SnapshotTaker` whose state machine holds only the last applied index, with a fake core that has
@@ -70,10 +70,10 @@ describe('a snapshot of the local state machine', () => {
     const { taker, calls, apply, snapshots, boot } = await takerOf({ entries: 10, keepEntries: 3 });
     taker.begin(boot);
     apply(1, 9);
-    await turn();
+    await nextTurn();
     expect(calls).toEqual([]);
     apply(10, 12);
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['taken 10, keep from 8']);
     const meta = await snapshots.latest();
     expect(meta).toMatchObject({ index: 10, term: 1 });
@@ -88,7 +88,7 @@ describe('a snapshot of the local state machine', () => {
     const { taker, calls, apply, boot } = await takerOf({ entries: 10, keepEntries: 10 });
     taker.begin(boot);
     apply(1, 10);
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['taken 10, keep from 1']);
   });
 
@@ -98,7 +98,7 @@ describe('a snapshot of the local state machine', () => {
     taker.begin(boot);
     for (const index of [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]) {
       apply(index, index);
-      await turn();
+      await nextTurn();
     }
     expect(calls).toEqual(['taken 5, keep from 6', 'taken 10, keep from 11']);
   });
@@ -112,16 +112,16 @@ describe('a snapshot of the local state machine', () => {
     });
     taker.begin(boot);
     apply(1, 35);
-    await turn();
+    await nextTurn();
     expect(calls).toEqual([]);
     gate.open();
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['taken 10, keep from 11']);
     gate.open();
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['taken 10, keep from 11', 'taken 35, keep from 36']);
     gate.open();
-    await turn();
+    await nextTurn();
     expect(calls).toHaveLength(2);
   });
 
@@ -130,16 +130,16 @@ describe('a snapshot of the local state machine', () => {
     const { taker, at, calls, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
     taker.begin(boot);
     apply(1, 25);
-    await turn();
+    await nextTurn();
     at.midCommand = true;
     gate.open();
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['taken 10, keep from 1']);
     at.midCommand = false;
     apply(26, 26);
-    await turn();
+    await nextTurn();
     gate.open();
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['taken 10, keep from 1', 'taken 26, keep from 1']);
   });
 
@@ -148,15 +148,15 @@ describe('a snapshot of the local state machine', () => {
     const { taker, calls, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
     taker.begin(boot);
     apply(1, 12);
-    await turn();
+    await nextTurn();
     taker.end();
-    await turn();
+    await nextTurn();
     expect(calls).toEqual([]);
     taker.begin(boot);
-    await turn();
+    await nextTurn();
     gate.open();
     gate.open();
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['taken 12, keep from 1']);
   });
 
@@ -166,11 +166,11 @@ describe('a snapshot of the local state machine', () => {
     state.settledIndex = 9;
     apply(1, 10);
     taker.afterDrain();
-    await turn();
+    await nextTurn();
     expect(calls).toEqual([]);
     state.settledIndex = 10;
     taker.afterDrain();
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['taken 10, keep from 1']);
   });
 
@@ -187,11 +187,11 @@ describe('a snapshot of the local state machine', () => {
     const { taker, calls, apply, boot } = await takerOf({ entries: 10, chunks });
     taker.begin(boot);
     apply(1, 10);
-    await turn();
+    await nextTurn();
     apply(11, 20);
-    await turn();
+    await nextTurn();
     apply(21, 30);
-    await turn();
+    await nextTurn();
     expect(calls).toEqual([
       'failed 10: at once',
       'failed 11: later',
@@ -211,7 +211,7 @@ describe('a snapshot of the local state machine', () => {
     apply(1, 20);
     for (let turns = 0; turns < 3; turns += 1) {
       taker.afterDrain();
-      await turn();
+      await nextTurn();
     }
     expect(calls).toEqual(['failed 20: no']);
     apply(21, 60);
@@ -229,13 +229,13 @@ describe('a snapshot of the local state machine', () => {
     });
     taker.begin(boot);
     apply(1, 110);
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['failed 100: no', 'failed 101: no', 'taken 103, keep from 1']);
     apply(111, 201);
     const received = { ...(state.snapshot as SnapshotMeta), index: 202 };
     taker.onRestored(received);
     apply(203, 310);
-    await turn();
+    await nextTurn();
     expect(calls.slice(3)).toEqual([
       'failed 200: no',
       'failed 201: no',
@@ -299,7 +299,7 @@ describe('a snapshot of the local state machine', () => {
     const { taker, calls, apply, boot } = await takerOf({ entries: 10, chunks });
     taker.begin(boot);
     apply(1, 10);
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['failed 10: snapshot chunks must be Uint8Arrays; found text']);
   });
 
@@ -346,16 +346,16 @@ describe('a damaged snapshot', () => {
     const { taker, calls, apply, state, boot, snapshots } = await takerOf({ entries: 10, keepEntries: 3 });
     taker.begin(boot);
     apply(1, 10);
-    await turn();
+    await nextTurn();
     state.snapshot = await snapshots.latest();
     taker.afterDrain();
-    await turn();
+    await nextTurn();
     expect(taker.replace()).toEqual({ isNew: true, isPossible: true });
     expect(taker.replace()).toEqual({ isNew: false, isPossible: true });
-    await turn();
+    await nextTurn();
     taker.afterDrain();
     apply(11, 12);
-    await turn();
+    await nextTurn();
     expect(calls).toEqual(['taken 10, keep from 8', 'taken 10, keep from 8']);
   });
 
@@ -363,7 +363,7 @@ describe('a damaged snapshot', () => {
     const { taker, calls, apply, state, boot, snapshots } = await takerOf({ entries: 10, keepEntries: 3 });
     taker.begin(boot);
     apply(1, 10);
-    await turn();
+    await nextTurn();
     state.snapshot = await snapshots.latest();
     taker.replace();
     expect((await taker.take())?.index).toBe(10);

@@ -1,7 +1,6 @@
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   OutcomeUnknown,
   type SnapshotMeta,
@@ -11,10 +10,12 @@ import {
   snapshotPolicy,
 } from '../../../src/index.ts';
 import { fileStorage, memoryStorage } from '../../../src/storage/index.ts';
-import { eventually, Nodes, next, Total, truth, withFailingSnapshots } from '../nodes.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { until } from '../../support/waiting.ts';
+import { Nodes, next, Total, withFailingSnapshots } from '../nodes.ts';
 
-const nodes = new Nodes();
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
 const every = (entries: number, keepEntries = 2) => ({ snapshots: snapshotPolicy({ entries, keepEntries }) });
@@ -30,7 +31,7 @@ describe('snapshots of the local state machine', () => {
     node.on('snapshot-taken', (meta) => taken.push(meta));
     await node.waitForLeader();
     await proposeOnes(node, 28);
-    await eventually(() => truth(node.status().floorIndex === 28));
+    await until(() => node.status().floorIndex === 28);
     expect(taken.map(({ index }) => index)).toEqual([10, 20, 30]);
     expect(node.status().snapshot).toMatchObject({ index: 30, term: node.status().term });
     expect(node.metrics()).toMatchObject({
@@ -55,7 +56,7 @@ describe('snapshots of the local state machine', () => {
     await Promise.all(Array.from({ length: 1200 }, () => node.propose(1)));
     // The snapshot due at entry 1,200 has a later index if another was still being written.
     const taken = () => node.status().snapshot?.index ?? 0;
-    await eventually(() => truth(taken() >= 1200 && node.status().floorIndex === taken() - 1000));
+    await until(() => taken() >= 1200 && node.status().floorIndex === taken() - 1000);
     expect(await node.snapshot()).toMatchObject({ index: 1202 });
   });
 
@@ -64,7 +65,7 @@ describe('snapshots of the local state machine', () => {
     const before = await nodes.open({ ...alone, ...every(10), storage });
     await before.waitForLeader();
     await proposeOnes(before, 28);
-    await eventually(() => truth(before.status().snapshot?.index === 30));
+    await until(() => before.status().snapshot?.index === 30);
     await proposeOnes(before, 2);
     await before.close();
     const stateMachine = new Total();
@@ -80,37 +81,33 @@ describe('snapshots of the local state machine', () => {
     const before = await nodes.open({ ...alone, ...every(10, 100), storage });
     await before.waitForLeader();
     await proposeOnes(before, 22);
-    await eventually(() => truth(before.status().snapshot?.index === 20));
+    await until(() => before.status().snapshot?.index === 20);
     expect(before.status().floorIndex).toBe(0);
     await before.close();
     const after = await nodes.open({ ...alone, ...every(10), storage });
-    await eventually(() => truth(after.status().floorIndex === 18));
+    await until(() => after.status().floorIndex === 18);
     expect(after.status().snapshot?.index).toBe(20);
   });
 
   it('do not accumulate on disk when keepEntries exceeds the distance between them', async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'kontiki-snapshots-'));
-    try {
-      const node = await nodes.open({
-        ...alone,
-        storage: fileStorage({ directory }),
-        snapshots: snapshotPolicy({ bytes: 1_000 }),
-      });
-      let taken = 0;
-      node.on('snapshot-taken', () => {
-        taken += 1;
-      });
-      await node.waitForLeader();
-      await proposeOnes(node, 300);
-      await eventually(() => truth(taken >= 5));
-      expect(node.status().floorIndex).toBe(0);
-      await node.close();
-      const files = await readdir(join(directory, 'snapshots-default'));
-      expect(files.length).toBeLessThanOrEqual(2);
-      expect(files.length).toBeGreaterThan(0);
-    } finally {
-      await rm(directory, { recursive: true });
-    }
+    const directory = temporaryFolder();
+    const node = await nodes.open({
+      ...alone,
+      storage: fileStorage({ directory }),
+      snapshots: snapshotPolicy({ bytes: 1_000 }),
+    });
+    let taken = 0;
+    node.on('snapshot-taken', () => {
+      taken += 1;
+    });
+    await node.waitForLeader();
+    await proposeOnes(node, 300);
+    await until(() => taken >= 5);
+    expect(node.status().floorIndex).toBe(0);
+    await node.close();
+    const files = await readdir(join(directory, 'snapshots-default'));
+    expect(files.length).toBeLessThanOrEqual(2);
+    expect(files.length).toBeGreaterThan(0);
   });
 
   it('are taken on demand, only once per state, and not at all without applied entries or a snapshot() method', async () => {
@@ -251,7 +248,7 @@ describe('snapshots sent by the leader', () => {
     if (away === undefined) throw new Error('no follower');
     await away.close();
     await proposeOnes(leader, 57);
-    await eventually(() => truth(leader.status().snapshot?.index === 50));
+    await until(() => leader.status().snapshot?.index === 50);
 
     const phases: string[] = [];
     leader.on('snapshot-transfer', ({ peer, phase }) => phases.push(`${peer} ${phase}`));
@@ -265,7 +262,7 @@ describe('snapshots sent by the leader', () => {
     });
     const installed = next(restarted, 'snapshot-installed');
     expect(await installed).toMatchObject({ index: 50 });
-    await eventually(() => truth(restarted.status().appliedIndex === leader.status().appliedIndex));
+    await until(() => restarted.status().appliedIndex === leader.status().appliedIndex);
     expect(stateMachine.total).toBe(57);
     expect(stateMachine.restored).toBe(1);
     expect(restarted.metrics()).toMatchObject({
@@ -287,9 +284,9 @@ describe('snapshots sent by the leader', () => {
     const away = [leader, ...followers].find(({ id }) => id === 'n3');
     await away?.close();
     const remaining = [leader, ...followers].filter((node) => node !== away);
-    const leading = await eventually(() => remaining.find((node) => node.status().role === 'leader'));
+    const leading = await electedAmong(remaining);
     await proposeOnes(leading, 30);
-    await eventually(() => truth(leading.status().floorIndex >= 20));
+    await until(() => leading.status().floorIndex >= 20);
     const restarted = await nodes.open({
       id: 'n3',
       bootstrap: { members },
@@ -308,7 +305,7 @@ describe('opening a node', () => {
     const node = await nodes.open({ ...alone, ...every(10), storage });
     await node.waitForLeader();
     await proposeOnes(node, 20);
-    await eventually(() => truth(node.status().floorIndex > 0));
+    await until(() => node.status().floorIndex > 0);
     await node.close();
     const withoutSnapshots = {
       open: async (request: Parameters<typeof storage.open>[0]) => {
@@ -348,15 +345,15 @@ describe('a pending proposal whose index is covered by a received snapshot', () 
     const settled = expect(proposal).rejects.toThrow(
       /restored a snapshot up to entry \d+ instead of applying the entry/,
     );
-    const successor = await eventually(() => followers.find((node) => node.status().role === 'leader'));
+    const successor = await electedAmong(followers);
     await proposeOnes(successor, 30);
-    await eventually(() => truth(successor.status().floorIndex >= 20));
+    await until(() => successor.status().floorIndex >= 20);
     for (const { id } of followers) {
       nodes.network.heal({ from: leader.id, to: id });
       nodes.network.heal({ from: id, to: leader.id });
     }
     await settled;
     await expect(proposal).rejects.toBeInstanceOf(OutcomeUnknown);
-    await eventually(() => truth(leader.status().appliedIndex === successor.status().appliedIndex));
+    await until(() => leader.status().appliedIndex === successor.status().appliedIndex);
   });
 });

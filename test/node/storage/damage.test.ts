@@ -1,14 +1,12 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { RaftNodeEvents } from '../../../src/index.ts';
 import { StorageRefused, snapshotPolicy } from '../../../src/index.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { eventually, until } from '../../support/waiting.ts';
 import { DamagedStorage } from '../damaged-storage.ts';
-import { eventually, type Node, Nodes, Total, truth } from '../nodes.ts';
+import { type Node, Nodes, Total } from '../nodes.ts';
 
-let nodes: Nodes;
-beforeEach(() => {
-  nodes = new Nodes();
-});
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 const ids = ['n1', 'n2', 'n3'];
 const members = ids.map((id) => ({ id, address: id }));
@@ -41,12 +39,8 @@ async function storagesOf(commands: number): Promise<Map<string, DamagedStorage>
   }));
   for (let i = 0; i < commands; i += 1) await leader.propose(1);
   const { lastIndex } = leader.status();
-  await eventually(() =>
-    truth(
-      all.every(
-        (node) => node.status().durableIndex === lastIndex && node.status().commitIndex === lastIndex,
-      ),
-    ),
+  await until(() =>
+    all.every((node) => node.status().durableIndex === lastIndex && node.status().commitIndex === lastIndex),
   );
   await nodes.close();
   return storages;
@@ -58,8 +52,8 @@ const storageOf = (storages: ReadonlyMap<string, DamagedStorage>, id: string): D
   return storage;
 };
 
-const waitForRepair = (watched: WatchedNode): Promise<true> =>
-  eventually(() => truth(watched.repaired.length > 0 && watched.node.status().damage === null));
+const waitForRepair = (watched: WatchedNode): Promise<void> =>
+  until(() => watched.repaired.length > 0 && watched.node.status().damage === null);
 
 describe('a damaged log', () => {
   it('on all three replicas is repaired from the peers without a leader, after which they elect one', async () => {
@@ -80,7 +74,7 @@ describe('a damaged log', () => {
     expect(all.map(({ repaired }) => repaired[0]?.entries)).toEqual([6, 5, 7]);
     const leader = await eventually(() => all.find(({ node }) => node.status().role === 'leader'));
     expect(await leader.node.propose(1)).toBe(21);
-    await eventually(() => truth(all.every(({ machine }) => machine.total === 21)));
+    await until(() => all.every(({ machine }) => machine.total === 21));
   });
 
   it('that lost its beginning, including the configuration, is repaired from the members of the bootstrap list', async () => {
@@ -91,7 +85,7 @@ describe('a damaged log', () => {
     if (first === undefined) throw new Error('no n1');
     await waitForRepair(first);
     expect(first.repaired[0]).toMatchObject({ by: 'peers', entries: 4 });
-    await eventually(() => truth(first.machine.total === 5));
+    await until(() => first.machine.total === 5);
   });
 
   it('shows the repair status while no peer responds, and its node still closes normally', async () => {
@@ -99,7 +93,7 @@ describe('a damaged log', () => {
     storageOf(storages, 'n1').lose({ from: 3, to: 4 });
     const alone = await open('n1', storageOf(storages, 'n1'));
     const report = 'lost 3..4';
-    await eventually(() => truth(alone.node.status().damage?.failures.length === 2));
+    await until(() => alone.node.status().damage?.failures.length === 2);
     expect(alone.node.status()).toMatchObject({
       role: 'follower',
       lastIndex: 2,
@@ -137,14 +131,14 @@ describe('a damaged log', () => {
         nodes.open({ id, storage: storageOf(storages, id), bootstrap: { members }, ...compacting }),
       ),
     );
-    const leader = await eventually(() => others.find((node) => node.status().role === 'leader'));
+    const leader = await electedAmong(others);
     for (let i = 0; i < 10; i += 1) await leader.propose(1);
-    await eventually(() => truth(others.every((node) => node.status().floorIndex > 12)));
+    await until(() => others.every((node) => node.status().floorIndex > 12));
     storageOf(storages, 'n1').lose({ from: 5, to: 6 });
     const watched = await open('n1', storageOf(storages, 'n1'));
     await waitForRepair(watched);
     expect(watched.repaired).toEqual([{ report: 'lost 5..6', by: 'leader', entries: 0, peers: [] }]);
-    await eventually(() => truth(watched.machine.total === 20));
+    await until(() => watched.machine.total === 20);
     expect(watched.node.status().damage).toBeNull();
   });
 
@@ -162,7 +156,7 @@ describe('a damaged log', () => {
       { report: 'lost 4..9', by: 'peers', entries: 6, peers: [expect.stringMatching(/^n[12]$/)] },
     ]);
     expect(await leader.node.propose(1)).toBe(12);
-    await eventually(() => truth(n3.machine.total === 12));
+    await until(() => n3.machine.total === 12);
   });
 
   it('that lost a tail of unknown length is repaired by the leader', async () => {
@@ -186,7 +180,7 @@ describe('a damaged log', () => {
       [[], null],
       [[], null],
     ]);
-    await eventually(() => truth(n2.machine.total === 10));
+    await until(() => n2.machine.total === 10);
   });
 
   it('on a sole voter is refused at every attempt to open it', async () => {

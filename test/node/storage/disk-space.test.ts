@@ -1,8 +1,10 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { Overloaded, ReadFailed } from '../../../src/index.ts';
 import { spareBytesOf } from '../../../src/node/storage/disk-space.ts';
 import { memoryStorage, type Storage, type StorageSpace } from '../../../src/storage/index.ts';
-import { eventually, type Node, Nodes } from '../nodes.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { eventually, until } from '../../support/waiting.ts';
+import { type Node, Nodes } from '../nodes.ts';
 import { wrapInstance } from '../wrap-instance.ts';
 
 const spaceOf = (freeBytes: number): StorageSpace => ({
@@ -51,11 +53,7 @@ class BoundedStorage implements Storage {
   }
 }
 
-let nodes: Nodes;
-beforeEach(() => {
-  nodes = new Nodes();
-});
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 const diskOf = (disks: ReadonlyMap<string, BoundedStorage>, id: string): BoundedStorage => {
   const disk = disks.get(id);
@@ -166,13 +164,13 @@ describe('a leader on a nearly full disk', () => {
     const disk = diskOf(disks, leader.id);
     const written = disk.commands;
     disk.setFreeBytes(0);
-    const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
+    const next = await electedAmong(followers);
     expect(await next.propose(1)).toBe(2);
     expect(await next.propose(1)).toBe(3);
     expect(disk.commands).toBe(written);
     expect(leader.status()).toMatchObject({ role: 'follower', state: 'running' });
     disk.setFreeBytes(10_000);
-    await eventually(() => (leader.status().appliedIndex === next.status().appliedIndex ? true : undefined));
+    await until(() => leader.status().appliedIndex === next.status().appliedIndex);
   });
 });
 

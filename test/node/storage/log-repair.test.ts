@@ -6,6 +6,7 @@ import type { Entry } from '../../../src/raft/log/entry.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import type { Envelope, Message } from '../../../src/raft/message.ts';
 import { defaultRaftOptions } from '../../../src/raft/options.ts';
+import { nextTurn } from '../../support/waiting.ts';
 import { DamagedStorage } from '../damaged-storage.ts';
 import { ManualClock } from '../manual-clock.ts';
 
@@ -13,7 +14,6 @@ const clusterId = '00000000000000cc';
 const self = { id: 'n1', incarnation: '00000000000000aa', boot: 2 };
 const other = { id: 'n2', incarnation: '00000000000000bb', boot: 5 };
 const entries: Entry[] = Array.from({ length: 9 }, (_, i) => ({ kind: 'noop', index: i + 1, term: 1 }));
-const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /**
  * Sets up `LogRepair` on a log of 9 entries that has lost entries 4 to 6, with a fake core that records its
@@ -79,7 +79,7 @@ async function damaged() {
   const deliver = async (message: Message, overrides: Partial<Envelope> = {}): Promise<boolean> => {
     const to = { id: self.id, incarnation: self.incarnation };
     const taken = repair.receive({ clusterId, group: 'default', from: other, to, message, ...overrides });
-    await settled();
+    await nextTurn();
     return taken;
   };
   return { repair, state, calls, sent, clock, deliver };

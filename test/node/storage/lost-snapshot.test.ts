@@ -1,23 +1,19 @@
 import { createHash } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import type { RaftNodeEvents } from '../../../src/index.ts';
 import { StorageRefused, snapshotPolicy } from '../../../src/index.ts';
 import { fileStorage, memoryStorage, SnapshotDamaged, type Storage } from '../../../src/storage/index.ts';
-import { eventually, type Node, Nodes, next, type Options, Total, truth } from '../nodes.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { eventually, until } from '../../support/waiting.ts';
+import { type Node, Nodes, next, type Options, Total } from '../nodes.ts';
 import { wrapInstance } from '../wrap-instance.ts';
 
-let nodes: Nodes;
+const nodes = Nodes.perTest();
 let home: string;
 beforeEach(() => {
-  nodes = new Nodes();
-  home = mkdtempSync(join(tmpdir(), 'kontiki-lost-snapshot-'));
-});
-afterEach(async () => {
-  await nodes.close();
-  rmSync(home, { recursive: true });
+  home = temporaryFolder();
 });
 
 const ids = ['n1', 'n2', 'n3'];
@@ -58,13 +54,11 @@ async function prepareDirectories(commands: number, policy: (id: string) => Part
   }));
   for (let i = 0; i < commands; i += 1) await leader.propose(1);
   const { lastIndex } = leader.status();
-  await eventually(() => truth(all.every((node) => node.status().appliedIndex === lastIndex)));
+  await until(() => all.every((node) => node.status().appliedIndex === lastIndex));
   for (const { id } of all) {
-    if (policy(id) !== keepingAll) await eventually(() => truth(snapshotsOf(id).length > 0));
+    if (policy(id) !== keepingAll) await until(() => snapshotsOf(id).length > 0);
   }
-  await eventually(() =>
-    truth(all.every((node) => policy(node.id) === keepingAll || node.status().floorIndex > 8)),
-  );
+  await until(() => all.every((node) => policy(node.id) === keepingAll || node.status().floorIndex > 8));
   await nodes.close();
 }
 
@@ -92,8 +86,8 @@ function deleteSnapshots(id: string): void {
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-const waitForRepair = (watched: WatchedNode): Promise<true> =>
-  eventually(() => truth(watched.repaired.length > 0 && watched.node.status().damage === null));
+const waitForRepair = (watched: WatchedNode): Promise<void> =>
+  until(() => watched.repaired.length > 0 && watched.node.status().damage === null);
 
 describe('a replica whose snapshot is damaged', () => {
   it("is repaired by the leader's snapshot if the others have also compacted their logs", async () => {
@@ -108,11 +102,11 @@ describe('a replica whose snapshot is damaged', () => {
     expect(watched.found).toHaveLength(1);
     expect(watched.found[0]?.report).toMatch(/there is no intact snapshot .* entries 1 to \d+/);
     expect(watched.repaired).toMatchObject([{ by: 'leader', report: watched.found[0]?.report }]);
-    await eventually(() => truth(watched.machine.total === 20));
+    await until(() => watched.machine.total === 20);
     expect(watched.machine.restored).toBe(1);
     expect(watched.roles).toEqual([]);
     expect(await leader.node.propose(1)).toBe(21);
-    await eventually(() => truth(watched.machine.total === 21));
+    await until(() => watched.machine.total === 21);
     await nodes.close();
     // The repair survives a restart.
     const again = await open('n1', { bootstrap: { members }, ...compacting });
@@ -127,7 +121,7 @@ describe('a replica whose snapshot is damaged', () => {
     const watched = await open('n1', { bootstrap: { members }, ...keepingAll });
     await waitForRepair(watched);
     expect(watched.repaired).toMatchObject([{ by: 'peers' }]);
-    await eventually(() => truth(watched.machine.total === 20));
+    await until(() => watched.machine.total === 20);
     expect(watched.machine.restored).toBe(0);
     expect(watched.node.status()).toMatchObject({ floorIndex: 0 });
   });
@@ -137,7 +131,7 @@ describe('a replica whose snapshot is damaged', () => {
     rot('n1');
     // The replica has no bootstrap or join list, and no peer is running.
     const watched = await open('n1', {});
-    await eventually(() => truth(watched.node.status().damage?.failures.length === 2));
+    await until(() => watched.node.status().damage?.failures.length === 2);
     const { damage, ...status } = watched.node.status();
     expect(damage?.failures.map(({ peer }) => peer).sort()).toEqual(['n2', 'n3']);
     expect(damage).toMatchObject({ holes: [{ from: 1 }], repairing: true, missing: { index: 22 } });
@@ -146,7 +140,7 @@ describe('a replica whose snapshot is damaged', () => {
     await open('n2', {});
     await open('n3', {});
     await waitForRepair(watched);
-    await eventually(() => truth(watched.machine.total === 20));
+    await until(() => watched.machine.total === 20);
   });
 
   it('is repaired by the only intact replica, which becomes the leader, when two of three snapshots are damaged', async () => {
@@ -160,7 +154,7 @@ describe('a replica whose snapshot is damaged', () => {
     expect(n3.found).toEqual([]);
     expect(n3.node.status().role).toBe('leader');
     expect(await n3.node.propose(1)).toBe(21);
-    await eventually(() => truth(all.every(({ machine }) => machine.total === 21)));
+    await until(() => all.every(({ machine }) => machine.total === 21));
   });
 
   it('is refused and left unchanged if it is the only voter, even if its options list other members', async () => {
@@ -168,7 +162,7 @@ describe('a replica whose snapshot is damaged', () => {
     const { node } = await open('n1', { ...one, ...compacting });
     await node.waitForLeader();
     for (let i = 0; i < 20; i += 1) await node.propose(1);
-    await eventually(() => truth(node.status().floorIndex > 8));
+    await until(() => node.status().floorIndex > 8);
     await nodes.close();
     rot('n1');
     // Compare all files except those with the boot number and the hard state, which opening rewrites.
@@ -221,7 +215,7 @@ describe('a snapshot that is corrupted just after it was installed', () => {
     );
     const leader = await eventually(() => others.find(({ node }) => node.status().role === 'leader'));
     for (let i = 0; i < 20; i += 1) await leader.node.propose(1);
-    await eventually(() => truth(others.every(({ node }) => node.status().floorIndex > 30)));
+    await until(() => others.every(({ node }) => node.status().floorIndex > 30));
     // The snapshot is corrupted after it is verified and before it is restored.
     const faults = { isRotten: false };
     const machine = new Total();
@@ -239,7 +233,7 @@ describe('a snapshot that is corrupted just after it was installed', () => {
     expect((await stopped).error?.message).toMatch(/restart it so that a fresh state machine/);
     const watched = await open('n3', { bootstrap: { members }, ...compacting });
     await waitForRepair(watched);
-    await eventually(() => truth(watched.machine.total === leader.machine.total));
+    await until(() => watched.machine.total === leader.machine.total);
   });
 });
 
@@ -282,14 +276,14 @@ describe('a leader whose snapshot is corrupted on disk while it runs', () => {
     const last = Math.ceil((before + 1) / 8) * 8 + more;
     for (let index = before; index < last; index += 1) await leader.node.propose(1);
     expect(leader.node.status().lastIndex).toBe(last);
-    await eventually(() => truth(leader.node.status().floorIndex === last - more));
+    await until(() => leader.node.status().floorIndex === last - more);
     damage(leader.node.id);
     const transferred: string[] = [];
     leader.node.on('snapshot-transfer', ({ phase }) => transferred.push(phase));
     const failed: unknown[] = [];
     const n3 = await open('n3', { bootstrap: { members }, ...compacting });
     n3.node.on('snapshot-failed', (event) => failed.push(event));
-    await eventually(() => truth(n3.machine.total === leader.machine.total));
+    await until(() => n3.machine.total === leader.machine.total);
     expect(damaged).toMatchObject([{ index: last - more, isReplaced: true }]);
     expect(damaged[0]?.error).toBeInstanceOf(SnapshotDamaged);
     expect(failed).toEqual([]);

@@ -1,23 +1,20 @@
 import { createHash } from 'node:crypto';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, relative, sep } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import type { Observer, RaftNodeEvents } from '../../../src/index.ts';
 import { snapshotPolicy } from '../../../src/index.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
 import { nodeStoragePlatform, type StoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
-import { eventually, type Node, Nodes, next, truth } from '../nodes.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { eventually, until } from '../../support/waiting.ts';
+import { type Node, Nodes, next } from '../nodes.ts';
 
-const nodes = new Nodes();
+const nodes = Nodes.perTest();
 let directory: string;
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'kontiki-lost-'));
-});
-afterEach(async () => {
-  await nodes.close();
-  await rm(directory, { recursive: true, force: true });
+beforeEach(() => {
+  directory = temporaryFolder();
 });
 
 const ids = ['n1', 'n2', 'n3'];
@@ -31,7 +28,7 @@ async function stopped(): Promise<{ total: number; incarnations: Map<string, str
   const { leader, nodes: old } = await nodes.bootstrap(ids, (id) => ({ storage: storageOf(id), snapshots }));
   for (let i = 0; i < 10; i += 1) await leader.propose(1);
   const { appliedIndex } = leader.status();
-  await eventually(() => truth(old.every((node) => node.status().appliedIndex === appliedIndex)));
+  await until(() => old.every((node) => node.status().appliedIndex === appliedIndex));
   const incarnations = new Map(old.map((node) => [node.id, node.status().incarnation]));
   await nodes.close();
   return { total: 10, incarnations };
@@ -104,7 +101,7 @@ async function start(id: string): Promise<Started> {
 
 /** Waits until each node has been sending join requests for as long as several elections take. */
 function waitForManyJoinRequests(asking: readonly Started[]): Promise<unknown> {
-  return eventually(() => truth(asking.every(({ joinRequests }) => joinRequests.count >= 16)));
+  return until(() => asking.every(({ joinRequests }) => joinRequests.count >= 16));
 }
 
 describe('a replica that lost its durable state', () => {
@@ -114,14 +111,12 @@ describe('a replica that lost its durable state', () => {
     const started = await Promise.all(ids.map(start));
     const [damaged] = started;
     if (damaged === undefined) throw new Error('no node was started');
-    await eventually(() =>
-      truth(
-        damaged.node
-          .status()
-          .configuration.voters.some(
-            ({ id, incarnation }) => id === 'n1' && incarnation === damaged.node.status().incarnation,
-          ),
-      ),
+    await until(() =>
+      damaged.node
+        .status()
+        .configuration.voters.some(
+          ({ id, incarnation }) => id === 'n1' && incarnation === damaged.node.status().incarnation,
+        ),
     );
     expect(damaged.node.status().incarnation).not.toBe(incarnations.get('n1'));
     expect(
@@ -181,7 +176,7 @@ describe('a replica that lost its durable state', () => {
       await stopped();
       await Promise.all(ids.map((id) => damage(id, damages[what])));
       const started = await Promise.all(ids.map(start));
-      await eventually(() => truth(started.every(({ quarantines }) => quarantines.length === 1)));
+      await until(() => started.every(({ quarantines }) => quarantines.length === 1));
       await waitForManyJoinRequests(started);
       for (const { node } of started) {
         expect(node.status()).toMatchObject({ state: 'running', leader: null, lastIndex: 0 });
@@ -191,7 +186,7 @@ describe('a replica that lost its durable state', () => {
       await nodes.close();
       await rm(folderOf('n1'), { recursive: true });
       const again = await Promise.all(ids.map(start));
-      await eventually(() => truth((again[0]?.node.status().bootstrap?.notEmpty.length ?? 0) > 0));
+      await until(() => (again[0]?.node.status().bootstrap?.notEmpty.length ?? 0) > 0);
       await waitForManyJoinRequests(again);
       for (const { node } of again) expect(node.status()).toMatchObject({ leader: null, lastIndex: 0 });
       expect(again.map(({ quarantines }) => quarantines.length)).toEqual([0, 1, 1]);
@@ -212,7 +207,7 @@ describe('a running replica', () => {
     if (n2 === undefined) throw new Error('no n2');
     // Wait until n2 has applied entries. With an empty state machine it would continue as a new server
     // without a restart.
-    await eventually(() => truth(n2.status().appliedIndex === leader.status().appliedIndex));
+    await until(() => n2.status().appliedIndex === leader.status().appliedIndex);
     const { incarnation } = n2.status();
     const stopped = next(n2, 'stopped');
     await loseHardState('n2');
@@ -223,10 +218,8 @@ describe('a running replica', () => {
       message: expect.stringContaining(`${folderOf('n2')}/damaged-1`),
     });
     const { node } = await start('n2');
-    await eventually(() =>
-      truth(
-        node.status().configuration.voters.some((voter) => voter.incarnation === node.status().incarnation),
-      ),
+    await until(() =>
+      node.status().configuration.voters.some((voter) => voter.incarnation === node.status().incarnation),
     );
     expect(node.status().incarnation).not.toBe(incarnation);
     const total = await node.read('total');

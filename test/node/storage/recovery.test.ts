@@ -1,19 +1,17 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import { snapshotPolicy } from '../../../src/index.ts';
 import { fileStorage, recoverCluster, restoreBackup } from '../../../src/storage/index.ts';
-import { eventually, Nodes, truth } from '../nodes.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { until } from '../../support/waiting.ts';
+import { Nodes } from '../nodes.ts';
 
-const nodes = new Nodes();
+const nodes = Nodes.perTest();
 let directory: string;
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'kontiki-recovery-'));
-});
-afterEach(async () => {
-  await nodes.close();
-  await rm(directory, { recursive: true, force: true });
+beforeEach(() => {
+  directory = temporaryFolder();
 });
 
 const every = (entries: number) => snapshotPolicy({ entries, keepEntries: 2 });
@@ -31,12 +29,12 @@ it.each([
     for (let round = 1; round <= 4; round += 1) {
       for (let i = 0; i < 5; i += 1) await leader.propose(1);
       const update = [{ id: 'n1', metadata: { round: `${round}` } }];
-      await eventually(() => truth(leader.status().change === null));
+      await until(() => leader.status().change === null);
       await leader.changeMembership({ update });
     }
     const total = await leader.propose(1);
     const before = leader.status();
-    await eventually(() => truth(old.every((node) => node.status().appliedIndex === before.appliedIndex)));
+    await until(() => old.every((node) => node.status().appliedIndex === before.appliedIndex));
     await nodes.close();
 
     const survivors = [join(directory, 'n2')];
@@ -51,7 +49,7 @@ it.each([
         nodes.open({ id, snapshots, storage: fileStorage({ directory: join(out, id) }) }),
       ),
     );
-    const next = await eventually(() => fresh.find((node) => node.status().role === 'leader'));
+    const next = await electedAmong(fresh);
     expect(await next.read('total')).toBe(total);
     const { clusterId, configuration, term } = next.status();
     expect(clusterId).toBe(cluster?.clusterId);
@@ -62,7 +60,7 @@ it.each([
     const newcomer = await nodes.open({ id: 'm3', snapshots, join: { seeds: members } });
     await next.changeMembership({ add: [{ id: 'm3' }] });
     await next.propose(1);
-    await eventually(() => truth(newcomer.status().appliedIndex === next.status().appliedIndex));
+    await until(() => newcomer.status().appliedIndex === next.status().appliedIndex);
     expect(newcomer.status().configuration.voters.map(({ id }) => id)).toEqual(['m1', 'm2', 'm3']);
     for (const node of fresh) expect(node.status().state).toBe('running');
     // A local read shows the data that the newcomer itself received.
@@ -83,7 +81,7 @@ it('a session can be resumed in a recovered or restored cluster if the recovered
   await session.propose(6);
   const late = await leader.session();
   const { appliedIndex } = leader.status();
-  await eventually(() => truth(old.every((node) => node.status().appliedIndex === appliedIndex)));
+  await until(() => old.every((node) => node.status().appliedIndex === appliedIndex));
   await nodes.close();
 
   const members = [{ id: 'm1', address: 'm1' }];

@@ -8,6 +8,7 @@ import { defaultRaftOptions } from '../../../src/raft/options.ts';
 import type { LogStorage, RecoveredLog } from '../../../src/storage/contract.ts';
 import { StorageFailed } from '../../../src/storage/errors.ts';
 import { commandEntry } from '../../support/entries.ts';
+import { nextTurn } from '../../support/waiting.ts';
 import { DamagedStorage } from '../damaged-storage.ts';
 import { ManualClock } from '../manual-clock.ts';
 
@@ -91,7 +92,7 @@ class RepairerHarness {
   async give(given: readonly Entry[], back = 0): Promise<void> {
     const { to, request } = this.asked(back);
     this.repairer.onAnswer(to, answerWith(request, given));
-    await settled();
+    await nextTurn();
   }
 
   refuse(reason: RepairRefusal = 'not-held', back = 0): void {
@@ -100,7 +101,6 @@ class RepairerHarness {
   }
 }
 
-const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const span = (from: number, to: number): Entry[] => entries.slice(from - 1, to);
 
 let log: LogStorage;
@@ -288,11 +288,11 @@ describe("a peer's response with entries to repair a damaged log", () => {
     r.repairer.onAnswer('n3', answer);
     r.repairer.onAnswer(to, { ...answer, requestId: { boot: 1, sequence: 1 } });
     r.repairer.onAnswer(to, { ...answer, requestId: { boot: 2, sequence: 2 } });
-    await settled();
+    await nextTurn();
     expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
     await r.give(span(14, 15));
     r.repairer.onAnswer(to, answer);
-    await settled();
+    await nextTurn();
     expect(r.takeCalls()).toEqual(['2 of n2', 'ask n2 10..13 at 14/1']);
   });
 
@@ -301,7 +301,7 @@ describe("a peer's response with entries to repair a damaged log", () => {
     const answer = answerWith(request, span(10, 15));
     r.repairer.onAnswer(to, answer);
     r.repairer.onAnswer(to, answer);
-    await settled();
+    await nextTurn();
     expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', '6 of n2', 'repaired']);
   });
 });

@@ -1,14 +1,11 @@
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { MemoryDisk } from '../../storage/disk/memory-disk.ts';
-import { eventually, Nodes, truth } from '../nodes.ts';
+import { until } from '../../support/waiting.ts';
+import { Nodes } from '../nodes.ts';
 
-let nodes: Nodes;
-beforeEach(() => {
-  nodes = new Nodes();
-});
-afterEach(() => nodes.close());
+const nodes = Nodes.perTest();
 
 it('a background check of stored data (scrub) finds corruption on an idle replica, which is then repaired without any client reads or writes', async () => {
   const ids = ['n1', 'n2', 'n3'];
@@ -22,7 +19,7 @@ it('a background check of stored data (scrub) finds corruption on an idle replic
   }));
   for (let i = 0; i < 10; i += 1) await leader.propose(1);
   const { lastIndex } = leader.status();
-  await eventually(() => truth(all.every((node) => node.status().appliedIndex === lastIndex)));
+  await until(() => all.every((node) => node.status().appliedIndex === lastIndex));
   const [damaged] = all.filter((node) => node !== leader);
   if (damaged === undefined) throw new Error('no follower');
   let [found, repaired] = [0, 0];
@@ -36,7 +33,7 @@ it('a background check of stored data (scrub) finds corruption on an idle replic
   if (blocks === undefined) throw new Error('no segment');
   const middle = blocks.length >> 1;
   blocks.writeUInt8(blocks.readUInt8(middle) ^ 1, middle);
-  await eventually(() => truth(repaired > 0 && damaged.status().damage === null));
+  await until(() => repaired > 0 && damaged.status().damage === null);
   expect([found, repaired]).toEqual([1, 1]);
   expect(leader.status().lastIndex).toBe(lastIndex);
 });

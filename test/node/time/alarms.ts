@@ -5,6 +5,7 @@ import {
   type StateMachineHooks,
   type TimedMeta,
 } from '../../../src/index.ts';
+import { textOf } from '../../support/chunks.ts';
 
 export interface AlarmCommand {
   readonly set?: Readonly<Record<string, number>>;
@@ -50,8 +51,6 @@ export class Alarms implements StateMachine<AlarmCommand, number, null, string[]
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    let text = '';
-    for await (const chunk of chunks) text += Buffer.from(chunk).toString();
-    this.calls = JSON.parse(text);
+    this.calls = JSON.parse(await textOf(chunks));
   }
 }

@@ -3,9 +3,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { connectSqlite } from '../../../bench/support/sqlite-driver.ts';
 import { CommandRefused, RaftNode, type StateMachineHooks, type TimedMeta } from '../../../src/index.ts';
 import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
-import { memoryStorage } from '../../../src/storage/index.ts';
-import { memoryNetwork } from '../../../src/transport/index.ts';
-import { scratchDirectory } from '../../sqlite/driven-machine.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { singleNode } from '../../support/replicas.ts';
 import { AlarmCluster } from './alarm-cluster.ts';
 
 /** Restarts a replica with a `fire` that sets a timer and emits an event, and then refuses the timer `bad`. */
@@ -53,12 +52,9 @@ it('a timer that only one replica refuses is a divergence', async () => {
 
 it('SQLite undoes a timer that violates a foreign key, and keeps taking commands', async () => {
   const node = await RaftNode.open({
-    id: 'a',
-    bootstrap: { members: [{ id: 'a', address: 'a' }] },
-    storage: memoryStorage(),
-    transport: memoryNetwork().transport('a'),
+    ...singleNode('a'),
     stateMachine: sqliteStateMachine({
-      directory: join(scratchDirectory(), 'sqlite'),
+      directory: join(temporaryFolder(), 'sqlite'),
       connect: connectSqlite,
       migrations: [
         `CREATE TABLE carts (id PRIMARY KEY); CREATE TABLE items (cart REFERENCES carts);

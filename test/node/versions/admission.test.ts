@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { gate } from '../../support/waiting.ts';
 import { Deployment } from './deployment.ts';
 
 const oneToTwo = { min: 1, max: 2 };
@@ -51,10 +52,7 @@ describe('a server that lacks the active version', () => {
       await cluster.deploy('d');
       await cluster.sleep(1_000);
       const { lastIndex } = leader.status();
-      let finish = (): void => {};
-      const held = new Promise<void>((resolve) => {
-        finish = resolve;
-      });
+      const [held, finish] = gate();
       // The activation entry commits, but waits behind a command on the replica that is asked to add the server.
       const asked = isInherited ? followers[0] : leader;
       Object.assign(cluster.machines.get(asked.id) ?? {}, { apply: () => held });

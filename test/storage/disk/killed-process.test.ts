@@ -1,13 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cp, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { cp, rm } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { fileStorage } from '../../../src/storage/index.ts';
+import { temporaryFolder } from '../../support/folders.ts';
 
 const WRITER = fileURLToPath(new URL('./writer-process.mjs', import.meta.url));
 const KILLS = 3;
@@ -15,12 +14,12 @@ const KILLS = 3;
 let directory: string;
 const children: ChildProcess[] = [];
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'kontiki-killed-'));
+beforeEach(() => {
+  directory = temporaryFolder();
 });
 afterEach(async () => {
   for (const child of children.splice(0)) child.kill('SIGKILL');
-  for (const path of [directory, `${directory}.copy`]) await rm(path, { recursive: true, force: true });
+  await rm(`${directory}.copy`, { recursive: true, force: true });
 });
 
 const start = (backend: string, codec: string): ChildProcess => {

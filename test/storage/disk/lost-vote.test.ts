@@ -1,13 +1,12 @@
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openStorage } from '../../../src/node/storage/lost-storage.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
+import { temporaryFolder } from '../../support/folders.ts';
 
 test('a replica that has voted but has no entries is quarantined if both copies of its vote are damaged', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'kontiki-lost-vote-'));
-  onTestFinished(() => rm(directory, { recursive: true }));
+  const directory = temporaryFolder();
   const storage = fileStorage({ directory });
   const before = await storage.open({ id: 'n1' });
   const log = await before.openLog('default');

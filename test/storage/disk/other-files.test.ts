@@ -1,18 +1,17 @@
-import { mkdir, mkdtemp, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { adoptGroup } from '../../../src/host/adopt-group.ts';
 import { GroupRegistry } from '../../../src/host/group-registry.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import { fileStorage, restoreBackup, type StorageOpenRequest } from '../../../src/storage/index.ts';
+import { temporaryFolder } from '../../support/folders.ts';
 import { backupOf } from '../offline/replicas.ts';
 
 let home: string;
-beforeEach(async () => {
-  home = await mkdtemp(join(tmpdir(), 'kontiki-other-files-'));
+beforeEach(() => {
+  home = temporaryFolder();
 });
-afterEach(() => rm(home, { recursive: true }));
 
 const open = (request: Partial<StorageOpenRequest> = {}, directory = 'data') =>
   fileStorage({ directory: join(home, directory) }).open({ id: 'n1', ...request });

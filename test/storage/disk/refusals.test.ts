@@ -1,8 +1,7 @@
 import { readdirSync, rmSync } from 'node:fs';
-import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import type { Database } from '../../../src/platform/database.ts';
 import type { Disk, DiskFile } from '../../../src/platform/disk.ts';
 import { nodeOpenDatabase } from '../../../src/platform/files/node-database.ts';
@@ -13,13 +12,11 @@ import { readIdentity, writeIdentity } from '../../../src/storage/disk/metadata/
 import { nodeStoragePlatform, type StoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { type FileStorageOptions, fileStorage } from '../../../src/storage/index.ts';
+import { temporaryFolder } from '../../support/folders.ts';
 
 let directory: string;
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'kontiki-refusals-'));
-});
-afterEach(async () => {
-  await rm(directory, { recursive: true, force: true });
+beforeEach(() => {
+  directory = temporaryFolder();
 });
 
 async function fill(options: Omit<FileStorageOptions, 'directory'> = {}): Promise<void> {

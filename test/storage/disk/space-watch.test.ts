@@ -7,10 +7,10 @@ import {
   type StorageSpace,
 } from '../../../src/storage/index.ts';
 import { ManualClock } from '../../node/manual-clock.ts';
+import { nextTurn } from '../../support/waiting.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
 const MIB = 1024 * 1024;
-const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
 
 /** A disk whose free space the test sets. It counts `space` calls, and can delay or fail them. */
 class CountedDisk extends MemoryDisk {

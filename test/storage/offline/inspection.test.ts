@@ -1,8 +1,7 @@
 import { existsSync } from 'node:fs';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { crc32 } from '../../../src/platform/checksum.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
 import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
@@ -13,16 +12,14 @@ import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
 import { readOnlyDisk } from '../../../src/storage/offline/read-only-disk.ts';
 import type { Progress, ReadingOptions } from '../../../src/storage/offline/stopped-directory.ts';
 import { writeReplicaContent } from '../../fixtures/replica-content.ts';
+import { temporaryFolder } from '../../support/folders.ts';
 
 let folder: string;
 let directory: string;
 let scratch: string;
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'kontiki-inspection-'));
+beforeEach(() => {
+  folder = temporaryFolder();
   [directory, scratch] = [join(folder, 'n1'), join(folder, 'scratch')];
-});
-afterEach(async () => {
-  await rm(folder, { recursive: true });
 });
 
 const inspect = (options: Partial<ReadingOptions> = {}) =>

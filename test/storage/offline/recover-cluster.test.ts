@@ -1,7 +1,5 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { readIdentity, writeIdentity } from '../../../src/storage/disk/metadata/identity-file.ts';
@@ -12,6 +10,7 @@ import {
   recoverCluster,
 } from '../../../src/storage/index.ts';
 import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
+import { temporaryFolder } from '../../support/folders.ts';
 import { crashAtEveryEvent, Machine } from '../disk/machine.ts';
 import { MemoryDisk } from '../disk/memory-disk.ts';
 import {
@@ -312,8 +311,7 @@ describe('recovering a cluster from the directories of its surviving replicas (s
   });
 
   it("keeps the survivor's storage backend and number of storage shards, and leaves its directory unchanged, on the real file system", async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'kontiki-recover-'));
-    onTestFinished(() => rm(folder, { recursive: true, force: true }));
+    const folder = temporaryFolder();
     const platform = platformOn(nodeDisk());
     const old = join(folder, 'old');
     const settings = { backend: 'level', shards: 3, group: 'orders' } as const;

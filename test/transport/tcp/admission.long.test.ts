@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect as connectEncrypted } from 'node:tls';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
 import { encodeFrame } from '../../../src/transport/frame.ts';
 import { encodeHello } from '../../../src/transport/handshake.ts';
@@ -11,11 +11,7 @@ import { Certificates } from '../../../src/transport/tcp/tls/tls-options.ts';
 import { certificateOf } from '../certificates.ts';
 import { identityOf, type RawPeer, TcpWorld, until } from './world.ts';
 
-let world: TcpWorld;
-beforeEach(() => {
-  world = new TcpWorld();
-});
-afterEach(() => world.close());
+const world = TcpWorld.perTest();
 
 const handshakeTimeoutMs = 600_000;
 const hello = encodeFrame(encodeHello({ sender: identityOf('slow'), receiver: 'n1', lane: 'data' }));

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
 import { encodeFrame } from '../../../src/transport/frame.ts';
@@ -15,11 +15,7 @@ import {
   wait,
 } from './world.ts';
 
-let world: TcpWorld;
-beforeEach(() => {
-  world = new TcpWorld();
-});
-afterEach(() => world.close());
+const world = TcpWorld.perTest();
 
 const keepAliveFrame = encodeFrame(new Uint8Array(0));
 

@@ -1,5 +1,5 @@
 import { Packr } from 'msgpackr';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { encodeFrame } from '../../../src/transport/frame.ts';
 import { judgeAnswer } from '../../../src/transport/handshake.ts';
 import { identityOf, TcpWorld, until } from './world.ts';
@@ -8,11 +8,7 @@ const one = '1111111111111111';
 const two = '2222222222222222';
 const packr = new Packr({ useRecords: false });
 
-let world: TcpWorld;
-beforeEach(() => {
-  world = new TcpWorld();
-});
-afterEach(() => world.close());
+const world = TcpWorld.perTest();
 
 describe('a handshake is refused, and the reason is reported,', () => {
   it('between two clusters', async () => {

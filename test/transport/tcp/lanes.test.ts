@@ -1,13 +1,9 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { decodeHello } from '../../../src/transport/handshake.ts';
 import { decodeEnvelope } from '../../../src/transport/wire.ts';
 import { append, envelope, type RawPeer, TcpWorld, until } from './world.ts';
 
-let world: TcpWorld;
-beforeEach(() => {
-  world = new TcpWorld();
-});
-afterEach(() => world.close());
+const world = TcpWorld.perTest();
 
 const EMPTY = new Uint8Array(0);
 const vote = envelope('a', 'b', { kind: 'VoteResponse', term: 1, granted: true });

@@ -1,15 +1,11 @@
 import { Server } from 'node:net';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { TransportFailed } from '../../../src/transport/errors.ts';
 import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
 import type { TcpTransportOptions } from '../../../src/transport/tcp-settings.ts';
 import { identityOf, TcpWorld } from './world.ts';
 
-let world: TcpWorld;
-beforeEach(() => {
-  world = new TcpWorld();
-});
-afterEach(() => world.close());
+const world = TcpWorld.perTest();
 
 async function failureOf(options: Partial<TcpTransportOptions>): Promise<TransportFailed> {
   try {

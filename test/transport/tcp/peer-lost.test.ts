@@ -1,12 +1,8 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { encodeRefusal, encodeWelcome } from '../../../src/transport/handshake.ts';
 import { identityOf, type RawPeer, TcpWorld, until } from './world.ts';
 
-let world: TcpWorld;
-beforeEach(() => {
-  world = new TcpWorld();
-});
-afterEach(() => world.close());
+const world = TcpWorld.perTest();
 
 const NO_BACKOFF_ENDS = { reconnect: { fromMs: 3_600_000, toMs: 3_600_000 } };
 

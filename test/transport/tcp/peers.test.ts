@@ -1,13 +1,9 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { Peer } from '../../../src/transport/contract.ts';
 import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
 import { envelope, identityOf, OTHER_INCARNATION, type RawPeer, TcpWorld, until, wait } from './world.ts';
 
-let world: TcpWorld;
-beforeEach(() => {
-  world = new TcpWorld();
-});
-afterEach(() => world.close());
+const world = TcpWorld.perTest();
 
 /** Starts a fake peer that records the connections that it accepts. */
 async function recordingPeer(id: string): Promise<{ readonly peer: Peer; readonly connections: RawPeer[] }> {

@@ -1,16 +1,14 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { FakeDns } from '../../platform/fake-dns.ts';
 import { certificateOf } from '../certificates.ts';
 import { TcpWorld, until } from './world.ts';
 
-let world: TcpWorld;
+const world = TcpWorld.perTest();
 let dns: FakeDns;
 beforeEach(() => {
-  world = new TcpWorld();
   dns = new FakeDns();
 });
-afterEach(() => world.close());
 
 describe.each(['plain', 'tls'])('%s connections', (kind) => {
   const tlsOf = (holder: 'n1' | 'n2' | 'client') => (kind === 'tls' ? certificateOf(holder) : undefined);

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { connect as connectEncrypted } from 'node:tls';
 import { runInNewContext } from 'node:vm';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
 import { TransportFailed } from '../../../src/transport/errors.ts';
 import { encodeHello } from '../../../src/transport/handshake.ts';
@@ -11,11 +11,7 @@ import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
 import { certificateOf } from '../certificates.ts';
 import { identityOf, TcpWorld, until } from './world.ts';
 
-let world: TcpWorld;
-beforeEach(() => {
-  world = new TcpWorld();
-});
-afterEach(() => world.close());
+const world = TcpWorld.perTest();
 
 describe('TLS connections between replicas', () => {
   it('carry messages both ways, with no plaintext on the wire', async () => {

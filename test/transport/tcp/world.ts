@@ -1,4 +1,5 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import { afterEach } from 'vitest';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
 import type { Envelope, Message } from '../../../src/raft/message.ts';
 import type { Peer, Transport, TransportEvent, TransportIdentity } from '../../../src/transport/contract.ts';
@@ -8,16 +9,12 @@ import { type TcpTransport, tcpTransport } from '../../../src/transport/tcp/tran
 import type { TcpTransportOptions } from '../../../src/transport/tcp-settings.ts';
 import { encodeEnvelope } from '../../../src/transport/wire.ts';
 import { appendEntries } from '../../support/messages.ts';
+import { until as poll } from '../../support/waiting.ts';
 
 const clock = nodeClock();
 
-export async function until(condition: () => boolean, description: string): Promise<void> {
-  const deadline = clock.now() + 10_000;
-  while (!condition()) {
-    if (clock.now() > deadline) throw new Error(`waited 10 s for ${description}`);
-    await new Promise<void>((resolve) => clock.setTimer(1, resolve));
-  }
-}
+export const until = (condition: () => boolean, what: string): Promise<void> =>
+  poll(condition, { what, everyMs: 1 });
 
 export const wait = (ms: number): Promise<void> => new Promise((resolve) => clock.setTimer(ms, resolve));
 
@@ -59,6 +56,13 @@ export const append = (bytes: number, index = 1): Message =>
 export class TcpWorld {
   readonly #closers: (() => unknown)[] = [];
   readonly #dialled = new Set<RawPeer>();
+
+  /** Returns an instance that is closed after each test. */
+  static perTest(): TcpWorld {
+    const instance = new TcpWorld();
+    afterEach(() => instance.close());
+    return instance;
+  }
 
   async open(
     id: string,
@@ -139,7 +143,8 @@ export class TcpWorld {
 
   async close(): Promise<void> {
     for (const raw of this.#dialled) raw.socket.destroy();
-    for (const close of this.#closers.reverse()) await close();
+    this.#dialled.clear();
+    for (const close of this.#closers.splice(0).reverse()) await close();
   }
 }
 

@@ -1,0 +1,28 @@
+import type { SimulatedHosts } from '../../lab/world/simulated/simulated-hosts.ts';
+import { recoverCluster, restoreBackup } from '../../src/storage/index.ts';
+import { membersOf } from './replicas.ts';
+
+type Machine = ReturnType<SimulatedHosts['machine']>;
+
+/** Puts a file on the disk of a machine that is not running. */
+export function putFile({ disk }: Machine, path: string, bytes: Uint8Array): void {
+  const content = disk.copy();
+  disk.replace({ ...content, files: [...content.files, [path, bytes]] });
+}
+
+/**
+ * Creates a new cluster of one in `${out}/${id}`, as an operator would: from the backup or, if that is null, from
+ * the data directory of the stopped replica. Returns the platform of the operator's process.
+ */
+export async function rebuild(world: SimulatedHosts, id: string, backup: Uint8Array | null, out = '/new') {
+  const machine = world.machine(id);
+  if (backup !== null) putFile(machine, `${out}.backup`, backup);
+  const target = { out, members: membersOf([id]), platform: machine.platform() };
+  if (backup !== null) await world.settle(restoreBackup({ ...target, backup: `${out}.backup` }));
+  else {
+    const recovery = { ...target, survivors: ['/data'] };
+    const { account } = await world.settle(recoverCluster(recovery));
+    await world.settle(recoverCluster({ ...recovery, confirm: account.phrase }));
+  }
+  return target.platform;
+}
