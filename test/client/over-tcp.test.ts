@@ -1,7 +1,10 @@
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ServedCluster } from './served-cluster.ts';
 
-const cluster = new ServedCluster();
+let cluster: ServedCluster;
+beforeEach(() => {
+  cluster = new ServedCluster();
+});
 afterEach(() => cluster.close());
 
 it('a client makes many concurrent proposals and reads over TCP', async () => {

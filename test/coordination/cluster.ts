@@ -13,9 +13,9 @@ import type {
 import { Coordinator, coordination } from '../../src/coordination/index.ts';
 import { adoptGroup } from '../../src/host/adopt-group.ts';
 import type { RaftHost } from '../../src/index.ts';
-import { restoreBackup } from '../../src/storage/index.ts';
 import { bytesOf } from '../support/chunks.ts';
 import { clientProcess, HostedCluster } from '../support/hosted-cluster.ts';
+import { rebuild } from '../support/rebuilding.ts';
 
 /** A process with a coordinator. Its name is also that of its machine, whose links a test can cut. */
 export interface User {
@@ -83,14 +83,10 @@ export class Cluster extends HostedCluster<CoordinationCommand, unknown, Coordin
   /** Replaces a cluster of one with one that is restored from the backup. */
   async restore(backup: Uint8Array): Promise<void> {
     this.kill('n1');
-    const machine = this.world.machine('n1');
-    const content = machine.disk.copy();
-    const [path, out] = [`/backup-${this.nowMs}`, `/new-${this.nowMs}`];
-    machine.disk.replace({ ...content, files: [...content.files, [path, backup]] });
-    const platform = machine.platform();
-    await this.settle(restoreBackup({ backup: path, out, members: [{ id: 'n1', address: 'n1' }], platform }));
+    const out = `/new-${this.nowMs}`;
+    const platform = await rebuild(this.world, 'n1', backup, out);
     await this.settle(adoptGroup({ made: `${out}/n1`, into: '/data', replace: true, platform }));
-    machine.kill();
+    this.kill('n1');
     await this.start('n1');
   }
 

@@ -15,6 +15,8 @@ import { inspectDirectory } from '../../src/storage/offline/inspection.ts';
 import { Machine } from '../storage/disk/machine.ts';
 import { MemoryDisk } from '../storage/disk/memory-disk.ts';
 import { backupOf } from '../storage/offline/replicas.ts';
+import { bytesOf } from '../support/chunks.ts';
+import { putFile } from '../support/rebuilding.ts';
 import { leaderOf } from '../support/replicas.ts';
 import { HostWorld, type Node } from './world.ts';
 
@@ -58,20 +60,14 @@ it('one group can be restored from its backup without affecting the other groups
   const hosts = await hostsOf(world, ids);
   const [orders, users] = [await world.bootstrap('orders', hosts), await world.bootstrap('users', hosts)];
   await world.settle(leaderOf(orders).propose(5));
-  const chunks: Uint8Array[] = [];
-  const backup = async (): Promise<void> => {
-    for await (const chunk of leaderOf(orders).backup()) chunks.push(chunk);
-  };
-  await world.settle(backup());
+  const backup = await world.settle(bytesOf(leaderOf(orders).backup()));
   await world.settle(leaderOf(orders).propose(100));
   await world.settle(leaderOf(users).propose(7));
   const before = users.map((node) => node.status());
   await closeAll(world, hosts);
 
   world.machine('n1').kill();
-  const { disk } = world.machine('n1');
-  const content = disk.copy();
-  disk.replace({ ...content, files: [...content.files, ['/monday.backup', Buffer.concat(chunks)] as const] });
+  putFile(world.machine('n1'), '/monday.backup', backup);
   const restored = await world.settle(
     restoreBackup({
       backup: '/monday.backup',

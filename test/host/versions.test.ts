@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
 import { adoptGroup } from '../../src/host/adopt-group.ts';
 import type { RaftHost, VersionRange } from '../../src/index.ts';
-import { recoverCluster, restoreBackup } from '../../src/storage/index.ts';
 import { inspectDirectory } from '../../src/storage/offline/inspection.ts';
 import { Counter, DOUBLE } from '../node/versions/counter.ts';
+import { bytesOf } from '../support/chunks.ts';
+import { rebuild } from '../support/rebuilding.ts';
 import { HostWorld, type Node, type Options } from './world.ts';
 
 const oneToTwo = { min: 1, max: 2 };
@@ -60,32 +61,17 @@ it.each(['a backup', 'a survivor'])(
     await world.settle(node.ready());
     await world.settle(node.propose(1).then(() => node.activateVersion(2)));
     const { active } = node.status().versions;
-    const chunks: Uint8Array[] = [];
-    const backUp = async (): Promise<void> => {
-      for await (const chunk of node.backup()) chunks.push(chunk);
-    };
     // Without a backup there is no snapshot, so the survivor has the version only in its log.
-    if (source === 'a backup') await world.settle(backUp());
+    const backup = source === 'a backup' ? await world.settle(bytesOf(node.backup())) : null;
     await world.settle(host.close());
 
     machine.kill();
-    const content = machine.disk.copy();
-    machine.disk.replace({
-      ...content,
-      files: [...content.files, ['/backup', Buffer.concat(chunks)] as const],
-    });
-    const platform = machine.platform();
-    const target = { out: '/new', members: [{ id: 'n1', address: 'n1' }], platform };
+    const platform = await rebuild(world, 'n1', backup);
     if (source === 'a backup') {
-      await world.settle(restoreBackup({ ...target, backup: '/backup' }));
       const { groups } = await world.settle(
         inspectDirectory('/new/n1', { platform, scratch: '/scratch', decode: true }),
       );
       expect(groups[0]?.snapshots).toMatchObject([{ versions: active }]);
-    } else {
-      const recovery = { ...target, survivors: ['/data'] };
-      const { account } = await world.settle(recoverCluster(recovery));
-      await world.settle(recoverCluster({ ...recovery, confirm: account.phrase }));
     }
     await world.settle(adoptGroup({ made: '/new/n1', into: '/data', replace: true, platform }));
 

@@ -1,10 +1,8 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   Closed,
   NotLeader,
   OutcomeUnknown,
-  RaftNode,
-  type RaftNodeOptions,
   ReadFailed,
   type StateMachine,
   StateMachineFailed,
@@ -13,9 +11,7 @@ import { memoryStorage } from '../../src/storage/index.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
 import { electedAmong } from '../support/replicas.ts';
 import { eventually, until } from '../support/waiting.ts';
-import { Nodes } from './nodes.ts';
-
-type Node = RaftNode<number, number, string, number>;
+import { type Node, Nodes, type Options } from './nodes.ts';
 
 class Total implements StateMachine<number, number, string, number> {
   total = 0;
@@ -29,48 +25,21 @@ class Total implements StateMachine<number, number, string, number> {
   }
 }
 
-const open: Node[] = [];
-afterEach(async () => {
-  await Promise.all(open.splice(0).map((node) => node.close()));
-});
+const cluster = Nodes.perTest();
 
 const fast = { electionTimeoutMinMs: 200, electionTimeoutMaxMs: 400, heartbeatIntervalMs: 20 };
 
-async function openNode(
-  options: Partial<RaftNodeOptions<number, number, string, number>> & { id: string },
-): Promise<Node> {
-  const network = memoryNetwork();
-  const node = await RaftNode.open<number, number, string, number>({
-    storage: memoryStorage(),
-    transport: network.transport(options.id),
+/** Opens a node that is alone on its network, unless the options have a transport. */
+const openNode = (options: Partial<Options> & { id: string }): Promise<Node> =>
+  cluster.open({
+    transport: memoryNetwork().transport(options.id),
     stateMachine: new Total(),
     raft: fast,
     ...options,
   });
-  open.push(node);
-  return node;
-}
 
-async function openThree(): Promise<{
-  nodes: Node[];
-  leader: Node;
-  followers: Node[];
-  network: ReturnType<typeof memoryNetwork>;
-}> {
-  const network = memoryNetwork();
-  const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
-  const nodes = await Promise.all(
-    members.map(({ id, address }) =>
-      openNode({ id, transport: network.transport(address), bootstrap: { members } }),
-    ),
-  );
-  const [first] = nodes;
-  if (first === undefined) throw new Error('no nodes');
-  const { id } = await first.waitForLeader();
-  const leader = nodes.find((node) => node.id === id);
-  if (leader === undefined) throw new Error(`${id} is not one of the nodes`);
-  return { nodes, leader, followers: nodes.filter((node) => node !== leader), network };
-}
+const openThree = () =>
+  cluster.bootstrap(['n1', 'n2', 'n3'], () => ({ stateMachine: new Total(), raft: fast }));
 
 const alone = { bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
 
@@ -132,28 +101,23 @@ describe('a single replica', () => {
   });
 
   it('stops alone when only its state machine throws, and the other replicas elect a new leader', async () => {
-    const cluster = new Nodes();
     const broken = { id: '' };
-    try {
-      const { nodes, leader } = await cluster.bootstrap(['n1', 'n2', 'n3'], (id) => ({
-        stateMachine: {
-          apply: (amount) => {
-            if (amount === 13 && id === broken.id) throw new Error('thirteen');
-            return amount;
-          },
-          query: () => 0,
+    const { nodes, leader } = await cluster.bootstrap(['n1', 'n2', 'n3'], (id) => ({
+      stateMachine: {
+        apply: (amount) => {
+          if (amount === 13 && id === broken.id) throw new Error('thirteen');
+          return amount;
         },
-      }));
-      broken.id = leader.id;
-      await expect(leader.propose(13)).rejects.toMatchObject({ code: 'KONTIKI_OUTCOME_UNKNOWN' });
-      const others = nodes.filter((node) => node !== leader);
-      const next = await electedAmong(others);
-      expect(await next.propose(7)).toBe(7);
-      await until(() => others.every((node) => node.status().appliedIndex === next.status().appliedIndex));
-      expect(nodes.map((node) => node.status().state).sort()).toEqual(['running', 'running', 'stopped']);
-    } finally {
-      await cluster.close();
-    }
+        query: () => 0,
+      },
+    }));
+    broken.id = leader.id;
+    await expect(leader.propose(13)).rejects.toMatchObject({ code: 'KONTIKI_OUTCOME_UNKNOWN' });
+    const others = nodes.filter((node) => node !== leader);
+    const next = await electedAmong(others);
+    expect(await next.propose(7)).toBe(7);
+    await until(() => others.every((node) => node.status().appliedIndex === next.status().appliedIndex));
+    expect(nodes.map((node) => node.status().state).sort()).toEqual(['running', 'running', 'stopped']);
   });
 
   it('rejects pending and later calls when it is closed', async () => {

@@ -2,21 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { StorageFailed } from '../../src/storage/errors.ts';
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';
 import type { Transport } from '../../src/transport/index.ts';
-import { nextTurn, until } from '../support/waiting.ts';
+import { gate, nextTurn, until } from '../support/waiting.ts';
 import { Nodes, next } from './nodes.ts';
 import { wrapInstance } from './wrap-instance.ts';
 
 const nodes = Nodes.perTest();
 
 const bootstrap = { members: [{ id: 'a', address: 'a' }] };
-
-function gate() {
-  let open: () => void = () => {};
-  const passed = new Promise<void>((resolve) => {
-    open = resolve;
-  });
-  return { passed, open };
-}
 
 /**
  * Creates a storage whose reopening waits for `reopening`. Setting `seen.fails` makes the next log write
@@ -66,9 +58,9 @@ function slowToClose(transport: Transport, closing: Promise<void>): Transport {
 describe('a node that is closed while its storage is being reopened', () => {
   it('leaves no storage open, whether the transport or the storage finishes first', async () => {
     for (const isTransportFirst of [true, false]) {
-      const [reopening, closing] = [gate(), gate()];
-      const { inner, storage, seen } = storageOf(reopening.passed);
-      const transport = slowToClose(nodes.network.transport('a'), closing.passed);
+      const [[reopening, finishReopening], [closing, finishClosing]] = [gate(), gate()];
+      const { inner, storage, seen } = storageOf(reopening);
+      const transport = slowToClose(nodes.network.transport('a'), closing);
       const node = await nodes.open({ id: 'a', bootstrap, storage, transport });
       await node.waitForLeader();
       const events: string[] = [];
@@ -80,11 +72,13 @@ describe('a node that is closed while its storage is being reopened', () => {
       await failed;
       await until(() => seen.openCalls === 2);
       const closed = node.close();
-      const [first, second] = isTransportFirst ? [closing, reopening] : [reopening, closing];
-      first.open();
+      const [first, second] = isTransportFirst
+        ? [finishClosing, finishReopening]
+        : [finishReopening, finishClosing];
+      first();
       for (let turns = 0; turns < 10; turns += 1) await nextTurn();
       expect(events).toEqual([]);
-      second.open();
+      second();
       await closed;
       expect([seen.opened, seen.closed, events]).toEqual([2, 2, ['stopped']]);
       await (await inner.open({ id: 'a' })).close();

@@ -20,3 +20,9 @@ export const without =
   (...ids: string[]) =>
   ({ from, to }: Envelope): boolean =>
     !ids.includes(from.id) && !ids.includes(to.id);
+
+/** Returns a message filter that delivers only the messages between these replicas. */
+export const between =
+  (...ids: string[]) =>
+  ({ from, to }: Envelope): boolean =>
+    ids.includes(from.id) && ids.includes(to.id);

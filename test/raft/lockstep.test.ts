@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { runs } from '../runs.ts';
-import { LockstepChaos, type Profile, type Weights } from './models/lockstep-chaos.ts';
+import { LockstepChaos, nothingSeen, type Profile, type Weights } from './models/lockstep-chaos.ts';
 
 const rough: Weights = {
   deliver: 450,
@@ -59,17 +59,7 @@ const profiles = {
 } satisfies Record<string, Profile>;
 
 describe("the Raft core, checked step by step against a reference model of the dissertation's rules", () => {
-  const sum = {
-    changes: 0,
-    joint: 0,
-    installed: 0,
-    wiped: 0,
-    leaders: 0,
-    truncated: 0,
-    aborted: 0,
-    transfers: 0,
-    answers: 0,
-  };
+  const sum = { ...nothingSeen };
 
   test.each<[keyof typeof profiles, number, number[]]>([
     ['fixed membership', 3, []],

@@ -7,6 +7,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { singleNode } from '../support/replicas.ts';
+import { gate } from '../support/waiting.ts';
 
 type Options = Partial<SqliteOptions<string, unknown, string, unknown>>;
 
@@ -94,10 +95,7 @@ describe('a corrupt page', () => {
 });
 
 it('a timer changes the database and emits an event', async () => {
-  let fired = (_sequence: number): void => {};
-  const sequence = new Promise<number>((resolve) => {
-    fired = resolve;
-  });
+  const [sequence, fired] = gate<number>();
   const node = await open(temporaryFolder(), {
     apply: (_db, name, meta) => meta.timers?.set(name, 0),
     events: { fired: {} },

@@ -4,14 +4,13 @@ import { memoryStorage, type Storage, StorageFailed } from '../../../src/storage
 import { bytesOf } from '../../support/chunks.ts';
 import type { Node } from '../nodes.ts';
 import { wrapInstance } from '../wrap-instance.ts';
-import { consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
+import { consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones, withLedgers } from './ledgers.ts';
 
 const snapshots = snapshotPolicy({ entries: 10, keepEntries: 0 });
 
 describe('the default comparison', () => {
-  it('agrees without appending an entry, and then sends nothing', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({}, async (leader) => {
+  it('agrees without appending an entry, and then sends nothing', () =>
+    withLedgers(Ledger, {}, async (cluster, leader) => {
       const { lastIndex } = leader.status();
       await cluster.write(1, -1, 2);
       await cluster.settleAt('agreed');
@@ -28,14 +27,12 @@ describe('the default comparison', () => {
       await cluster.sleep(5000);
       expect(cluster.sent.filter(consistencyMessageIn)).toEqual([]);
       expect(leader.status().consistency.agreedMsAgo).toBeGreaterThanOrEqual(7000);
-    });
-  });
+    }));
 
   it.each([false, true])(
     'names a command that only some refuse, and stops nothing (in a session: %s)',
-    (inSession) => {
-      const cluster = new Ledgers(() => new Ledger());
-      return cluster.run({}, async (leader, ...others) => {
+    (inSession) =>
+      withLedgers(Ledger, {}, async (cluster, leader, ...others) => {
         cluster.of(leader).acceptsDebits = true;
         await (inSession ? await leader.session() : leader).propose(-5);
         const index = leader.status().appliedIndex;
@@ -57,13 +54,11 @@ describe('the default comparison', () => {
           ]),
         );
         expect([leader.status().role, await leader.read('')]).toEqual(['leader', -5]);
-      });
-    },
+      }),
   );
 
-  it('keeps the verdict through a rolling restart from snapshots, which erases the evidence', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({ snapshots }, async (leader, ...others) => {
+  it('keeps the verdict through a rolling restart from snapshots, which erases the evidence', () =>
+    withLedgers(Ledger, { snapshots }, async (cluster, leader, ...others) => {
       cluster.of(leader).acceptsDebits = true;
       // No periodic report falls between the command and the first restart.
       await cluster.write(-5, ...ones(15));
@@ -72,8 +67,7 @@ describe('the default comparison', () => {
         await cluster.settleAt('diverged');
       }
       for (const node of cluster.nodes) expect(node.status().consistency.minority).toEqual([leader.id]);
-    });
-  });
+    }));
 
   it('notices a replay that comes out differently, even below an index at which all were equal', () => {
     let isUpgraded = false;
@@ -103,9 +97,8 @@ describe('the default comparison', () => {
 
   it.each([Ledger, DigestedLedger])(
     'raises no alarm across restarts and installed snapshots (%o)',
-    (Machine) => {
-      const cluster = new Ledgers(() => new Machine());
-      return cluster.run({ snapshots }, async (_, first, second) => {
+    (Machine) =>
+      withLedgers(Machine, { snapshots }, async (cluster, _, first, second) => {
         await cluster.write(-1, ...ones(10), -1);
         await cluster.restart(first as Node);
         const heal = cluster.partition([second as Node]);
@@ -114,13 +107,11 @@ describe('the default comparison', () => {
         await cluster.write(-1, 1);
         await cluster.settleAt('agreed');
         expect([cluster.of(second as Node).restored, cluster.alarms]).toEqual([1, []]);
-      });
-    },
+      }),
   );
 
-  it('finds one differing command among more refusals than a report holds', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({}, async (leader, follower) => {
+  it('finds one differing command among more refusals than a report holds', () =>
+    withLedgers(Ledger, {}, async (cluster, leader, follower) => {
       const machine = cluster.of(follower as Node);
       const apply = machine.apply.bind(machine);
       machine.apply = (amount) => (amount === -2 ? 0 : apply(amount));
@@ -128,8 +119,7 @@ describe('the default comparison', () => {
       await Promise.allSettled(ones(1500).map((_, at) => leader.propose(at === 10 ? -2 : -1)));
       await cluster.settleAt('diverged');
       expect(leader.status().consistency.divergence?.index).toBe(index);
-    });
-  });
+    }));
 
   it('reports different snapshot bytes once, as a suspicion that stops nothing', () => {
     const cluster = new Ledgers((id) => {
@@ -146,9 +136,8 @@ describe('the default comparison', () => {
     });
   });
 
-  it('stays unknown when a member with other snapshot bytes restarts from a later snapshot', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({}, async (leader, faulty) => {
+  it('stays unknown when a member with other snapshot bytes restarts from a later snapshot', () =>
+    withLedgers(Ledger, {}, async (cluster, leader, faulty) => {
       cluster.of(faulty as Node).total = 100;
       await leader.checkConsistency();
       await cluster.write(1);
@@ -160,22 +149,18 @@ describe('the default comparison', () => {
       expect(leader.status().consistency.verdict).toBe('unknown');
       await restarted.repairState({ from: leader.id, save: bytesOf });
       expect(await leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
-    });
-  });
+    }));
 
-  it('says whether the states were compared, or only the refusals', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({}, async (leader) => {
+  it('says whether the states were compared, or only the refusals', () =>
+    withLedgers(Ledger, {}, async (cluster, leader) => {
       await cluster.settleAt('agreed');
       expect(leader.status().consistency.reason).toContain('their states have not been compared');
       const { reason, index } = await leader.checkConsistency();
       expect(reason).toContain(`their states were equal after entry ${index}`);
-    });
-  });
+    }));
 
-  it('keeps comparing a member that restarts after its storage was wiped and its boot number began again', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({ size: 2 }, async (leader) => {
+  it('keeps comparing a member that restarts after its storage was wiped and its boot number began again', () =>
+    withLedgers(Ledger, { size: 2 }, async (cluster, leader) => {
       const [wiped, storage] = [memoryStorage(), memoryStorage()];
       for (let boot = 1; boot <= 3; boot += 1) await (await wiped.open({ id: 'n3' })).close();
       // The first opening fails at once, and the second finds a new incarnation, as it would after a quarantine.
@@ -196,12 +181,10 @@ describe('the default comparison', () => {
       await cluster.restart(newcomer);
       await cluster.write(1);
       await cluster.settleAt('agreed');
-    });
-  });
+    }));
 
-  it('turns unknown while a member is silent, and recovers afterwards', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({}, async (leader, follower) => {
+  it('turns unknown while a member is silent, and recovers afterwards', () =>
+    withLedgers(Ledger, {}, async (cluster, leader, follower) => {
       await cluster.settleAt('agreed');
       const { agreedIndex } = leader.status().consistency;
       const heal = cluster.partition([follower as Node]);
@@ -213,8 +196,7 @@ describe('the default comparison', () => {
       });
       heal();
       await cluster.settleAt('agreed');
-    });
-  });
+    }));
 
   it('never calls a method of the state machine that is named digest', () => {
     const digest = vi.fn();
@@ -227,45 +209,39 @@ describe('the default comparison', () => {
 });
 
 describe('checkConsistency', () => {
-  it.each([Ledger, DigestedLedger])('compares at a new index, when called on a follower (%o)', (Machine) => {
-    const cluster = new Ledgers(() => new Machine());
-    return cluster.run({}, async (leader, follower) => {
+  it.each([Ledger, DigestedLedger])('compares at a new index, when called on a follower (%o)', (Machine) =>
+    withLedgers(Machine, {}, async (_cluster, leader, follower) => {
       const index = leader.status().lastIndex + 1;
       expect(await follower?.checkConsistency()).toMatchObject({
         verdict: 'agreed',
         index,
         agreedIndex: index,
       });
-    });
-  });
+    }),
+  );
 
-  it('is unknown if a member does not answer, as an earlier release would not', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (leader) => {
+  it('is unknown if a member does not answer, as an earlier release would not', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, leader) => {
       await cluster.settleAt('agreed');
       cluster.fate = (message) => (consistencyMessageIn(message) === null ? 1 : 0);
       expect(await leader.checkConsistency({ timeoutMs: 300 })).toMatchObject({ verdict: 'unknown' });
       expect(leader.status().consistency.verdict).toBe('unknown');
-    });
-  });
+    }));
 
-  it('is unknown without a leader, although the replicas agreed before', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (_, follower) => {
+  it('is unknown without a leader, although the replicas agreed before', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, _, follower) => {
       await cluster.settleAt('agreed');
       cluster.partition([follower as Node]);
       expect(await follower?.checkConsistency()).toMatchObject({ verdict: 'unknown', index: null });
-    });
-  });
+    }));
 
   it('is unknown in a cluster of one', () =>
     new Ledgers(() => new DigestedLedger()).run({ size: 1 }, async (leader) => {
       expect(await leader.checkConsistency()).toMatchObject({ verdict: 'unknown', agreedIndex: 0 });
     }));
 
-  it('appends another entry if a new leader overwrites the first', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (leader) => {
+  it('appends another entry if a new leader overwrites the first', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, leader) => {
       const heal = cluster.partition([leader]);
       await Promise.allSettled([1, 1].map((amount) => leader.propose(amount, { timeoutMs: 1 })));
       const check = leader.checkConsistency();
@@ -274,20 +250,17 @@ describe('checkConsistency', () => {
       );
       heal();
       expect(await check).toMatchObject({ verdict: 'agreed' });
-    });
-  });
+    }));
 
-  it('does not leave the verdict unknown when it times out with an entry that is never committed', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (leader, ...others) => {
+  it('does not leave the verdict unknown when it times out with an entry that is never committed', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, leader, ...others) => {
       const heal = cluster.partition([leader]);
       await Promise.allSettled(ones(10).map((amount) => leader.propose(amount, { timeoutMs: 1 })));
       expect(await leader.checkConsistency({ timeoutMs: 1 })).toMatchObject({ verdict: 'unknown' });
       await cluster.until(() => others.some((node) => node.status().role === 'leader'));
       heal();
       expect(await leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
-    });
-  });
+    }));
 
   it('is unknown without a quorum if there is neither a digest nor a snapshot', () => {
     const cluster = new Ledgers(() => Object.assign(new Ledger(), { snapshot: undefined as never }));
@@ -316,19 +289,16 @@ describe('checkConsistency', () => {
     });
   });
 
-  it('completes more concurrent checks than a report has fingerprints', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (leader, follower) => {
+  it('completes more concurrent checks than a report has fingerprints', () =>
+    withLedgers(DigestedLedger, {}, async (_cluster, leader, follower) => {
       for (const node of [leader, follower as Node]) {
         const checks = await Promise.all(ones(20).map(() => node.checkConsistency()));
         expect(checks.filter(({ verdict }) => verdict !== 'agreed')).toEqual([]);
       }
-    });
-  });
+    }));
 
-  it('rejects when it is aborted, and when the node closes', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({}, async (_, follower) => {
+  it('rejects when it is aborted, and when the node closes', () =>
+    withLedgers(Ledger, {}, async (cluster, _, follower) => {
       cluster.partition([follower as Node]);
       const controller = new AbortController();
       const checks = [
@@ -342,8 +312,7 @@ describe('checkConsistency', () => {
         { reason: { reason: 'aborted' } },
         { reason: { name: 'Closed' } },
       ]);
-    });
-  });
+    }));
 
   it('blames none if apply is random', () => {
     const cluster = new Ledgers(() => {
@@ -385,15 +354,13 @@ describe('checkConsistency', () => {
     });
   });
 
-  it('calls digest neither for a new term nor for a check that is replayed', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (leader, follower) => {
+  it('calls digest neither for a new term nor for a check that is replayed', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, leader, follower) => {
       await leader.checkConsistency();
       await cluster.write(1);
       await cluster.settleAt('agreed');
       const restarted = await cluster.restart(leader);
       await cluster.settleAt('agreed');
       expect([cluster.of(restarted).digests, cluster.of(follower as Node).digests]).toEqual([0, 1]);
-    });
-  });
+    }));
 });

@@ -3,14 +3,13 @@ import { connect } from '../../../src/client/index.ts';
 import { snapshotPolicy } from '../../../src/index.ts';
 import { bytesOf } from '../../support/chunks.ts';
 import type { Node } from '../nodes.ts';
-import { DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
+import { DigestedLedger, Ledger, ones, withLedgers } from './ledgers.ts';
 
 const snapshots = snapshotPolicy({ entries: 10, keepEntries: 0 });
 
 describe('a replica in the minority', () => {
-  it('gives up leadership and serves nothing, but still counts towards the quorum', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (faulty) => {
+  it('gives up leadership and serves nothing, but still counts towards the quorum', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, faulty) => {
       await cluster.write(5);
       cluster.of(faulty).total = 6;
       expect(await faulty.checkConsistency()).toMatchObject({ minority: [faulty.id], isolated: true });
@@ -31,36 +30,31 @@ describe('a replica in the minority', () => {
       await expect(leader.transferLeadership(faulty.id)).rejects.toMatchObject({ name: 'TransferFailed' });
       cluster.partition(cluster.nodes.filter((node) => node !== leader && node !== faulty));
       expect(await leader.propose(1)).toBe(6);
-    });
-  });
+    }));
 
   it.each([
     [Ledger, true],
     [DigestedLedger, false],
-  ])('follows the option isolateDiverged (%o, %s)', (Machine, isolateDiverged) => {
-    const cluster = new Ledgers(() => new Machine());
-    return cluster.run({ isolateDiverged }, async (_, faulty) => {
+  ])('follows the option isolateDiverged (%o, %s)', (Machine, isolateDiverged) =>
+    withLedgers(Machine, { isolateDiverged }, async (cluster, _, faulty) => {
       cluster.of(faulty as Node).acceptsDebits = true;
       await cluster.write(-1);
       await cluster.until(() => faulty?.status().consistency.minority.length === 1);
       expect(faulty?.status().consistency.isolated).toBe(isolateDiverged);
-    });
-  });
+    }),
+  );
 
-  it('fails the reads that were waiting', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (leader, faulty) => {
+  it('fails the reads that were waiting', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, leader, faulty) => {
       cluster.of(faulty as Node).total = 1;
       cluster.fate = ({ kind }) => (kind === 'ReadIndexRequest' ? 0 : 1);
       const read = faulty?.read('').catch((error: unknown) => error);
       await leader.checkConsistency();
       expect(await read).toMatchObject({ reason: 'isolated' });
-    });
-  });
+    }));
 
-  it('sends its clients to another replica', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({ serveClients: true }, async (faulty) => {
+  it('sends its clients to another replica', () =>
+    withLedgers(DigestedLedger, { serveClients: true }, async (cluster, faulty) => {
       const members = cluster.nodes.map(({ id }) => ({ id, address: id }));
       const client = connect<number, number, string, number>({ members, platform: cluster.clientPlatform });
       await client.propose(5);
@@ -69,12 +63,10 @@ describe('a replica in the minority', () => {
       const answers = [client.read('', { consistency: 'local' }), client.read('')];
       expect([...(await Promise.all(answers)), await client.propose(1)]).toEqual([5, 5, 6]);
       await client.close();
-    });
-  });
+    }));
 
-  it('makes a client back off from reconnecting', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({ serveClients: true }, async (leader, faulty) => {
+  it('makes a client back off from reconnecting', () =>
+    withLedgers(DigestedLedger, { serveClients: true }, async (cluster, leader, faulty) => {
       const { id } = faulty as Node;
       cluster.of(faulty as Node).total = 100;
       await leader.checkConsistency();
@@ -87,22 +79,19 @@ describe('a replica in the minority', () => {
       await expect(client.read('', { timeoutMs: 5000 })).rejects.toMatchObject({ name: 'ReadFailed' });
       await client.close();
       expect(dial.mock.calls.length).toBeLessThan(20);
-    });
-  });
+    }));
 
-  it.each([0, 1])('is passed over when the leader chooses a successor (follower %i)', (at) => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (leader, ...followers) => {
+  it.each([0, 1])('is passed over when the leader chooses a successor (follower %i)', (at) =>
+    withLedgers(DigestedLedger, {}, async (cluster, leader, ...followers) => {
       cluster.of(followers[at] as Node).total = 100;
       await leader.checkConsistency();
       await leader.transferLeadership();
       expect(cluster.leader.id).toBe(followers[1 - at]?.id);
-    });
-  });
+    }),
+  );
 
-  it('sends no snapshot while it is still the leader', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({ size: 5, snapshots }, async (faulty, behind) => {
+  it('sends no snapshot while it is still the leader', () =>
+    withLedgers(DigestedLedger, { size: 5, snapshots }, async (cluster, faulty, behind) => {
       const heal = cluster.partition([behind as Node]);
       await cluster.write(...ones(15));
       cluster.of(faulty).total = 100;
@@ -121,12 +110,10 @@ describe('a replica in the minority', () => {
       cluster.fate = () => 1;
       await cluster.until(() => cluster.of(behind as Node).total > 0);
       expect(cluster.of(behind as Node).total).toBeLessThan(100);
-    });
-  });
+    }));
 
-  it('blocks the cluster if it alone has compacted entries, until a lagging voter is repaired from it', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({ snapshots }, async (lost, ...followers) => {
+  it('blocks the cluster if it alone has compacted entries, until a lagging voter is repaired from it', () =>
+    withLedgers(DigestedLedger, { snapshots }, async (cluster, lost, ...followers) => {
       const [faulty, behind] = followers as [Node, Node];
       cluster.of(faulty).total = 100;
       await lost.checkConsistency();
@@ -142,23 +129,19 @@ describe('a replica in the minority', () => {
       await behind.repairState({ from: faulty.id, save: bytesOf });
       await cluster.until(() => !faulty.status().consistency.isolated);
       expect(await behind.read('')).toBe(125);
-    });
-  });
+    }));
 
-  it('is isolated again after a restart from its own snapshot', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (leader, faulty) => {
+  it('is isolated again after a restart from its own snapshot', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, leader, faulty) => {
       cluster.of(faulty as Node).total = 1;
       await leader.checkConsistency();
       await faulty?.snapshot();
       const restarted = await cluster.restart(faulty as Node);
       await cluster.until(() => restarted.status().consistency.isolated);
-    });
-  });
+    }));
 
-  it('serves again if a restart has cured it', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (leader, faulty) => {
+  it('serves again if a restart has cured it', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, leader, faulty) => {
       cluster.of(faulty as Node).total = 1;
       await leader.checkConsistency();
       await cluster.write(2);
@@ -166,24 +149,20 @@ describe('a replica in the minority', () => {
       const restarted = await cluster.restart(faulty as Node);
       await cluster.settleAt('agreed');
       expect(await restarted.read('')).toBe(2);
-    });
-  });
+    }));
 
-  it('no longer affects the verdict once it is removed', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (leader, faulty) => {
+  it('no longer affects the verdict once it is removed', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, leader, faulty) => {
       cluster.of(faulty as Node).total = 1;
       await leader.checkConsistency();
       await leader.changeMembership({ remove: [(faulty as Node).id] });
       await cluster.until(() => leader.status().consistency.verdict === 'agreed');
-    });
-  });
+    }));
 });
 
 describe('a replica that was restored from a snapshot', () => {
-  it.each([false, true])('is no witness for the source (after a restart: %s)', (restarts) => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({ snapshots }, async (faulty, copy) => {
+  it.each([false, true])('is no witness for the source (after a restart: %s)', (restarts) =>
+    withLedgers(DigestedLedger, { snapshots }, async (cluster, faulty, copy) => {
       const heal = cluster.partition([copy as Node]);
       cluster.of(faulty).total = 100;
       await cluster.write(...ones(25));
@@ -194,23 +173,20 @@ describe('a replica that was restored from a snapshot', () => {
       await cluster.settleAt('diverged');
       expect([verdict, divergence?.evidence]).toEqual(['diverged', 'digest']);
       expect(cluster.changes.filter(({ minority }) => minority.length > 0)).toEqual([]);
-    });
-  });
+    }),
+  );
 
-  it('is no witness if its snapshot was taken after a check at the same index', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (faulty, copy) => {
+  it('is no witness if its snapshot was taken after a check at the same index', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, faulty, copy) => {
       await faulty.checkConsistency();
       await cluster.settleAt('agreed');
       cluster.of(faulty).total = 100;
       await copy?.repairState({ from: faulty.id, save: bytesOf });
       expect(await faulty.checkConsistency()).toMatchObject({ verdict: 'diverged', minority: [] });
-    });
-  });
+    }));
 
-  it('is a witness again after the check that the leader then runs', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (leader, restored, faulty) => {
+  it('is a witness again after the check that the leader then runs', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, leader, restored, faulty) => {
       await cluster.write(1);
       await cluster.settleAt('agreed');
       await restored?.snapshot();
@@ -219,6 +195,5 @@ describe('a replica that was restored from a snapshot', () => {
       await cluster.settleAt('agreed');
       cluster.of(faulty as Node).total = 7;
       expect(await leader.checkConsistency()).toMatchObject({ minority: [faulty?.id] });
-    });
-  });
+    }));
 });

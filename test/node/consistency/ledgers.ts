@@ -93,6 +93,16 @@ export class Ledgers<Machine extends Ledger> extends VirtualCluster<Machine> {
   }
 }
 
+/** Runs the script on a new cluster of this kind of ledger. See `Ledgers.run`. */
+export function withLedgers<Machine extends Ledger>(
+  kind: new () => Machine,
+  options: Parameters<Ledgers<Machine>['run']>[0],
+  script: (cluster: Ledgers<Machine>, leader: Node, ...others: Node[]) => Promise<void>,
+): Promise<void> {
+  const cluster = new Ledgers(() => new kind());
+  return cluster.run(options, (...nodes) => script(cluster, ...nodes));
+}
+
 export function consistencyMessageIn(message: Message): ConsistencyMessage | null {
   const extension = extensionIn(message);
   return extension?.topic === TOPIC ? parseMessage(extension.body) : null;

@@ -4,14 +4,13 @@ import { memoryStorage } from '../../../src/storage/index.ts';
 import { HostWorld } from '../../host/world.ts';
 import { bytesOf } from '../../support/chunks.ts';
 import type { Node } from '../nodes.ts';
-import { consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones } from './ledgers.ts';
+import { consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones, withLedgers } from './ledgers.ts';
 
 const save = bytesOf;
 
 describe('repairState', () => {
-  it('repairs a replica that a check has named, without a restart, and saves its old state', () => {
-    const cluster = new Ledgers(() => new DigestedLedger());
-    return cluster.run({}, async (leader, faulty, source) => {
+  it('repairs a replica that a check has named, without a restart, and saves its old state', () =>
+    withLedgers(DigestedLedger, {}, async (cluster, leader, faulty, source) => {
       await cluster.write(5);
       await cluster.settleAt('agreed');
       cluster.of(faulty as Node).total = 424242;
@@ -29,12 +28,10 @@ describe('repairState', () => {
       expect(await leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
       await cluster.settleAt('agreed');
       expect(await (await cluster.restart(faulty as Node)).read('')).toBe(5);
-    });
-  });
+    }));
 
-  it.each([false, true])('can copy the minority onto the majority (isolated: %s)', (isolateDiverged) => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({ isolateDiverged }, async (right, ...wrong) => {
+  it.each([false, true])('can copy the minority onto the majority (isolated: %s)', (isolateDiverged) =>
+    withLedgers(Ledger, { isolateDiverged }, async (cluster, right, ...wrong) => {
       cluster.of(right).acceptsDebits = true;
       await cluster.write(-5);
       await cluster.settleAt('diverged');
@@ -43,12 +40,11 @@ describe('repairState', () => {
       await cluster.write(1);
       await cluster.settleAt('agreed');
       expect(await Promise.all(cluster.nodes.map((node) => node.read('')))).toEqual([-4, -4, -4]);
-    });
-  });
+    }),
+  );
 
-  it('uses the present states, not the snapshots that exist at the same index', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({}, async (source, target) => {
+  it('uses the present states, not the snapshots that exist at the same index', () =>
+    withLedgers(Ledger, {}, async (cluster, source, target) => {
       await cluster.settleAt('agreed');
       await Promise.all([source.snapshot(), target?.snapshot()]);
       cluster.of(source).total = 111222;
@@ -59,8 +55,7 @@ describe('repairState', () => {
         save: async (backup) => (saved = String(await bytesOf(backup))),
       });
       expect([saved, await target?.read('')]).toEqual([expect.stringContaining('333444'), 111222]);
-    });
-  });
+    }));
 
   it('survives lost and repeated messages while commands and snapshots continue', () => {
     const cluster = new Ledgers(() => new Ledger());
@@ -81,9 +76,8 @@ describe('repairState', () => {
     });
   });
 
-  it('waits for a source whose snapshot takes longer than the timeout', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({}, async (target, source) => {
+  it('waits for a source whose snapshot takes longer than the timeout', () =>
+    withLedgers(Ledger, {}, async (cluster, target, source) => {
       Object.assign(cluster.of(source as Node), {
         async *snapshot() {
           await cluster.sleep(3000);
@@ -92,12 +86,10 @@ describe('repairState', () => {
       });
       await target.repairState({ from: (source as Node).id, save, timeoutMs: 500 });
       expect(await target.read('')).toBe(7);
-    });
-  });
+    }));
 
-  it('leaves the state alone when it fails, and lets snapshots resume', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({}, async (leader, follower) => {
+  it('leaves the state alone when it fails, and lets snapshots resume', () =>
+    withLedgers(Ledger, {}, async (cluster, leader, follower) => {
       const target = follower as Node;
       const from = leader.id;
       cluster.of(target).total = 9;
@@ -121,23 +113,19 @@ describe('repairState', () => {
       await cluster.write(1);
       expect(await target.read('')).toBe(10);
       expect((await target.snapshot())?.index).toBe(target.status().appliedIndex);
-    });
-  });
+    }));
 
-  it('rejects with Closed if the node closes meanwhile', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({}, async (leader, target) => {
+  it('rejects with Closed if the node closes meanwhile', () =>
+    withLedgers(Ledger, {}, async (cluster, leader, target) => {
       cluster.fate = (message) => (consistencyMessageIn(message)?.kind === 'state-chunk' ? 0 : 1);
       const repair = target?.repairState({ from: leader.id, save }).catch((error: unknown) => error);
       await cluster.sleep(500);
       await target?.close();
       expect(await repair).toMatchObject({ name: 'Closed' });
-    });
-  });
+    }));
 
-  it('rejects with Closed at once if the node closes while its storage is reopening', () => {
-    const cluster = new Ledgers(() => new Ledger());
-    return cluster.run({}, async (leader, follower) => {
+  it('rejects with Closed at once if the node closes while its storage is reopening', () =>
+    withLedgers(Ledger, {}, async (cluster, leader, follower) => {
       const storage = memoryStorage();
       const node = await cluster.restart(follower as typeof leader, { storage });
       await cluster.sleep(5_000);
@@ -150,8 +138,7 @@ describe('repairState', () => {
       await node.close();
       await cluster.sleep(0);
       expect(outcome).toMatchObject({ name: 'Closed' });
-    });
-  });
+    }));
 
   it('repairs one group of a host on disk, leaves the others alone, and lets the group quiesce again', async () => {
     const world = new HostWorld();

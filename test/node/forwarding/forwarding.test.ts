@@ -5,6 +5,7 @@ import type { Message } from '../../../src/raft/message.ts';
 import { replica } from '../../raft/sample-log.ts';
 import { Single } from '../../raft/single.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
+import { gate } from '../../support/waiting.ts';
 import { type Node, Total } from '../nodes.ts';
 
 const three = ['a', 'b', 'c'];
@@ -125,14 +126,6 @@ function interceptOnce(
   };
 }
 
-function gate(): { readonly opens: Promise<void>; readonly open: () => void } {
-  let open = (): void => {};
-  const opens = new Promise<void>((resolve) => {
-    open = resolve;
-  });
-  return { opens, open: () => open() };
-}
-
 describe("a follower's request that forwards commands to the leader", () => {
   it(
     'that is lost is sent again',
@@ -156,7 +149,7 @@ describe("a follower's request that forwards commands to the leader", () => {
   it(
     'that arrives after a later request has completed is ignored',
     withCluster(async ({ cluster, leader, follower }) => {
-      const { opens, open } = gate();
+      const [opens, open] = gate();
       interceptOnce(cluster, carriesProposals, opens);
       expect([await follower.propose(5), await follower.propose(1)]).toEqual([5, 6]);
       open();
@@ -179,7 +172,7 @@ describe("a follower's request that forwards commands to the leader", () => {
   it(
     "gives its caller the cached result if the leader's answer arrives only after the follower applied the entry",
     withCluster(async ({ cluster, leader, follower }) => {
-      const { opens, open } = gate();
+      const [opens, open] = gate();
       cluster.fate = (message) => (isAcceptance(message) ? opens : undefined);
       const proposal = follower.propose(5);
       await cluster.until(() => isAcceptance(cluster.sent.at(-1) ?? (cluster.sent[0] as Message)));
@@ -223,7 +216,7 @@ describe('forwarding during a leader change', () => {
   it(
     'resends a command to the new leader if it reached a replica that had stepped down',
     withCluster(async ({ cluster, leader, follower }) => {
-      const { opens, open } = gate();
+      const [opens, open] = gate();
       interceptOnce(cluster, carriesProposals, opens);
       const proposal = follower.propose(5);
       await cluster.until(() => cluster.ofKind('ProposeRequest').length > 0);

@@ -5,6 +5,7 @@ import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import type { EventMessage } from '../../../src/index.ts';
 import { fileStorage, type PutAside, type Quarantine } from '../../../src/storage/index.ts';
+import { firstWrite } from '../../support/entries.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { until } from '../../support/waiting.ts';
 import { type Node, Nodes, type Options } from '../nodes.ts';
@@ -21,11 +22,7 @@ beforeEach(async () => {
   quarantine = { directory: `${directory}/damaged-1`, why: expect.stringMatching(/hard.state/) };
   const instance = await fileStorage({ directory }).open({ id: 'n1' });
   await instance.adoptCluster('00000000000000cc');
-  await (await instance.openLog('default')).write({
-    writeId: { boot: 1, sequence: 1 },
-    hardState: { term: 1, votedFor: null },
-    entries: [{ kind: 'noop', index: 1, term: 1 }],
-  });
+  await (await instance.openLog('default')).write(firstWrite(1, [{ kind: 'noop', index: 1, term: 1 }]));
   await instance.close();
   for (const name of ['hard-state-1', 'hard-state-2']) await rm(join(directory, name));
   published.length = 0;

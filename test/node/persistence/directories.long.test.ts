@@ -3,9 +3,11 @@ import { adoptGroup } from '../../../src/host/adopt-group.ts';
 import { RaftHost, RaftNode, snapshotPolicy } from '../../../src/index.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
-import { fileStorage, recoverCluster, restoreBackup, SnapshotDamaged } from '../../../src/storage/index.ts';
+import { fileStorage, SnapshotDamaged } from '../../../src/storage/index.ts';
 import { memoryNetwork } from '../../../src/transport/index.ts';
 import { HostWorld, type Node } from '../../host/world.ts';
+import { bytesOf } from '../../support/chunks.ts';
+import { rebuild } from '../../support/rebuilding.ts';
 import { StateDisk, StoredTotal } from './stored-total.ts';
 
 const members = [{ id: 'a', address: 'a' }];
@@ -144,26 +146,11 @@ describe.each([
     const { world, machine } = server;
     const old = await server.start();
     await server.add(old, 2);
-    const chunks: Uint8Array[] = [];
-    const backUp = async (): Promise<void> => {
-      for await (const chunk of old.backup()) chunks.push(chunk);
-    };
     // Without a backup there is no snapshot, so the survivor's state is rebuilt from its log alone.
-    if (source === 'a backup') await world.settle(backUp());
+    const backup = source === 'a backup' ? await world.settle(bytesOf(old.backup())) : null;
     await server.add(old, 3);
     await server.stop();
-    const content = machine.disk.copy();
-    machine.disk.replace({
-      ...content,
-      files: [...content.files, ['/backup', Buffer.concat(chunks)] as const],
-    });
-    const platform = machine.platform();
-    const target = { out: '/new', members, platform };
-    if (source === 'a backup') await world.settle(restoreBackup({ ...target, backup: '/backup' }));
-    else {
-      const { account } = await world.settle(recoverCluster({ ...target, survivors: ['/data'] }));
-      await world.settle(recoverCluster({ ...target, survivors: ['/data'], confirm: account.phrase }));
-    }
+    const platform = await rebuild(world, 'a', backup);
     if (isHosted) await world.settle(adoptGroup({ made: '/new/a', into: '/data', replace: true, platform }));
     else server.directory = '/new/a';
     machine.kill();

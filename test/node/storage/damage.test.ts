@@ -1,32 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import type { RaftNodeEvents } from '../../../src/index.ts';
 import { StorageRefused, snapshotPolicy } from '../../../src/index.ts';
 import { electedAmong } from '../../support/replicas.ts';
 import { eventually, until } from '../../support/waiting.ts';
 import { DamagedStorage } from '../damaged-storage.ts';
-import { type Node, Nodes, Total } from '../nodes.ts';
+import { Nodes } from '../nodes.ts';
+import { openWatched, type WatchedNode, waitForRepair } from './watched-node.ts';
 
 const nodes = Nodes.perTest();
 
 const ids = ['n1', 'n2', 'n3'];
 const members = ids.map((id) => ({ id, address: id }));
 
-/** A node with the damage events that it has emitted since it was opened, in order. */
-interface WatchedNode {
-  readonly node: Node;
-  readonly machine: Total;
-  readonly found: RaftNodeEvents['damage-found'][0][];
-  readonly repaired: RaftNodeEvents['damage-repaired'][0][];
-}
-
-async function open(id: string, storage: DamagedStorage, listed = members): Promise<WatchedNode> {
-  const machine = new Total();
-  const node = await nodes.open({ id, storage, stateMachine: machine, bootstrap: { members: listed } });
-  const watched: WatchedNode = { node, machine, found: [], repaired: [] };
-  node.on('damage-found', (event) => watched.found.push(event));
-  node.on('damage-repaired', (event) => watched.repaired.push(event));
-  return watched;
-}
+const open = (id: string, storage: DamagedStorage, listed = members): Promise<WatchedNode> =>
+  openWatched(nodes, id, { storage, bootstrap: { members: listed } });
 
 /**
  * Creates the storages of three replicas with the same log, which includes `commands` commands that each add
@@ -51,9 +37,6 @@ const storageOf = (storages: ReadonlyMap<string, DamagedStorage>, id: string): D
   if (storage === undefined) throw new Error(`no ${id}`);
   return storage;
 };
-
-const waitForRepair = (watched: WatchedNode): Promise<void> =>
-  until(() => watched.repaired.length > 0 && watched.node.status().damage === null);
 
 describe('a damaged log', () => {
   it('on all three replicas is repaired from the peers without a leader, after which they elect one', async () => {

@@ -6,6 +6,7 @@ import type { Entry } from '../../../src/raft/log/entry.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import type { Envelope, Message } from '../../../src/raft/message.ts';
 import { defaultRaftOptions } from '../../../src/raft/options.ts';
+import { firstWrite } from '../../support/entries.ts';
 import { nextTurn } from '../../support/waiting.ts';
 import { DamagedStorage } from '../damaged-storage.ts';
 import { ManualClock } from '../manual-clock.ts';
@@ -22,11 +23,7 @@ const entries: Entry[] = Array.from({ length: 9 }, (_, i) => ({ kind: 'noop', in
 async function damaged() {
   const storage = new DamagedStorage();
   const before = await storage.open({ id: 'n1' });
-  await (await before.openLog('default')).write({
-    writeId: { boot: 1, sequence: 1 },
-    hardState: { term: 1, votedFor: null },
-    entries,
-  });
+  await (await before.openLog('default')).write(firstWrite(1, entries));
   await before.close();
   storage.lose({ from: 4, to: 6 });
   const instance = await storage.open({ id: 'n1' });

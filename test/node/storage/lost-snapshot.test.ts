@@ -7,8 +7,9 @@ import { StorageRefused, snapshotPolicy } from '../../../src/index.ts';
 import { fileStorage, memoryStorage, SnapshotDamaged, type Storage } from '../../../src/storage/index.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { eventually, until } from '../../support/waiting.ts';
-import { type Node, Nodes, next, type Options, Total } from '../nodes.ts';
+import { Nodes, next, type Options, Total } from '../nodes.ts';
 import { wrapInstance } from '../wrap-instance.ts';
+import { openWatched, type WatchedNode, waitForRepair } from './watched-node.ts';
 
 const nodes = Nodes.perTest();
 let home: string;
@@ -22,26 +23,8 @@ const storageOf = (id: string) => fileStorage({ directory: join(home, id) });
 const compacting = { snapshots: snapshotPolicy({ entries: 8, keepEntries: 0 }) };
 const keepingAll = { snapshots: snapshotPolicy({ entries: 1_000_000 }) };
 
-interface WatchedNode {
-  readonly node: Node;
-  readonly machine: Total;
-  readonly found: RaftNodeEvents['damage-found'][0][];
-  readonly repaired: RaftNodeEvents['damage-repaired'][0][];
-  readonly roles: string[];
-}
-
-async function open(
-  id: string,
-  options: Partial<Options> = { bootstrap: { members } },
-): Promise<WatchedNode> {
-  const machine = new Total();
-  const node = await nodes.open({ id, storage: storageOf(id), stateMachine: machine, ...options });
-  const watched: WatchedNode = { node, machine, found: [], repaired: [], roles: [] };
-  node.on('damage-found', (event) => watched.found.push(event));
-  node.on('damage-repaired', (event) => watched.repaired.push(event));
-  node.on('role-changed', ({ role }) => watched.roles.push(role));
-  return watched;
-}
+const open = (id: string, options: Partial<Options> = { bootstrap: { members } }): Promise<WatchedNode> =>
+  openWatched(nodes, id, { storage: storageOf(id), ...options });
 
 /**
  * Prepares directories of stopped replicas with the same log of `commands` commands that each add 1. `policy`
@@ -85,9 +68,6 @@ function deleteSnapshots(id: string): void {
 }
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
-
-const waitForRepair = (watched: WatchedNode): Promise<void> =>
-  until(() => watched.repaired.length > 0 && watched.node.status().damage === null);
 
 describe('a replica whose snapshot is damaged', () => {
   it("is repaired by the leader's snapshot if the others have also compacted their logs", async () => {

@@ -6,7 +6,7 @@ import type { RepairAnswer, RepairRequest } from '../../../src/raft/message.ts';
 import type { LogStorage } from '../../../src/storage/contract.ts';
 import { EntriesGone, StorageFailed } from '../../../src/storage/errors.ts';
 import { memoryStorage, type StorageInstance } from '../../../src/storage/index.ts';
-import { commandEntry } from '../../support/entries.ts';
+import { commandEntry, firstWrite } from '../../support/entries.ts';
 import { DamagedStorage } from '../damaged-storage.ts';
 
 const command = (index: number, term: number, bytes = 8): Entry =>
@@ -29,11 +29,7 @@ const request = (from: number, to: number, rest: Partial<RepairRequest> = {}): R
 async function logWith(held: readonly Entry[], storage = new DamagedStorage()) {
   const instance = await storage.open({ id: 'n1' });
   const log = await instance.openLog('default');
-  await log.write({
-    writeId: { boot: 1, sequence: 1 },
-    hardState: { term: 9, votedFor: null },
-    entries: held,
-  });
+  await log.write(firstWrite(9, held));
   return { instance, log };
 }
 
@@ -282,10 +278,6 @@ it('a read error while serving a repair request is reported as a storage failure
 
 it('repair requests are also served from a memory storage', async () => {
   const plain = await (await memoryStorage().open({ id: 'n1' })).openLog('default');
-  await plain.write({
-    writeId: { boot: 1, sequence: 1 },
-    hardState: { term: 2, votedFor: null },
-    entries: entries.slice(0, 9),
-  });
+  await plain.write(firstWrite(2, entries.slice(0, 9)));
   expect(held(await sourceOver(plain).ask(request(2, 4)))).toEqual([2, 3, 4]);
 });

@@ -7,7 +7,7 @@ import type { RepairAnswer, RepairRefusal, RepairRequest } from '../../../src/ra
 import { defaultRaftOptions } from '../../../src/raft/options.ts';
 import type { LogStorage, RecoveredLog } from '../../../src/storage/contract.ts';
 import { StorageFailed } from '../../../src/storage/errors.ts';
-import { commandEntry } from '../../support/entries.ts';
+import { commandEntry, firstWrite } from '../../support/entries.ts';
 import { nextTurn } from '../../support/waiting.ts';
 import { DamagedStorage } from '../damaged-storage.ts';
 import { ManualClock } from '../manual-clock.ts';
@@ -24,11 +24,7 @@ const entries: Entry[] = Array.from({ length: 30 }, (_, i) =>
 async function damagedLog(...lost: { from: number; to: number }[]): Promise<LogStorage> {
   const storage = new DamagedStorage();
   const instance = await storage.open({ id: 'n1' });
-  await (await instance.openLog('default')).write({
-    writeId: { boot: 1, sequence: 1 },
-    hardState: { term: 2, votedFor: null },
-    entries,
-  });
+  await (await instance.openLog('default')).write(firstWrite(2, entries));
   await instance.close();
   storage.lose(...lost);
   return (await storage.open({ id: 'n1' })).openLog('default');

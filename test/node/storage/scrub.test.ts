@@ -1,7 +1,5 @@
 import { expect, it } from 'vitest';
-import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
-import { fileStorage } from '../../../src/storage/index.ts';
-import { MemoryDisk } from '../../storage/disk/memory-disk.ts';
+import { MemoryDisk, storageOn } from '../../storage/disk/memory-disk.ts';
 import { until } from '../../support/waiting.ts';
 import { Nodes } from '../nodes.ts';
 
@@ -11,11 +9,7 @@ it('a background check of stored data (scrub) finds corruption on an idle replic
   const ids = ['n1', 'n2', 'n3'];
   const disks = new Map(ids.map((id) => [id, new MemoryDisk()]));
   const { leader, nodes: all } = await nodes.bootstrap(ids, (id) => ({
-    storage: fileStorage({
-      directory: '/data',
-      scrubIntervalMs: 20,
-      platform: { ...nodeStoragePlatform(), disk: disks.get(id) as MemoryDisk },
-    }),
+    storage: storageOn(disks.get(id) as MemoryDisk, { scrubIntervalMs: 20 }),
   }));
   for (let i = 0; i < 10; i += 1) await leader.propose(1);
   const { lastIndex } = leader.status();

@@ -2,8 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { adoptGroup } from '../../../src/host/adopt-group.ts';
 import { CommandRefused, hooks, type StateMachineHooks, snapshotPolicy } from '../../../src/index.ts';
-import { recoverCluster, restoreBackup } from '../../../src/storage/index.ts';
+import { bytesOf } from '../../support/chunks.ts';
 import { clientProcess } from '../../support/hosted-cluster.ts';
+import { rebuild } from '../../support/rebuilding.ts';
 import { StateDisk, StoredTotal } from '../persistence/stored-total.ts';
 import { AlarmCluster } from './alarm-cluster.ts';
 
@@ -251,29 +252,12 @@ it.each(['a backup', 'a survivor'])(
   async (source) => {
     const cluster = await AlarmCluster.ready({}, ['n1']);
     await cluster.settle(cluster.leader.propose({ set: { a: 400 } }));
-    const chunks: Uint8Array[] = [];
-    const backUp = async (): Promise<void> => {
-      for await (const chunk of cluster.leader.backup()) chunks.push(chunk);
-    };
-    if (source === 'a backup') await cluster.settle(backUp());
+    const backup = source === 'a backup' ? await cluster.settle(bytesOf(cluster.leader.backup())) : null;
     await cluster.settle(cluster.hosts.get('n1')?.close() as Promise<void>);
     cluster.kill('n1');
-    const machine = cluster.world.machine('n1');
-    const content = machine.disk.copy();
-    machine.disk.replace({
-      ...content,
-      files: [...content.files, ['/backup', Buffer.concat(chunks)] as const],
-    });
-    const platform = machine.platform();
-    const target = { out: '/new', members: [{ id: 'n1', address: 'n1' }], platform };
-    if (source === 'a backup') await cluster.settle(restoreBackup({ ...target, backup: '/backup' }));
-    else {
-      const recovery = { ...target, survivors: ['/data'] };
-      const { account } = await cluster.settle(recoverCluster(recovery));
-      await cluster.settle(recoverCluster({ ...recovery, confirm: account.phrase }));
-    }
+    const platform = await rebuild(cluster.world, 'n1', backup);
     await cluster.settle(adoptGroup({ made: '/new/n1', into: '/data', replace: true, platform }));
-    machine.kill();
+    cluster.kill('n1');
 
     await cluster.start('n1');
     await cluster.fired('a');

@@ -4,16 +4,15 @@ import { latestSnapshot, writeOldest } from '../../../lab/explore/fake-disk.ts';
 import type { Entry, Term } from '../../../src/raft/log/entry.ts';
 import { termAt } from '../../../src/raft/log/log.ts';
 import { type Configuration, isJoint, isVoter, members } from '../../../src/raft/membership/configuration.ts';
-import type { Envelope } from '../../../src/raft/message.ts';
 import { Cluster, type FakeReplica } from '../cluster.ts';
+import { RandomRun } from '../models/random-run.ts';
 import { ReadOracle } from '../models/read-oracle.ts';
 import { group, memberOf } from '../sample-log.ts';
-import { seeded } from '../seeded.ts';
 
 const IDS = [...'abcdef'];
 
 /** Drives a cluster through random membership changes, with an unreliable network and crashing replicas. */
-class Churn {
+class Churn extends RandomRun {
   readonly cluster: Cluster;
   readonly leaders = new Map<Term, string>();
   readonly committed: Entry[] = [];
@@ -21,16 +20,15 @@ class Churn {
   readonly history: Configuration[] = [];
   readonly outcomes: string[] = [];
   readonly reads: ReadOracle;
-  readonly #random;
   readonly #wipes: boolean;
   #wipedAt = Number.NEGATIVE_INFINITY;
 
   constructor(seed: number, options: { readonly wipes: boolean }) {
-    this.#random = seeded(seed);
+    super(seed, 600);
     this.#wipes = options.wipes;
     this.cluster = new Cluster(IDS, {
       seed,
-      initialVoters: IDS.slice(0, 1 + this.#random.integer(0, 4)),
+      initialVoters: IDS.slice(0, 1 + this.random.integer(0, 4)),
       options: {
         messageBytesMax: 80,
         inflightMessagesMax: 3,
@@ -39,10 +37,10 @@ class Churn {
         cacheBytesMax: 150,
         snapshotChunkBytes: 4000,
         catchUpTimeoutMs: 3000,
-        checkQuorum: this.#random.integer(0, 3) > 0,
+        checkQuorum: this.random.integer(0, 3) > 0,
       },
     });
-    for (const target of this.cluster.replicas) target.disk.persistsAtOnce = this.#random.integer(0, 2) === 0;
+    for (const target of this.cluster.replicas) target.disk.persistsAtOnce = this.random.integer(0, 2) === 0;
     this.reads = new ReadOracle(this.cluster);
     this.cluster.onStep = (target) => {
       this.reads.afterStep(target);
@@ -54,11 +52,11 @@ class Churn {
 
   step(): void {
     const { cluster } = this;
-    const roll = this.#random.integer(0, 1000);
-    const target = this.#pick(cluster.replicas);
-    if (roll < 560) this.#withMessage((envelope) => cluster.deliver(envelope));
-    else if (roll < 585) this.#withMessage((envelope) => this.#remove(envelope));
-    else if (roll < 610) this.#withMessage((envelope) => cluster.network.push(envelope));
+    const roll = this.random.integer(0, 1000);
+    const target = this.pick(cluster.replicas);
+    if (roll < 560) this.withMessage((envelope) => cluster.deliver(envelope));
+    else if (roll < 585) this.withMessage((envelope) => this.remove(envelope));
+    else if (roll < 610) this.withMessage((envelope) => cluster.network.push(envelope));
     else if (roll < 760) this.#persist(target);
     else if (roll < 764) this.#compact(target);
     else if (roll < 900) this.#tick();
@@ -99,16 +97,16 @@ class Churn {
     this.cluster.finishLoad(target);
     this.cluster.finishSnapshotLoad(target);
     this.cluster.finishChunk(target);
-    this.cluster.persist(target.id, this.#random.integer(1, 4));
+    this.cluster.persist(target.id, this.random.integer(1, 4));
   }
 
   #compact({ id, core, applied, disk }: FakeReplica): void {
     if (core === null || applied.length <= (latestSnapshot(disk)?.meta.index ?? 0)) return;
-    this.cluster.compact(id, applied.length, this.#random.integer(0, 4));
+    this.cluster.compact(id, applied.length, this.random.integer(0, 4));
   }
 
   #tick(): void {
-    this.cluster.now += this.#random.integer(0, 50);
+    this.cluster.now += this.random.integer(0, 50);
     for (const each of this.cluster.replicas) {
       each.core?.tick(this.cluster.now);
       this.cluster.drain(each);
@@ -125,17 +123,17 @@ class Churn {
     // depend on that member.
     if (core === null || this.cluster.now - this.#wipedAt < 2 * this.cluster.options.electionTimeoutMinMs)
       return;
-    const id = this.#pick(IDS);
-    const other = this.#pick(IDS);
+    const id = this.pick(IDS);
+    const other = this.pick(IDS);
     const by = this.#member(other);
-    const change = this.#pick([
-      { add: [{ ...this.#member(id), role: this.#pick(['voter', 'learner'] as const) }] },
+    const change = this.pick([
+      { add: [{ ...this.#member(id), role: this.pick(['voter', 'learner'] as const) }] },
       { add: [this.#member(id)], remove: [other] },
       { remove: [id] },
       { promote: [id] },
       { demote: [id] },
       { replace: [{ id, by }] },
-      { update: [{ id, address: `elsewhere:${this.#random.integer(0, 9)}` }] },
+      { update: [{ id, address: `elsewhere:${this.random.integer(0, 9)}` }] },
     ]);
     const result = core.proposeMembership(this.cluster.now, change, null);
     this.outcomes.push(result.accepted ? 'accepted' : result.reason);
@@ -148,7 +146,7 @@ class Churn {
   }
 
   #crash({ id, disk }: FakeReplica): void {
-    let reached = this.#random.integer(0, disk.pending.length + 1);
+    let reached = this.random.integer(0, disk.pending.length + 1);
     for (; reached > 0; reached -= 1) writeOldest(disk);
     this.cluster.crash(id);
   }
@@ -207,25 +205,6 @@ class Churn {
       ...memberOf(id),
       incarnation: `${id}-incarnation${disk.generation === 1 ? '' : `-${disk.generation}`}`,
     };
-  }
-
-  #withMessage(act: (envelope: Envelope) => unknown): void {
-    const { network } = this.cluster;
-    if (network.length === 0) return;
-    const limit = this.#random.integer(0, 4) === 0 ? network.length : Math.min(3, network.length);
-    const envelope = network[this.#random.integer(0, limit)];
-    if (envelope !== undefined) act(envelope);
-    if (network.length > 600) network.splice(0, 300);
-  }
-
-  #remove(envelope: Envelope): void {
-    this.cluster.network.splice(this.cluster.network.indexOf(envelope), 1);
-  }
-
-  #pick<Item>(items: readonly Item[]): Item {
-    const item = items[this.#random.integer(0, items.length)];
-    if (item === undefined) throw new Error('cannot pick from an empty list');
-    return item;
   }
 
   /**

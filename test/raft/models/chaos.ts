@@ -1,10 +1,9 @@
 import { latestSnapshot, storeSnapshot, writeChunk, writeOldest } from '../../../lab/explore/fake-disk.ts';
 import type { Term } from '../../../src/raft/log/entry.ts';
-import type { Envelope } from '../../../src/raft/message.ts';
 import type { Raft } from '../../../src/raft/raft.ts';
 import { Cluster, type FakeReplica } from '../cluster.ts';
-import { seeded } from '../seeded.ts';
 import type { Profile, Weights } from './chaos-profiles.ts';
+import { RandomRun } from './random-run.ts';
 import { ReadOracle } from './read-oracle.ts';
 import { SafetyOracle } from './safety-oracle.ts';
 
@@ -12,7 +11,7 @@ import { SafetyOracle } from './safety-oracle.ts';
  * Drives one cluster with random actions and faults, and checks every step and message against Raft's
  * guarantees.
  */
-export class Chaos {
+export class Chaos extends RandomRun {
   readonly cluster: Cluster;
   readonly oracle: SafetyOracle;
   readonly reads: ReadOracle;
@@ -24,11 +23,10 @@ export class Chaos {
   readonly #pausedAt = new Map<string, { readonly reads: number; readonly now: number }>();
   /** The cores whose disks complete no writes, until the stall ends or the replica restarts. */
   readonly #hanging = new WeakSet<Raft>();
-  readonly #random;
   readonly #profile: Profile;
 
   constructor(seed: number, replicas: number, profile: Profile) {
-    this.#random = seeded(seed);
+    super(seed, 400);
     this.#profile = profile;
     const ids = Array.from({ length: replicas }, (_, position) => `n${position + 1}`);
     this.cluster = new Cluster(ids, {
@@ -66,8 +64,8 @@ export class Chaos {
   }
 
   step(): void {
-    const kind = this.#choose();
-    const target = this.#pick(this.cluster.replicas);
+    const kind = this.choose(this.#profile.weights);
+    const target = this.pick(this.cluster.replicas);
     // A paused replica can only be resumed or crashed.
     if (!this.cluster.paused.has(target.id) || kind === 'pause' || kind === 'crash')
       this.#actions[kind](target);
@@ -75,21 +73,21 @@ export class Chaos {
 
   readonly #actions: Record<keyof Weights, (target: FakeReplica) => void> = {
     deliver: () =>
-      this.#withMessage((envelope) => {
+      this.withMessage((envelope) => {
         if (this.#partitioned.has(envelope.from.id) === this.#partitioned.has(envelope.to.id)) {
           this.cluster.deliver(envelope);
         } else {
-          this.#remove(envelope);
+          this.remove(envelope);
         }
       }),
-    drop: () => this.#withMessage((envelope) => this.#remove(envelope)),
-    duplicate: () => this.#withMessage((envelope) => this.cluster.network.push(envelope)),
+    drop: () => this.withMessage((envelope) => this.remove(envelope)),
+    duplicate: () => this.withMessage((envelope) => this.cluster.network.push(envelope)),
     persist: ({ id, core }) => {
-      const writes = this.#random.integer(1, 4);
+      const writes = this.random.integer(1, 4);
       if (core !== null && !this.#hanging.has(core)) this.cluster.persist(id, writes);
     },
     tick: () => {
-      this.cluster.now += this.#random.integer(0, this.#profile.tickMs);
+      this.cluster.now += this.random.integer(0, this.#profile.tickMs);
       for (const each of this.cluster.replicas) {
         if (this.cluster.paused.has(each.id)) continue;
         each.core?.tick(this.cluster.timeOf(each));
@@ -105,19 +103,19 @@ export class Chaos {
     },
     load: (target) => {
       if (target.core === null) return;
-      this.cluster.finishLoad(target, this.#random.integer(0, 5) === 0);
-      this.cluster.finishSnapshotLoad(target, this.#random.integer(0, 8) === 0);
+      this.cluster.finishLoad(target, this.random.integer(0, 5) === 0);
+      this.cluster.finishSnapshotLoad(target, this.random.integer(0, 8) === 0);
       this.cluster.finishChunk(target);
       this.cluster.drain(target);
     },
     crash: (target) => {
       const { id, disk, core, applied } = target;
       // Some of the pending writes may have reached the disk without being reported to the core.
-      let reached = this.#random.integer(0, disk.pending.length + 1);
+      let reached = this.random.integer(0, disk.pending.length + 1);
       for (; reached > 0; reached -= 1) writeOldest(disk);
-      if (this.#random.integer(0, 2) === 0) writeChunk(disk);
+      if (this.random.integer(0, 2) === 0) writeChunk(disk);
       const isNew = applied.length > (latestSnapshot(disk)?.meta.index ?? 0);
-      if (core !== null && isNew && this.#random.integer(0, 2) === 0) {
+      if (core !== null && isNew && this.random.integer(0, 2) === 0) {
         storeSnapshot(disk, this.cluster.snapshotOf(id, applied.length));
       }
       this.cluster.crash(id);
@@ -127,8 +125,8 @@ export class Chaos {
       const from = latestSnapshot(disk)?.meta.index ?? 0;
       if (core === null || target.restoring !== null || applied.length <= from) return;
       const index =
-        this.#random.integer(0, 3) === 0 ? this.#random.integer(from, applied.length) : applied.length;
-      if (index > from) this.cluster.compact(id, index, this.#random.integer(0, 6));
+        this.random.integer(0, 3) === 0 ? this.random.integer(from, applied.length) : applied.length;
+      if (index > from) this.cluster.compact(id, index, this.random.integer(0, 6));
     },
     restore: (target) => {
       this.cluster.finishRestore(target);
@@ -137,7 +135,7 @@ export class Chaos {
     restart: ({ id, core }) => {
       if (core !== null) return;
       // The monotonic clock of a new process has a different origin.
-      this.cluster.setClock(id, { byMs: this.#random.integer(-1000, 200) });
+      this.cluster.setClock(id, { byMs: this.random.integer(-1000, 200) });
       this.cluster.start(id);
     },
     failWrite: (target) => {
@@ -148,19 +146,19 @@ export class Chaos {
     },
     jump: (target) => {
       // For one tick, only this replica's clock jumps backwards or forwards.
-      target.core?.tick(this.cluster.timeOf(target) + this.#random.integer(-800, 800));
+      target.core?.tick(this.cluster.timeOf(target) + this.random.integer(-800, 800));
       this.cluster.drain(target);
     },
     read: ({ id, core }) => {
-      if (core !== null) this.reads.requestRead(id, { lease: this.#random.integer(0, 2) === 0 });
+      if (core !== null) this.reads.requestRead(id, { lease: this.random.integer(0, 2) === 0 });
     },
     transfer: ({ id, core }) => {
       if (core === null) return;
-      if (this.#random.integer(0, 4) === 0) this.cluster.stepDown(id);
+      if (this.random.integer(0, 4) === 0) this.cluster.stepDown(id);
       else
         this.cluster.transfer(
           id,
-          this.#random.integer(0, 3) === 0 ? null : this.#pick(this.cluster.replicas).id,
+          this.random.integer(0, 3) === 0 ? null : this.pick(this.cluster.replicas).id,
         );
     },
     stall: ({ id, core }) => {
@@ -174,14 +172,14 @@ export class Chaos {
         this.#hanging.delete(core);
         this.cluster.unstall(id, 'storage');
         this.cluster.unstall(id, 'state-machine');
-      } else if (this.#random.integer(0, 6) === 0) {
-        if (this.#random.integer(0, 2) === 0) this.#hanging.add(core);
+      } else if (this.random.integer(0, 6) === 0) {
+        if (this.random.integer(0, 2) === 0) this.#hanging.add(core);
         else this.cluster.stall(id, 'state-machine');
       }
     },
     pause: ({ id, core }) => {
       if (this.cluster.paused.has(id)) this.#resume(id);
-      else if (core !== null && this.#random.integer(0, 5) === 0) this.#pause(id);
+      else if (core !== null && this.random.integer(0, 5) === 0) this.#pause(id);
     },
     drift: ({ id }) => this.cluster.setClock(id, { rate: this.#rate() }),
     step: (target) => {
@@ -191,20 +189,20 @@ export class Chaos {
       core.tick(this.cluster.timeOf(target));
       this.cluster.drain(target);
       const ahead = (core.deadline ?? 0) - this.cluster.timeOf(target) + this.cluster.options.clockGapMs;
-      const forward = this.#random.integer(0, 2) === 0 && ahead > 0;
-      this.cluster.setClock(id, { byMs: forward ? Math.ceil(ahead) + 1 : -this.#random.integer(1, 800) });
+      const forward = this.random.integer(0, 2) === 0 && ahead > 0;
+      this.cluster.setClock(id, { byMs: forward ? Math.ceil(ahead) + 1 : -this.random.integer(1, 800) });
       core.tick(this.cluster.timeOf(target));
       this.cluster.drain(target);
     },
     ambush: (target) => {
-      const variant = this.#random.integer(0, 10);
+      const variant = this.random.integer(0, 10);
       this.#partitioned.clear();
       if (variant > 4) return;
       const [leader] = this.cluster.leaders.sort((a, b) => termOf(b) - termOf(a));
       if (leader === undefined || this.cluster.paused.has(leader.id)) return;
       const others = this.cluster.replicas.filter(({ id, core }) => id !== leader.id && core !== null);
       if (others.length === 0) return;
-      const other = this.#pick(others).id;
+      const other = this.pick(others).id;
       if (variant === 0) {
         this.cluster.transfer(leader.id, other);
         const sent = this.cluster.network.find(({ message }) => message.kind === 'TimeoutNow');
@@ -229,26 +227,26 @@ export class Chaos {
       this.#actions.crash(target);
       if (disk.entries.length < 2) return;
       const last = disk.floor.index + disk.entries.length;
-      const from = last - this.#random.integer(0, Math.min(disk.entries.length, 12));
-      const isTail = disk.damage !== null || this.#random.integer(0, 2) === 0;
-      const to = isTail ? last : this.#random.integer(from, last + 1);
+      const from = last - this.random.integer(0, Math.min(disk.entries.length, 12));
+      const isTail = disk.damage !== null || this.random.integer(0, 2) === 0;
+      const to = isTail ? last : this.random.integer(from, last + 1);
       this.oracle.recordLoss(target, from);
       this.cluster.damage(id, from, to, isTail);
     },
     repair: ({ id, core }) => {
       if (core === null || !core.state.repairing) return;
-      const repaired = this.cluster.repair(id, this.#pick(this.cluster.replicas).id);
-      if (!repaired && this.#random.integer(0, 8) === 0) this.cluster.abandonRepair(id);
+      const repaired = this.cluster.repair(id, this.pick(this.cluster.replicas).id);
+      if (!repaired && this.random.integer(0, 8) === 0) this.cluster.abandonRepair(id);
     },
     fill: ({ id, core }) => {
       if (core === null) return;
       // Leave space for a few entries, or for none.
-      const spareBytes = this.#random.integer(0, 3) === 0 ? 0 : this.#random.integer(20, 400);
+      const spareBytes = this.random.integer(0, 3) === 0 ? 0 : this.random.integer(20, 400);
       this.cluster.diskSpace(id, core.state.stall.diskNearlyFull ? null : spareBytes);
     },
     partition: ({ id }) => {
       // Move this replica to the other side of the partition, or sometimes heal the partition.
-      if (this.#partitioned.has(id) || this.#random.integer(0, 3) === 0) this.#partitioned.clear();
+      if (this.#partitioned.has(id) || this.random.integer(0, 3) === 0) this.#partitioned.clear();
       else this.#partitioned.add(id);
     },
   };
@@ -269,11 +267,11 @@ export class Chaos {
     const { core } = target;
     const stopped = this.#pausedAt.get(id);
     if (core === null || stopped === undefined) return;
-    const variant = this.#random.integer(0, 3);
+    const variant = this.random.integer(0, 3);
     const reads = this.cluster.timeOf(target);
     if (variant === 0) {
       const known = core.state.now - core.state.clockOffsetMs;
-      this.cluster.setClock(id, { byMs: known - reads - this.#random.integer(1, 100) });
+      this.cluster.setClock(id, { byMs: known - reads - this.random.integer(1, 100) });
     } else if (variant === 1) {
       this.cluster.setClock(id, { byMs: stopped.reads - reads });
       core.clocksDiverged(stopped.reads, this.cluster.now - stopped.now);
@@ -286,11 +284,7 @@ export class Chaos {
    * drift.
    */
   #rate(): number {
-    return this.#random.integer(750, 1251) / 1000;
-  }
-
-  #remove(envelope: Envelope): void {
-    this.cluster.network.splice(this.cluster.network.indexOf(envelope), 1);
+    return this.random.integer(750, 1251) / 1000;
   }
 
   /** Ends all faults, restarts crashed replicas, and runs the cluster until it commits a new entry. */
@@ -323,34 +317,6 @@ export class Chaos {
     if (!core?.state.repairing) return;
     if (this.cluster.replicas.some((peer) => this.cluster.repair(id, peer.id))) return;
     if (core.state.leader !== null) this.cluster.abandonRepair(id);
-  }
-
-  #choose(): keyof Weights {
-    const kinds = Object.keys(this.#profile.weights) as (keyof Weights)[];
-    const total = kinds.reduce((sum, kind) => sum + this.#profile.weights[kind], 0);
-    let at = this.#random.integer(0, total);
-    for (const kind of kinds) {
-      at -= this.#profile.weights[kind];
-      if (at < 0) return kind;
-    }
-    return 'deliver';
-  }
-
-  /** Calls `act` with a random in-flight message, usually one of the three oldest. */
-  #withMessage(act: (envelope: Envelope) => unknown): void {
-    const { network } = this.cluster;
-    if (network.length === 0) return;
-    const anywhere = this.#random.integer(0, 4) === 0;
-    const limit = anywhere ? network.length : Math.min(3, network.length);
-    const envelope = network[this.#random.integer(0, limit)];
-    if (envelope !== undefined) act(envelope);
-    if (network.length > 400) network.splice(0, 200);
-  }
-
-  #pick<Item>(items: readonly Item[]): Item {
-    const item = items[this.#random.integer(0, items.length)];
-    if (item === undefined) throw new Error('cannot pick from an empty list');
-    return item;
   }
 }
 

@@ -1,11 +1,10 @@
 import { latestSnapshot, writeOldest } from '../../../lab/explore/fake-disk.ts';
 import { isJoint } from '../../../src/raft/membership/configuration.ts';
-import type { Envelope } from '../../../src/raft/message.ts';
 import type { RaftOptions } from '../../../src/raft/options.ts';
 import { Cluster, type FakeReplica } from '../cluster.ts';
 import { group, memberOf, replica } from '../sample-log.ts';
-import { seeded } from '../seeded.ts';
 import { Lockstep } from './lockstep.ts';
+import { RandomRun } from './random-run.ts';
 
 export interface Profile {
   readonly options: Partial<RaftOptions>;
@@ -36,32 +35,33 @@ export interface Weights {
 
 const IDS = [...'abcdef'];
 
+export const nothingSeen = {
+  changes: 0,
+  joint: 0,
+  installed: 0,
+  wiped: 0,
+  leaders: 0,
+  truncated: 0,
+  aborted: 0,
+  transfers: 0,
+  answers: 0,
+};
+
 /** Drives a cluster with random actions and faults while the reference model checks every step. */
-export class LockstepChaos {
+export class LockstepChaos extends RandomRun {
   readonly lockstep: Lockstep;
   readonly cluster: Cluster;
-  readonly seen = {
-    changes: 0,
-    joint: 0,
-    installed: 0,
-    wiped: 0,
-    leaders: 0,
-    truncated: 0,
-    aborted: 0,
-    transfers: 0,
-    answers: 0,
-  };
-  readonly #random;
+  readonly seen = { ...nothingSeen };
   readonly #profile: Profile;
   readonly #partitioned = new Set<string>();
   #wipedAt = Number.NEGATIVE_INFINITY;
 
   constructor(seed: number, profile: Profile) {
-    this.#random = seeded(seed);
+    super(seed, 600);
     this.#profile = profile;
     this.cluster = new Cluster(IDS, {
       seed,
-      initialVoters: IDS.slice(0, this.#random.integer(...profile.initialVoters)),
+      initialVoters: IDS.slice(0, this.random.integer(...profile.initialVoters)),
       // The limits are small, so that windows fill, caches evict, and there are many chunks and loads.
       options: {
         messageBytesMax: 80,
@@ -81,23 +81,23 @@ export class LockstepChaos {
 
   run(steps: number): this {
     for (let step = 0; step < steps; step += 1)
-      this.#actions[this.#choose()](this.#pick(this.cluster.replicas));
+      this.#actions[this.choose(this.#profile.weights)](this.pick(this.cluster.replicas));
     this.#countEvents();
     return this;
   }
 
   readonly #actions: Record<keyof Weights, (target: FakeReplica) => void> = {
     deliver: () => {
-      for (let burst = this.#random.integer(1, 5); burst > 0; burst -= 1) this.#deliverOne();
+      for (let burst = this.random.integer(1, 5); burst > 0; burst -= 1) this.#deliverOne();
     },
-    drop: () => this.#withMessage((envelope) => this.#remove(envelope)),
-    duplicate: () => this.#withMessage((envelope) => this.cluster.network.push(envelope)),
+    drop: () => this.withMessage((envelope) => this.remove(envelope)),
+    duplicate: () => this.withMessage((envelope) => this.cluster.network.push(envelope)),
     finish: (target) => {
       if (target.core !== null) this.lockstep.finish(target);
     },
-    persist: ({ id }) => this.cluster.persist(id, this.#random.integer(1, 4)),
+    persist: ({ id }) => this.cluster.persist(id, this.random.integer(1, 4)),
     tick: () => {
-      this.cluster.now += this.#random.integer(0, 80);
+      this.cluster.now += this.random.integer(0, 80);
       for (const target of this.cluster.replicas) {
         target.core?.tick(this.cluster.now);
         this.cluster.drain(target);
@@ -116,12 +116,12 @@ export class LockstepChaos {
       // After the storage is reopened, the log may lack entries that were already applied, and their
       // configuration.
       if (applied.length > core.state.settledIndex) return;
-      this.cluster.compact(id, applied.length, this.#random.integer(0, 4));
+      this.cluster.compact(id, applied.length, this.random.integer(0, 4));
     },
     crash: ({ id, core, disk }) => {
       if (core === null) return;
       // Some of the pending writes may have reached the disk without being reported to the core.
-      let reached = this.#random.integer(0, disk.pending.length + 1);
+      let reached = this.random.integer(0, disk.pending.length + 1);
       for (; reached > 0; reached -= 1) writeOldest(disk);
       this.cluster.crash(id);
     },
@@ -140,26 +140,26 @@ export class LockstepChaos {
       if (core !== null) this.cluster.read(id);
     },
     transfer: () => {
-      const { id } = this.#pick(
+      const { id } = this.pick(
         this.cluster.leaders.length > 0 ? this.cluster.leaders : this.cluster.replicas,
       );
       if (this.cluster.replica(id).core === null) return;
-      if (this.#random.integer(0, 5) === 0) this.cluster.stepDown(id);
-      else if (this.cluster.transfer(id, this.#pick([null, ...IDS])).accepted) this.seen.transfers += 1;
+      if (this.random.integer(0, 5) === 0) this.cluster.stepDown(id);
+      else if (this.cluster.transfer(id, this.pick([null, ...IDS])).accepted) this.seen.transfers += 1;
     },
     partition: ({ id }) => {
       // Partition the leader away more often than other replicas, and long enough for an election to start.
       const [leader] = this.cluster.leaders;
-      if (this.#random.integer(0, 3) === 0) this.#partitioned.clear();
-      else this.#partitioned.add(this.#random.integer(0, 2) === 0 ? (leader?.id ?? id) : id);
+      if (this.random.integer(0, 3) === 0) this.#partitioned.clear();
+      else this.#partitioned.add(this.random.integer(0, 2) === 0 ? (leader?.id ?? id) : id);
     },
   };
 
   #deliverOne(): void {
-    this.#withMessage((envelope) => {
+    this.withMessage((envelope) => {
       if (envelope.message.kind === 'ReadIndexResponse') this.seen.answers += 1;
       const isPartitioned = this.#partitioned.has(envelope.from.id) !== this.#partitioned.has(envelope.to.id);
-      if (isPartitioned) this.#remove(envelope);
+      if (isPartitioned) this.remove(envelope);
       else this.cluster.deliver(envelope);
     });
   }
@@ -170,15 +170,15 @@ export class LockstepChaos {
     // depend on that member.
     const soon = this.cluster.now - this.#wipedAt < 2 * this.cluster.options.electionTimeoutMinMs;
     if (core === null || soon) return;
-    const [one, other] = [this.#pick(IDS), this.#pick(IDS)];
-    const change = this.#pick([
-      { add: [{ ...this.#member(one), role: this.#pick(['voter', 'learner'] as const) }] },
+    const [one, other] = [this.pick(IDS), this.pick(IDS)];
+    const change = this.pick([
+      { add: [{ ...this.#member(one), role: this.pick(['voter', 'learner'] as const) }] },
       { add: [this.#member(one)], remove: [other] },
       { remove: [one] },
       { promote: [one] },
       { demote: [one] },
       { replace: [{ id: one, by: this.#member(other) }] },
-      { update: [{ id: one, address: `elsewhere:${this.#random.integer(0, 9)}` }] },
+      { update: [{ id: one, address: `elsewhere:${this.random.integer(0, 9)}` }] },
     ]);
     if (core.proposeMembership(this.cluster.now, change, null).accepted) this.seen.changes += 1;
     this.cluster.drain(target);
@@ -243,39 +243,5 @@ export class LockstepChaos {
       if (kind === 'membership-ended' && 'outcome' in event && event.outcome === 'aborted')
         this.seen.aborted += 1;
     }
-  }
-
-  #choose(): keyof Weights {
-    const { weights } = this.#profile;
-    const kinds = Object.keys(weights) as (keyof Weights)[];
-    let at = this.#random.integer(
-      0,
-      kinds.reduce((sum, kind) => sum + weights[kind], 0),
-    );
-    for (const kind of kinds) {
-      at -= weights[kind];
-      if (at < 0) return kind;
-    }
-    return 'deliver';
-  }
-
-  /** Calls `act` with a random in-flight message, usually one of the three oldest. */
-  #withMessage(act: (envelope: Envelope) => unknown): void {
-    const { network } = this.cluster;
-    if (network.length === 0) return;
-    const limit = this.#random.integer(0, 4) === 0 ? network.length : Math.min(3, network.length);
-    const envelope = network[this.#random.integer(0, limit)];
-    if (envelope !== undefined) act(envelope);
-    if (network.length > 600) network.splice(0, 300);
-  }
-
-  #remove(envelope: Envelope): void {
-    this.cluster.network.splice(this.cluster.network.indexOf(envelope), 1);
-  }
-
-  #pick<Item>(items: readonly Item[]): Item {
-    const item = items[this.#random.integer(0, items.length)];
-    if (item === undefined) throw new Error('cannot pick from an empty list');
-    return item;
   }
 }

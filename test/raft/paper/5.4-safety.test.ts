@@ -2,14 +2,11 @@ import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../../src/raft/message.ts';
 import { appendAccepted, requestVote } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
+import { between } from '../cluster-with-leader.ts';
 import { command, logOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
 const voters = votersOf('n1', 'n2', 'n3');
-const among =
-  (...ids: string[]) =>
-  ({ from, to }: Envelope): boolean =>
-    ids.includes(from.id) && ids.includes(to.id);
 
 describe('the election restriction (paper 5.4.1)', () => {
   // Each row is the candidate's last index and term. The voter's log has the terms 1, 1, 2.
@@ -33,9 +30,9 @@ describe('the election restriction (paper 5.4.1)', () => {
 
   test('a replica that lacks a committed entry cannot win an election', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { preVote: false } });
-    cluster.elect('n1', among('n1', 'n2'));
+    cluster.elect('n1', between('n1', 'n2'));
     cluster.propose('n1', 'committed on n1 and n2');
-    cluster.settle(among('n1', 'n2'));
+    cluster.settle(between('n1', 'n2'));
     expect(cluster.core('n1').state.commitIndex).toBe(3);
     cluster.crash('n1');
     for (let time = 0; time < 5; time += 1) {
@@ -59,20 +56,20 @@ describe('committing entries from earlier terms (paper 5.4.2, figure 8)', () => 
     const first = cluster.core('n1').state.hardState.term;
     cluster.replica('n1').core?.tick(cluster.now);
     cluster.fireTimer('n1');
-    cluster.settle(among('n1', 'n2'));
+    cluster.settle(between('n1', 'n2'));
     expect(cluster.replica('n2').disk.entries[1]?.term).toBe(first);
     expect(cluster.core('n1').state.commitIndex).toBe(0);
     // (b) n1 crashes. n5 is elected by n3 and n4, and appends a different entry 2 that reaches no other
     // server.
     cluster.crash('n1');
-    cluster.elect('n5', (e) => among('n3', 'n4', 'n5')(e) && e.message.kind !== 'AppendEntries');
+    cluster.elect('n5', (e) => between('n3', 'n4', 'n5')(e) && e.message.kind !== 'AppendEntries');
     const second = cluster.core('n5').state.hardState.term;
     expect(cluster.replica('n5').disk.entries[1]?.term).toBe(second);
     // (c) n5 crashes. n1 restarts, is re-elected, and replicates its old entry 2, but not its new entry 3, to
     // a majority.
     cluster.crash('n5');
     cluster.start('n1');
-    cluster.elect('n1', (e) => among('n1', 'n2', 'n3', 'n4')(e) && e.message.kind !== 'AppendEntries');
+    cluster.elect('n1', (e) => between('n1', 'n2', 'n3', 'n4')(e) && e.message.kind !== 'AppendEntries');
     const leader = cluster.core('n1');
     const old = cluster.replica('n1').disk.entries[1];
     if (old === undefined) throw new Error('n1 lost entry 2');
@@ -90,7 +87,7 @@ describe('committing entries from earlier terms (paper 5.4.2, figure 8)', () => 
       cluster.fireTimer('n1');
       while (cluster.network.length > 0) {
         const envelope = cluster.network.shift();
-        if (envelope !== undefined && among('n1', 'n2', 'n3')(envelope))
+        if (envelope !== undefined && between('n1', 'n2', 'n3')(envelope))
           cluster.deliver(truncating(envelope));
       }
     }
@@ -103,14 +100,14 @@ describe('committing entries from earlier terms (paper 5.4.2, figure 8)', () => 
     // (e) Once entry 3, from the current term, is on a majority, all entries up to it are committed.
     for (let round = 0; round < 3; round += 1) {
       cluster.fireTimer('n1');
-      cluster.settle(among('n1', 'n2', 'n3'));
+      cluster.settle(between('n1', 'n2', 'n3'));
     }
     expect(leader.state.commitIndex).toBe(3);
     // n5 can no longer win an election.
     cluster.start('n5');
     for (let time = 0; time < 4; time += 1) {
       cluster.fireTimer('n5');
-      cluster.settle(among('n2', 'n3', 'n4', 'n5'));
+      cluster.settle(between('n2', 'n3', 'n4', 'n5'));
     }
     expect(cluster.core('n5').state.role).not.toBe('leader');
   });

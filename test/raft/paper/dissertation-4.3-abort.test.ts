@@ -3,9 +3,8 @@ import type { Entry } from '../../../src/raft/log/entry.ts';
 import { termAt } from '../../../src/raft/log/log.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import { isJoint } from '../../../src/raft/membership/configuration.ts';
-import { currentConfiguration } from '../../../src/raft/membership/membership.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
-import { Cluster } from '../cluster.ts';
+import { among, ChangingCluster } from '../changing-cluster.ts';
 import { memberOf } from '../sample-log.ts';
 
 /*
@@ -25,43 +24,22 @@ import { memberOf } from '../sample-log.ts';
 
 const isNew = ({ voters, outgoing }: Configuration): boolean =>
   outgoing.length === 0 && voters.some(({ id }) => id === 'd');
-const among =
-  (ids: string) =>
-  ({ from, to }: Envelope): boolean =>
-    ids.includes(from.id) && ids.includes(to.id);
 const isVoting = ({ message }: Envelope): boolean =>
   message.kind.endsWith('Vote') || message.kind.endsWith('VoteResponse');
 const carriesNewConfiguration = ({ message }: Envelope): boolean =>
   message.kind === 'AppendEntries' &&
   message.entries.some((entry: Entry) => entry.kind === 'configuration' && isNew(entry.configuration));
 
-class AbortCluster extends Cluster {
-  configuration(id: string): Configuration {
-    return currentConfiguration(this.core(id).state);
-  }
-
-  abort(id: string) {
-    const result = this.core(id).abortMembership(this.now);
-    this.drain(this.replica(id));
-    return result;
-  }
-}
-
 /** Builds the cluster in the diagram above, up to the point where a has appended its no-op. */
-function clusterFromDiagram(): AbortCluster {
-  const cluster = new AbortCluster([...'abcde'], { initialVoters: [...'abc'] });
-  cluster.elect('c');
-  cluster.run(200);
-  cluster
-    .core('c')
-    .proposeMembership(cluster.now, { add: [memberOf('d'), memberOf('e')], remove: ['a', 'b'] }, null);
-  cluster.drain(cluster.replica('c'));
-  const hasAppendedNew = () => isNew(cluster.configuration('c'));
+function clusterFromDiagram(): ChangingCluster {
+  const cluster = new ChangingCluster('abc', 'de').ledBy('c', 200);
+  cluster.change('c', { add: [memberOf('d'), memberOf('e')], remove: ['a', 'b'] });
+  const hasAppendedNew = () => isNew(cluster.configurationOf('c'));
   for (let turn = 0; turn < 400 && !hasAppendedNew(); turn += 1)
     cluster.run(5, (envelope) => !carriesNewConfiguration(envelope));
   expect(hasAppendedNew(), 'c has appended C_new').toBe(true);
   cluster.elect('a', (envelope) => among('ab')(envelope) || (among('abde')(envelope) && isVoting(envelope)));
-  for (const id of 'abde') expect(isJoint(cluster.configuration(id)), id).toBe(true);
+  for (const id of 'abde') expect(isJoint(cluster.configurationOf(id)), id).toBe(true);
   return cluster;
 }
 

@@ -1,14 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Envelope } from '../../../src/raft/message.ts';
 import { Cluster } from '../cluster.ts';
-import { clusterWithLeader } from '../cluster-with-leader.ts';
+import { between, clusterWithLeader } from '../cluster-with-leader.ts';
 
 const ids = ['n1', 'n2', 'n3', 'n4', 'n5'];
-
-const between =
-  (...side: string[]) =>
-  ({ from, to }: Envelope): boolean =>
-    side.includes(from.id) && side.includes(to.id);
 
 describe('read-only queries without the log (dissertation 6.4)', () => {
   test('1. the leader waits until an entry from its term is committed', () => {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../../src/raft/message.ts';
 import { Cluster } from '../cluster.ts';
+import { between } from '../cluster-with-leader.ts';
 import { type PlantedBug, plantedBugs } from '../models/planted-bugs.ts';
 import { ReadOracle } from '../models/read-oracle.ts';
 
@@ -57,10 +58,6 @@ const link =
     envelope.from.id === from &&
     envelope.to.id === to &&
     (kinds.length === 0 || kinds.includes(envelope.message.kind));
-const between =
-  (...ids: string[]) =>
-  ({ from, to }: Envelope): boolean =>
-    ids.includes(from.id) && ids.includes(to.id);
 
 /** Returns a cluster in which leader n1 is paused, and n2 and n3 have since elected n3. */
 function leaderPaused(bug: PlantedBug | null, options = {}): CheckedCluster {

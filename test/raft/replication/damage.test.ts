@@ -19,6 +19,15 @@ function threeWithEntries(): Cluster {
   return cluster;
 }
 
+/** Returns `threeWithEntries()` after n2 has restarted with this damage. See `Cluster.damage`. */
+function withDamagedFollower(from: number, to: number, unknown = false): Cluster {
+  const cluster = threeWithEntries();
+  cluster.crash('n2');
+  cluster.damage('n2', from, to, unknown);
+  cluster.start('n2');
+  return cluster;
+}
+
 function requestVote(cluster: Cluster, id: string, lastLogIndex: number, lastLogTerm: number): boolean[] {
   const target = cluster.core(id);
   const term = target.state.hardState.term + 1;
@@ -127,10 +136,7 @@ describe('a replica whose disk lost acknowledged but uncommitted entries, and th
 
 describe('a replica whose disk lost entries', () => {
   test('votes as if it still had the entries that it acknowledged', () => {
-    const cluster = threeWithEntries();
-    cluster.crash('n2');
-    cluster.damage('n2', 4, 6);
-    cluster.start('n2');
+    const cluster = withDamagedFollower(4, 6);
     expect(missingOf(cluster, 'n2')).toEqual({ index: 8, term: 2 });
     cluster.now += 10_000;
     // The log of n2 now ends at entry 3, but n2 had acknowledged entry 8.
@@ -139,10 +145,7 @@ describe('a replica whose disk lost entries', () => {
   });
 
   test('votes only for a candidate whose log ends in a later term if it does not know where its own log ended', () => {
-    const cluster = threeWithEntries();
-    cluster.crash('n2');
-    cluster.damage('n2', 7, 8, true);
-    cluster.start('n2');
+    const cluster = withDamagedFollower(7, 8, true);
     expect(missingOf(cluster, 'n2')).toEqual({ index: null, term: 2 });
     cluster.now += 10_000;
     expect(requestVote(cluster, 'n2', 100, 2)).toEqual([false]);
@@ -150,10 +153,7 @@ describe('a replica whose disk lost entries', () => {
   });
 
   test('never campaigns, neither after an election timeout nor on a TimeoutNow', () => {
-    const cluster = threeWithEntries();
-    cluster.crash('n2');
-    cluster.damage('n2', 4, 6);
-    cluster.start('n2');
+    const cluster = withDamagedFollower(4, 6);
     cluster.crash('n1');
     cluster.crash('n3');
     cluster.run(20_000);
@@ -175,10 +175,7 @@ describe('a replica whose disk lost entries', () => {
   });
 
   test('remembers the loss across restarts, even after the damaged part of the log is overwritten', () => {
-    const cluster = threeWithEntries();
-    cluster.crash('n2');
-    cluster.damage('n2', 4, 6);
-    cluster.start('n2');
+    const cluster = withDamagedFollower(4, 6);
     cluster.abandonRepair('n2');
     // Simulate the leader's entry 4 overwriting the hole and the entries after it.
     cluster.run(30, ({ message }) => message.kind !== 'AppendEntries' || message.entries.length === 0);
@@ -192,10 +189,7 @@ describe('a replica whose disk lost entries', () => {
   });
 
   test('accepts no new entries while it fetches the lost ones from its peers, but responds to heartbeats', () => {
-    const cluster = threeWithEntries();
-    cluster.crash('n2');
-    cluster.damage('n2', 4, 6);
-    cluster.start('n2');
+    const cluster = withDamagedFollower(4, 6);
     cluster.propose('n1', 'more');
     cluster.run(500, without('n3'));
     expect(cluster.core('n1').state.role).toBe('leader');
@@ -233,10 +227,7 @@ describe('a replica whose disk lost entries', () => {
   });
 
   test('is repaired by normal replication if no peer can supply the missing entries', () => {
-    const cluster = threeWithEntries();
-    cluster.crash('n2');
-    cluster.damage('n2', 4, 6);
-    cluster.start('n2');
+    const cluster = withDamagedFollower(4, 6);
     cluster.abandonRepair('n2');
     cluster.run(500);
     expect(cluster.replica('n2').disk.entries.map(({ index }) => index)).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
@@ -244,10 +235,7 @@ describe('a replica whose disk lost entries', () => {
   });
 
   test('recovers from a lost tail, within the same term, once it has all that the leader committed', () => {
-    const cluster = threeWithEntries();
-    cluster.crash('n2');
-    cluster.damage('n2', 7, 8, true);
-    cluster.start('n2');
+    const cluster = withDamagedFollower(7, 8, true);
     cluster.run(500);
     expect(cluster.core('n2').state.hardState).toMatchObject({ term: 2 });
     expect(missingOf(cluster, 'n2')).toBeUndefined();
@@ -260,10 +248,7 @@ describe('a replica whose disk lost entries', () => {
   });
 
   test('recovers from a lost tail only once the replacement entries are durable', () => {
-    const cluster = threeWithEntries();
-    cluster.crash('n2');
-    cluster.damage('n2', 7, 8, true);
-    cluster.start('n2');
+    const cluster = withDamagedFollower(7, 8, true);
     const { disk } = cluster.replica('n2');
     cluster.run(30, ({ to, message }) => to.id !== 'n2' || message.kind !== 'AppendEntries');
     disk.persistsAtOnce = false;
@@ -301,10 +286,7 @@ describe('a replica whose disk lost entries', () => {
   });
 
   test('clears its known leader after an election timeout without contact', () => {
-    const cluster = threeWithEntries();
-    cluster.crash('n2');
-    cluster.damage('n2', 4, 6);
-    cluster.start('n2');
+    const cluster = withDamagedFollower(4, 6);
     cluster.run(500, without('n3'));
     expect(cluster.core('n2').state.leader?.id).toBe('n1');
     cluster.crash('n1');
@@ -315,10 +297,7 @@ describe('a replica whose disk lost entries', () => {
   });
 
   test('from both the end and the middle of its log keeps the loss recorded in its hard state until the repair of the middle has ended', () => {
-    const cluster = threeWithEntries();
-    cluster.crash('n2');
-    cluster.damage('n2', 8, 8, true);
-    cluster.start('n2');
+    const cluster = withDamagedFollower(8, 8, true);
     cluster.network = [];
     cluster.crash('n2');
     // The hole is above the commit index that the leader will report, so that report alone would clear the

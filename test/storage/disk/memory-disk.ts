@@ -1,4 +1,6 @@
 import type { Disk, DiskFile, DiskSpace } from '../../../src/platform/disk.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
+import { type FileStorageOptions, fileStorage, type Storage } from '../../../src/storage/index.ts';
 
 /** An in-memory file system that can be copied, damaged, and made to fail at its nth write or sync. */
 export class MemoryDisk implements Disk {
@@ -150,4 +152,9 @@ export class MemoryDisk implements Disk {
 
 function errno(code: string, path: string): Error {
   return Object.assign(new Error(`${code}: ${path}`), { code });
+}
+
+/** Returns a file storage in `/data` on this disk. */
+export function storageOn(disk: Disk, options: Partial<FileStorageOptions> = {}): Storage {
+  return fileStorage({ directory: '/data', platform: { ...nodeStoragePlatform(), disk }, ...options });
 }

@@ -12,6 +12,7 @@ import { readIdentity, writeIdentity } from '../../../src/storage/disk/metadata/
 import { nodeStoragePlatform, type StoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { type FileStorageOptions, fileStorage } from '../../../src/storage/index.ts';
+import { firstWrite } from '../../support/entries.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 
 let directory: string;
@@ -22,11 +23,7 @@ beforeEach(() => {
 async function fill(options: Omit<FileStorageOptions, 'directory'> = {}): Promise<void> {
   const instance = await fileStorage({ directory, ...options }).open({ id: 'n1' });
   const log = await instance.openLog('orders');
-  await log.write({
-    writeId: { boot: 1, sequence: 1 },
-    hardState: { term: 1, votedFor: null },
-    entries: [],
-  });
+  await log.write(firstWrite(1));
   for (let index = 1; index <= 5; index += 1) {
     const entry = { kind: 'command', index, term: 1, payload: Buffer.alloc(20, index) } as const;
     await log.write({ writeId: { boot: 1, sequence: 1 + index }, entries: [entry] });

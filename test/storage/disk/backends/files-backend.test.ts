@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { FilesBackend } from '../../../../src/storage/disk/backends/files.ts';
+import { gate } from '../../../support/waiting.ts';
 import { MemoryDisk } from '../memory-disk.ts';
 import { block, bytesOf, found, open, seed, segmentsOf, text } from './one-shard.ts';
 
@@ -190,10 +191,7 @@ describe('a segment that is deleted during a read', () => {
   it('is closed only after the read finishes, without delaying the deletion', async () => {
     const disk = new MemoryDisk();
     const { open } = disk;
-    let openGate = (): void => {};
-    const gate = new Promise<void>((resolve) => {
-      openGate = resolve;
-    });
+    const [released, openGate] = gate();
     const closed: string[] = [];
     disk.open = async (path, options) => {
       const file = await open.call(disk, path, options);
@@ -201,7 +199,7 @@ describe('a segment that is deleted during a read', () => {
         ...file,
         read: async (offset, length) => {
           const bytes = await file.read(offset, length);
-          await gate;
+          await released;
           if (closed.includes(path)) throw new Error('the file was closed during a read');
           return bytes;
         },

@@ -1,20 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
-import { nodeStoragePlatform } from '../../../../src/storage/disk/storage-platform.ts';
-import { fileStorage, type LogStorage, type Storage } from '../../../../src/storage/index.ts';
+import type { LogStorage } from '../../../../src/storage/index.ts';
 import { commandEntry, configurationOf } from '../../../support/entries.ts';
-import { MemoryDisk } from '../memory-disk.ts';
+import { gate } from '../../../support/waiting.ts';
+import { MemoryDisk, storageOn } from '../memory-disk.ts';
 
 const SEGMENT_BYTES = 4096;
 const PAYLOAD_BYTES = 200;
 const configuration = configurationOf([]);
-
-const storageOn = (disk: MemoryDisk): Storage =>
-  fileStorage({
-    directory: '/data',
-    segmentBytes: SEGMENT_BYTES,
-    platform: { ...nodeStoragePlatform(), disk },
-  });
 
 const command = (index: number): Entry => commandEntry(index, 1, Buffer.alloc(PAYLOAD_BYTES, `${index}`));
 
@@ -35,7 +28,7 @@ const bytesOn = (disk: MemoryDisk): number =>
   [...disk.files.values()].reduce((sum, bytes) => sum + bytes.length, 0);
 
 async function opened(disk: MemoryDisk) {
-  const instance = await storageOn(disk).open({ id: 'n1' });
+  const instance = await storageOn(disk, { segmentBytes: SEGMENT_BYTES }).open({ id: 'n1' });
   const log = await instance.openLog('a');
   await log.write({ writeId: { boot: 1, sequence: 0 }, hardState: { term: 1, votedFor: null }, entries: [] });
   return { instance, log };
@@ -45,13 +38,10 @@ describe('compaction of a log on disk', () => {
   it('does not delay writes, however long the disk takes to delete files', async () => {
     const disk = new MemoryDisk();
     const removed: string[] = [];
-    let openGate = (): void => {};
-    const gate = new Promise<void>((resolve) => {
-      openGate = resolve;
-    });
+    const [released, openGate] = gate();
     const { remove } = disk;
     disk.remove = async (path) => {
-      await gate;
+      await released;
       removed.push(path);
       await remove.call(disk, path);
     };
@@ -71,24 +61,17 @@ describe('compaction of a log on disk', () => {
 
   it("makes the storage's `close()` wait until the obsolete files are deleted, and for a write submitted during that wait", async () => {
     const disk = new MemoryDisk();
-    const gate = (): { readonly opened: Promise<void>; open(): void } => {
-      let open = (): void => {};
-      const opened = new Promise<void>((resolve) => {
-        open = resolve;
-      });
-      return { opened, open: () => open() };
-    };
-    const [removing, appending] = [gate(), gate()];
+    const [[removing, finishRemoving], [appending, finishAppending]] = [gate(), gate()];
     const { remove, open } = disk;
     let isSlow = false;
     disk.remove = async (path) => {
-      await removing.opened;
+      await removing;
       await remove.call(disk, path);
     };
     disk.open = async (path, options) => {
       const file = await open.call(disk, path, options);
       const write = async (offset: number, bytes: Uint8Array): Promise<void> => {
-        if (isSlow) await appending.opened;
+        if (isSlow) await appending;
         await file.write(offset, bytes);
       };
       return { ...file, write };
@@ -104,10 +87,10 @@ describe('compaction of a log on disk', () => {
     isSlow = true;
     const late = append(log, 101, 101).catch(() => {});
     for (let turn = 0; turn < 5; turn += 1) await new Promise((resolve) => setImmediate(resolve));
-    removing.open();
+    finishRemoving();
     for (let turn = 0; turn < 50; turn += 1) await new Promise((resolve) => setImmediate(resolve));
     expect(isClosed).toBe(false);
-    appending.open();
+    finishAppending();
     await Promise.all([late, closing]);
   });
 

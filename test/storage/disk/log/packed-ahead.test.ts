@@ -10,6 +10,7 @@ import { scanSegment } from '../../../../src/storage/disk/backends/segment-scan.
 import { nodeStoragePlatform } from '../../../../src/storage/disk/storage-platform.ts';
 import { StorageFailed } from '../../../../src/storage/errors.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
+import { firstWrite } from '../../../support/entries.ts';
 import { MemoryDisk } from '../memory-disk.ts';
 
 const SEGMENT = '/data/shard-0/000000000001.blocks';
@@ -78,11 +79,7 @@ class Fixture {
   static async begin(): Promise<Fixture> {
     const fixture = new Fixture();
     await fixture.open();
-    await fixture.log.write({
-      writeId: { boot: 1, sequence: 1 },
-      hardState: { term: 1, votedFor: null },
-      entries: [],
-    });
+    await fixture.log.write(firstWrite(1));
     // The first append creates the segment file.
     await fixture.write('first', { entries: commands(1, 1) });
     fixture.outcomes.length = 0;

@@ -1,21 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
 import type { Configuration } from '../../../../src/raft/membership/configuration.ts';
-import { nodeStoragePlatform } from '../../../../src/storage/disk/storage-platform.ts';
-import { fileStorage, type LogStorage, type Storage } from '../../../../src/storage/index.ts';
+import type { LogStorage } from '../../../../src/storage/index.ts';
 import { commandEntry, configurationOf } from '../../../support/entries.ts';
 import { crashAtEveryEvent, Machine } from '../machine.ts';
-import { MemoryDisk } from '../memory-disk.ts';
+import { MemoryDisk, storageOn } from '../memory-disk.ts';
 
 const SEGMENT_BYTES = 16 * 1024;
 const configuration: Configuration = configurationOf([]);
-
-const storageOn = (disk: MemoryDisk): Storage =>
-  fileStorage({
-    directory: '/data',
-    segmentBytes: SEGMENT_BYTES,
-    platform: { ...nodeStoragePlatform(), disk },
-  });
 
 const command = (index: number, length: number): Entry =>
   commandEntry(index, 1, Buffer.alloc(length, `${index} `));
@@ -74,7 +66,10 @@ describe('rarely written logs that share segment files with a busy log', () => {
     const rare = ['r1', 'r2', 'r3', 'r4', 'r5'];
     const fileCounts: number[] = [];
     for (let run = 1; run <= 3; run += 1) {
-      const instance = await storageOn(disk).open({ id: 'n1', isShared: true });
+      const instance = await storageOn(disk, { segmentBytes: SEGMENT_BYTES }).open({
+        id: 'n1',
+        isShared: true,
+      });
       const busy = new Writer(await instance.openLog('busy'));
       const writers = await Promise.all(rare.map(async (group) => new Writer(await instance.openLog(group))));
       for (const { log, last } of writers) {
@@ -95,7 +90,10 @@ describe('rarely written logs that share segment files with a busy log', () => {
 
   it('can be read and reopened while their entries are being moved to newer files', async () => {
     const disk = new MemoryDisk();
-    const instance = await storageOn(disk).open({ id: 'n1', isShared: true });
+    const instance = await storageOn(disk, { segmentBytes: SEGMENT_BYTES }).open({
+      id: 'n1',
+      isShared: true,
+    });
     const busy = new Writer(await instance.openLog('busy'));
     const rare = new Writer(await instance.openLog('rare'));
     const expected: Entry[] = [];
@@ -121,7 +119,7 @@ describe('rarely written logs that share segment files with a busy log', () => {
 
   it('keep their compaction points, votes and truncations when their entries are moved to newer files', async () => {
     const disk = new MemoryDisk();
-    let instance = await storageOn(disk).open({ id: 'n1' });
+    let instance = await storageOn(disk, { segmentBytes: SEGMENT_BYTES }).open({ id: 'n1' });
     const busy = new Writer(await instance.openLog('busy'));
     const compacted = new Writer(await instance.openLog('floored'));
     for (let index = 1; index <= 5; index += 1) await compacted.append(10);
@@ -143,7 +141,7 @@ describe('rarely written logs that share segment files with a busy log', () => {
     await empty.compact();
     await instance.close();
 
-    instance = await storageOn(disk).open({ id: 'n1' });
+    instance = await storageOn(disk, { segmentBytes: SEGMENT_BYTES }).open({ id: 'n1' });
     for (const group of ['floored', 'cut', 'empty']) await instance.openLog(group);
     busy.log = await instance.openLog('busy');
     await busy.fill();
@@ -151,7 +149,7 @@ describe('rarely written logs that share segment files with a busy log', () => {
     await instance.close();
     expect(filesOn(disk)).toBeLessThan(3);
 
-    instance = await storageOn(disk).open({ id: 'n1' });
+    instance = await storageOn(disk, { segmentBytes: SEGMENT_BYTES }).open({ id: 'n1' });
     const reopened = await instance.openLog('floored');
     expect(reopened.recovered).toMatchObject({ floor: { index: 3, term: 1 }, lastIndex: 5 });
     expect(await read(reopened)).toEqual([command(4, 10), command(5, 10)]);
@@ -168,7 +166,7 @@ describe('rarely written logs that share segment files with a busy log', () => {
 
 it('no blocks are rewritten to free old segment files when those files hold only one log', async () => {
   const disk = new MemoryDisk();
-  const instance = await storageOn(disk).open({ id: 'n1' });
+  const instance = await storageOn(disk, { segmentBytes: SEGMENT_BYTES }).open({ id: 'n1' });
   const log = new Writer(await instance.openLog('a'));
   let blocks = 0;
   for (let round = 0; round < 5; round += 1) {

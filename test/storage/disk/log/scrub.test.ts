@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { nodeStoragePlatform } from '../../../../src/storage/disk/storage-platform.ts';
 import { fileStorage, type LogStorage, type StorageInstance } from '../../../../src/storage/index.ts';
 import { ManualClock } from '../../../node/manual-clock.ts';
-import { MemoryDisk } from '../memory-disk.ts';
+import { MemoryDisk, storageOn } from '../memory-disk.ts';
 
 const ENTRIES = 40;
 const INTERVAL_MS = 60_000;
@@ -107,10 +107,7 @@ describe('the background check for corruption (scrub)', () => {
         /cannot be read/,
       );
       await instance.close();
-      const reopened = await fileStorage({
-        directory: '/data',
-        platform: { ...nodeStoragePlatform(), disk },
-      }).open({ id: 'n1' });
+      const reopened = await storageOn(disk).open({ id: 'n1' });
       expect((await reopened.openLog('a')).recovered.damage?.holes).toHaveLength(1);
       await reopened.close();
     },

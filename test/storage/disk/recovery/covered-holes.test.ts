@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
 import type { LogStorage, StorageInstance } from '../../../../src/storage/contract.ts';
 import { StorageFailed } from '../../../../src/storage/errors.ts';
-import { commandEntry, configurationOf } from '../../../support/entries.ts';
+import { commandEntry, configurationOf, firstWrite } from '../../../support/entries.ts';
 import { type BackendName, Machine } from '../machine.ts';
 
 const configuration = configurationOf([]);
@@ -22,11 +22,7 @@ class Fixture {
 
   async written(snapshotIndex: number): Promise<this> {
     await this.open(async (log, instance) => {
-      await log.write({
-        writeId: { boot: 1, sequence: 1 },
-        hardState: { term: 1, votedFor: null },
-        entries: [command(1)],
-      });
+      await log.write(firstWrite(1, [command(1)]));
       for (let index = 2; index <= 10; index += 1) {
         await log.write({ writeId: { boot: 1, sequence: index }, entries: [command(index)] });
       }

@@ -1,17 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
-import { nodeStoragePlatform } from '../../../../src/storage/disk/storage-platform.ts';
 import { StorageFailed, StorageRefused } from '../../../../src/storage/errors.ts';
-import { fileStorage, type Storage, type StorageInstance } from '../../../../src/storage/index.ts';
+import type { StorageInstance } from '../../../../src/storage/index.ts';
 import { commandEntry, configurationOf } from '../../../support/entries.ts';
-import { MemoryDisk } from '../memory-disk.ts';
+import { MemoryDisk, storageOn } from '../memory-disk.ts';
 import { type Change, ExpectedLog } from './expected-log.ts';
-
-const storageOn = (disk: MemoryDisk, directory = '/data'): Storage =>
-  fileStorage({
-    directory,
-    platform: { ...nodeStoragePlatform(), disk },
-  });
 
 const groups = ['orders', 'users'];
 const configuration = configurationOf([{ id: 'n1', incarnation: '0123456789abcdef', address: 'a:1' }]);

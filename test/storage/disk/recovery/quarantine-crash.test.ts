@@ -5,8 +5,8 @@ import type { StorageIdentity, StorageInstance } from '../../../../src/storage/c
 import { StorageRefused } from '../../../../src/storage/errors.ts';
 import { fileStorage, type Storage, type StorageDoors } from '../../../../src/storage/index.ts';
 import { type BackendName, crashAtEveryEvent, Machine } from '../machine.ts';
+import { areEmpty, fill } from './filled-storage.ts';
 
-const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 const QUARANTINED = ['floor-a', 'identity', 'mark', 'shard-0', 'snapshots-a'];
 
 /**
@@ -14,29 +14,10 @@ const QUARANTINED = ['floor-a', 'identity', 'mark', 'shard-0', 'snapshots-a'];
  * hard-state files.
  */
 async function fillAndLose(storage: Storage, disk: Disk): Promise<StorageIdentity> {
-  const instance = await storage.open({ id: 'n1' });
-  await instance.adoptCluster('00000000000000aa');
-  const log = await instance.openLog('a');
-  const writeId = { boot: 1, sequence: 1 };
-  const votedFor = { id: 'n2', incarnation: '0123456789abcdef' };
-  await log.write({ writeId, hardState: { term: 5, votedFor }, entries: [] });
-  for (let index = 1; index <= 3; index += 1) {
-    const payload = Buffer.alloc(1500, index);
-    await log.write({ writeId, entries: [{ kind: 'command', index, term: 5, payload }] });
-  }
-  await instance.snapshots('a').write({ index: 2, term: 5, configuration }, [Buffer.from('state')]);
-  await log.write({ writeId, entries: [], floor: { index: 1, term: 5, configuration } });
-  await instance.close();
+  const identity = await fill(storage, ['a']);
   for (const name of ['hard-state-1', 'hard-state-2']) await disk.remove(`/data/${name}`);
   await disk.syncDirectory('/data');
-  return instance.identity;
-}
-
-async function isEmpty(instance: StorageInstance): Promise<boolean> {
-  const { recovered } = await instance.openLog('a');
-  const { hardState, floor, lastIndex } = recovered;
-  const found = [hardState.term, hardState.votedFor, floor.index, lastIndex];
-  return JSON.stringify(found) === '[0,null,0,0]' && (await instance.snapshots('a').latest()) === null;
+  return identity;
 }
 
 describe.each(['files', 'level'] as const)(
@@ -84,7 +65,7 @@ describe.each(['files', 'level'] as const)(
             if (reported !== undefined && reported.incarnation !== incarnation)
               throw new Error('a third incarnation appeared');
             if (clusterId !== old?.clusterId) throw new Error(`the cluster id changed to ${clusterId}`);
-            if (!(await isEmpty(instance))) throw new Error('the new storage is not empty');
+            if (!(await areEmpty(instance, ['a']))) throw new Error('the new storage is not empty');
             const folder = quarantine?.directory ?? '';
             const kept = await disk.list(folder);
             if (JSON.stringify(kept) !== JSON.stringify(QUARANTINED))

@@ -2,31 +2,9 @@ import { describe, expect, it } from 'vitest';
 import type { StorageIdentity, StorageInstance } from '../../../../src/storage/contract.ts';
 import type { Storage } from '../../../../src/storage/index.ts';
 import { type BackendName, crashAtEveryEvent, Machine } from '../machine.ts';
+import { areEmpty, fill } from './filled-storage.ts';
 
-const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 const groups = ['a', 'b'];
-
-/**
- * Fills a storage with votes, entries in several segments, a compaction point, a snapshot and a cluster id.
- */
-async function fill(storage: Storage): Promise<StorageIdentity> {
-  const instance = await storage.open({ id: 'n1' });
-  await instance.adoptCluster('00000000000000aa');
-  for (const group of groups) {
-    const log = await instance.openLog(group);
-    const votedFor = { id: 'n2', incarnation: '0123456789abcdef' };
-    const writeId = { boot: 1, sequence: 1 };
-    await log.write({ writeId, hardState: { term: 5, votedFor }, entries: [] });
-    for (let index = 1; index <= 3; index += 1) {
-      const payload = Buffer.alloc(1500, index);
-      await log.write({ writeId, entries: [{ kind: 'command', index, term: 5, payload }] });
-    }
-    await instance.snapshots(group).write({ index: 2, term: 5, configuration }, [Buffer.from('state')]);
-    await log.write({ writeId, entries: [], floor: { index: 1, term: 5, configuration } });
-  }
-  await instance.close();
-  return instance.identity;
-}
 
 async function isIntact(instance: StorageInstance): Promise<boolean> {
   for (const group of groups) {
@@ -39,16 +17,8 @@ async function isIntact(instance: StorageInstance): Promise<boolean> {
   return instance.identity.clusterId === '00000000000000aa';
 }
 
-async function isEmpty(instance: StorageInstance): Promise<boolean> {
-  for (const group of groups) {
-    const { recovered } = await instance.openLog(group);
-    const { hardState, floor, lastIndex } = recovered;
-    const found = [hardState.term, hardState.votedFor, floor.index, lastIndex];
-    if (JSON.stringify(found) !== '[0,null,0,0]') return false;
-    if ((await instance.snapshots(group).latest()) !== null) return false;
-  }
-  return instance.identity.clusterId === null;
-}
+const isEmpty = async (instance: StorageInstance): Promise<boolean> =>
+  (await areEmpty(instance, groups)) && instance.identity.clusterId === null;
 
 describe.each(['files', 'level'] as const)(
   'a crash while a storage of the %s backend is being wiped',
@@ -61,7 +31,7 @@ describe.each(['files', 'level'] as const)(
         let old: StorageIdentity | undefined;
         await machine.runProcess(
           async (storage) => {
-            old = await fill(storage);
+            old = await fill(storage, groups);
           },
           { power },
         );
