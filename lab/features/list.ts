@@ -10,6 +10,7 @@ import { failoverFeature } from './failover/feature.ts';
 import { hostsFeature } from './hosts/feature.ts';
 import { longQueriesFeature } from './long-queries/feature.ts';
 import { persistenceFeature } from './persistence/feature.ts';
+import { placementFeature } from './placement/feature.ts';
 import { tcpFeature } from './tcp/feature.ts';
 import { telemetryFeature } from './telemetry/feature.ts';
 import { upgradesFeature } from './upgrades/feature.ts';
@@ -34,4 +35,5 @@ export const features: readonly Feature[] = [
   { name: 'admin', generateLast: withAdminCalls },
   longQueriesFeature,
   telemetryFeature,
+  placementFeature,
 ];

@@ -334,7 +334,9 @@ export const step = section({
   .meta({ oneOf: acceptedFaultKeys.map((key) => ({ required: [key] })) });
 
 function faultsOf(item: Readonly<Record<string, unknown>>): Fault[] {
-  return acceptedFaultKeys.flatMap((key) => (item[key] as Fault | undefined) ?? []);
+  return acceptedFaultKeys
+    .map((key) => item[key] as Fault | undefined)
+    .filter((fault) => fault !== undefined);
 }
 
 /**

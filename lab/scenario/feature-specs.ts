@@ -115,3 +115,8 @@ export interface TcpSpec {
     readonly reconnect: { readonly fromMs: number; readonly toMs: number };
   };
 }
+
+/** The settings under `workload.placement`. See docs/placement-scenarios.md. */
+export interface PlacementSpec {
+  readonly operators: number;
+}

@@ -7,6 +7,7 @@ import type {
   GroupAction,
   HooksSpec,
   PersistenceSpec,
+  PlacementSpec,
   TcpSpec,
 } from './feature-specs.ts';
 import type { DurationRange } from './values/duration-range.ts';
@@ -176,6 +177,8 @@ export interface WorkloadSpec {
   readonly calls?: CallsSpec | undefined;
   /** The participants that use `kontiki/coordination`. Default: none. */
   readonly coordination?: CoordinationSpec | undefined;
+  /** The operators who move groups between hosts. Default: none. */
+  readonly placement?: PlacementSpec | undefined;
 }
 
 /** Periods without writes. `atMs` is measured from the election of the first leader. */

@@ -10,9 +10,9 @@ import {
 } from '../../examples/orders/orders.ts';
 import { type Level, Stock, type StockCommand } from '../../examples/orders/stock.ts';
 import type { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
-import { SimulatedHosts } from '../../lab/world/simulated/simulated-hosts.ts';
 import { linksBetween } from '../support/cluster.ts';
 import { clientProcess } from '../support/hosted-cluster.ts';
+import { SimulatedHosts } from '../support/simulated-hosts.ts';
 import { sleepOn } from '../support/waiting.ts';
 
 /** The parts of the example, which a test can replace with ones that have a bug. */

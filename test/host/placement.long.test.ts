@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { PlacementCluster } from '../../lab/features/placement/placement-cluster.ts';
 import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
 import { AdminServers, resultOf } from '../../src/client/admin/admin-servers.ts';
 import { CallScope } from '../../src/client/admin/call-scope.ts';
 import { connectAdmin, type Placement, PlacementIncomplete } from '../../src/client/index.ts';
 import { clientSettings } from '../../src/client/options.ts';
+import { PlacementCluster } from './placement-cluster.ts';
 
 async function started(ids: string, groups: number) {
   const cluster = new PlacementCluster(1, [...ids], groups, { replacement: 'approved' });

@@ -1,6 +1,6 @@
-import { SimulatedHosts } from '../../lab/world/simulated/simulated-hosts.ts';
 import type { GroupOptions, RaftHost, RaftNode } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
+import { SimulatedHosts } from '../support/simulated-hosts.ts';
 
 export type Node = RaftNode<number, number, string, number>;
 export type Options = GroupOptions<number, number, string, number>;

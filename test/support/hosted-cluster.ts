@@ -1,8 +1,8 @@
 import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
 import { simulatedDial } from '../../lab/world/simulated/network/dial.ts';
-import { SimulatedHosts } from '../../lab/world/simulated/simulated-hosts.ts';
 import type { GroupOptions, RaftHost, RaftNode, StateMachine } from '../../src/index.ts';
 import { Cluster, type Link, type ReplicaOptions } from './cluster.ts';
+import { SimulatedHosts } from './simulated-hosts.ts';
 
 /**
  * A cluster on simulated hosts, which have the production storage and can be killed. The test runs outside the

@@ -31,7 +31,7 @@ Exit codes:
   130  interrupted`,
 } as const satisfies CommandDefinition;
 
-/** Scenarios cannot move groups between hosts, so this share of the runs are simulations of placement. */
+/** The fuzzer's scenarios move no groups between hosts, so this share of the runs are placement scenarios. */
 const PLACEMENT_SHARE = 0.01;
 
 await runTool(definition, measureCoverage);
@@ -65,7 +65,8 @@ async function measureCoverage(args: ArgumentsOf<typeof definition>, env: CliEnv
     let placements = 0;
     for (const one of seeds) {
       if (signal.aborted) break;
-      for (const what of await pool.runPlacement(one)) misplaced.push(`placement, seed ${one}: ${what}`);
+      const { violation } = await pool.runPlacement(one);
+      if (violation !== null) misplaced.push(`placement, seed ${one}: ${violation.message}`);
       placements += 1;
     }
     const { runs, findings } = await runCampaign({

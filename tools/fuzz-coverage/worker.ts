@@ -10,14 +10,10 @@ session.connect();
 await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 const { runCandidate } = await import('../../lab/fuzz/run-candidate.ts');
-const { runPlacement } = await import('../../lab/features/placement/run-placement.ts');
 const build = new URL('../../', import.meta.url).href;
 
-/** Runs a scenario, or the placement simulation of a seed. For null, returns the coverage since the last null. */
-export async function serve(
-  request: CandidateRequest | number | null,
-): Promise<CandidateOutcome | readonly string[] | BlockCoverage> {
-  if (typeof request === 'number') return (await runPlacement(request)).violations;
+/** Runs a scenario. For null, returns the coverage since the last null. */
+export async function serve(request: CandidateRequest | null): Promise<CandidateOutcome | BlockCoverage> {
   if (request !== null) return runCandidate(request);
   const { result } = await session.post('Profiler.takePreciseCoverage');
   return new Map(

@@ -2,10 +2,10 @@ import type { Contradiction, PartialScenario } from '../../scenario/checks/parti
 
 /**
  * Rejects settings, such as spares and membership changes, that a scenario with several Raft groups does not
- * support. In such a scenario every machine is a member of every group for the whole run. Also rejects faults
+ * support. In such a scenario every machine is a member of every group for the whole run, unless `workload.placement` moves them. Also rejects faults
  * of groups that do not exist.
  */
-export function checkGroups({ groups, spares, timeline, expect }: PartialScenario): Contradiction[] {
+export function checkGroups({ written, groups, spares, timeline, expect }: PartialScenario): Contradiction[] {
   if (groups === null) return [];
   const found: Contradiction[] = [];
   for (const { faultPath, step } of timeline) {
@@ -16,7 +16,7 @@ export function checkGroups({ groups, spares, timeline, expect }: PartialScenari
     });
   }
   if (groups === 1) return found;
-  if (spares !== null && spares > 0) {
+  if (spares !== null && spares > 0 && written.workload.placement === undefined) {
     found.push({
       path: ['cluster', 'spares'],
       expected: 'no spares with several `groups`, because their membership is fixed',

@@ -22,7 +22,8 @@ export const hostsFeature: Feature = {
 
 function simulateHosts(run: SimulatedRun): Extension {
   const names = Array.from({ length: (run.scenario.cluster.groups ?? 1) - 1 }, (_, at) => groupName(at + 1));
-  const checks = new HostChecks(run);
+  // These checks expect every host to run every group.
+  const checks = run.scenario.workload.placement === undefined ? new HostChecks(run) : undefined;
   let others: readonly OtherGroup[] = [];
   const other = (name: GroupId): OtherGroup => {
     const found = others.find((one) => one.name === name);
@@ -43,12 +44,12 @@ function simulateHosts(run: SimulatedRun): Extension {
     },
     inject: (fault, { on }) =>
       fault.kind === 'group' ? other(fault.group).disrupt(fault.action, on) : undefined,
-    drive: ({ name }) => ({ checkers: checks.checkersOf(name) }),
-    sample: () => checks.sample(),
+    drive: ({ name }) => checks && { checkers: checks.checkersOf(name) },
+    sample: () => checks?.sample(),
     async checkAtRest() {
       // The operator gives up on a change that takes too long, and reports it.
       await run.runUntil(Infinity, () => others.every(({ membership }) => !membership.isChanging));
-      if (!run.isOver()) await checks.checkAtRest();
+      if (!run.isOver()) await checks?.checkAtRest();
     },
   };
 }

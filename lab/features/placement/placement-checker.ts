@@ -8,6 +8,7 @@ import {
   isVoter,
 } from '../../../src/raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../src/raft/membership/membership.ts';
+import { firstGroup } from '../../world/simulated/program.ts';
 
 interface GroupRecord {
   readonly clusterId: ClusterId;
@@ -25,13 +26,15 @@ interface GroupRecord {
  * - No learner's copy is deleted once it has received the configuration that lists it.
  */
 export class PlacementChecker {
-  readonly violations = new Set<string>();
+  static readonly checker = 'placement';
+  readonly #report: (message: string) => void;
   readonly #voters: number;
   readonly #groups = new Map<GroupId, GroupRecord>();
   /** For each copy that has stopped, its identity and whether its group needed it at that moment. */
   readonly #stopped = new Map<string, { readonly self: MemberId; readonly wasNeeded: boolean }>();
 
-  constructor(voters: number) {
+  constructor(voters: number, report: (message: string) => void) {
+    this.#report = report;
     this.#voters = voters;
   }
 
@@ -42,10 +45,12 @@ export class PlacementChecker {
   /** Returns the `observer` option for one opening of a replica. */
   observer(host: NodeId, group: GroupId): (observation: Observation) => void {
     let last: { readonly self: MemberId; readonly configuration: Configuration } | null = null;
+    let hasCluster = false;
     this.#stopped.delete(`${host} ${group}`);
     return (observation) => {
       if (observation.kind === 'step') {
         const { state } = observation;
+        hasCluster = state.clusterId !== null;
         last = { self: state.self, configuration: currentConfiguration(state) };
         for (const { index, configuration } of state.configurations) {
           if (index > 0 && index <= state.commitIndex && state.clusterId !== null)
@@ -56,7 +61,10 @@ export class PlacementChecker {
         const committed = this.committedConfiguration(group);
         const isAdmitted = indexOfConfiguration(configuration) >= indexOfConfiguration(committed);
         const wasNeeded = isVoter(committed, self) || (isMember(committed, self) && isAdmitted);
-        this.#stopped.set(`${host} ${group}`, { self, wasNeeded });
+        // The default group has the storage's incarnation until it has joined a cluster. Such a copy has promised
+        // nothing, so its successor may have the same incarnation.
+        if (wasNeeded || hasCluster || group !== firstGroup)
+          this.#stopped.set(`${host} ${group}`, { self, wasNeeded });
       }
     };
   }
@@ -64,25 +72,56 @@ export class PlacementChecker {
   onDeleted(host: NodeId, group: GroupId): void {
     const copy = this.#stopped.get(`${host} ${group}`);
     if (copy === undefined) return;
-    if (copy.wasNeeded) this.violations.add(`${host} deleted its copy of ${group} while it was a member`);
+    if (copy.wasNeeded) this.#report(`${host} deleted its copy of ${group} while it was a member`);
     else this.#groups.get(group)?.deleted.push(copy.self);
+  }
+
+  /**
+   * Checks that nothing is left of any move, and that the groups are spread evenly.
+   *
+   * @param hosts - The groups that each running host has open.
+   * @param sharing - The hosts over which the groups should be spread. Default: all of `hosts`.
+   */
+  checkLayout(
+    groups: readonly GroupId[],
+    hosts: ReadonlyMap<NodeId, readonly GroupId[]>,
+    sharing: readonly NodeId[] = [...hosts.keys()],
+  ): void {
+    const replicas = new Map(sharing.map((id) => [id, 0]));
+    for (const group of groups) {
+      const { voters, outgoing, learners } = this.committedConfiguration(group);
+      if (outgoing.length + learners.length > 0) this.#report(`a move of ${group} is unfinished`);
+      for (const [id, open] of hosts) {
+        const voter = voters.find((one) => one.id === id);
+        if (voter === undefined) {
+          if (open.includes(group)) this.#report(`${id} still runs ${group} without being a voter`);
+          continue;
+        }
+        replicas.set(id, (replicas.get(id) ?? 0) + 1);
+        if (!open.includes(group)) this.#report(`the voter ${id} does not run ${group}`);
+        if (JSON.stringify(voter.metadata) !== JSON.stringify({ host: id }))
+          this.#report(`${id} has the wrong metadata in ${group}`);
+      }
+    }
+    const counts = [...replicas.values()];
+    if (Math.max(...counts) - Math.min(...counts) > 1)
+      this.#report(`the hosts have ${counts.join(', ')} replicas`);
   }
 
   #onCommitted(name: GroupId, clusterId: ClusterId, configuration: Configuration): void {
     const group = this.#groups.get(name) ?? { clusterId, committed: emptyConfiguration, deleted: [] };
     this.#groups.set(name, group);
     if (group.clusterId !== clusterId) {
-      this.violations.add(`${name} was bootstrapped a second time`);
+      this.#report(`${name} was bootstrapped a second time`);
       return;
     }
     if (indexOfConfiguration(configuration) <= indexOfConfiguration(group.committed)) return;
     group.committed = configuration;
     const { length } = configuration.voters;
-    if (length !== this.#voters)
-      this.violations.add(`${name} has ${length} voters instead of ${this.#voters}`);
+    if (length !== this.#voters) this.#report(`${name} has ${length} voters instead of ${this.#voters}`);
     for (const copy of group.deleted) {
       if (isVoter(configuration, copy))
-        this.violations.add(`${copy.id} became a voter of ${name} with a copy that it had deleted`);
+        this.#report(`${copy.id} became a voter of ${name} with a copy that it had deleted`);
     }
   }
 }

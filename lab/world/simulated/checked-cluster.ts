@@ -240,8 +240,7 @@ export class CheckedCluster implements Stage {
   async #checkAtRest(): Promise<void> {
     const { scenario } = this.#first;
     const withinMs = restWithinMs(scenario);
-    const groups = this.#groups.map(({ name }) => name);
-    const whyNot = (): string | null => whyNotAtRest(scenario, this.cluster, groups);
+    const whyNot = (): string | null => whyNotAtRest(scenario, this.cluster, this.#groups);
     await this.runUntil(this.nowMs + withinMs, () => whyNot() === null);
     const why = this.nowMs < this.#endsAtMs ? whyNot() : null;
     this.#report(clusterAtRest.name, why && `${withinMs} ms after the last request, ${why}`);

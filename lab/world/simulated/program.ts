@@ -60,8 +60,13 @@ export class Program<Command, Result, Query, Answer> {
     }
     RaftHost.open(shared).then((host) => {
       this.#host = host;
-      for (const group of groups.keys()) this.reconcile(group);
+      if (!this.#hasFactory) for (const group of groups.keys()) this.reconcile(group);
     }, failed);
+  }
+
+  /** A host with a `groups` factory opens and removes its groups by itself. */
+  get #hasFactory(): boolean {
+    return this.#options.shared.groups !== undefined;
   }
 
   /** The host, or null if the program runs a standalone node or is still opening its storage. */
@@ -71,7 +76,8 @@ export class Program<Command, Result, Query, Answer> {
 
   /** Returns the group's node, or null while it is closed or its storage is being opened. */
   node(group: GroupId): RaftNode<Command, Result, Query, Answer> | null {
-    return this.#nodes.get(group) ?? null;
+    const nodes = this.#hasFactory ? this.#host?.nodes : this.#nodes;
+    return (nodes?.get(group) as RaftNode<Command, Result, Query, Answer> | undefined) ?? null;
   }
 
   /** Whether the program has closed this group's replica while it keeps the others running. */

@@ -1,8 +1,7 @@
-import type { GroupId } from '../../../src/raft/identity.ts';
 import { findUnfinishedWork } from '../../checkers/liveness/cluster-at-rest.ts';
 import { findExcess, findLeftovers } from '../../checkers/liveness/hosts-at-rest.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
-import type { KvCluster } from './checked-group.ts';
+import type { CheckedGroup, KvCluster } from './checked-group.ts';
 import { firstGroup } from './program.ts';
 
 /**
@@ -12,16 +11,17 @@ import { firstGroup } from './program.ts';
 export function whyNotAtRest(
   scenario: Scenario,
   cluster: KvCluster,
-  groups: readonly GroupId[],
+  checked: readonly CheckedGroup[],
 ): string | null {
-  for (const id of cluster.members) {
-    for (const group of groups) {
+  const groups = checked.map(({ name }) => name);
+  for (const id of cluster.machineIds) {
+    for (const { name: group } of checked.filter(({ replicas }) => replicas.members.includes(id))) {
       const node = cluster.machine(id).nodeOf(group);
       const why =
         node === null ? `${id} is down` : findUnfinishedWork(scenario.cluster, node.status(), node.metrics());
       if (why !== null) return groups.length === 1 ? why : `${why}, in group ${group}`;
     }
-    if (groups.length > 1) continue;
+    if (groups.length > 1 || !cluster.members.includes(id)) continue;
     const machine = cluster.machine(id);
     const usage = { ...machine.hostUsage, groups };
     const connections = cluster.wiring.timersPerPeer * (cluster.members.length - 1);

@@ -2,7 +2,7 @@ import type { Mutant } from '../mutant.ts';
 
 const common = { source: 'docs/groups.md', testOnly: true } as const;
 
-/** Bugs in moving groups between hosts. `runPlacement` detects them, because scenarios have no such operations. */
+/** Bugs in moving groups between hosts. The scenarios of `generatePlacement` detect them, and those of the fuzzer do not. */
 export const placementMutants: readonly Mutant[] = [
   {
     ...common,

@@ -1,13 +1,26 @@
-import { plantedCopy } from './mutated-build.ts';
+import { generatePlacement } from '../../../lab/features/placement/generate.ts';
+import { toYaml } from '../../../lab/fuzz/candidate.ts';
+import * as ownBuild from '../../../lab/index.ts';
+import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { mutatedBuild } from './mutated-build.ts';
 
-type Simulation = typeof import('../../../lab/features/placement/run-placement.ts');
+/** Runs the placement scenario of a seed, and counts the copies of the first group that the spare hosts opened. */
+export async function runPlacement(seed: number, { parseScenario, runScenario } = ownBuild) {
+  const scenario = parseScenario(toYaml(generatePlacement(SimulatedRandom.fromSeed(seed))));
+  const copies = new Set<string>();
+  const observe = (event: ownBuild.WorldObservation): void => {
+    if (event.kind === 'replica' && event.observation.kind === 'opened' && event.replica > 'n3')
+      copies.add(event.observation.identity.incarnation);
+  };
+  return { ...(await runScenario(scenario, { seed, observe, tellsSteps: false })), copies: copies.size };
+}
 
-/** Simulates operations on hosts with a mutant, and returns the first violation within this many seeds. */
+/** Runs placement scenarios with a mutant, and returns the first violation within this many seeds. */
 export async function firstPlacementViolation(mutant: string, seeds: number): Promise<string | null> {
-  const { runPlacement }: Simulation = await plantedCopy(mutant)('lab/features/placement/run-placement.js');
+  const build = await mutatedBuild(mutant);
   for (let seed = 1; seed <= seeds; seed += 1) {
-    const [violation] = (await runPlacement(seed)).violations;
-    if (violation !== undefined) return `seed ${seed}: ${violation}`;
+    const { violation } = await runPlacement(seed, build);
+    if (violation !== null) return `seed ${seed}: ${violation.checker}: ${violation.message}`;
   }
   return null;
 }

@@ -1,11 +1,13 @@
 import { expect, it } from 'vitest';
-import { runPlacement } from '../../../lab/features/placement/run-placement.ts';
-import { firstPlacementViolation } from './placement-search.ts';
+import { firstPlacementViolation, runPlacement } from './placement-search.ts';
 
 it('operations on hosts under faults violate nothing, and the same seed gives the same run', async () => {
   const result = await runPlacement(1);
-  expect(result.violations).toEqual([]);
-  expect(result.counts.move).toBeGreaterThan(0);
+  expect(result.violation).toBeNull();
+  expect(result.copies).toBeGreaterThan(0);
+  expect(result.checkers.map(({ name }) => name)).toEqual(
+    expect.arrayContaining(['placement', 'commit-quorum', 'linearizability']),
+  );
   expect((await runPlacement(1)).digest).toBe(result.digest);
 });
 

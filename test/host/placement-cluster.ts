@@ -1,12 +1,12 @@
-import { type Admin, type Client, connect, connectAdmin } from '../../../src/client/index.ts';
-import { type RaftHost, type StateMachine, snapshotPolicy } from '../../../src/index.ts';
-import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
-import type { RaftOptions } from '../../../src/raft/options.ts';
-import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
-import { simulatedDial } from '../../world/simulated/network/dial.ts';
-import { SimulatedHosts } from '../../world/simulated/simulated-hosts.ts';
-import { PlacementChecker } from './placement-checker.ts';
+import { PlacementChecker } from '../../lab/features/placement/placement-checker.ts';
+import { SimulatedClock } from '../../lab/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
+import { simulatedDial } from '../../lab/world/simulated/network/dial.ts';
+import { type Admin, type Client, connect, connectAdmin } from '../../src/client/index.ts';
+import { type RaftHost, type StateMachine, snapshotPolicy } from '../../src/index.ts';
+import type { GroupId, NodeId } from '../../src/raft/identity.ts';
+import type { RaftOptions } from '../../src/raft/options.ts';
+import { SimulatedHosts } from '../support/simulated-hosts.ts';
 
 const VOTERS = 3;
 
@@ -15,7 +15,8 @@ export class PlacementCluster {
   readonly world: SimulatedHosts;
   readonly ids: readonly NodeId[];
   readonly groups: readonly GroupId[];
-  readonly checker = new PlacementChecker(VOTERS);
+  readonly #violations = new Set<string>();
+  readonly checker = new PlacementChecker(VOTERS, (message) => this.#violations.add(message));
   /** The hosts that are running. */
   readonly hosts = new Map<NodeId, RaftHost>();
   readonly writes = { acknowledged: 0, failed: 0, pending: 0 };
@@ -124,21 +125,14 @@ export class PlacementCluster {
    * voter has every acknowledged write. Returns all violations, including those that the checker found earlier.
    */
   async violations(ids = this.ids): Promise<string[]> {
+    const open = new Map([...this.hosts].map(([id, host]) => [id, [...host.nodes.keys()]]));
+    this.checker.checkLayout(this.groups, open, ids);
     const found: string[] = [];
-    const replicas = new Map(ids.map((id) => [id, 0]));
     for (const group of this.groups) {
-      const { voters, outgoing, learners } = this.checker.committedConfiguration(group);
-      if (outgoing.length + learners.length > 0) found.push(`a move of ${group} is unfinished`);
+      const { voters } = this.checker.committedConfiguration(group);
       for (const [id, host] of this.hosts) {
+        if (!voters.some((one) => one.id === id)) continue;
         const node = host.nodes.get(group);
-        const voter = voters.find((one) => one.id === id);
-        if (voter === undefined) {
-          if (node !== undefined) found.push(`${id} still runs ${group} without being a voter`);
-          continue;
-        }
-        replicas.set(id, (replicas.get(id) ?? 0) + 1);
-        if (JSON.stringify(voter.metadata) !== JSON.stringify({ host: id }))
-          found.push(`${id} has the wrong metadata in ${group}`);
         const acknowledged = this.#acknowledged.get(group) ?? [];
         const values =
           node && (await this.world.settle(node.read(undefined as never)).catch(() => undefined));
@@ -147,10 +141,7 @@ export class PlacementCluster {
           found.push(`${id} lacks an acknowledged write to ${group}`);
       }
     }
-    const counts = [...replicas.values()];
-    if (Math.max(...counts) - Math.min(...counts) > 1)
-      found.push(`the hosts have ${counts.join(', ')} replicas`);
-    return [...this.checker.violations, ...found];
+    return [...this.#violations, ...found];
   }
 }
 

@@ -1,11 +1,11 @@
-import { RaftHost, type RaftHostOptions } from '../../../src/index.ts';
-import { fileStorage, type StoragePlatform } from '../../../src/storage/index.ts';
-import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
-import { SimulatedProcess } from './engine/process.ts';
-import { Simulation } from './engine/simulation.ts';
-import { Hardware } from './hardware.ts';
-import { SimulatedNetwork } from './network/network.ts';
-import { simulatedTransport } from './network/transport.ts';
+import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
+import { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
+import { Hardware } from '../../lab/world/simulated/hardware.ts';
+import { SimulatedNetwork } from '../../lab/world/simulated/network/network.ts';
+import { simulatedTransport } from '../../lab/world/simulated/network/transport.ts';
+import { RaftHost, type RaftHostOptions } from '../../src/index.ts';
+import { fileStorage, type StoragePlatform } from '../../src/storage/index.ts';
+import { decodeEnvelope, encodeEnvelope } from '../../src/transport/wire.ts';
 
 /** One minute of simulated time. */
 const TIMEOUT_US = 60_000_000;

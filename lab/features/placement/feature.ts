@@ -1,0 +1,52 @@
+import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
+import type { Fault } from '../../scenario/scenario.ts';
+import { integer, section } from '../../scenario/settings.ts';
+import type { Feature } from '../contract.ts';
+import { PlacedHosts } from './placed-hosts.ts';
+import { PlacementChecker } from './placement-checker.ts';
+
+const placement = section({
+  operators: integer(1, 10).default(2).describe('The number of operators, who work at the same time.'),
+})
+  .optional()
+  .describe(
+    'Operators move the `groups` between the hosts with `admin.hosts`, and are interrupted at random. The `spares` run as empty hosts. Only in the simulator.',
+  );
+
+/** `workload.placement`: operators who move groups between hosts. See docs/placement-scenarios.md. */
+export const placementFeature: Feature = {
+  name: 'placement',
+  settings: { workload: { placement } },
+  findConflicts,
+  properties: ({ workload }) => ({
+    [PlacementChecker.checker]:
+      workload.placement !== undefined &&
+      'Moves keep the number of voters and delete no copy that is needed, and one rebalance finishes what was interrupted (docs/groups.md).',
+  }),
+  notOnProcesses: ({ workload }) => ({
+    '`workload.placement`: no group is moved': workload.placement !== undefined,
+  }),
+  simulate: (run) => run.scenario.workload.placement && new PlacedHosts(run, run.scenario.workload.placement),
+};
+
+/** The settings and steps whose drivers or checkers expect a group to stay where it is. */
+const excludedSettings = [
+  ['cluster', 'hooks'],
+  ['cluster', 'persistence'],
+  ['network', 'tcp'],
+  ['workload', 'calls'],
+  ['workload', 'coordination'],
+] as const;
+const excludedFaults: readonly Fault['kind'][] = ['group', 'drill', 'upgrade', 'consistency', 'unmount'];
+
+function findConflicts({ written, groups, timeline }: PartialScenario): Contradiction[] {
+  if (written.workload.placement === undefined) return [];
+  if (groups === 1) return [{ path: ['workload', 'placement'], expected: '`cluster.groups` of at least 2' }];
+  const paths = [
+    ...excludedSettings.filter(([part, key]) => written[part][key] !== undefined),
+    ...timeline
+      .filter(({ step: { fault } }) => excludedFaults.includes(fault.kind) || 'moves' in fault)
+      .map(({ faultPath }) => faultPath),
+  ];
+  return paths.map((path) => ({ path, expected: 'this only without `workload.placement`' }));
+}

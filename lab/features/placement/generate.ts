@@ -1,0 +1,57 @@
+import type { ScenarioDocument, Settings, StepDocument } from '../../generators/document.ts';
+import { pick } from '../../generators/families.ts';
+import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+
+const DURATION_S = 8;
+
+/**
+ * Generates a scenario in which two operators move three groups between four to six hosts, with at most two faults at
+ * a time. The fuzzer's own scenarios mostly have faults and features that conflict with placement, so it has none.
+ */
+export function generatePlacement(random: SimulatedRandom): ScenarioDocument {
+  const spares = random.integer(1, 4);
+  const hosts = idsUpTo(3 + spares);
+  // The two series hit different hosts, because a fault of a host that is down would make the run inconclusive.
+  const some = hosts.filter(() => random.chance(500));
+  const series = [some, hosts.filter((id) => !some.includes(id))].filter(({ length }) => length > 0);
+  const timeline = series.flatMap((targets) => generateFaults(random, targets, hosts));
+  // A second lost disk could take a group's majority with it.
+  const wipe = timeline.find(({ fault }) => 'wipe' in fault);
+  return {
+    name: 'placement',
+    cluster: { replicas: 3, spares, groups: 3, snapshots: { entries: 12, 'keep-entries': 3 } },
+    network: { latency: '0ms..1ms' },
+    disk: { latency: '0ms..1ms' },
+    workload: { clients: 2, 'operations-per-second': 4, keys: 1, outside: 'half', placement: {} },
+    duration: DURATION_S,
+    timeline: timeline.filter((step) => step === wipe || !('wipe' in step.fault)),
+    expect: { 'recovery-within': '30s' },
+  };
+}
+
+/** Generates faults that follow one another. */
+function generateFaults(
+  random: SimulatedRandom,
+  targets: readonly string[],
+  hosts: readonly string[],
+): StepDocument[] {
+  const steps: StepDocument[] = [];
+  const period = (): number => random.integer(1, pick(random, [200, 1_000, 3_000]));
+  let at = 1_000 + period();
+  for (let forMs = period(); at + forMs < DURATION_S * 1_000; forMs = period()) {
+    const on = pick(random, targets);
+    const latency = pick(random, ['0ms..20ms', '0ms..300ms']);
+    const fault = pick<Settings>(random, [
+      { crash: { on, power: random.chance(500) } },
+      { wipe: on },
+      { pause: on },
+      { partition: on },
+      { network: { on, latency } },
+      { network: { on: hosts, latency } },
+    ]);
+    steps.push({ at, for: forMs, fault });
+    at += forMs + pick(random, [1, period()]);
+  }
+  return steps;
+}

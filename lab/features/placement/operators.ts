@@ -1,0 +1,135 @@
+import { type Admin, connectAdmin, KontikiError, type PlacementOptions } from '../../../src/client/index.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Link } from '../../faults/world.ts';
+import { pick } from '../../generators/families.ts';
+import type { PlacementSpec } from '../../scenario/feature-specs.ts';
+import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import type { SimulatedRun } from '../../world/simulated/extension.ts';
+import { simulatedDial } from '../../world/simulated/network/dial.ts';
+
+interface Operator {
+  readonly process: SimulatedProcess;
+  readonly admin: Admin;
+  /** Interrupts the operator's current operation. Null if there is none. */
+  running: AbortController | null;
+}
+
+/** Operators who start random operations on the hosts, and who are paused, interrupted and cut off meanwhile. */
+export class Operators {
+  /** When a step of an operation ended. A step may have changed the leader of its group. */
+  readonly steppedAtMs: number[] = [];
+  readonly #run: SimulatedRun;
+  readonly #random: SimulatedRandom;
+  readonly #operators: readonly Operator[];
+  /** Ends the current fault of an operator's links. */
+  #healLinks: (() => void) | null = null;
+  #isStopped = false;
+
+  constructor(run: SimulatedRun, { operators }: PlacementSpec) {
+    this.#run = run;
+    this.#random = run.simulation.random.stream('operators');
+    this.#operators = Array.from({ length: operators }, (_, at) => this.connect(`operator ${at + 1}`));
+  }
+
+  /** Starts the process of an operator, whose links to the hosts have `name` as their other end. */
+  connect(name: string): Operator {
+    const { simulation, cluster } = this.#run;
+    const { network, machineIds } = cluster;
+    const process = new SimulatedProcess(simulation, name);
+    const clock = new SimulatedClock({ simulation, name }).forProcess(process);
+    const random = simulation.random.stream(name);
+    const dial = simulatedDial({ network, process, clock, sharesLinksOf: name, random, breaksPerMille: 0 });
+    const members = machineIds.map((id) => ({ id, address: id }));
+    return { process, admin: connectAdmin({ members, platform: { clock, random, dial } }), running: null };
+  }
+
+  start(): void {
+    this.#work().catch((error: unknown) => this.#run.simulation.fail(error, 'the operators'));
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#healLinks?.();
+    for (const { admin, running } of this.#operators) {
+      running?.abort();
+      await admin.close();
+    }
+  }
+
+  async #work(): Promise<void> {
+    const random = this.#random;
+    while (!this.#isStopped) {
+      if (random.chance(250)) this.#healLinks ??= this.#disturbLinks();
+      // A move takes only milliseconds. Stopping and resuming the operators at that pace interleaves their calls.
+      const turnUsMax = pick(random, [4000, 4000, 30_000]);
+      for (let turns = random.integer(0, 40); turns > 0 && !this.#isStopped; turns -= 1) {
+        this.#takeTurn(pick(random, this.#operators));
+        await this.#sleep(random.integer(0, turnUsMax));
+      }
+      for (const { process } of this.#operators)
+        if (process.state === 'paused' && random.chance(500)) process.resume();
+      // The longer waits let the groups become quiescent, and the survivors of a fault elect leaders.
+      await this.#sleep(1000 * random.integer(0, pick(random, [100, 100, 500, 3000])));
+      if (this.#isStopped || random.chance(500)) continue;
+      this.#healLinks?.();
+      this.#healLinks = null;
+    }
+  }
+
+  #takeTurn(operator: Operator): void {
+    const random = this.#random;
+    const { process, running } = operator;
+    if (random.chance(50)) running?.abort();
+    if (process.state === 'paused') {
+      if (random.chance(400)) process.resume();
+    } else if (running === null) this.#startOperation(operator);
+    else if (random.chance(600)) process.pause();
+  }
+
+  #startOperation(operator: Operator): void {
+    const { simulation, cluster } = this.#run;
+    const random = this.#random;
+    const { hosts } = operator.admin;
+    operator.running = new AbortController();
+    const options: PlacementOptions = {
+      signal: operator.running.signal,
+      concurrency: random.integer(1, 4),
+      onProgress: () => void this.steppedAtMs.push(cluster.nowMs),
+    };
+    const [host, other] = [pick(random, cluster.machineIds), pick(random, cluster.machineIds)];
+    const operation = pick(random, [
+      () => hosts.rebalance(options),
+      () => hosts.rebalance(options),
+      () => hosts.replace(host, other, options),
+      () => hosts.replace(host, other, options),
+      () => hosts.drain(host, { ...options, replicas: true }),
+      () => hosts.drain(host, options),
+      () => hosts.balanceLeaders(options),
+    ]);
+    operation()
+      .catch((error: unknown) => error instanceof KontikiError || simulation.fail(error, 'an operation'))
+      .then(() => {
+        operator.running = null;
+      });
+  }
+
+  /** Cuts an operator off from one host, or slows all its links, so that it acts on an outdated survey. */
+  #disturbLinks(): () => void {
+    const { network, machineIds } = this.#run.cluster;
+    const random = this.#random;
+    const from = pick(random, this.#operators).process.name;
+    const linksTo = (to: NodeId): Link[] => [
+      { from, to },
+      { from: to, to: from },
+    ];
+    if (random.chance(500)) return network.cut(linksTo(pick(random, machineIds)));
+    const latency = { fromUs: 200, toUs: pick(random, [20_000, 300_000]) };
+    return network.override(machineIds.flatMap(linksTo), { latency });
+  }
+
+  #sleep(delayUs: number): Promise<void> {
+    return new Promise((resolve) => this.#run.simulation.schedule(delayUs, 'the operators wait', resolve));
+  }
+}
