@@ -1,6 +1,6 @@
-import type { SimulatedHosts } from '../../lab/world/simulated/simulated-hosts.ts';
 import { recoverCluster, restoreBackup } from '../../src/storage/index.ts';
 import { membersOf } from './replicas.ts';
+import type { SimulatedHosts } from './simulated-hosts.ts';
 
 type Machine = ReturnType<SimulatedHosts['machine']>;
 
