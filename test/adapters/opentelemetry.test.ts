@@ -29,8 +29,6 @@ import { electedAmong } from '../support/replicas.ts';
 import { until } from '../support/waiting.ts';
 import { prometheusName, type Series } from './prometheus-names.ts';
 
-const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
-
 /** Long election timeouts, so that load from other tests does not depose the leader. */
 const steady = { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 3_000 };
 
@@ -223,8 +221,7 @@ describe('OpenTelemetry traces', () => {
       },
       query: () => 0,
     };
-    const node = await nodes.open({ ...alone, group: 'orders', stateMachine });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ group: 'orders', stateMachine });
     const caller = tracer.startSpan('caller');
     const result = await context.with(trace.setSpan(context.active(), caller), () => node.propose(5));
     caller.end();
@@ -256,8 +253,7 @@ describe('OpenTelemetry traces', () => {
   });
 
   it('give each proposal in a batch the span of its own caller as parent', async () => {
-    const node = await nodes.open({ ...alone });
-    await node.waitForLeader();
+    const node = await nodes.openAlone();
     const tracer = provider.getTracer('test');
     const callers = [1, 2, 3].map(() => tracer.startSpan('caller'));
     await Promise.all(
@@ -291,8 +287,7 @@ describe('OpenTelemetry traces', () => {
     const apply = (): never => {
       throw new Error('no such account');
     };
-    const node = await nodes.open({ ...alone, stateMachine: { apply, query: () => 0 } });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ stateMachine: { apply, query: () => 0 } });
     await node.propose(1).catch(() => {});
     expect(named('raft.apply')[0]?.status).toEqual({ code: 2, message: 'no such account' });
     await until(() => named('raft.propose').length === 1);
@@ -336,8 +331,7 @@ describe('OpenTelemetry traces', () => {
   });
 
   it('contain a span for each read', async () => {
-    const node = await nodes.open({ ...alone });
-    await node.waitForLeader();
+    const node = await nodes.openAlone();
     expect(await node.read('total')).toBe(0);
     await until(() => named('raft.read').length === 1);
     expect(named('raft.read')[0]?.attributes).toEqual({ 'raft.replica': 'n1', 'raft.group': 'default' });
@@ -345,8 +339,7 @@ describe('OpenTelemetry traces', () => {
 
   it('end their open spans when tracing is stopped, and record nothing afterwards', async () => {
     const storage = new HeldStorage();
-    const node = await nodes.open({ ...alone, storage });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ storage });
     storage.holding = true;
     const result = node.propose(1);
     await until(() => storage.waiting === 1);

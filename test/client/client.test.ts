@@ -1,22 +1,16 @@
 import { tracingChannel } from 'node:diagnostics_channel';
 import { connect } from 'kontiki/client';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { decodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
 import { CommandRefused } from '../../src/index.ts';
 import { Nodes, Total } from '../node/nodes.ts';
+import { membersOf } from '../support/replicas.ts';
 
-let nodes: Nodes;
+const nodes = Nodes.perTest();
 const clients: { close(): Promise<void> }[] = [];
-beforeEach(() => {
-  nodes = new Nodes();
-});
-afterEach(async () => {
-  await Promise.all(clients.splice(0).map((client) => client.close()));
-  await nodes.close();
-});
+afterEach(() => Promise.all(clients.splice(0).map((client) => client.close())));
 
 const served = () => ({ serveClients: true });
-const membersOf = (ids: readonly string[]) => ids.map((id) => ({ id, address: id }));
 
 function connectTo(ids: readonly string[], options = {}) {
   const client = connect<number, number, string, number>({

@@ -1,11 +1,7 @@
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { ServedCluster } from './served-cluster.ts';
 
-let cluster: ServedCluster;
-beforeEach(() => {
-  cluster = new ServedCluster();
-});
-afterEach(() => cluster.close());
+const cluster = ServedCluster.perTest();
 
 it('a client makes many concurrent proposals and reads over TCP', async () => {
   await cluster.openAlone('a');

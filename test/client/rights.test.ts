@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { clientTls } from '../../src/client/client-tls.ts';
 import { nodeClock } from '../../src/platform/node-clock.ts';
 import { Certificates, type TlsOptions } from '../../src/transport/tcp/tls/tls-options.ts';
@@ -8,16 +8,8 @@ import { ServedCluster } from './served-cluster.ts';
 
 const isOfClients: TlsOptions['isClient'] = ({ subject }) => subject.CN === 'n2';
 
-let cluster: ServedCluster;
-let world: TcpWorld;
-beforeEach(() => {
-  cluster = new ServedCluster();
-  world = new TcpWorld();
-});
-afterEach(async () => {
-  await world.close();
-  await cluster.close();
-});
+const cluster = ServedCluster.perTest();
+const world = TcpWorld.perTest();
 
 describe('client authentication over TLS', () => {
   it('a client can propose and read with a certificate that is not issued for any replica id', async () => {

@@ -1,4 +1,5 @@
 import { type Client, type ClientOptions, connect } from 'kontiki/client';
+import { afterEach } from 'vitest';
 import { RaftNode } from '../../src/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { type TcpTransportOptions, tcpTransport } from '../../src/transport/index.ts';
@@ -8,6 +9,13 @@ import { type Node, type Options, Total } from '../node/nodes.ts';
 export class ServedCluster {
   readonly members: { id: string; address: string }[] = [];
   readonly #closers: (() => Promise<void>)[] = [];
+
+  /** Returns an instance that is closed after each test. */
+  static perTest(): ServedCluster {
+    const cluster = new ServedCluster();
+    afterEach(() => cluster.close());
+    return cluster;
+  }
 
   /** Opens a single-node cluster. */
   async openAlone(
@@ -45,5 +53,6 @@ export class ServedCluster {
   /** Closes everything in reverse order, so that clients close before their nodes. */
   async close(): Promise<void> {
     for (const close of this.#closers.splice(0).reverse()) await close();
+    this.members.length = 0;
   }
 }

@@ -14,6 +14,7 @@ import { Coordinator, coordination } from '../../src/coordination/index.ts';
 import { adoptGroup } from '../../src/host/adopt-group.ts';
 import type { RaftHost } from '../../src/index.ts';
 import { bytesOf } from '../support/chunks.ts';
+import { rejectionOf } from '../support/failures.ts';
 import { clientProcess, HostedCluster } from '../support/hosted-cluster.ts';
 import { rebuild } from '../support/rebuilding.ts';
 
@@ -141,10 +142,7 @@ export class Cluster extends HostedCluster<CoordinationCommand, unknown, Coordin
       lock.signal.addEventListener('abort', () => Object.assign(holding, { abortedAt: this.nowMs }));
       return new Promise<void>((release) => Object.assign(holding, { release }));
     });
-    const ended = request.then(
-      () => null,
-      (error: unknown) => error,
-    );
+    const ended = rejectionOf(request);
     await this.sleep(100);
     return Object.assign(holding, { ended });
   }

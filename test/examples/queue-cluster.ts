@@ -3,6 +3,7 @@ import type { Answer, Claim, Command, Job, Query, Result } from '../../examples/
 import { type QueueCluster, work } from '../../examples/queue/worker.ts';
 import type { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
 import { connect } from '../../src/client/index.ts';
+import { rejectionOf } from '../support/failures.ts';
 import { clientProcess, HostedCluster } from '../support/hosted-cluster.ts';
 
 export const LEASE_MS = 3000;
@@ -73,10 +74,7 @@ export class QueueWorld extends HostedCluster<Command, Result, Query, Answer> {
       });
     const stopping = new AbortController();
     const options = { leaseMs: LEASE_MS, signal: stopping.signal, clock: { now: () => clock.now(), after } };
-    const ended = work(cluster, handler, options).then(
-      () => null,
-      (error: unknown) => error,
-    );
+    const ended = rejectionOf(work(cluster, handler, options));
     return { process, stopping, ended };
   }
 }

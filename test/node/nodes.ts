@@ -1,4 +1,4 @@
-import { afterEach } from 'vitest';
+import { afterEach, expect } from 'vitest';
 import { RaftNode, type RaftNodeEvents, type RaftNodeOptions, type StateMachine } from '../../src/index.ts';
 import type { Storage } from '../../src/storage/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
@@ -74,6 +74,13 @@ export class Nodes {
     return node;
   }
 
+  /** Opens a cluster of one, by default n1, and resolves once it is the leader. */
+  async openAlone({ id = 'n1', ...options }: Partial<Options> = {}): Promise<Node> {
+    const node = await this.open({ id, bootstrap: { members: membersOf([id]) }, ...options });
+    await node.waitForLeader();
+    return node;
+  }
+
   /** Bootstraps a cluster of these members, and resolves once every member knows a leader. */
   async bootstrap(
     ids: readonly string[],
@@ -121,4 +128,20 @@ export function withFailingSnapshots(storage: Storage, faults: { failures: numbe
       });
     },
   };
+}
+
+/**
+ * Returns the distinct snapshot digests of the nodes. A snapshot holds the entire state, including the
+ * sessions.
+ */
+export async function digests(all: readonly Node[]): Promise<Set<string>> {
+  const last = Math.max(...all.map((node) => node.status().appliedIndex));
+  await until(() => all.every((node) => node.status().appliedIndex === last));
+  const metas = await Promise.all(all.map((node) => node.snapshot()));
+  expect(metas).not.toContain(null);
+  return new Set(metas.map((meta) => `${meta?.index} ${meta?.digest}`));
+}
+
+export async function proposeOnes(node: Pick<Node, 'propose'>, count: number): Promise<void> {
+  for (let i = 0; i < count; i += 1) await node.propose(1);
 }

@@ -11,7 +11,6 @@ const nodes = Nodes.perTest();
 
 const ids = ['n1', 'n2', 'n3'];
 const members = ids.map((id) => ({ id, address: id }));
-const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
 
 async function isolate(one: Node, others: readonly Node[], how: 'cut' | 'heal'): Promise<void> {
   for (const { id } of others) {
@@ -78,8 +77,7 @@ describe('6.3: "a command may be executed multiple times" when its client retrie
 
 describe('6.3: "each client is given a unique identifier"', () => {
   it('the identifier comes from the entry that opens the session, and is never reused', async () => {
-    const node = await nodes.open(alone);
-    await node.waitForLeader();
+    const node = await nodes.openAlone();
     const opened = new Set<string>();
     for (let i = 0; i < 5; i += 1) {
       const session = await node.session();
@@ -129,8 +127,7 @@ describe('6.3: "the server tracks the latest serial number processed, along with
 
 describe('6.3: "concurrent requests from a single client"', () => {
   it('requests are distinguished by sequence number, and results below the lowest unanswered one are discarded', async () => {
-    const node = await nodes.open(alone);
-    await node.waitForLeader();
+    const node = await nodes.openAlone();
     const session = await node.session();
     const before = session.token;
     await Promise.all([session.propose(1), session.propose(2), session.propose(3)]);
@@ -149,8 +146,7 @@ describe('6.3: "concurrent requests from a single client"', () => {
 
 describe('6.3: "servers must agree on when to expire a client\'s session"', () => {
   it('by count: the entry that opens one session too many evicts the least recently active session', async () => {
-    const node = await nodes.open({ ...alone, sessionsMax: 2 });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ sessionsMax: 2 });
     const first = await node.session();
     const second = await node.session();
     await first.propose(1);
@@ -177,8 +173,7 @@ describe('6.3: "servers must agree on when to expire a client\'s session"', () =
 describe('6.3: "an active client whose session was expired" must not have its retry treated as a new command', () => {
   it('the retry is not executed, and its error says that an earlier attempt may have been applied', async () => {
     const stateMachine = new Total();
-    const node = await nodes.open({ ...alone, stateMachine, sessionsMax: 1, storage: memoryStorage() });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ stateMachine, sessionsMax: 1, storage: memoryStorage() });
     const session = await node.session();
     await session.propose(1);
     const { token } = session;

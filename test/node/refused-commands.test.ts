@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { CommandRefused, msgpackCodec } from '../../src/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
-import { until } from '../support/waiting.ts';
-import { type Node, Nodes, Total } from './nodes.ts';
+import { digests, Nodes, Total } from './nodes.ts';
 
 const nodes = Nodes.perTest();
 
@@ -36,14 +35,6 @@ const refused = {
   details: { missing: 40 },
 };
 
-async function snapshots(all: readonly Node[]): Promise<Set<string>> {
-  const last = Math.max(...all.map((node) => node.status().appliedIndex));
-  await until(() => all.every((node) => node.status().appliedIndex === last));
-  const taken = await Promise.all(all.map((node) => node.snapshot()));
-  expect(taken).not.toContain(null);
-  return new Set(taken.map((meta) => String(meta?.digest)));
-}
-
 describe.each([false, true])('a command that the state machine refuses (asynchronously: %s)', (isSlow) => {
   it('is refused on every replica, rejects with the refusal, and does not block later commands', async () => {
     const { nodes: all, leader } = await nodes.bootstrap(ids, () => ({ stateMachine: new Account(isSlow) }));
@@ -52,7 +43,7 @@ describe.each([false, true])('a command that the state machine refuses (asynchro
     expect(refusal).toMatchObject({ status: 'rejected', reason: refused });
     expect(next).toMatchObject({ status: 'fulfilled', value: 0 });
     expect(await Promise.all(all.map((node) => node.read('total')))).toEqual([0, 0, 0]);
-    expect((await snapshots(all)).size).toBe(1);
+    expect((await digests(all)).size).toBe(1);
     expect(leader.metrics().raft_proposals_failed_total).toContainEqual({
       labels: { reason: 'command-refused' },
       value: 1,
@@ -72,7 +63,7 @@ describe.each([false, true])('a command that the state machine refuses (asynchro
     await expect(session.propose(-50)).rejects.toMatchObject(refused);
     expect(session.unanswered).toEqual([]);
     await first.leader.propose(1_000);
-    expect((await snapshots(first.nodes)).size).toBe(1);
+    expect((await digests(first.nodes)).size).toBe(1);
     await nodes.close();
 
     const { leader } = await nodes.bootstrap(ids, options);
@@ -84,9 +75,7 @@ describe.each([false, true])('a command that the state machine refuses (asynchro
 
 it('an entry is skipped if the codec throws CommandRefused while decoding it', async () => {
   const inner = msgpackCodec<number>();
-  const node = await nodes.open({
-    id: 'n1',
-    bootstrap: { members: [{ id: 'n1', address: 'n1' }] },
+  const node = await nodes.openAlone({
     codec: {
       encode: (amount) => (amount === 13 ? Buffer.from('garbage') : inner.encode(amount)),
       decode: (bytes) => {
@@ -95,7 +84,6 @@ it('an entry is skipped if the codec throws CommandRefused while decoding it', a
       },
     },
   });
-  await node.waitForLeader();
   await expect(node.propose(13)).rejects.toMatchObject({ message: 'it cannot be read' });
   expect(await node.propose(1)).toBe(1);
 });

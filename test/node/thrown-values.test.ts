@@ -13,15 +13,13 @@ afterEach(() => nodes.close());
 async function open(methods: Partial<Total>, options: Partial<Options> = {}) {
   nodes = new Nodes();
   const lines: string[] = [];
-  const node = await nodes.open({
+  const node = await nodes.openAlone({
     id: 'a',
-    bootstrap: { members: [{ id: 'a', address: 'a' }] },
     stateMachine: Object.assign(new Total(), methods),
     serveClients: true,
     logger: pino({ level: 'warn' }, { write: (line: string) => lines.push(line) }),
     ...options,
   });
-  await node.waitForLeader();
   return { node, lines };
 }
 

@@ -5,6 +5,7 @@ import type { MembershipChange } from '../../src/raft/membership/membership-chan
 import type { Envelope } from '../../src/raft/message.ts';
 import type { RaftOptions } from '../../src/raft/options.ts';
 import { Cluster } from './cluster.ts';
+import { clusterId, group, replica } from './sample-log.ts';
 
 /**
  * A test cluster with helpers for membership changes. Each replica id is one letter. The replicas in
@@ -26,6 +27,20 @@ export class ChangingCluster extends Cluster {
     const result = this.core(id).abortMembership(this.now);
     this.drain(this.replica(id));
     return result;
+  }
+
+  /** Delivers a JoinRequest to `to` from the given disk generation and boot of a server, and returns the answer. */
+  requestJoin(to: string, from: { id: string; generation?: number; boot?: number; address?: string }) {
+    const { id, generation = 1, boot = 1, address = `${id}:1` } = from;
+    this.core(to).receive(this.now, {
+      clusterId,
+      group,
+      from: replica(id, boot, generation),
+      to: { id: to, incarnation: null },
+      message: { kind: 'JoinRequest', address, metadata: {}, lastLogIndex: 0 },
+    });
+    this.drain(this.replica(to));
+    return this.eventsOf(to, 'newcomer').at(-1)?.answer;
   }
 
   configurationOf(id: string): Configuration {

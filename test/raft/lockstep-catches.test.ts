@@ -8,6 +8,7 @@ import type { Envelope, Message } from '../../src/raft/message.ts';
 import type { RaftOptions } from '../../src/raft/options.ts';
 import type { Progress } from '../../src/raft/replication/progress.ts';
 import type { RaftState } from '../../src/raft/state.ts';
+import { thrownBy } from '../support/failures.ts';
 import { appendEntries, requestVote } from '../support/messages.ts';
 import { Cluster } from './cluster.ts';
 import { Lockstep } from './models/lockstep.ts';
@@ -702,12 +703,7 @@ function withLast(log: Observed['log'], entry: Entry): Observed['log'] {
 describe('the reference model of Raft, which checks each step of the core, reports which rule an injected bug breaks', () => {
   test.each(bugs)('$rule: $name', ({ rule, options, plant }) => {
     const sabotage = new Sabotage(options);
-    let caught: unknown = null;
-    try {
-      plant(sabotage);
-    } catch (error) {
-      caught = error;
-    }
+    const caught = thrownBy(() => plant(sabotage));
     expect(caught).toBeInstanceOf(Divergence);
     if (!(caught instanceof Divergence)) return;
     expect(caught.rule, caught.message).toBe(rule);

@@ -1,5 +1,6 @@
 import type { ReplicaId } from '../../src/raft/identity.ts';
 import type { ConfigurationEntry, Entry, Index, Term, TermRun } from '../../src/raft/log/entry.ts';
+import type { LogState } from '../../src/raft/log/log.ts';
 import type { Configuration, Member } from '../../src/raft/membership/configuration.ts';
 
 export const clusterId = 'c0ffee00c0ffee00';
@@ -42,3 +43,13 @@ export function runsOf(entries: readonly Entry[]): TermRun[] {
   }
   return runs;
 }
+
+export const emptyLog = (): LogState => ({
+  floorIndex: 0,
+  floorTerm: 0,
+  lastIndex: 0,
+  runs: [],
+  cache: [],
+  bytesThrough: [],
+  bytesBefore: 0,
+});

@@ -2,16 +2,12 @@ import { CommandRefused, hooks } from 'kontiki';
 import { type SqlConnection, type SqlStatement, sqliteStateMachine } from 'kontiki/sqlite';
 import { describe, expect, it } from 'vitest';
 import { connectSqlite, type RawConnection } from '../../bench/support/sqlite-driver.ts';
+import { thrownBy } from '../support/failures.ts';
 import { DrivenMachine } from './driven-machine.ts';
 
 /** Returns the message with which the call is refused, and fails if it has another outcome. */
 function refusalOf(call: () => unknown, label?: string): string {
-  let thrown: unknown;
-  try {
-    call();
-  } catch (error) {
-    thrown = error;
-  }
+  const thrown = thrownBy(call);
   expect(thrown, label).toBeInstanceOf(CommandRefused);
   return (thrown as Error).message;
 }

@@ -7,6 +7,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { logCodec, msgpackCodec, userCodec } from '../../../src/common/codec/command-codec.ts';
 import { isPackedBytes } from '../../../src/common/codec/value-packer.ts';
 import { ValueRefused } from '../../../src/index.ts';
+import { thrownBy } from '../../support/failures.ts';
 
 const codec = msgpackCodec<unknown>();
 /** The msgpackr options of the first release, which may run as a follower of the current one. */
@@ -229,13 +230,7 @@ describe('the default codec for commands', () => {
   ])(
     'refuses a value that it cannot encode, and gives the path to the offending part: %s',
     (_what, value, part, message) => {
-      const refusal = (() => {
-        try {
-          return codec.encode(value);
-        } catch (error) {
-          return error;
-        }
-      })();
+      const refusal = thrownBy(() => codec.encode(value));
       expect(refusal).toBeInstanceOf(ValueRefused);
       expect(refusal).toMatchObject({ code: 'KONTIKI_VALUE_REFUSED', outcomeKnown: true, part });
       expect((refusal as Error).message).toMatch(message);

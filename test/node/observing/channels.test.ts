@@ -1,5 +1,5 @@
 import { channel, tracingChannel } from 'node:diagnostics_channel';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import type {
   ApplyMessage,
   EventMessage,
@@ -13,17 +13,11 @@ import { until } from '../../support/waiting.ts';
 import { HeldStorage } from '../held-storage.ts';
 import { Nodes, Total } from '../nodes.ts';
 
-const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
-
-let nodes: Nodes;
 const cleanups: (() => void)[] = [];
-beforeEach(() => {
-  nodes = new Nodes();
-});
-afterEach(async () => {
-  await nodes.close();
+afterEach(() => {
   for (const cleanup of cleanups.splice(0)) cleanup();
 });
+const nodes = Nodes.perTest();
 
 function listen(name: string, received: (message: never) => void): void {
   const one = channel(name);
@@ -41,8 +35,7 @@ function listenToAll<Message>(name: string, received: (stage: string, message: M
 
 describe('the `node:diagnostics_channel` channels of a replica', () => {
   it('publish the same object at every stage of a proposal, from the call to its result', async () => {
-    const node = await nodes.open({ ...alone, group: 'orders' });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ group: 'orders' });
     await node.propose(1);
     const stages: string[] = [];
     const messages = new Set<ProposeMessage>();
@@ -80,8 +73,7 @@ describe('the `node:diagnostics_channel` channels of a replica', () => {
   });
 
   it('publish the error of a refused proposal, which has no log position', async () => {
-    const node = await nodes.open({ ...alone, pendingRequestsMax: 1 });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ pendingRequestsMax: 1 });
     const published: [string, unknown, unknown][] = [];
     listenToAll<ProposeMessage>('kontiki:propose', (stage, { entry, error }) => {
       if (stage === 'error') published.push([stage, entry, (error as Error).name]);
@@ -132,8 +124,7 @@ describe('the `node:diagnostics_channel` channels of a replica', () => {
         return super.apply(amount);
       }
     })();
-    const node = await nodes.open({ ...alone, stateMachine: machine });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ stateMachine: machine });
     for (const name of ['inner', 'outer']) {
       listen('tracing:kontiki:apply:start', (message: ApplyMessage) => {
         const { around } = message;
@@ -157,8 +148,7 @@ describe('the `node:diagnostics_channel` channels of a replica', () => {
       apply: () => new Promise<number>((resolve) => (release = resolve)),
       query: () => 0,
     };
-    const node = await nodes.open({ ...alone, stateMachine });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ stateMachine });
     const result = node.propose(1);
     await until(() => stages.length === 2);
     expect(stages).toEqual(['start -', 'end -']);
@@ -185,8 +175,7 @@ describe('the `node:diagnostics_channel` channels of a replica', () => {
     listenToAll<ApplyMessage>('kontiki:apply', (stage, { error }) =>
       stages.push(error === undefined ? stage : `${stage} ${(error as Error).message}`),
     );
-    const node = await nodes.open({ ...alone, stateMachine: { apply, query: () => 0 } });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ stateMachine: { apply, query: () => 0 } });
     await expect(node.propose(1)).rejects.toMatchObject({ code: 'KONTIKI_OUTCOME_UNKNOWN' });
     await expect(node.propose(1)).rejects.toMatchObject({ code: 'KONTIKI_CLOSED' });
     expect(stages).toEqual(expected);
@@ -194,8 +183,7 @@ describe('the `node:diagnostics_channel` channels of a replica', () => {
 
   it('publish every storage write, including one that fails', async () => {
     const storage = new HeldStorage();
-    const node = await nodes.open({ ...alone, storage });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ storage });
     await node.propose(1);
     const published: [string, number, number, unknown][] = [];
     listenToAll<StorageWriteMessage>('kontiki:storage-write', (stage, { entries, bytes, error }) => {
@@ -224,8 +212,7 @@ describe('the `node:diagnostics_channel` channels of a replica', () => {
   it('publish node events even if the node has no listener for them', async () => {
     const events: EventMessage[] = [];
     listen('kontiki:event', (message: EventMessage) => events.push(message));
-    const node = await nodes.open({ ...alone, storage: memoryStorage() });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ storage: memoryStorage() });
     await node.propose(1);
     await node.snapshot();
     await node.close();
@@ -239,8 +226,7 @@ describe('the `node:diagnostics_channel` channels of a replica', () => {
   });
 
   it('do not trace a proposal that started while there were no subscribers', async () => {
-    const node = await nodes.open({ ...alone });
-    await node.waitForLeader();
+    const node = await nodes.openAlone();
     const propose = tracingChannel('kontiki:propose');
     expect(propose.hasSubscribers).toBe(false);
     expect(await node.propose(1)).toBe(1);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Instruments } from '../../../src/node/base/instruments.ts';
-import type { LogState } from '../../../src/raft/log/log.ts';
 import { append, dropPrefix, reset, truncate } from '../../../src/raft/log/log.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
+import { emptyLog } from '../../raft/sample-log.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 type Latency = keyof Instruments['latencies'];
@@ -10,15 +10,7 @@ type Latency = keyof Instruments['latencies'];
 function setUp() {
   const clock = new ManualClock();
   const instruments = new Instruments({ id: 'n1', group: 'default' }, clock);
-  const log: LogState = {
-    floorIndex: 0,
-    floorTerm: 0,
-    lastIndex: 0,
-    runs: [],
-    cache: [],
-    bytesThrough: [],
-    bytesBefore: 0,
-  };
+  const log = emptyLog();
   const state = {
     commitIndex: 0,
     durable: { index: 0, hardState: { term: 0, votedFor: null } },

@@ -3,7 +3,7 @@ import { type MetricSample, type Metrics, metricCatalogue, snapshotPolicy } from
 import { memoryStorage } from '../../../src/storage/index.ts';
 import { eventually, until } from '../../support/waiting.ts';
 import { HeldStorage } from '../held-storage.ts';
-import { type Node, Nodes, next, Total } from '../nodes.ts';
+import { type Node, Nodes, next, proposeOnes, Total } from '../nodes.ts';
 import { emptyHead } from '../sessions/snapshot-bytes.ts';
 
 const nodes = Nodes.perTest();
@@ -18,10 +18,6 @@ const valueFor = (samples: readonly MetricSample[], peer: string): number | unde
 function setLink(one: Node, other: Node, act: 'cut' | 'heal'): void {
   nodes.network[act]({ from: one.id, to: other.id });
   nodes.network[act]({ from: other.id, to: one.id });
-}
-
-async function proposeOnes(node: Node, count: number): Promise<void> {
-  for (let i = 0; i < count; i += 1) await node.propose(1);
 }
 
 describe('the metrics of a cluster', () => {

@@ -1,15 +1,9 @@
 import { getEventListeners } from 'node:events';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Nodes } from '../nodes.ts';
 
-let cluster: Nodes;
-beforeEach(() => {
-  cluster = new Nodes();
-});
-afterEach(async () => {
-  vi.restoreAllMocks();
-  await cluster.close();
-});
+const cluster = Nodes.perTest();
+afterEach(() => vi.restoreAllMocks());
 
 const alone = { bootstrap: { members: [{ id: 'a', address: 'a' }] } };
 

@@ -76,6 +76,12 @@ class TableDriver {
   }
 }
 
+function withOpenSession(): TableDriver {
+  const driver = new TableDriver();
+  driver.apply(open());
+  return driver;
+}
+
 function lineOf(verdict: ReturnType<SessionTable['apply']>): string {
   switch (verdict.kind) {
     case 'opened':
@@ -91,8 +97,7 @@ function lineOf(verdict: ReturnType<SessionTable['apply']>): string {
 
 describe('a retried session command', () => {
   it('is answered with the first result and is not executed again', () => {
-    const driver = new TableDriver();
-    driver.apply(open());
+    const driver = withOpenSession();
     expect(driver.apply(send(1, 1))).toBe('executed x@2');
     expect(driver.apply(send(1, 1))).toBe('repeated x@2');
     expect(driver.apply(send(1, 2))).toBe('executed x@4');
@@ -102,8 +107,7 @@ describe('a retried session command', () => {
   });
 
   it('is refused if the client has already acknowledged its sequence number, even if it was never executed', () => {
-    const driver = new TableDriver();
-    driver.apply(open());
+    const driver = withOpenSession();
     driver.apply(send(1, 1));
     expect(driver.apply(send(1, 3, { lowest: 3 }))).toBe('executed x@3');
     expect(driver.apply(send(1, 1))).toBe('refused acknowledged');
@@ -117,8 +121,7 @@ describe('a retried session command', () => {
     ['expired', (driver: TableDriver) => [25, 50, 75, 100, 125].map((at) => driver.apply(time(at)))],
     ['evicted', (driver: TableDriver) => [1, 2, 3].map(() => driver.apply(open()))],
   ])('in a session that was %s is refused, and is not executed again', (_how, end) => {
-    const driver = new TableDriver();
-    driver.apply(open());
+    const driver = withOpenSession();
     driver.apply(send(1, 1));
     end(driver);
     expect(driver.apply(send(1, 1))).toBe('refused session-gone');
@@ -127,8 +130,7 @@ describe('a retried session command', () => {
   });
 
   it('is refused, and not executed again, if its result was evicted', () => {
-    const driver = new TableDriver();
-    driver.apply(open());
+    const driver = withOpenSession();
     driver.apply(send(1, 1, { text: '0123456789' }));
     driver.apply(send(1, 2, { text: '0123456789' }));
     expect(driver.table.resultBytes).toBe(12);
@@ -138,8 +140,7 @@ describe('a retried session command', () => {
   });
 
   it('is refused if its result was not stored because it alone exceeded the byte limit for all results, and the other results are kept', () => {
-    const driver = new TableDriver();
-    driver.apply(open());
+    const driver = withOpenSession();
     driver.apply(send(1, 1));
     driver.apply(send(1, 2, { text: 'a result of more than twenty bytes' }));
     expect(driver.apply(send(1, 2))).toBe('refused result-dropped');
@@ -147,16 +148,14 @@ describe('a retried session command', () => {
   });
 
   it('is refused if its session id has the log index of an open session but a different random salt, as an id from another cluster would', () => {
-    const driver = new TableDriver();
-    driver.apply(open());
+    const driver = withOpenSession();
     expect(driver.apply(send(1, 1, { salt: 'cd'.repeat(8) }))).toBe('refused session-gone');
   });
 });
 
 describe('the window of a session (its limit on commands in flight)', () => {
   it('admits exactly `window` sequence numbers, starting at the lowest unanswered', () => {
-    const driver = new TableDriver();
-    driver.apply(open());
+    const driver = withOpenSession();
     expect(driver.apply(send(1, 3))).toBe('executed x@2');
     expect(driver.apply(send(1, 4))).toBe('refused beyond-window');
     expect(driver.apply(send(1, 4, { lowest: 2 }))).toBe('executed x@4');
@@ -166,8 +165,7 @@ describe('the window of a session (its limit on commands in flight)', () => {
 
 describe('the session clock kept in the log', () => {
   it('never goes backwards, and advances by at most timeStepMaxMs per entry', () => {
-    const driver = new TableDriver();
-    driver.apply(open());
+    const driver = withOpenSession();
     for (const [stamp, expected] of [
       [10, 10],
       [5, 10],
@@ -181,8 +179,7 @@ describe('the session clock kept in the log', () => {
   });
 
   it('expires a session one millisecond after its timeout, not before', () => {
-    const driver = new TableDriver();
-    driver.apply(open());
+    const driver = withOpenSession();
     for (const stamp of [25, 50, 75, 100]) driver.apply(time(stamp));
     expect(driver.table.size).toBe(1);
     driver.apply(time(101));
@@ -190,8 +187,7 @@ describe('the session clock kept in the log', () => {
   });
 
   it('does not expire a session that stays active, however old it is', () => {
-    const driver = new TableDriver();
-    driver.apply(open());
+    const driver = withOpenSession();
     for (let stamp = 20; stamp < 1_000; stamp += 20) {
       driver.apply(stamp % 80 === 0 ? send(1, stamp, { stampMs: stamp, lowest: stamp }) : time(stamp));
     }
@@ -199,8 +195,7 @@ describe('the session clock kept in the log', () => {
   });
 
   it('does not expire a recently active session, however wrong the timestamps are', () => {
-    const driver = new TableDriver();
-    driver.apply(open());
+    const driver = withOpenSession();
     driver.apply(time(Number.MAX_SAFE_INTEGER));
     driver.apply(time(Number.MAX_SAFE_INTEGER));
     driver.apply(send(1, 1, { stampMs: Number.MAX_SAFE_INTEGER }));
@@ -209,8 +204,7 @@ describe('the session clock kept in the log', () => {
   });
 
   it('advances per entry by at most the smallest timeStepMaxMs that any session was opened with, until the table is empty', () => {
-    const driver = new TableDriver();
-    driver.apply(open());
+    const driver = withOpenSession();
     driver.apply(open(0, { timeStepMaxMs: 5 }));
     driver.apply(open(0, { timeStepMaxMs: 50 }));
     expect(driver.table.timeStepMaxMs).toBe(5);
@@ -240,8 +234,7 @@ describe('eviction from the replicated table of client sessions', () => {
 });
 
 it('a copy of the table from content() is not affected by later entries', () => {
-  const driver = new TableDriver();
-  driver.apply(open());
+  const driver = withOpenSession();
   driver.apply(send(1, 1));
   const before = driver.table.content();
   const copy = JSON.stringify(before);

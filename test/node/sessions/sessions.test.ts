@@ -10,7 +10,7 @@ import { memoryNetwork } from '../../../src/transport/index.ts';
 import { electedAmong } from '../../support/replicas.ts';
 import { eventually, until } from '../../support/waiting.ts';
 import { ManualClock } from '../manual-clock.ts';
-import { type Node, Nodes, next, Total } from '../nodes.ts';
+import { digests, type Node, Nodes, next, Total } from '../nodes.ts';
 
 const nodes = Nodes.perTest();
 
@@ -23,23 +23,10 @@ function add(state: Buffer, amount: number): Buffer {
   return state;
 }
 
-/**
- * Returns the distinct snapshot digests of the nodes. A snapshot holds the entire state, including the
- * sessions.
- */
-async function digests(all: readonly Node[]): Promise<Set<string>> {
-  const last = Math.max(...all.map((node) => node.status().appliedIndex));
-  await until(() => all.every((node) => node.status().appliedIndex === last));
-  const metas = await Promise.all(all.map((node) => node.snapshot()));
-  expect(metas).not.toContain(null);
-  return new Set(metas.map((meta) => `${meta?.index} ${meta?.digest}`));
-}
-
 describe('a client session, which deduplicates retried commands,', () => {
   it('answers a retry with the first result, and counts it', async () => {
     const stateMachine = new Total();
-    const node = await nodes.open({ ...alone, stateMachine });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ stateMachine });
     const session = await node.session();
     expect(await session.propose(5)).toBe(5);
     const aborted = new AbortController();
@@ -108,8 +95,7 @@ describe('a client session, which deduplicates retried commands,', () => {
   });
 
   it('returns a result that its codec cannot decode, while a retry fails with `result-dropped`', async () => {
-    const node = await nodes.open({
-      ...alone,
+    const node = await nodes.openAlone({
       resultCodec: {
         encode: (sum) => Buffer.from(`${sum}`),
         decode: () => {
@@ -117,7 +103,6 @@ describe('a client session, which deduplicates retried commands,', () => {
         },
       },
     });
-    await node.waitForLeader();
     const session = await node.session();
     const { token } = session;
     expect(await session.propose(3)).toBe(3);
@@ -161,8 +146,7 @@ describe('a client session, which deduplicates retried commands,', () => {
   );
 
   it('assigns a sequence number even if the node is closed, so that the command is not mistaken for an earlier one', async () => {
-    const node = await nodes.open(alone);
-    await node.waitForLeader();
+    const node = await nodes.openAlone();
     const session = await node.session();
     await session.propose(1);
     await node.close();
@@ -171,14 +155,12 @@ describe('a client session, which deduplicates retried commands,', () => {
   });
 
   it('stores results with the configured resultCodec', async () => {
-    const node = await nodes.open({
-      ...alone,
+    const node = await nodes.openAlone({
       resultCodec: {
         encode: (sum) => Buffer.from(`sum ${sum}`),
         decode: (bytes) => Number(Buffer.from(bytes).toString().slice(4)),
       },
     });
-    await node.waitForLeader();
     const session = await node.session();
     expect(await session.propose(41)).toBe(41);
     expect(node.metrics().raft_session_result_bytes).toBe('sum 41'.length);
@@ -186,8 +168,7 @@ describe('a client session, which deduplicates retried commands,', () => {
 
   it('allows concurrent commands up to the window size, and applies each once', async () => {
     const stateMachine = new Total();
-    const node = await nodes.open({ ...alone, stateMachine, sessionWindow: 10 });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ stateMachine, sessionWindow: 10 });
     const session = await node.session();
     const results = await Promise.allSettled(Array.from({ length: 11 }, () => session.propose(1)));
     expect(results.map(({ status }) => status)).toEqual([...Array(10).fill('fulfilled'), 'rejected']);
@@ -210,8 +191,7 @@ describe('a client session, which deduplicates retried commands,', () => {
   });
 
   it('stops the replica if the state machine throws, as a plain command does', async () => {
-    const node = await nodes.open({
-      ...alone,
+    const node = await nodes.openAlone({
       stateMachine: {
         apply: (amount: number) => {
           if (amount === 13) throw new Error('unlucky');
@@ -220,7 +200,6 @@ describe('a client session, which deduplicates retried commands,', () => {
         query: () => 0,
       },
     });
-    await node.waitForLeader();
     const session = await node.session();
     expect(await session.propose(12)).toBe(12);
     const stopped = next(node, 'stopped');
@@ -346,8 +325,7 @@ describe('opening a node', () => {
 
   it('accepts session settings that are exactly at their limits', async () => {
     const settings = { sessionTimeStepMaxMs: 25, sessionTimeoutMs: 100, sessionWindow: 65_536 };
-    const node = await nodes.open({ ...alone, ...settings });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ ...settings });
     expect((await node.session()).window).toBe(65_536);
   });
 
@@ -359,8 +337,7 @@ describe('opening a node', () => {
     'refuses a snapshot whose session table header is corrupt (byte %i changed to %i)',
     async (at, to, reason, message) => {
       const storage = memoryStorage();
-      const before = await nodes.open({ ...alone, storage });
-      await before.waitForLeader();
+      const before = await nodes.openAlone({ storage });
       await before.propose(5);
       const meta = await before.snapshot();
       await before.close();
@@ -414,8 +391,7 @@ describe('snapshots of a replica that has client sessions', () => {
       },
     };
     const storage = memoryStorage();
-    const before = await nodes.open({ ...alone, storage, stateMachine });
-    await before.waitForLeader();
+    const before = await nodes.openAlone({ storage, stateMachine });
     const session = await before.session();
     await session.propose(3);
     await before.snapshot();

@@ -25,7 +25,6 @@ beforeEach(() => {
   directory = temporaryFolder();
 });
 
-const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
 const rareSnapshots = snapshotPolicy({ entries: 1_000_000 });
 
 async function readBackup(node: Pick<Node, 'backup'>): Promise<Buffer> {
@@ -73,8 +72,7 @@ describe('a backup', () => {
   });
 
   it('contains every resolved proposal under concurrent writes, and reuses a snapshot that is up to date', async () => {
-    const node = await nodes.open({ ...alone, snapshots: rareSnapshots });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ snapshots: rareSnapshots });
     let resolved = 0;
     let proposing = true;
     const writer = (async () => {
@@ -101,13 +99,11 @@ describe('a backup', () => {
       const stateMachine = new Big(3_500_000);
       const storage = kind === 'memory' ? memoryStorage() : fileStorage({ directory: join(directory, 'n1') });
       const counted = countingHolds(storage);
-      const node = await nodes.open({
-        ...alone,
+      const node = await nodes.openAlone({
         storage: counted.storage,
         stateMachine,
         snapshots: snapshotPolicy({ entries: 5, keepEntries: 1 }),
       });
-      await node.waitForLeader();
       await node.propose(1);
       const backup = node.backup();
       const pieces = [(await backup.next()).value as Uint8Array];
@@ -131,8 +127,7 @@ describe('a backup', () => {
 
   it('releases its snapshot if the consumer stops early', async () => {
     const counted = countingHolds(memoryStorage());
-    const node = await nodes.open({ ...alone, storage: counted.storage, stateMachine: new Big(5_000_000) });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ storage: counted.storage, stateMachine: new Big(5_000_000) });
     await node.propose(1);
     for await (const _ of node.backup()) {
       expect(counted.held).toBe(1);
@@ -160,8 +155,7 @@ describe('a backup', () => {
     const snapshot = () => {
       throw null;
     };
-    const node = await nodes.open({ ...alone, stateMachine: Object.assign(new Big(1), { snapshot }) });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ stateMachine: Object.assign(new Big(1), { snapshot }) });
     await node.propose(1);
     const written = pipeline(Readable.from(node.backup()), createWriteStream(join(directory, 'backup')));
     await expect(written).rejects.toMatchObject({
@@ -172,8 +166,7 @@ describe('a backup', () => {
 
   it('reads the snapshot only on demand', async () => {
     const counted = countingHolds(memoryStorage());
-    const node = await nodes.open({ ...alone, storage: counted.storage, stateMachine: new Big(5_000_000) });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ storage: counted.storage, stateMachine: new Big(5_000_000) });
     await node.propose(1);
     const backup = node.backup();
     await backup.next();
@@ -191,8 +184,7 @@ describe('a backup that cannot be taken', () => {
       apply: (amount) => amount,
       query: () => 0,
     };
-    const node = await nodes.open({ ...alone, stateMachine });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ stateMachine });
     await node.propose(1);
     const refused = readBackup(node);
     await expect(refused).rejects.toThrow(BackupFailed);
@@ -206,8 +198,7 @@ describe('a backup that cannot be taken', () => {
   });
 
   it('fails with Closed if the node is closed before or during the backup', async () => {
-    const node = await nodes.open({ ...alone, stateMachine: new Big(3_000_000) });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ stateMachine: new Big(3_000_000) });
     await node.propose(1);
     const backup = node.backup();
     await backup.next();
@@ -222,8 +213,7 @@ describe('a backup that cannot be taken', () => {
     stateMachine.snapshot = () => {
       throw new Error('out of memory');
     };
-    const node = await nodes.open({ ...alone, stateMachine });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ stateMachine });
     await node.propose(1);
     await expect(readBackup(node)).rejects.toThrow('out of memory');
   });
@@ -232,8 +222,7 @@ describe('a backup that cannot be taken', () => {
     'fails before its checksum on a %s snapshot read, and restore refuses the partial output',
     async (fault) => {
       const faults = countingHolds(memoryStorage());
-      const node = await nodes.open({ ...alone, storage: faults.storage, stateMachine: new Big(3_000_000) });
-      await node.waitForLeader();
+      const node = await nodes.openAlone({ storage: faults.storage, stateMachine: new Big(3_000_000) });
       await node.propose(1);
       const pieces: Uint8Array[] = [];
       const reading = (async () => {

@@ -13,16 +13,12 @@ import { fileStorage, memoryStorage } from '../../../src/storage/index.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { electedAmong } from '../../support/replicas.ts';
 import { until } from '../../support/waiting.ts';
-import { Nodes, next, Total, withFailingSnapshots } from '../nodes.ts';
+import { Nodes, next, proposeOnes, Total, withFailingSnapshots } from '../nodes.ts';
 
 const nodes = Nodes.perTest();
 
 const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
 const every = (entries: number, keepEntries = 2) => ({ snapshots: snapshotPolicy({ entries, keepEntries }) });
-
-async function proposeOnes(node: { propose(amount: number): Promise<number> }, count: number): Promise<void> {
-  for (let i = 0; i < count; i += 1) await node.propose(1);
-}
 
 describe('snapshots of the local state machine', () => {
   it('are taken at every multiple of `entries`, and the log is compacted except for `keepEntries`', async () => {
@@ -51,8 +47,7 @@ describe('snapshots of the local state machine', () => {
       }
     }
     const snapshots = { due: ({ index }: { index: number }) => index % 100 === 0 };
-    const node = await nodes.open({ ...alone, snapshots, stateMachine: new AsyncSnapshotTotal() });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ snapshots, stateMachine: new AsyncSnapshotTotal() });
     await Promise.all(Array.from({ length: 1200 }, () => node.propose(1)));
     // The snapshot due at entry 1,200 has a later index if another was still being written.
     const taken = () => node.status().snapshot?.index ?? 0;
@@ -62,15 +57,13 @@ describe('snapshots of the local state machine', () => {
 
   it('let a restarted replica skip the commands that they cover', async () => {
     const storage = memoryStorage();
-    const before = await nodes.open({ ...alone, ...every(10), storage });
-    await before.waitForLeader();
+    const before = await nodes.openAlone({ ...every(10), storage });
     await proposeOnes(before, 28);
     await until(() => before.status().snapshot?.index === 30);
     await proposeOnes(before, 2);
     await before.close();
     const stateMachine = new Total();
-    const after = await nodes.open({ ...alone, ...every(10), storage, stateMachine });
-    await after.waitForLeader();
+    const after = await nodes.openAlone({ ...every(10), storage, stateMachine });
     expect(await after.read('total')).toBe(30);
     expect(stateMachine).toMatchObject({ restored: 1, applied: 2 });
   });
@@ -78,8 +71,7 @@ describe('snapshots of the local state machine', () => {
   it('compact the log after a restart if a crash came between the snapshot and the compaction', async () => {
     const storage = memoryStorage();
     // Create the state after such a crash: the snapshot exists, but the log starts long before it.
-    const before = await nodes.open({ ...alone, ...every(10, 100), storage });
-    await before.waitForLeader();
+    const before = await nodes.openAlone({ ...every(10, 100), storage });
     await proposeOnes(before, 22);
     await until(() => before.status().snapshot?.index === 20);
     expect(before.status().floorIndex).toBe(0);
@@ -111,8 +103,7 @@ describe('snapshots of the local state machine', () => {
   });
 
   it('are taken on demand, only once per state, and not at all without applied entries or a snapshot() method', async () => {
-    const node = await nodes.open({ ...alone });
-    await node.waitForLeader();
+    const node = await nodes.openAlone();
     await node.propose(5);
     const meta = await node.snapshot();
     expect(meta).toMatchObject({ index: node.status().appliedIndex, size: 46 });
@@ -124,14 +115,12 @@ describe('snapshots of the local state machine', () => {
     const waiting = await nodes.open({ id: 'n2' });
     expect(await waiting.snapshot()).toBeNull();
     const { apply, query } = { apply: () => 0, query: () => 0 };
-    const without = await nodes.open({
-      ...alone,
+    const without = await nodes.openAlone({
       id: 'n3',
       bootstrap: { members: [{ id: 'n3', address: 'n3' }] },
       stateMachine: { apply, query },
       ...every(2),
     });
-    await without.waitForLeader();
     await proposeOnes(without, 5);
     expect(await without.snapshot()).toBeNull();
     expect(without.status()).toMatchObject({ snapshot: null, floorIndex: 0 });
@@ -146,8 +135,7 @@ describe('snapshots of the local state machine', () => {
       if (failing) throw new Error('out of pencils');
       yield* realSnapshot();
     };
-    const node = await nodes.open({ ...alone, ...every(10), stateMachine });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ ...every(10), stateMachine });
     const failed = next(node, 'snapshot-failed');
     await proposeOnes(node, 10);
     expect(await failed).toMatchObject({ index: 10, origin: 'taken', error: { message: 'out of pencils' } });
@@ -167,8 +155,7 @@ describe('snapshots of the local state machine', () => {
     ['null', () => null, 'found object'],
   ])('fail with a descriptive error if snapshot() returns %s', async (_what, snapshot, found) => {
     const stateMachine = Object.assign(new Total(), { snapshot: snapshot as never });
-    const node = await nodes.open({ ...alone, stateMachine });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ stateMachine });
     await node.propose(1);
     await expect(node.snapshot()).rejects.toThrow(found);
   });
@@ -197,12 +184,10 @@ describe('snapshots of the local state machine', () => {
 
   it('that fail to be written cause the storage to reopen, and are then taken again', async () => {
     const faults = { failures: 1 };
-    const node = await nodes.open({
-      ...alone,
+    const node = await nodes.openAlone({
       ...every(10),
       storage: withFailingSnapshots(memoryStorage(), faults),
     });
-    await node.waitForLeader();
     const failed = next(node, 'storage-failed');
     const taken = next(node, 'snapshot-taken');
     await Promise.allSettled([proposeOnes(node, 8)]);
@@ -213,8 +198,7 @@ describe('snapshots of the local state machine', () => {
 
   it('make open() fail if the state machine cannot restore them', async () => {
     const storage = memoryStorage();
-    const before = await nodes.open({ ...alone, storage });
-    await before.waitForLeader();
+    const before = await nodes.openAlone({ storage });
     await before.propose(5);
     await before.snapshot();
     await before.close();
@@ -302,8 +286,7 @@ describe('snapshots sent by the leader', () => {
 describe('opening a node', () => {
   it('refuses a compacted log whose snapshot is missing', async () => {
     const storage = memoryStorage();
-    const node = await nodes.open({ ...alone, ...every(10), storage });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ ...every(10), storage });
     await proposeOnes(node, 20);
     await until(() => node.status().floorIndex > 0);
     await node.close();

@@ -165,12 +165,7 @@ describe('a replica whose snapshot is damaged', () => {
 describe('a replica with a damaged log whose snapshot covers the lost entries', () => {
   it('emits damage-covered and needs no repair', async () => {
     const storage = memoryStorage();
-    const node = await nodes.open({
-      id: 'n1',
-      storage,
-      bootstrap: { members: [{ id: 'n1', address: 'n1' }] },
-    });
-    await node.waitForLeader();
+    const node = await nodes.openAlone({ storage });
     await node.close();
     const covered = { holes: [{ from: 1, to: 1 }], report: 'entry 1 is in a snapshot' };
     const reportingCovered: Storage = {

@@ -19,17 +19,7 @@ import {
   termAt,
   truncate,
 } from '../../../src/raft/log/log.ts';
-import { command, runsOf } from '../sample-log.ts';
-
-const emptyLog = (): LogState => ({
-  floorIndex: 0,
-  floorTerm: 0,
-  lastIndex: 0,
-  runs: [],
-  cache: [],
-  bytesThrough: [],
-  bytesBefore: 0,
-});
+import { command, emptyLog, runsOf } from '../sample-log.ts';
 
 function logOfTerms(terms: readonly Term[]): LogState {
   const log = emptyLog();

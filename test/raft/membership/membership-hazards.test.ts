@@ -10,31 +10,6 @@ import { clusterId, group, memberOf, replica } from '../sample-log.ts';
  */
 
 /**
- * Delivers a JoinRequest to `to` from the given disk generation and boot of a server, and returns the answer.
- */
-function requestJoin(
-  cluster: ChangingCluster,
-  to: string,
-  from: {
-    readonly id: string;
-    readonly generation: number;
-    readonly boot?: number;
-    readonly address?: string;
-  },
-): JoinOutcome | undefined {
-  const { id, generation, boot = 1, address = `${id}:1` } = from;
-  cluster.core(to).receive(cluster.now, {
-    clusterId,
-    group,
-    from: replica(id, boot, generation),
-    to: { id: to, incarnation: null },
-    message: { kind: 'JoinRequest', address, metadata: {}, lastLogIndex: 0 },
-  });
-  cluster.drain(cluster.replica(to));
-  return cluster.eventsOf(to, 'newcomer').at(-1)?.answer;
-}
-
-/**
  * Delivers a heartbeat response in which the second incarnation of `id` acknowledges the leader's entire log.
  */
 function catchUp(cluster: ChangingCluster, leader: string, id: string): void {
@@ -198,7 +173,7 @@ describe('automatic replacement of an unresponsive member by the same node with 
   const silentFor600Ms = (): ChangingCluster => {
     const cluster = new ChangingCluster('abc').ledBy('a', 3000);
     cluster.run(600, among('ac'));
-    expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
+    expect(cluster.requestJoin('a', { id: 'b', generation: 2 })).toBe('replacing');
     return cluster;
   };
 
@@ -215,9 +190,9 @@ describe('automatic replacement of an unresponsive member by the same node with 
     cluster.run(200, among('ac'));
     for (let round = 0; round < 3; round += 1) catchUp(cluster, 'a', 'b');
     expect(cluster.configurationOf('a').outgoing).not.toEqual([]);
-    expect(requestJoin(cluster, 'a', { id: 'b', generation: 1 })).toBe('listed');
+    expect(cluster.requestJoin('a', { id: 'b', generation: 1 })).toBe('listed');
     cluster.abort('a');
-    expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('waiting-for-change');
+    expect(cluster.requestJoin('a', { id: 'b', generation: 2 })).toBe('waiting-for-change');
   });
 
   test('does not start when the member only seems unresponsive because the leader was paused', () => {
@@ -227,7 +202,7 @@ describe('automatic replacement of an unresponsive member by the same node with 
     ]) {
       const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 }).ledBy('a', 3000);
       cluster.now += 700;
-      expect(requestJoin(cluster, 'a', stray)).not.toBe('replacing');
+      expect(cluster.requestJoin('a', stray)).not.toBe('replacing');
       cluster.run(2000);
       expect(cluster.membersAt('a')).toBe('abc||');
       expect(cluster.configurationOf('a').voters.map(({ address }) => address)).toContain('b:1');
@@ -238,13 +213,13 @@ describe('automatic replacement of an unresponsive member by the same node with 
     const cluster = new ChangingCluster('abcde').ledBy('a', 2000);
     cluster.wipe('b');
     cluster.run(1500, among('acde'));
-    expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
+    expect(cluster.requestJoin('a', { id: 'b', generation: 2 })).toBe('replacing');
     cluster.run(300, among('acde'));
     cluster.crash('a');
     cluster.run(5000, among('cde'));
     const second = cluster.leaders[0]?.id ?? '';
     cluster.wipe('b');
-    expect(requestJoin(cluster, second, { id: 'b', generation: 3 })).toBe('replacing');
+    expect(cluster.requestJoin(second, { id: 'b', generation: 3 })).toBe('replacing');
     cluster.run(300, among('cde'));
     cluster.start('a');
     cluster.crash(second);
@@ -262,7 +237,7 @@ test('a member that is demoted while it rejoins with a wiped disk replaces its o
   const cluster = new ChangingCluster('abcd').ledBy('a', 2000);
   cluster.wipe('b');
   cluster.run(1500, among('acd'));
-  expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
+  expect(cluster.requestJoin('a', { id: 'b', generation: 2 })).toBe('replacing');
   cluster.run(300, among('acd'));
   cluster.crash('a');
   cluster.run(5000, among('cd'));
@@ -285,12 +260,12 @@ test('a membership change that is waiting for a member whose disk was wiped to c
   cluster.propose('a', 'what it lacks');
   cluster.change('a', { promote: ['d'] });
   cluster.run(3000);
-  expect(requestJoin(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-change');
+  expect(cluster.requestJoin('a', { id: 'd', generation: 2 })).toBe('waiting-for-change');
   expect(cluster.eventsOf('a', 'membership-ended').at(-1)).toMatchObject({
     outcome: 'aborted',
     reason: 'd lost its data and is asking to rejoin',
   });
-  expect(requestJoin(cluster, 'a', { id: 'd', generation: 2 })).toBe('replacing');
+  expect(cluster.requestJoin('a', { id: 'd', generation: 2 })).toBe('replacing');
 });
 
 test('a membership change is refused if it would have to wait for a wiped member to catch up', () => {
@@ -299,7 +274,7 @@ test('a membership change is refused if it would have to wait for a wiped member
   cluster.run(2000);
   cluster.wipe('d');
   cluster.run(3000);
-  expect(requestJoin(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-operator');
+  expect(cluster.requestJoin('a', { id: 'd', generation: 2 })).toBe('waiting-for-operator');
   expect(cluster.change('a', { promote: ['d'] })).toMatchObject({
     accepted: false,
     reason: 'change-in-progress',
@@ -309,10 +284,10 @@ test('a membership change is refused if it would have to wait for a wiped member
 
 test("a JoinRequest from a node's earlier incarnation does not abort a change that adds its current incarnation", () => {
   const cluster = new ChangingCluster('abc', 'd').ledBy('a', 2000);
-  expect(requestJoin(cluster, 'a', { id: 'd', generation: 1 })).toBe('waiting-for-operator');
+  expect(cluster.requestJoin('a', { id: 'd', generation: 1 })).toBe('waiting-for-operator');
   cluster.wipe('d');
   cluster.run(500);
-  expect(requestJoin(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-operator');
+  expect(cluster.requestJoin('a', { id: 'd', generation: 2 })).toBe('waiting-for-operator');
   cluster.run(500);
   cluster.change('a', { add: [{ ...memberOf('d'), incarnation: 'd-incarnation-2' }] });
   // The entry that adds d is committed before d responds for the first time.
@@ -333,7 +308,7 @@ describe('a leader that was paused briefly', () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 }).ledBy('a', 2000);
     cluster.wipe('b');
     cluster.run(1000);
-    expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
+    expect(cluster.requestJoin('a', { id: 'b', generation: 2 })).toBe('replacing');
     pauseLeader(cluster);
     cluster.run(5000);
     expect(cluster.outcome('a')).toBe('completed');
@@ -349,7 +324,7 @@ describe('a leader that was paused briefly', () => {
     for (let turn = 0; turn < 10; turn += 1) {
       cluster.run(200);
       cluster.now += 390;
-      answers.add(requestJoin(cluster, 'a', { id: 'b', generation: 2 }));
+      answers.add(cluster.requestJoin('a', { id: 'b', generation: 2 }));
     }
     expect(cluster.core('a').state.clockAnomalies).toBeGreaterThan(3);
     expect(answers).toContain('replacing');
@@ -391,9 +366,9 @@ describe('a leader that was paused briefly', () => {
 describe('answers to a JoinRequest', () => {
   test('a leader without recent contact with a quorum does not decide the request, and tells the requester to wait', () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 }).ledBy('a', 3000);
-    expect(requestJoin(cluster, 'a', { id: 'x', generation: 1 })).toBe('waiting-for-operator');
+    expect(cluster.requestJoin('a', { id: 'x', generation: 1 })).toBe('waiting-for-operator');
     cluster.now += 700;
-    expect(requestJoin(cluster, 'a', { id: 'x', generation: 1 })).toBe('waiting-for-change');
+    expect(cluster.requestJoin('a', { id: 'x', generation: 1 })).toBe('waiting-for-change');
   });
 });
 

@@ -1,22 +1,10 @@
 import { expect, test } from 'vitest';
 import type { Envelope } from '../../../src/raft/message.ts';
 import { ChangingCluster } from '../changing-cluster.ts';
-import { clusterId, group, memberOf, replica } from '../sample-log.ts';
+import { memberOf } from '../sample-log.ts';
 
 function clusterWithLeaderA(): ChangingCluster {
   return new ChangingCluster('ac', 'b').ledBy('a', 200);
-}
-
-/** Delivers to leader a the JoinRequest with which `id` reports its address when no leader reaches it. */
-function requestJoin(cluster: ChangingCluster, id: string, address: string): void {
-  cluster.core('a').receive(cluster.now, {
-    clusterId,
-    group,
-    from: replica(id),
-    to: { id: 'a', incarnation: null },
-    message: { kind: 'JoinRequest', address, metadata: {}, lastLogIndex: 0 },
-  });
-  cluster.drain(cluster.replica('a'));
 }
 
 test('a new member that was added with a wrong address catches up once it reports the right one', () => {
@@ -29,7 +17,7 @@ test('a new member that was added with a wrong address catches up once it report
   cluster.change('a', { add: [{ ...memberOf('b'), address: 'b:wrong' }] });
   cluster.run(1000, arrives);
   expect(cluster.membersAt('a')).toBe('ac||b');
-  requestJoin(cluster, 'b', 'b:right');
+  cluster.requestJoin('a', { id: 'b', address: 'b:right' });
   expect(addressOfB()).toBe('b:right');
   cluster.run(3000, arrives);
   expect(cluster.outcome('a')).toBe('completed');
@@ -42,7 +30,7 @@ test("a member's new address is kept when a concurrent membership change is abor
   const arrives = ({ to }: Envelope): boolean => to.id !== 'b';
   cluster.change('a', { add: [memberOf('b')] });
   cluster.run(50, arrives);
-  requestJoin(cluster, 'c', 'c:moved');
+  cluster.requestJoin('a', { id: 'c', address: 'c:moved' });
   cluster.run(50, arrives);
   cluster.abort('a');
   cluster.run(200);

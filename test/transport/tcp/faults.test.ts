@@ -21,9 +21,7 @@ const keepAliveFrame = encodeFrame(new Uint8Array(0));
 
 describe('a lost TCP connection to a peer', () => {
   it('emits `disconnected`, is redialled when the peer restarts, and emits `connected` again', async () => {
-    const a = await world.open('a');
-    const b = await world.open('b');
-    a.setPeers(b);
+    const [a, b] = await world.pair();
     await a.reach(b);
     await b.transport.close();
     expect(await a.waitForEvent('disconnected')).toMatchObject({ peer: 'b' });
@@ -210,9 +208,7 @@ describe('detection of half-open connections: a peer', () => {
   });
 
   it('stays connected as long as it replies to keep-alive pings', async () => {
-    const a = await world.open('a', { keepAliveMs: 10 });
-    const b = await world.open('b');
-    a.setPeers(b);
+    const [a, b] = await world.pair({ keepAliveMs: 10 });
     await a.reach(b);
     for (let i = 0; i < 30; i += 1) {
       a.transport.send(envelope('a', 'b'));
@@ -330,9 +326,7 @@ describe('an invalid frame after the handshake', () => {
 
 describe('an outgoing message of the TCP transport', () => {
   it('is dropped and reported if it exceeds frameBytesMax, and sent if it fits exactly', async () => {
-    const a = await world.open('a', { frameBytesMax: 5000 });
-    const b = await world.open('b', { frameBytesMax: 5000 });
-    a.setPeers(b);
+    const [a, b] = await world.pair({ frameBytesMax: 5000 }, { frameBytesMax: 5000 });
     await a.reach(b);
     const overhead = encodeEnvelope(envelope('a', 'b', append(4000))).length - 4000;
     a.transport.send(envelope('a', 'b', append(5000 - overhead)));
@@ -354,9 +348,7 @@ describe('an outgoing message of the TCP transport', () => {
   });
 
   it('larger than queueBytesMax is sent if the queue is empty', async () => {
-    const a = await world.open('a', { queueBytesMax: 1000 });
-    const b = await world.open('b');
-    a.setPeers(b);
+    const [a, b] = await world.pair({ queueBytesMax: 1000 });
     await a.reach(b);
     await until(() => a.transport.stats().queuedBytes === 0, 'the queue to empty');
     a.transport.send(envelope('a', 'b', append(1 << 20)));

@@ -171,9 +171,7 @@ describe('changing the identity of a TCP endpoint (setIdentity)', () => {
   });
 
   it('does not affect open connections', async () => {
-    const a = await world.open('a');
-    const b = await world.open('b');
-    a.setPeers(b);
+    const [a, b] = await world.pair();
     await a.reach(b);
     a.transport.setIdentity(identityOf('a', one));
     b.transport.setIdentity(identityOf('b', one));

@@ -65,9 +65,7 @@ describe('urgent messages such as heartbeats', () => {
   });
 
   it('cause no transport events at the receiver when the connections that carry them open and close', async () => {
-    const a = await world.open('a');
-    const b = await world.open('b');
-    a.setPeers(b);
+    const [a, b] = await world.pair();
     await a.reach(b);
     a.setPeers();
     const c = await world.open('c');

@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { TransportFailed } from '../../../src/transport/errors.ts';
 import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
 import type { TcpTransportOptions } from '../../../src/transport/tcp-settings.ts';
+import { thrownBy } from '../../support/failures.ts';
 import { identityOf, TcpWorld } from './world.ts';
 
 const world = TcpWorld.perTest();
@@ -69,12 +70,7 @@ describe('tcpTransport() options', () => {
       reconnect: { fromMs: 100, toMs: 10 },
     };
     expect(() => tcpTransport(options)).toThrow(TransportFailed);
-    let lines: string[] = [];
-    try {
-      tcpTransport(options);
-    } catch (error) {
-      lines = String((error as Error).message).split('\n');
-    }
+    const lines = (thrownBy(() => tcpTransport(options)) as Error).message.split('\n');
     expect(lines.map((line) => line.trim().replace(/^- /, '').split(':')[0])).toEqual([
       'invalid options for tcpTransport',
       'listen',

@@ -13,20 +13,14 @@ import { Total } from '../../node/nodes.ts';
 import { type CertificateRequest, DAY_MS, issue, pfxOf } from '../pki.ts';
 import { type TcpReplica, TcpWorld, until } from './world.ts';
 
-let world: TcpWorld;
-let cluster: ServedCluster;
 let warnings: string[];
 beforeEach(() => {
-  world = new TcpWorld();
-  cluster = new ServedCluster();
   warnings = [];
   vi.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)));
 });
-afterEach(async () => {
-  await world.close();
-  await cluster.close();
-  vi.restoreAllMocks();
-});
+afterEach(() => vi.restoreAllMocks());
+const cluster = ServedCluster.perTest();
+const world = TcpWorld.perTest();
 
 const START_MS = Math.floor(Date.now() / 1000) * 1000;
 const endsIn = (days: number) => ({ fromMs: START_MS - 400 * DAY_MS, toMs: START_MS + days * DAY_MS });

@@ -1,20 +1,14 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, Server, TLSSocket } from 'node:tls';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { TlsOptions } from '../../../src/transport/tcp/tls/tls-options.ts';
 import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
 import { type CertificateRequest, DAY_MS, type Issued, issue, pfxOf } from '../pki.ts';
 import { type TcpReplica, TcpWorld, until } from './world.ts';
 
-let world: TcpWorld;
-beforeEach(() => {
-  world = new TcpWorld();
-});
-afterEach(async () => {
-  await world.close();
-  vi.restoreAllMocks();
-});
+afterEach(() => vi.restoreAllMocks());
+const world = TcpWorld.perTest();
 
 const root = issue('root', { isAuthority: true });
 const authority = (name: string, by: Issued, request: CertificateRequest = {}) =>

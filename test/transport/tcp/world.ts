@@ -81,6 +81,16 @@ export class TcpWorld {
     return replica;
   }
 
+  /** Opens the replicas a and b, with b as the peer of a. */
+  async pair(
+    ofA: Partial<TcpTransportOptions> = {},
+    ofB: Partial<TcpTransportOptions> = {},
+  ): Promise<[a: TcpReplica, b: TcpReplica]> {
+    const [a, b] = [await this.open('a', ofA), await this.open('b', ofB)];
+    a.setPeers(b);
+    return [a, b];
+  }
+
   /** Drops the references to dialled connections that have closed. */
   removeClosed(): void {
     for (const raw of this.#dialled) if (raw.closed) this.#dialled.delete(raw);

@@ -1,13 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { nodeStoragePlatform } from '../../../../src/storage/disk/storage-platform.ts';
 import { StorageRefused } from '../../../../src/storage/errors.ts';
-import { fileStorage, type LogStorage, type Storage } from '../../../../src/storage/index.ts';
-import { MemoryDisk } from '../memory-disk.ts';
+import type { LogStorage } from '../../../../src/storage/index.ts';
+import { MemoryDisk, storageOn } from '../memory-disk.ts';
 import { type Change, ExpectedLog } from './expected-log.ts';
-
-const platform = nodeStoragePlatform();
-const storageOn = (disk: MemoryDisk): Storage =>
-  fileStorage({ directory: '/data', platform: { ...platform, disk } });
 
 const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 const shards = (disk: MemoryDisk): string[] =>

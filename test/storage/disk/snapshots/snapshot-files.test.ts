@@ -8,6 +8,7 @@ import type { SnapshotMeta } from '../../../../src/storage/contract.ts';
 import { SnapshotFiles } from '../../../../src/storage/disk/snapshots/snapshot-files.ts';
 import { SnapshotDamaged, SnapshotMismatch, StorageFailed } from '../../../../src/storage/errors.ts';
 import { configurationOf } from '../../../support/entries.ts';
+import { rejectionOf } from '../../../support/failures.ts';
 import { MemoryDisk } from '../memory-disk.ts';
 
 const seed = 7;
@@ -229,10 +230,7 @@ describe('a disk that fails while a snapshot is written', () => {
       const disk = await written();
       disk.failAt(disk.changes + change, 'EIO');
       const snapshots = snapshotsOn(disk);
-      const failure = await snapshots.write(at(3), chunksAt(3)).then(
-        () => null,
-        (error: unknown) => error,
-      );
+      const failure = await rejectionOf(snapshots.write(at(3), chunksAt(3)));
       if (failure !== null) {
         refused += 1;
         expect(failure).toBeInstanceOf(StorageFailed);
