@@ -114,6 +114,12 @@ export function rate() {
     .transform((value) => Math.round(value * 1000));
 }
 
+/** The schema of the name of one of several Raft groups. The first group cannot be named. */
+export function otherGroupName() {
+  const error = 'the name of a group after the first, such as g2';
+  return z.string({ error }).regex(/^g([2-9]|[1-9][0-9]+)$/, { error });
+}
+
 const idList = (error: string) =>
   z
     .array(z.string({ error: 'a replica id such as n1' }).meta({ pattern: replicaIdPattern }), { error })

@@ -1,8 +1,5 @@
-import { z } from 'zod';
 import type { Fault } from '../../scenario/scenario.ts';
-import { expecting, flag, keyword, section, selector } from '../../scenario/settings.ts';
-
-const groupExpected = 'the name of a group after the first, such as g2';
+import { expecting, flag, keyword, otherGroupName, section, selector } from '../../scenario/settings.ts';
 
 /** The schema of a recovery drill. */
 export const drill = section({
@@ -11,9 +8,7 @@ export const drill = section({
     '`verify` checks the copies with `kontiki verify`. `recover` also replaces the cluster with one that `kontiki recover` creates from them. ' +
       '`restore` replaces it with one that `kontiki restore` creates from the backup. `empty` erases all disks instead, and needs `workload.coordination` and a single group.',
   ),
-  group: z
-    .string({ error: groupExpected })
-    .regex(/^g([2-9]|[1-9][0-9]+)$/, { error: groupExpected })
+  group: otherGroupName()
     .optional()
     .describe(
       'The group, if there are several. `kontiki adopt` moves it into each host. Default: the first.',

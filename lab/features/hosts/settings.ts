@@ -1,7 +1,6 @@
-import { z } from 'zod';
 import type { GroupAction } from '../../scenario/feature-specs.ts';
 import type { Fault } from '../../scenario/scenario.ts';
-import { expecting, keyword, section, selector } from '../../scenario/settings.ts';
+import { expecting, keyword, otherGroupName, section, selector } from '../../scenario/settings.ts';
 
 const actions = [
   'close',
@@ -11,14 +10,10 @@ const actions = [
   'leave',
   'demote',
 ] as const satisfies readonly GroupAction[];
-const nameExpected = 'the name of a group after the first, such as g2';
 
 /** The schema of a fault that affects one of the groups of a host. */
 export const group = section({
-  name: z
-    .string({ error: nameExpected })
-    .regex(/^g([2-9]|[1-9][0-9]+)$/, { error: nameExpected })
-    .describe('The group: `g2`, `g3` and so on. The first group cannot be named.'),
+  name: otherGroupName().describe('The group: `g2`, `g3` and so on. The first group cannot be named.'),
   do: keyword(actions).describe(
     '`close` closes the replica, and opens it again when the fault ends. `remove` also deletes its data, so that it rejoins as a new server. ' +
       '`recreate` removes the group from all hosts, and creates an empty group of the same name when the fault ends. ' +

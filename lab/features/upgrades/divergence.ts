@@ -13,17 +13,17 @@ type StateMachineOf = (machine: NodeId) => { corruption: Corruption } | null;
 /** Makes replicas of the first group diverge, and checks and repairs them as an operator would. */
 export class Divergence {
   readonly checker: TrueVerdicts;
-  readonly #options: SimulatedRun;
+  readonly #run: SimulatedRun;
   readonly #stateMachineOf: StateMachineOf;
   readonly #timeoutMs: number;
   #corruptions = 0;
   #probes = 0;
   #rounds = 0;
 
-  constructor(options: SimulatedRun, stateMachineOf: StateMachineOf) {
-    const { cluster, scenario } = options;
+  constructor(run: SimulatedRun, stateMachineOf: StateMachineOf) {
+    const { cluster, scenario } = run;
     const { digest = false, isolate = digest } = scenario.cluster.hooks ?? {};
-    this.#options = options;
+    this.#run = run;
     this.#stateMachineOf = stateMachineOf;
     this.#timeoutMs = 2 * scenario.cluster.electionTimeout.toMs;
     this.checker = new TrueVerdicts({
@@ -37,7 +37,7 @@ export class Divergence {
     this.#corruptions += 1;
     for (const id of on) {
       const stateMachine = this.#stateMachineOf(id);
-      if (stateMachine === null || this.#options.cluster.machine(id).node === null) continue;
+      if (stateMachine === null || this.#run.cluster.machine(id).node === null) continue;
       stateMachine.corruption = { id: this.#corruptions, acceptsProbes };
       this.checker.onCorrupted(id);
     }
@@ -66,7 +66,7 @@ export class Divergence {
    * Otherwise the operator does nothing, so that a leader that fails to hand over is still found.
    */
   onSnapshotNotSent(leader: NodeId, peer: NodeId): void {
-    const statusOf = (id: NodeId): NodeStatus | undefined => this.#options.cluster.machine(id).node?.status();
+    const statusOf = (id: NodeId): NodeStatus | undefined => this.#run.cluster.machine(id).node?.status();
     const status = this.#corruptions === 0 ? undefined : statusOf(leader);
     if (status?.consistency.isolated !== true) return;
     const { configuration, floorIndex } = status;
@@ -100,17 +100,16 @@ export class Divergence {
 
   /** Checks and repairs until all members agree. Any difference that is left must be found on the way. */
   finish(): Promise<void> {
-    return persist(this.#options, this.checker.name, () => this.#round());
+    return persist(this.#run, this.checker.name, () => this.#round());
   }
 
   report(message: string | null): void {
-    const { found, cluster } = this.#options;
-    if (message !== null) found({ checker: this.checker.name, message, atMs: cluster.nowMs });
+    this.#run.report(this.checker.name, message);
   }
 
   /** Returns null once the members agree, and otherwise the reason why another round is needed. */
   async #round(): Promise<string | null> {
-    const { cluster } = this.#options;
+    const { cluster } = this.#run;
     const configuration = cluster.settled();
     if (configuration === null) return 'there is no leader, or a membership change is in progress';
     const ids = members(configuration).map(({ id }) => id);
@@ -126,7 +125,7 @@ export class Divergence {
       const isolated = ids.find((id) => cluster.machine(id).node?.status().consistency.isolated !== false);
       // Without a digest, a check fails to compare a member that is still writing an earlier snapshot. Under load
       // that can happen every time, but the regular snapshots are then compared.
-      const hasDigest = this.#options.scenario.cluster.hooks?.digest === true;
+      const hasDigest = this.#run.scenario.cluster.hooks?.digest === true;
       const judged = hasDigest ? result : cluster.machine(asked).node?.status().consistency;
       if (judged?.verdict !== 'agreed') return `all members have the same state, but ${verdict}`;
       return isolated === undefined ? null : `all members agree, but ${isolated} is isolated or down`;
@@ -139,7 +138,7 @@ export class Divergence {
 
   /** Whether the result says all that the replicas can know about their difference. */
   #isFound({ verdict, minority }: ConsistencyCheck, ids: readonly NodeId[], voters: number): boolean {
-    const { hooks, persistence } = this.#options.scenario.cluster;
+    const { hooks, persistence } = this.#run.scenario.cluster;
     const treatsProbesAlike = new Set(ids.map((id) => this.#corruptionOf(id).acceptsProbes)).size === 1;
     // Snapshot bytes alone prove nothing.
     if (hooks?.digest !== true && treatsProbesAlike) return true;
@@ -150,7 +149,7 @@ export class Divergence {
   }
 
   async #probe(): Promise<void> {
-    const leader = this.#options.cluster.leader();
+    const leader = this.#run.cluster.leader();
     const command = probeCommand(this.#probes++);
     if (leader !== null)
       await this.#call(leader, (node) => node.propose(command, { timeoutMs: this.#timeoutMs }));
@@ -163,7 +162,7 @@ export class Divergence {
   /** Resolves with null if the replica is down, or if the call fails with a documented error. */
   async #call<T>(machine: NodeId, make: (node: KvNode) => Promise<T>): Promise<T | null> {
     try {
-      return await this.#options.cluster.machine(machine).call(make);
+      return await this.#run.cluster.machine(machine).call(make);
     } catch (error) {
       if (!isDocumented(error)) this.report(`a call on ${machine} threw ${error}`);
       return null;

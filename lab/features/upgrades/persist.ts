@@ -9,7 +9,7 @@ const RETRY_DELAY_MS = 100;
  * @param attempt - Must settle in virtual time, for example through the timeouts of its calls.
  */
 export async function persist(
-  { scenario, cluster, found, runUntil, isOver }: SimulatedRun,
+  { scenario, cluster, report, runUntil, isOver }: SimulatedRun,
   checker: string,
   attempt: () => Promise<string | null> | string | null,
 ): Promise<void> {
@@ -18,7 +18,7 @@ export async function persist(
   let obstacle: string | null = 'a call did not end';
   while (!isOver()) {
     if (cluster.nowMs >= deadlineMs) {
-      found({ checker, message: `${withinMs} ms after the faults, ${obstacle}`, atMs: cluster.nowMs });
+      report(checker, `${withinMs} ms after the faults, ${obstacle}`);
       return;
     }
     let hasEnded = false;

@@ -9,7 +9,7 @@ import type { Trials } from './trials.ts';
 /** Deploys and activates versions of the first group's state machine, and completes the upgrade after the faults. */
 export class Rollout {
   readonly checker: VersionSwitch;
-  readonly #options: SimulatedRun;
+  readonly #run: SimulatedRun;
   readonly #stateMachineOf: (machine: NodeId) => Versioned | null;
   readonly #trials: Trials | undefined;
   readonly #first: number;
@@ -17,14 +17,14 @@ export class Rollout {
   readonly #deployed = new Map<NodeId, number>();
 
   constructor(
-    options: SimulatedRun,
+    run: SimulatedRun,
     stateMachineOf: (machine: NodeId) => Versioned | null,
     trials: Trials | undefined,
   ) {
     this.#trials = trials;
-    this.#options = options;
+    this.#run = run;
     this.#stateMachineOf = stateMachineOf;
-    const { firstVersion = 1, activation } = options.scenario.cluster.hooks ?? {};
+    const { firstVersion = 1, activation } = run.scenario.cluster.hooks ?? {};
     this.#first = firstVersion;
     this.checker = new VersionSwitch(stateMachineOf, activation === 'automatic' ? Infinity : firstVersion);
   }
@@ -35,12 +35,12 @@ export class Rollout {
 
   deploy(machine: NodeId, version: number): void {
     this.#deployed.set(machine, version);
-    this.#options.cluster.restartIfAlive(machine);
+    this.#run.cluster.restartIfAlive(machine);
   }
 
   /** Resolves with null if the call succeeds, and otherwise with the reason why it failed. */
   async activate(machine: NodeId, version: number, dryRun = false): Promise<string | null> {
-    const { cluster, scenario } = this.#options;
+    const { cluster, scenario } = this.#run;
     const timeoutMs = 2 * scenario.cluster.electionTimeout.toMs;
     const call = cluster.machine(machine).call(async (node) => {
       const before = this.checker.polledBy(machine);
@@ -88,18 +88,18 @@ export class Rollout {
 
   /** Requires a leader among the mixed versions, and then upgrades the whole cluster to the highest version. */
   async finish(): Promise<void> {
-    const { cluster, scenario } = this.#options;
+    const { cluster, scenario } = this.#run;
     const { name } = this.checker;
     const deployed = scenario.timeline.map(({ fault }) => (fault.kind === 'upgrade' ? fault.version : 1));
     const last = Math.max(this.#first, ...deployed);
     if (last === 1) return;
     this.#upgradeAll(this.checker.highestWritten);
-    await persist(this.#options, name, () =>
+    await persist(this.#run, name, () =>
       cluster.leader() === null ? 'replicas of mixed versions have elected no leader' : null,
     );
     this.#upgradeAll(last);
     let failures = 0;
-    await persist(this.#options, name, async () => {
+    await persist(this.#run, name, async () => {
       const leader = cluster.leader();
       if (this.checker.active === last) return null;
       const isAsked = leader !== null && scenario.cluster.hooks?.activation !== 'automatic';
@@ -116,11 +116,11 @@ export class Rollout {
   }
 
   report(message: string): void {
-    this.#options.found({ checker: this.checker.name, message, atMs: this.#options.cluster.nowMs });
+    this.#run.report(this.checker.name, message);
   }
 
   #upgradeAll(version: number): void {
-    for (const id of this.#options.cluster.machineIds)
+    for (const id of this.#run.cluster.machineIds)
       if (this.versionsOf(id).max < version) this.deploy(id, version);
   }
 }

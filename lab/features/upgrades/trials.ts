@@ -14,12 +14,12 @@ export class Trials {
   readonly waits = new TrialWaits();
   /** Whether the code that starts from now on has a migration that cannot fail. */
   isCorrected = false;
-  readonly #options: SimulatedRun;
+  readonly #run: SimulatedRun;
   readonly #spec: MigrationSpec;
 
-  constructor(options: SimulatedRun, spec: MigrationSpec) {
-    const { scenario, cluster } = options;
-    this.#options = options;
+  constructor(run: SimulatedRun, spec: MigrationSpec) {
+    const { scenario, cluster } = run;
+    this.#run = run;
     this.#spec = spec;
     this.checker = new MigrationTrials(scenario);
     cluster.awaitsTrial = (id) => this.checker.isTrying(id) || this.waits.isWaiting(id, cluster.nowMs);
@@ -29,8 +29,8 @@ export class Trials {
   migrationFor(machine: NodeId): TriedMigration {
     const { checker } = this;
     checker.onStarted(machine);
-    this.#options.cluster.machine(machine).stateMachineFaults.aroundTrial = (migration, process, trial) =>
-      this.#run(machine, migration, process, trial);
+    this.#run.cluster.machine(machine).stateMachineFaults.aroundTrial = (migration, process, trial) =>
+      this.#runTrial(machine, migration, process, trial);
     return {
       failsPerMille: this.isCorrected ? 0 : this.#spec.failsPerMille,
       onStep: (migration, state) => this.#report(checker.checkStep(machine, migration, state)),
@@ -39,13 +39,13 @@ export class Trials {
     };
   }
 
-  async #run(
+  async #runTrial(
     machine: NodeId,
     migration: Migration,
     process: ApplyingProcess,
     trial: () => unknown,
   ): Promise<void> {
-    const { cluster } = this.#options;
+    const { cluster } = this.#run;
     this.#report(this.checker.checkBegun(machine, migration, cluster.nowMs));
     const [outcome] = await Promise.allSettled([(async () => trial())()]);
     await this.#takeTime(machine, process);
@@ -55,7 +55,7 @@ export class Trials {
 
   /** A blocking trial ends as synchronous code does: its caller continues before any timer or message that waited. */
   #takeTime(id: NodeId, process: ApplyingProcess): Promise<void> {
-    const machine = this.#options.cluster.machine(id);
+    const machine = this.#run.cluster.machine(id);
     const { simulation } = machine.device;
     const label = `${process.name} ends a trial at ${simulation.nowUs}`;
     const resume = this.#spec.blocks ? machine.pause() : null;
@@ -68,7 +68,6 @@ export class Trials {
   }
 
   #report(message: string | null): void {
-    const { found, cluster } = this.#options;
-    if (message !== null) found({ checker: this.checker.name, message, atMs: cluster.nowMs });
+    this.#run.report(this.checker.name, message);
   }
 }

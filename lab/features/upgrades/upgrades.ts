@@ -15,25 +15,25 @@ import { VersionedKv } from './versioned-kv.ts';
 
 /** Carries out the `upgrade` and `consistency` steps of a scenario. */
 export class Upgrades implements Extension {
-  readonly #options: SimulatedRun;
+  readonly #run: SimulatedRun;
   readonly #rollout: Rollout;
   readonly #divergence: Divergence;
   readonly #trials: Trials | undefined;
   readonly #timers: RefusedTimers | undefined;
   readonly #stateMachines = new Map<NodeId, VersionedKv>();
 
-  constructor(options: SimulatedRun) {
+  constructor(run: SimulatedRun) {
     const stateMachineOf = (machine: NodeId): VersionedKv | null => this.#stateMachines.get(machine) ?? null;
-    this.#options = options;
-    const { migration, refusedTimersPerMille } = options.scenario.cluster.hooks ?? {};
-    this.#trials = migration && new Trials(options, migration);
+    this.#run = run;
+    const { migration, refusedTimersPerMille } = run.scenario.cluster.hooks ?? {};
+    this.#trials = migration && new Trials(run, migration);
     if (refusedTimersPerMille !== undefined)
       this.#timers = new RefusedTimers(
         (machine) => stateMachineOf(machine)?.timers ?? null,
-        (machine) => options.cluster.machine(machine).node,
+        (machine) => run.cluster.machine(machine).node,
       );
-    this.#rollout = new Rollout(options, stateMachineOf, this.#trials);
-    this.#divergence = new Divergence(options, stateMachineOf);
+    this.#rollout = new Rollout(run, stateMachineOf, this.#trials);
+    this.#divergence = new Divergence(run, stateMachineOf);
   }
 
   drive({ name }: CheckedGroup): GroupDriver | undefined {
@@ -51,7 +51,7 @@ export class Upgrades implements Extension {
 
   #newStateMachine(machine: NodeId): VersionedKv {
     const divergence = this.#divergence;
-    const { scenario, cluster, found } = this.#options;
+    const { scenario, report } = this.#run;
     const { digest = false, refusedTimersPerMille = 0 } = scenario.cluster.hooks ?? {};
     const timers = this.#timers;
     const stateMachine = new VersionedKv({
@@ -60,9 +60,7 @@ export class Upgrades implements Extension {
       migration: this.#trials?.migrationFor(machine),
       timers:
         timers &&
-        new KvTimers(refusedTimersPerMille, (message) =>
-          found({ checker: timers.name, message: `on ${machine}, ${message}`, atMs: cluster.nowMs }),
-        ),
+        new KvTimers(refusedTimersPerMille, (message) => report(timers.name, `on ${machine}, ${message}`)),
       onWrongVersion: (message) => this.#rollout.report(`on ${machine}, ${message}`),
       onQuery: () => divergence.report(divergence.checker.checkServing(machine, 'answered a query')),
     });
@@ -104,6 +102,6 @@ export class Upgrades implements Extension {
   /** Completes the upgrade, and repairs every diverged replica. */
   async heal(): Promise<void> {
     await this.#rollout.finish();
-    if (hasFault(this.#options.scenario, 'consistency')) await this.#divergence.finish();
+    if (hasFault(this.#run.scenario, 'consistency')) await this.#divergence.finish();
   }
 }

@@ -38,7 +38,7 @@ export class CheckedCluster implements Stage {
   readonly simulation: Simulation;
   readonly cluster: KvCluster;
   readonly features: readonly SimulatedFeature[];
-  readonly extensions: readonly Extension[];
+  readonly #extensions: readonly Extension[];
   readonly otherGroups: readonly AdditionalGroup[];
   readonly heal: (() => Promise<void>) | undefined;
   readonly #first: CheckedGroup;
@@ -57,13 +57,12 @@ export class CheckedCluster implements Stage {
     this.#eventsMax = scenario.expect.eventsAtMost ?? Number.POSITIVE_INFINITY;
     const simulation = new Simulation({ seed });
     this.simulation = simulation;
-    const found = (violation: Violation): void => this.found(violation);
     const cluster: KvCluster = new SimulatedCluster({
       simulation,
       scenario,
       stateMachine: (machine, process) => this.#first.newStateMachine(machine, process),
       observe: (observation) => this.#observe(observation),
-      found,
+      found: (violation) => this.found(violation),
     });
     this.cluster = cluster;
     this.#lateContact = new LateContact({
@@ -82,7 +81,7 @@ export class CheckedCluster implements Stage {
         scenario: ofGroup,
         replicas,
         checkers: name === firstGroup ? checkers : [],
-        createDrivers: (group) => this.extensions.flatMap((one) => one.drive?.(group) ?? []),
+        createDrivers: (group) => this.#extensions.flatMap((one) => one.drive?.(group) ?? []),
         found: (violation) => this.#recordViolation(violation, name),
       });
     const run: SimulatedRun = {
@@ -91,18 +90,17 @@ export class CheckedCluster implements Stage {
       cluster,
       group: (name) => this.#group(name),
       newGroup,
-      found,
       report: (checker, message) => this.#report(checker, message),
       runUntil: (atMs, when) => this.runUntil(atMs, when),
       runUnsampled: (atMs, when) => this.#runWithExtensions(atMs, when, () => {}),
       isOver: () => this.#isOver,
     };
     this.features = features;
-    this.extensions = features.flatMap((feature) => feature.simulate?.(run) ?? []);
-    cluster.extensions.push(...this.extensions);
-    this.heal = this.extensions.some(({ heal }) => heal) ? () => this.#runHooks('heal') : undefined;
+    this.#extensions = features.flatMap((feature) => feature.simulate?.(run) ?? []);
+    cluster.extensions.push(...this.#extensions);
+    this.heal = this.#extensions.some(({ heal }) => heal) ? () => this.#runHooks('heal') : undefined;
     this.#first = newGroup(firstGroup, scenario, cluster);
-    this.otherGroups = this.extensions.flatMap((one) => one.createGroups?.() ?? []);
+    this.otherGroups = this.#extensions.flatMap((one) => one.createGroups?.() ?? []);
   }
 
   get clients(): KvClients {
@@ -183,13 +181,13 @@ export class CheckedCluster implements Stage {
    */
   runUntil(atMs: number, when: () => boolean, onSlice: () => void = () => {}): Promise<void> {
     return this.#runWithExtensions(atMs, when, () => {
-      for (const one of this.extensions) one.sample?.();
+      for (const one of this.#extensions) one.sample?.();
       onSlice();
     });
   }
 
   #runWithExtensions(atMs: number, when: () => boolean, onSlice: () => void): Promise<void> {
-    const stop = healAll(this.extensions.flatMap((one) => one.whileRunning?.() ?? []));
+    const stop = healAll(this.#extensions.flatMap((one) => one.whileRunning?.() ?? []));
     return this.#run(atMs, when, onSlice).finally(stop);
   }
 
@@ -234,7 +232,7 @@ export class CheckedCluster implements Stage {
   }
 
   async #runHooks(hook: 'heal' | 'checkAtRest' | 'checkService' | 'checkDirectories'): Promise<void> {
-    for (const extension of this.extensions) if (!this.#isOver) await extension[hook]?.();
+    for (const extension of this.#extensions) if (!this.#isOver) await extension[hook]?.();
   }
 
   async #checkAtRest(): Promise<void> {
@@ -273,7 +271,7 @@ export class CheckedCluster implements Stage {
     if (observation.kind === 'replica' && observation.observation.kind === 'state-discarded')
       this.repairedAtMs.push(observation.atMs);
     this.#lateContact.observe(observation);
-    for (const one of this.extensions) one.observe?.(observation);
+    for (const one of this.#extensions) one.observe?.(observation);
     this.#first.check(observation);
     if (observation.kind === 'replica') this.cluster.checkStop(observation.replica, observation.observation);
     // A machine event, such as a crash, affects every group's replica on that machine.

@@ -1,5 +1,5 @@
 import type { GroupId } from '../../../src/raft/identity.ts';
-import type { Violation, WorldObservation } from '../../checkers/checker.ts';
+import type { WorldObservation } from '../../checkers/checker.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { KvResult } from '../../workload/history.ts';
 import type { KvCommand, KvQuery } from '../../workload/kv.ts';
@@ -27,7 +27,6 @@ export interface SimulatedRun {
     scenario: Scenario,
     replicas: Replicas,
   ) => CheckedGroup<Replicas>;
-  readonly found: (violation: Violation) => void;
   /** Reports a violation that is found now. Does nothing if `message` is null. */
   readonly report: (checker: string, message: string | null) => void;
   /** Runs the simulation until `atMs` or until `when` returns true. */
