@@ -6,6 +6,7 @@ import {
   isOptions,
   isText,
   type OptionTable,
+  unchecked,
   validateOptions,
 } from '../raft/option-validation.ts';
 import { InvalidOptions } from './errors.ts';
@@ -15,10 +16,13 @@ import { InvalidOptions } from './errors.ts';
 const ID = /^[A-Za-z0-9._-]{1,64}$/;
 
 /** @throws InvalidOptions listing every problem. */
-export function assertOptions<Options>(given: unknown, table: OptionTable<Options>): void {
-  const problems = validateOptions(given, table);
+export function assertOptions<Options>(given: Options, table: OptionTable<NoInfer<Options>>): void {
+  const problems = validateOptions<Options>(given, table);
   if (problems.length > 0) throw new InvalidOptions(problems);
 }
+
+/** The options of every call. They are checked when its request starts. */
+export const requestOptions = { timeoutMs: unchecked, signal: unchecked };
 
 export const aCodec = withMethods('encode', 'decode');
 

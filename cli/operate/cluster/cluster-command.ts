@@ -1,5 +1,6 @@
 import type { Clock } from '../../../src/platform/clock.ts';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { sleep } from '../../../src/platform/timer.ts';
 import { type CliEnvironment, interruptible } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { type ConnectionArguments, type ConnectionOptions, resolveConnection } from './connection.ts';
@@ -53,16 +54,7 @@ export function clusterCommand(
 }
 
 /** Waits, and rejects at once on Ctrl-C. */
-export async function sleep(delayMs: number, { clock, signal }: ClusterContext): Promise<void> {
-  signal.throwIfAborted();
-  await new Promise<void>((resolve) => {
-    const wake = (): void => {
-      clock.clearTimer(timer);
-      signal.removeEventListener('abort', wake);
-      resolve();
-    };
-    const timer = clock.setTimer(delayMs, wake);
-    signal.addEventListener('abort', wake);
-  });
+export async function pause(delayMs: number, { clock, signal }: ClusterContext): Promise<void> {
+  await sleep(clock, delayMs, signal);
   signal.throwIfAborted();
 }

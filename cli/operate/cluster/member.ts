@@ -9,7 +9,7 @@ import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { adminCommand } from './admin-command.ts';
-import { type ClusterContext, sleep } from './cluster-command.ts';
+import { type ClusterContext, pause } from './cluster-command.ts';
 import { clusterViewOf } from './cluster-view.ts';
 import type { memberAbort, memberAdd, memberRemove, memberReplace } from './commands.ts';
 import { describeProgress } from './formats.ts';
@@ -118,7 +118,7 @@ async function followChange(
   onProgress: (progress: MembershipProgress) => void,
   context: ClusterContext,
 ): Promise<Configuration | 'aborted' | null> {
-  for (let first: NodeStatus | null = null; ; await sleep(POLL_MS, context)) {
+  for (let first: NodeStatus | null = null; ; await pause(POLL_MS, context)) {
     const { reference: leader } = clusterViewOf(await admin.status({ signal: context.signal }));
     first ??= leader;
     // A later leader may hold a configuration that is not committed.

@@ -6,7 +6,7 @@ import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { durationOption } from '../../option-values.ts';
 import { adminCommand } from './admin-command.ts';
-import { sleep } from './cluster-command.ts';
+import { pause } from './cluster-command.ts';
 import { type ClusterView, clusterViewOf, type MemberView } from './cluster-view.ts';
 import type { status } from './commands.ts';
 import { type Diagnosis, diagnose, type Finding } from './diagnosis.ts';
@@ -53,7 +53,7 @@ export function statusCommand(args: ArgumentsOf<typeof status>, env: CliEnvironm
         const { exitCode: _, ...details } = failure;
         refresh({ health: 'unavailable', error: details }, [details.message, details.advice ?? '']);
       }
-      await sleep(intervalMs, context);
+      await pause(intervalMs, context);
     }
   });
 }

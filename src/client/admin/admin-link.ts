@@ -10,7 +10,8 @@ import {
 } from '../../common/admin/protocol.ts';
 import { recreateError } from '../../common/admin/remote-error.ts';
 import type { KontikiError } from '../../common/errors.ts';
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { ClientRefusal, Dial, DialledChannel, DialledReplica } from '../../transport/client-channel.ts';
 import { MalformedFrame } from '../../transport/errors.ts';
 import type { CallScope } from './call-scope.ts';
@@ -81,15 +82,14 @@ export class Exchange {
 
 /** The admin channel to one server. A link that has closed is not used again. */
 export class AdminLink {
-  readonly #clock: Clock;
   readonly #channel: DialledChannel;
   readonly #exchanges = new Map<number, Exchange>();
   #isOpen = false;
   #lastId = 0;
-  #timer: TimerHandle | null = null;
+  readonly #timer: Timer;
 
   constructor(to: DialledReplica, { clock, dial }: { clock: Clock; dial: Dial }, onClosed: () => void) {
-    this.#clock = clock;
+    this.#timer = new Timer(clock);
     let refusal: ClientRefusal | null = null;
     this.#channel = dial(
       to,
@@ -120,7 +120,7 @@ export class AdminLink {
     this.#lastId += 1;
     const exchange = new Exchange(this, { ...request, kind: 'call', id: this.#lastId }, scope);
     this.#exchanges.set(this.#lastId, exchange);
-    if (this.#timer === null) this.#keepAlive();
+    this.#keepAlive();
     if (this.#isOpen) this.#start(exchange);
     return exchange;
   }
@@ -132,9 +132,7 @@ export class AdminLink {
   /** Forgets an attempt, and cancels it if the server is still working on it. */
   release({ request: { id }, isSent, isAnswered }: Exchange): void {
     if (this.#exchanges.delete(id) && isSent && !isAnswered) this.send({ kind: 'cancel', id });
-    if (this.#exchanges.size > 0 || this.#timer === null) return;
-    this.#clock.clearTimer(this.#timer);
-    this.#timer = null;
+    if (this.#exchanges.size === 0) this.#timer.stop();
   }
 
   close(): void {
@@ -148,7 +146,7 @@ export class AdminLink {
 
   /** A call can be silent for long, and the connection must still notice a server that has lost power. */
   #keepAlive(): void {
-    this.#timer = this.#clock.setTimer(KEEP_ALIVE_MS, () => {
+    this.#timer.startIfIdle(KEEP_ALIVE_MS, () => {
       this.#channel.expectNews?.();
       this.#keepAlive();
     });

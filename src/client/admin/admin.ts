@@ -8,7 +8,7 @@ import {
   type LeaderAddress,
   RepairFailed,
 } from '../../common/errors.ts';
-import { isId } from '../../common/option-checks.ts';
+import { assertOptions, isId, requestOptions } from '../../common/option-checks.ts';
 import type { MembershipOptions, RequestedChange } from '../../common/requests/membership.ts';
 import type { RequestOptions } from '../../common/requests/request.ts';
 import type { ConsistencyCheck, RepairStateOptions, StateRepaired } from '../../common/status/consistency.ts';
@@ -17,7 +17,7 @@ import { messageOf } from '../../platform/thrown-value.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import type { Configuration } from '../../raft/membership/configuration.ts';
-import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
+import { aFunction, expecting, formatValue, required, unchecked } from '../../raft/option-validation.ts';
 import { Hosts } from '../hosts/hosts.ts';
 import { type ConnectOptions, clientSettings } from '../options.ts';
 import { AdminServers, isUnreachable, resultOf } from './admin-servers.ts';
@@ -105,7 +105,7 @@ export class Admin implements AsyncDisposable {
    * @throws AdminRefused if members refused the call and none answered it.
    */
   async status(options: RequestOptions = {}): Promise<ClusterStatus> {
-    assertOptions(options, []);
+    assertOptions(options, requestOptions);
     const scope = this.#caller.open(options);
     try {
       const survey = await this.#caller.survey(scope);
@@ -129,7 +129,12 @@ export class Admin implements AsyncDisposable {
     change: RequestedChange,
     options: AdminMembershipOptions = {},
   ): Promise<Configuration> {
-    assertOptions(options, ['force', 'expected', 'onProgress']);
+    assertOptions(options, {
+      force: unchecked,
+      expected: unchecked,
+      onProgress: aFunction,
+      ...requestOptions,
+    });
     const { force, expected, onProgress } = options;
     const plan: CallPlan = {
       operation: 'changeMembership',
@@ -143,14 +148,14 @@ export class Admin implements AsyncDisposable {
 
   /** Aborts the membership change in progress, and resolves with the configuration. The default timeout is 60 seconds. */
   async abortMembershipChange(options: RequestOptions = {}): Promise<Configuration> {
-    assertOptions(options, []);
+    assertOptions(options, requestOptions);
     const plan = { operation: 'abortMembershipChange', changes: true, arguments: retryOf };
     return resultOf(this.#caller.call(plan, options, MEMBERSHIP_TIMEOUT_MS));
   }
 
   /** Transfers leadership to the voter `to`, or to the most suitable one, and resolves with the new leader. */
   async transferLeadership(to: NodeId | null = null, options: RequestOptions = {}): Promise<LeaderAddress> {
-    assertOptions(options, []);
+    assertOptions(options, requestOptions);
     const plan: CallPlan = {
       operation: 'transferLeadership',
       changes: true,
@@ -163,7 +168,7 @@ export class Admin implements AsyncDisposable {
 
   /** Switches the cluster to a later version of the state machine. The timeout is doubled if the migration is tried. */
   async activateVersion(version: number, options: AdminActivationOptions = {}): Promise<void> {
-    assertOptions(options, ['dryRun']);
+    assertOptions(options, { dryRun: unchecked, ...requestOptions });
     // Earlier releases refuse these arguments, so they are sent only if they are needed.
     const dryRun = (options.dryRun ?? false) === false ? {} : { dryRun: options.dryRun };
     let latest: NodeId = '';
@@ -188,7 +193,7 @@ export class Admin implements AsyncDisposable {
 
   /** Makes a member take a snapshot. The timeout ends once the member has begun. */
   async snapshot(options: AdminMemberOptions = {}): Promise<SnapshotMeta | null> {
-    assertOptions(options, ['member']);
+    assertOptions(options, memberOptions);
     return resultOf(
       this.#caller.call({ operation: 'snapshot', on: options.member, changes: false }, options),
     );
@@ -196,7 +201,7 @@ export class Admin implements AsyncDisposable {
 
   /** Compares all members at one log index. Without a leader, pass a `member` to get that member's verdict. */
   async checkConsistency(options: AdminMemberOptions = {}): Promise<ConsistencyCheck> {
-    assertOptions(options, ['member']);
+    assertOptions(options, memberOptions);
     const plan = { operation: 'checkConsistency', on: options.member, changes: false };
     return resultOf(this.#caller.call(plan, options));
   }
@@ -208,7 +213,7 @@ export class Admin implements AsyncDisposable {
    * @throws BackupFailed with the reason `interrupted` if the connection is lost after the first chunk.
    */
   async *backup(options: AdminBackupOptions = {}): AsyncGenerator<Uint8Array> {
-    assertOptions(options, ['member', 'consistency']);
+    assertOptions(options, { ...memberOptions, consistency: unchecked });
     const { member: on, consistency } = options;
     const plan = { operation: 'backup', on, changes: false, arguments: () => ({ consistency }) };
     try {
@@ -227,7 +232,12 @@ export class Admin implements AsyncDisposable {
    * until `save` has resolved. The timeout limits each wait for a replica, and not the whole repair.
    */
   async repairState(options: AdminRepairOptions): Promise<StateRepaired> {
-    assertOptions(options, ['member', 'from', 'save'], ['member', 'save']);
+    assertOptions(options, {
+      member: required(aMember),
+      from: required(unchecked),
+      save: required(aFunction),
+      ...requestOptions,
+    });
     const plan = {
       operation: 'repairState',
       on: options.member,
@@ -295,18 +305,6 @@ async function saveOldState(
   }
 }
 
-/** Refuses unknown options, because a misspelled `member` would run the call on the leader. */
-function assertOptions(options: unknown, names: readonly string[], required: readonly string[] = []): void {
-  if (!isOptions(options))
-    throw new InvalidOptions([`expected an object of options, found ${formatValue(options)}`]);
-  const problems = unknownOptions(options, [...names, 'timeoutMs', 'signal']);
-  for (const name of ['member', 'save', 'onProgress']) {
-    const value = options[name];
-    if (value === undefined && !required.includes(name)) continue;
-    if (name === 'member' ? !isId(value) : typeof value !== 'function')
-      problems.push(
-        `${name}: expected ${name === 'member' ? 'the id of a member' : 'a function'}, found ${formatValue(value)}`,
-      );
-  }
-  if (problems.length > 0) throw new InvalidOptions(problems);
-}
+const aMember = expecting('the id of a member', isId);
+/** Unknown options are refused, because a misspelled `member` would run the call on the leader. */
+const memberOptions = { member: aMember, ...requestOptions };

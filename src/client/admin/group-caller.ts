@@ -9,9 +9,9 @@ import {
 } from '../../common/errors.ts';
 import { type RequestOptions, refusalOf } from '../../common/requests/request.ts';
 import type { NodeStatus } from '../../common/status/node-status.ts';
+import { backoffMs } from '../../platform/backoff.ts';
 import type { ClusterId, GroupId, NodeId } from '../../raft/identity.ts';
 import { members } from '../../raft/membership/configuration.ts';
-import { backoffMs } from '../../transport/backoff.ts';
 import type { DialledReplica } from '../../transport/client-channel.ts';
 import type { Exchange } from './admin-link.ts';
 import { type AdminServers, isUnreachable } from './admin-servers.ts';
@@ -102,17 +102,15 @@ export class GroupCaller {
     const scope = this.open(options, defaultTimeoutMs);
     const { settings } = this.servers;
     let before: NodeStatus | null = null;
+    const backoff = {
+      fromMs: settings.reconnectFromMs,
+      toMs: Math.min(settings.reconnectToMs, PAUSE_MS_MAX),
+    };
     let isUncertain = false;
     let why = '';
     try {
       for (let failures = 0; scope.failure === null; failures += 1) {
-        if (failures > 0)
-          await scope.sleep(
-            backoffMs(
-              { ...settings, reconnectToMs: Math.min(settings.reconnectToMs, PAUSE_MS_MAX) },
-              failures - 1,
-            ),
-          );
+        if (failures > 0) await scope.sleep(backoffMs(backoff, failures - 1, settings.random));
         const route =
           typeof plan.on === 'object' ? { ...plan.on, status: null } : await this.#route(plan.on, scope);
         if (typeof route === 'string') {

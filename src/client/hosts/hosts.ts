@@ -1,8 +1,15 @@
 import { AdminFailed, AdminRefused } from '../../common/admin/errors.ts';
 import { InvalidOptions } from '../../common/errors.ts';
-import { isId } from '../../common/option-checks.ts';
+import { assertOptions, isId, requestOptions } from '../../common/option-checks.ts';
 import type { NodeId } from '../../raft/identity.ts';
-import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
+import {
+  aBoolean,
+  aFunction,
+  anInteger,
+  expecting,
+  type OptionTable,
+  validateOptions,
+} from '../../raft/option-validation.ts';
 import type { CallScope } from '../admin/call-scope.ts';
 import type { GroupCaller } from '../admin/group-caller.ts';
 import { HostCaller } from './host-caller.ts';
@@ -57,7 +64,7 @@ export class Hosts {
 
   /** Lists the hosts and their groups, without waking idle groups. A host that is down is listed with an error. */
   async list(options: HostListOptions = {}): Promise<Placement> {
-    assertOptions(options, []);
+    assertOptions(options, requestOptions);
     return this.#within(options, async (scope) =>
       summaryOf(await new HostCaller(this.#caller.servers, scope).survey()),
     );
@@ -65,7 +72,7 @@ export class Hosts {
 
   /** Transfers leaderships until the hosts that are up lead equally many groups, as far as their members allow. */
   async balanceLeaders(options: PlacementOptions = {}): Promise<PlacementResult> {
-    assertOptions(options, PLACEMENT_OPTIONS);
+    assertOptions(options, placementOptions);
     return this.#run(options, [planLeaderBalance]);
   }
 
@@ -76,7 +83,7 @@ export class Hosts {
    * @throws AdminRefused (`unknown-member`) if the host neither answers nor is a member of any group.
    */
   async drain(host: NodeId, options: DrainOptions = {}): Promise<PlacementResult> {
-    assertOptions(options, [...PLACEMENT_OPTIONS, 'replicas'], { host });
+    assertArguments({ host }, options, { ...placementOptions, replicas: aBoolean });
     let isKnown = false;
     const phase: Phase = (layout, declines) => {
       // A misspelled id must not be reported as a host that is safe to stop.
@@ -95,7 +102,7 @@ export class Hosts {
    * takes the replica. Without `by`, the host has lost its data and gets its own replicas back.
    */
   async replace(host: NodeId, by: NodeId = host, options: PlacementOptions = {}): Promise<PlacementResult> {
-    assertOptions(options, PLACEMENT_OPTIONS, { host, by });
+    assertArguments({ host, by }, options, placementOptions);
     return this.#run(options, [(layout, declines) => planEvacuation(layout, declines, host, by)]);
   }
 
@@ -104,7 +111,7 @@ export class Hosts {
    * finishes interrupted moves, and opens the replicas that a member has lost. All hosts must be up.
    */
   async rebalance(options: PlacementOptions = {}): Promise<PlacementResult> {
-    assertOptions(options, PLACEMENT_OPTIONS);
+    assertOptions(options, placementOptions);
     return this.#run(options, [planRebalance, planLeaderBalance]);
   }
 
@@ -139,21 +146,15 @@ export class Hosts {
   }
 }
 
-const PLACEMENT_OPTIONS = ['concurrency', 'onProgress'];
+const aHost = expecting('the id of a host', isId);
+const placementOptions = {
+  concurrency: anInteger(1, CONCURRENCY_MAX),
+  onProgress: aFunction,
+  ...requestOptions,
+};
 
-function assertOptions(options: unknown, names: readonly string[], ids: Record<string, unknown> = {}): void {
-  if (!isOptions(options))
-    throw new InvalidOptions([`expected an object of options, found ${formatValue(options)}`]);
-  const problems = unknownOptions(options, [...names, 'timeoutMs', 'signal']);
-  const check = (name: string, value: unknown, isValid: boolean, expected: string): void => {
-    if (!isValid) problems.push(`${name}: expected ${expected}, found ${formatValue(value)}`);
-  };
-  for (const [name, id] of Object.entries(ids)) check(name, id, isId(id), 'the id of a host');
-  const { concurrency = 1, onProgress = () => {}, replicas = false } = options;
-  const isInRange =
-    Number.isInteger(concurrency) && Number(concurrency) >= 1 && Number(concurrency) <= CONCURRENCY_MAX;
-  check('concurrency', concurrency, isInRange, `an integer from 1 to ${CONCURRENCY_MAX}`);
-  check('onProgress', onProgress, typeof onProgress === 'function', 'a function');
-  check('replicas', replicas, typeof replicas === 'boolean', 'true or false');
+function assertArguments<Options>(ids: object, options: Options, table: OptionTable<NoInfer<Options>>): void {
+  const problems = Object.entries(ids).flatMap(([name, id]) => aHost(name, id, ids));
+  problems.push(...validateOptions<Options>(options, table));
   if (problems.length > 0) throw new InvalidOptions(problems);
 }

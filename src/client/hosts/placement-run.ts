@@ -1,6 +1,7 @@
 import { AdminFailed, AdminRefused } from '../../common/admin/errors.ts';
 import type { InterruptionReason, ReasonOptions } from '../../common/error-reasons.ts';
 import { ErrorWithReason, KontikiError } from '../../common/errors.ts';
+import { backoffMs } from '../../platform/backoff.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
 import type { AdminServers } from '../admin/admin-servers.ts';
@@ -54,8 +55,7 @@ export type Phase = (layout: Layout, declines: Declines) => Plan;
 const STALLED_ROUNDS_MAX = 10;
 /** An operation that has reached its goal waits this many rounds, a few seconds, for members to become ready. */
 const READINESS_ROUNDS_MAX = 5;
-const PAUSE_MS_MIN = 100;
-const PAUSE_MS_MAX = 4000;
+const PAUSE = { fromMs: 100, toMs: 4000, jitter: 'centered' } as const;
 
 /**
  * Runs an operation in rounds: it surveys the hosts, plans, and runs the steps, until nothing is left to plan. It
@@ -197,9 +197,8 @@ export class PlacementRun {
   }
 
   #pause(failures: number): Promise<void> {
-    const ms = Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** failures);
     // The jitter keeps two operators from correcting the same imbalance at the same moment, again and again.
-    return this.#scope.sleep(this.#servers.settings.random.integer(ms / 2, ms * 1.5));
+    return this.#scope.sleep(backoffMs(PAUSE, failures, this.#servers.settings.random));
   }
 }
 
