@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { FileRefused } from '../../cli/environment.ts';
 import { nodeEnvironment, supportsColour } from '../../cli/node-environment.ts';
-import { temporaryFolder } from '../lab/cli/test-machine.ts';
+import { temporaryFolder } from '../support/folders.ts';
 import { skipOnWindows } from '../windows.ts';
 
 describe('whether output is coloured, given', () => {

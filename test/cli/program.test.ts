@@ -5,13 +5,13 @@ import { describe, expect, it } from 'vitest';
 import type { Runner } from '../../cli/lab/scenarios/world.ts';
 import { runProgram } from '../../cli/program.ts';
 import { scenarioJsonSchema } from '../../lab/parser/json-schema.ts';
-import { temporaryFolder, testMachine } from '../lab/cli/test-machine.ts';
+import { testMachine } from '../lab/cli/test-machine.ts';
 import { passedRun } from '../lab/report/run-results.ts';
+import { type Outcome, outcomeOf } from '../support/cli.ts';
+import { temporaryFolder } from '../support/folders.ts';
 import { skipOnWindows } from '../windows.ts';
 
-async function kontiki(
-  ...args: string[]
-): Promise<{ code: number; out: string; err: string; seeds: number[] }> {
+async function kontiki(...args: string[]): Promise<Outcome & { seeds: number[] }> {
   const machine = testMachine();
   const seeds: number[] = [];
   const runner: Runner = async (scenario, { seed }) => {
@@ -19,7 +19,7 @@ async function kontiki(
     return passedRun({ scenario: scenario.name, file: scenario.file, seed });
   };
   const code = await runProgram(args, machine, async () => runner);
-  return { code, out: machine.printed.join(''), err: machine.errors.join(''), seeds };
+  return { ...outcomeOf(code, machine), seeds };
 }
 
 function scenarioFile(name = 'one.yaml'): string {

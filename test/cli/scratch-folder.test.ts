@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { scratchFolder } from '../../cli/scratch-folder.ts';
 import { SandboxUnavailable } from '../../src/tooling/sandbox-unavailable.ts';
-import { temporaryFolder } from '../lab/cli/test-machine.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 it('scratchFolder creates missing parent directories, and its error names the parent directory and what the folder was for', () => {
   const folder = temporaryFolder();

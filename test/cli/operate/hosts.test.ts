@@ -8,7 +8,7 @@ import {
 } from '../../../cli/operate/hosts/hosts.ts';
 import { PlacementCluster } from '../../host/placement-cluster.ts';
 import { testMachine } from '../../lab/cli/test-machine.ts';
-import { outcomeOf } from './cluster/operator.ts';
+import { outcomeOf } from '../../support/cli.ts';
 
 it('kontiki hosts lists, moves and drains groups, and explains what it cannot do', async () => {
   const cluster = new PlacementCluster(1, ['a', 'b', 'c', 'd'], 2);

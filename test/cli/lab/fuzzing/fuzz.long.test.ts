@@ -3,18 +3,12 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { exitCode } from '../../../../cli/exit-code.ts';
 import { runProgram } from '../../../../cli/program.ts';
-import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
-
-const noRunner = () => Promise.reject(new Error('this test must not run a scenario'));
-
-async function kontiki(...args: string[]) {
-  const machine = testMachine();
-  const code = await runProgram(args, machine, noRunner);
-  return { code, stdout: machine.printed.join(''), stderr: machine.errors.join('') };
-}
+import { testMachine } from '../../../lab/cli/test-machine.ts';
+import { kontiki, noRunner } from '../../../support/cli.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
 
 it('fuzz reports all invalid options at once', async () => {
-  const { code, stderr } = await kontiki(
+  const { code, err } = await kontiki(
     'fuzz',
     '--time',
     'soon',
@@ -26,28 +20,28 @@ it('fuzz reports all invalid options at once', async () => {
     '3/2',
   );
   expect(code).toBe(exitCode.badInput);
-  expect(stderr).toContain('--time: found "soon", expected a duration');
-  expect(stderr).toContain('--seed: found "x", expected an integer');
-  expect(stderr).toContain('--jobs: found "0", expected an integer from 1');
-  expect(stderr).toContain('--shard: found "3/2", expected <part>/<total>');
+  expect(err).toContain('--time: found "soon", expected a duration');
+  expect(err).toContain('--seed: found "x", expected an integer');
+  expect(err).toContain('--jobs: found "0", expected an integer from 1');
+  expect(err).toContain('--shard: found "3/2", expected <part>/<total>');
 });
 
 it('`kontiki fuzz` runs random scenarios, and prints the injected faults and the command that repeats the same runs', async () => {
-  const out = join(temporaryFolder(), 'found');
-  const { code, stdout } = await kontiki('fuzz', '--runs', '16', '--seed', '5', '--jobs', '1', '--out', out);
-  expect(stdout).toMatch(
+  const folder = join(temporaryFolder(), 'found');
+  const { code, out } = await kontiki('fuzz', '--runs', '16', '--seed', '5', '--jobs', '1', '--out', folder);
+  expect(out).toMatch(
     /^16 runs, \d+ inconclusive, .* of virtual time, 0 kinds of violation; faults injected: \d+ /,
   );
-  expect(stdout).toContain('kontiki fuzz --seed 5 --runs 16');
+  expect(out).toContain('kontiki fuzz --seed 5 --runs 16');
   expect(code).toBe(exitCode.ok);
-  expect(() => readdirSync(out)).toThrow();
+  expect(() => readdirSync(folder)).toThrow();
 });
 
 it('`--no-guided` is accepted by `kontiki fuzz` and `kontiki zoo`, and changes nothing', async () => {
   const fuzz = ['fuzz', '--runs', '1', '--seed', '5', '--jobs', '1', '--out', temporaryFolder()];
   for (const args of [fuzz, ['zoo', 'no-such-mutant']]) {
-    const { code, stdout, stderr } = await kontiki(...args);
-    expect(await kontiki(...args, '--no-guided')).toMatchObject({ code, stdout, stderr });
+    const { code, out, err } = await kontiki(...args);
+    expect(await kontiki(...args, '--no-guided')).toMatchObject({ code, out, err });
   }
 });
 
@@ -61,12 +55,12 @@ it('`kontiki fuzz --machine` finds a non-deterministic state machine, and refuse
     const stateMachine = () => ({ total: 0, apply(n) { return (this.total += n) * Math.random(); }, query() { return this.total; } });
     export default { stateMachine, commands: fc.integer() };`,
   );
-  const { code, stdout } = await kontiki('fuzz', '--machine', file, '--time', '2s');
+  const { code, out } = await kontiki('fuzz', '--machine', file, '--time', '2s');
   expect(code).toBe(exitCode.violation);
-  expect(stdout).toContain('calls Math.random()');
+  expect(out).toContain('calls Math.random()');
   const other = await kontiki('fuzz', '--machine', join(folder, 'none.mjs'));
   expect(other.code).toBe(exitCode.badInput);
-  expect(other.stderr).toContain('expected a module whose default export');
+  expect(other.err).toContain('expected a module whose default export');
 });
 
 it('fuzz --machine prints progress while it runs', async () => {
@@ -91,33 +85,33 @@ it('`kontiki fuzz --machine` reports invalid input if the given module exports i
   const file = join(temporaryFolder(), 'options.mjs');
   const arbitrary = '{ generate() {} }';
   writeFileSync(file, `export default { stateMachine: () => ({}), commands: ${arbitrary}, replicas: 99 };`);
-  const { code, stderr } = await kontiki('fuzz', '--machine', file, '--time', '2s');
-  expect([code, stderr]).toEqual([2, expect.stringContaining('replicas: expected an integer from 1 to 9')]);
+  const { code, err } = await kontiki('fuzz', '--machine', file, '--time', '2s');
+  expect([code, err]).toEqual([2, expect.stringContaining('replicas: expected an integer from 1 to 9')]);
 });
 
 it('replay prints the events between --from and --until, and refuses invalid arguments', async () => {
   const file = join(temporaryFolder(), 'crash.yaml');
   writeFileSync(file, 'duration: 4s\ntimeline:\n  - {at: 1s, for: 2s, crash: leader}\n');
-  const { code, stdout } = await kontiki('replay', file, '--seed', '3', '--from', '1s', '--until', '4.5s');
+  const { code, out } = await kontiki('replay', file, '--seed', '3', '--from', '1s', '--until', '4.5s');
   expect(code).toBe(exitCode.ok);
-  expect(stdout).toMatch(/\d+\.\d{3} ms {2}n\d is killed/);
-  expect(stdout).toMatch(/ n\d: leader .*leader=n\d/);
-  const moments = [...stdout.matchAll(/^(\d+\.\d+) ms/gm)].map(([, ms]) => Number(ms));
+  expect(out).toMatch(/\d+\.\d{3} ms {2}n\d is killed/);
+  expect(out).toMatch(/ n\d: leader .*leader=n\d/);
+  const moments = [...out.matchAll(/^(\d+\.\d+) ms/gm)].map(([, ms]) => Number(ms));
   expect(Math.min(...moments)).toBeGreaterThanOrEqual(1_000);
   expect(Math.max(...moments)).toBeLessThan(4_600);
-  expect(stdout.trimEnd().split('\n').at(-1)).toMatch(/^n\d \w+ term=/);
+  expect(out.trimEnd().split('\n').at(-1)).toMatch(/^n\d \w+ term=/);
   const refused = await kontiki('replay', join(file, 'x'), '--from', 'now');
   expect(refused.code).toBe(exitCode.badInput);
-  expect(refused.stderr).toMatch(/no such file[\s\S]*--from: found "now"/);
+  expect(refused.err).toMatch(/no such file[\s\S]*--from: found "now"/);
 });
 
 it('replay refuses an --until that is not later than --from', async () => {
   const from5s = ['replay', 'baseline', '--from', '5s'];
   for (const until of ['2s', '5000ms']) {
-    const { code, stdout, stderr } = await kontiki(...from5s, '--until', until);
-    expect([code, stdout]).toEqual([exitCode.badInput, '']);
-    expect(stderr).toContain(`--until: found "${until}", expected a later time than --from 5s\n`);
+    const { code, out, err } = await kontiki(...from5s, '--until', until);
+    expect([code, out]).toEqual([exitCode.badInput, '']);
+    expect(err).toContain(`--until: found "${until}", expected a later time than --from 5s\n`);
   }
-  const { stderr } = await kontiki(...from5s, '--until', 'soon');
-  expect(stderr.match(/--until/g)).toHaveLength(1);
+  const { err } = await kontiki(...from5s, '--until', 'soon');
+  expect(err.match(/--until/g)).toHaveLength(1);
 });

@@ -7,9 +7,9 @@ import {
   formatShardResult,
   type ShardResult,
 } from '../../../../lab/fuzz/shard-result.ts';
-import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
-
-const noRunner = () => Promise.reject(new Error('this test must not run a scenario'));
+import { testMachine } from '../../../lab/cli/test-machine.ts';
+import { noRunner } from '../../../support/cli.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
 
 function shard(part: number, changes: Partial<ShardResult> = {}): string {
   const totals = {

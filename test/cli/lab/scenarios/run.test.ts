@@ -11,8 +11,9 @@ import type { Runner } from '../../../../cli/lab/scenarios/world.ts';
 import { quote } from '../../../../lab/report/replay.ts';
 import { runScenario } from '../../../../lab/runner/run-scenario.ts';
 import type { RunResult } from '../../../../lab/world/results/run-result.ts';
-import { type TestEnvironment, temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
+import { type TestEnvironment, testMachine } from '../../../lab/cli/test-machine.ts';
 import { passedRun, undecidedRun, violatedRun } from '../../../lab/report/run-results.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
 import { skipOnWindows } from '../../../windows.ts';
 
 /** The compiled CLI, which tests of worker threads need. */

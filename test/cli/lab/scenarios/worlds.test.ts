@@ -2,18 +2,15 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { exitCodeOf } from '../../../../cli/lab/scenarios/exit-code-of-runs.ts';
-import { runProgram } from '../../../../cli/program.ts';
-import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 import { passedRun, violatedRun } from '../../../lab/report/run-results.ts';
+import { runCli } from '../../../support/cli.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
 import { onPlatform, temporaryDirectoryVariable } from '../../../windows.ts';
 
 async function kontiki(...args: string[]) {
-  const machine = testMachine();
-  const code = await runProgram(args, machine, () =>
-    Promise.reject(new Error('this test must not run a scenario')),
-  );
-  const lines = machine.errors.join('').trimEnd().split('\n');
-  return { code, first: lines[0], last: lines.at(-1), out: machine.printed.join('') };
+  const { code, out, err } = await runCli(args);
+  const lines = err.trimEnd().split('\n');
+  return { code, first: lines[0], last: lines.at(-1), out };
 }
 
 it.each([

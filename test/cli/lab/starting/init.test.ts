@@ -2,7 +2,8 @@ import { mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync, writeF
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { initCommand } from '../../../../cli/lab/starting/init.ts';
-import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
+import { testMachine } from '../../../lab/cli/test-machine.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
 
 const project = [
   '.gitignore',

@@ -12,20 +12,18 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { runProgram } from '../../../../cli/program.ts';
 import { connectAdmin } from '../../../../src/client/index.ts';
 import { ServedCluster } from '../../../client/served-cluster.ts';
-import { type TestEnvironment, temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
+import { type TestEnvironment, testMachine } from '../../../lab/cli/test-machine.ts';
+import { type Outcome, runCli } from '../../../support/cli.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
 
 const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 
-async function certs(
-  args: readonly string[],
-  machine: TestEnvironment = testMachine(),
-): Promise<{ code: number; out: string; err: string }> {
-  const code = await runProgram(['certs', ...args], machine, () => Promise.reject(new Error('no runner')));
+async function certs(args: readonly string[], machine = testMachine()): Promise<Outcome> {
+  const outcome = await runCli(['certs', ...args], machine);
   expect(machine.listening()).toBe(false);
-  return { code, out: machine.printed.join(''), err: machine.errors.join('') };
+  return outcome;
 }
 
 function filesIn(directory: string): Record<string, string> {
@@ -105,7 +103,7 @@ describe.runIf(hasOpenssl)('kontiki certs', () => {
       cert: template[`${name}.pem`] ?? '',
       key: template[`${name}.key`] ?? '',
     });
-    const cluster = new ServedCluster();
+    const cluster = ServedCluster.perTest();
     onTestFinished(() => cluster.close());
     const { node } = await cluster.openAlone(ID, { tls: tlsOf(ID) }, { serveAdmin: true });
     await node.waitForLeader();

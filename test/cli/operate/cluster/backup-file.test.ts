@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { withBackupFile } from '../../../../cli/operate/cluster/backup-file.ts';
 import { Output } from '../../../../cli/operate/cluster/output.ts';
-import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
+import { testMachine } from '../../../lab/cli/test-machine.ts';
+import { bytesOf } from '../../../support/chunks.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
 import { VirtualCluster } from '../../../support/virtual-cluster.ts';
 
 let backup: Buffer;
@@ -12,9 +14,7 @@ beforeAll(async () => {
   await cluster.play(async () => {
     const { leader } = await cluster.bootstrap(['a']);
     await leader.propose(1234);
-    const chunks: Uint8Array[] = [];
-    for await (const chunk of leader.backup()) chunks.push(chunk);
-    backup = Buffer.concat(chunks);
+    backup = await bytesOf(leader.backup());
     await cluster.close();
   });
 });

@@ -1,11 +1,12 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { runProgram } from '../../../../cli/program.ts';
 import { ServedCluster } from '../../../client/served-cluster.ts';
-import { type TestEnvironment, temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
+import { testMachine } from '../../../lab/cli/test-machine.ts';
 import { Total } from '../../../node/nodes.ts';
-import { type Outcome, outcomeOf, served } from './operator.ts';
+import { runCli } from '../../../support/cli.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
+import { served } from './operator.ts';
 
 /** Starts a single node on a real port, because virtual time would not wait for the files. */
 async function start(stateMachine = new Total()) {
@@ -15,8 +16,7 @@ async function start(stateMachine = new Total()) {
   await node.waitForLeader();
   await node.propose(42);
   const endpoints = ['--endpoints', cluster.members[0]?.address ?? ''];
-  const kontiki = async (args: readonly string[], env: TestEnvironment = testMachine()): Promise<Outcome> =>
-    outcomeOf(await runProgram([...args, ...endpoints], env, () => Promise.reject()), env);
+  const kontiki = (args: readonly string[], env = testMachine()) => runCli([...args, ...endpoints], env);
   return { node, kontiki, folder: temporaryFolder() };
 }
 

@@ -2,7 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type ConnectionArguments, resolveConnection } from '../../../../cli/operate/cluster/connection.ts';
-import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
+import { testMachine } from '../../../lab/cli/test-machine.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
 
 async function resolve(args: ConnectionArguments, variables: Record<string, string> = {}) {
   const problems: string[] = [];

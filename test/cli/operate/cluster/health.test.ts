@@ -41,7 +41,7 @@ describe('`status` and the quorum guard agree about a voter', () => {
     playWithDisks(async (operator, fill) => {
       const [full = '', healthy = ''] = operator.followers;
       fill(full);
-      await operator.wait(1000);
+      await operator.cluster.sleep(1000);
       expect(await problemsOf(operator)).toMatchObject({
         code: 1,
         problems: [{ kind: 'disk-nearly-full', member: full }],
@@ -60,10 +60,10 @@ describe('`status` and the quorum guard agree about a voter', () => {
       async (operator) => {
         const [diverged = '', healthy = ''] = operator.followers;
         await operator.cluster.leader.propose(5);
-        await operator.wait(200);
+        await operator.cluster.sleep(200);
         machineOf(diverged).total = 7;
         await operator.cluster.leader.checkConsistency();
-        await operator.wait(1000);
+        await operator.cluster.sleep(1000);
         expect(await problemsOf(operator)).toMatchObject({
           code: 1,
           problems: [{ kind: 'diverged' }, { kind: 'isolated', member: diverged }],
@@ -83,7 +83,7 @@ it('a cluster whose disks are mostly full is only degraded, and can still get me
   playWithDisks(async (operator, fill) => {
     await operator.start('d');
     for (const id of operator.followers) if (id !== 'd') fill(id);
-    await operator.wait(1000);
+    await operator.cluster.sleep(1000);
     expect((await problemsOf(operator)).code).toBe(1);
     expect(await operator.run(memberAddCommand, { ids: ['d'], timeout: '60s' })).toMatchObject({ code: 0 });
   }));

@@ -49,13 +49,13 @@ describe('kontiki member', () => {
       const [down = '', up = ''] = operator.followers;
       const node = operator.cluster.nodes.filter(({ id }) => id === down);
       const heal = operator.cluster.partition(node);
-      await operator.wait(5000);
+      await operator.cluster.sleep(5000);
       const refused = await operator.run(memberRemoveCommand, { ids: [up], json: true });
       expect(refused.code).toBe(1);
       expect(JSON.parse(refused.out).error.reason).toBe('would-lose-quorum');
       expect(refused.err).toContain('--force');
       const forced = operator.run(memberRemoveCommand, { ids: [up], force: true });
-      await operator.wait(5000);
+      await operator.cluster.sleep(5000);
       heal();
       expect((await forced).code).toBe(0);
     }));
@@ -63,8 +63,8 @@ describe('kontiki member', () => {
   it('reports that the leader has aborted a forced change whose voter stayed down', () =>
     Operator.play(async (operator) => {
       const [down = '', up = ''] = operator.followers;
-      await operator.stop(down);
-      await operator.wait(5000);
+      await operator.cluster.stop(down);
+      await operator.cluster.sleep(5000);
       const { code, out, err } = await operator.run(memberRemoveCommand, {
         ids: [up],
         force: true,
@@ -79,7 +79,7 @@ describe('kontiki member', () => {
     Operator.play(async (operator) => {
       const resume = await startStalled(operator);
       const adding = operator.run(memberAddCommand, { ids: ['d'] });
-      await operator.wait(70_000);
+      await operator.cluster.sleep(70_000);
       resume();
       expect(await adding).toMatchObject({ code: 0, out: 'Voters: a, b, c, d\n' });
     }, patient));
@@ -88,7 +88,7 @@ describe('kontiki member', () => {
     Operator.play(async (operator) => {
       await startStalled(operator);
       const adding = operator.run(memberAddCommand, { ids: ['d'] });
-      await operator.wait(70_000);
+      await operator.cluster.sleep(70_000);
       expect(await operator.run(memberAbortCommand, {})).toMatchObject({ code: 0, out: 'Voters: a, b, c\n' });
       expect(await adding).toMatchObject({ code: 1, out: '', err: expect.stringContaining('was aborted') });
     }, patient));
@@ -104,7 +104,7 @@ describe('kontiki member', () => {
       await operator.run(memberAbortCommand, {});
       const env = operator.environment();
       const adding = operator.run(memberAddCommand, { ids: ['d'] }, env);
-      await operator.wait(10_000);
+      await operator.cluster.sleep(10_000);
       env.interrupt();
       expect(await adding).toMatchObject({ code: 130, err: hint });
     }, patient));

@@ -1,21 +1,10 @@
 import type { CliEnvironment } from '../../../../cli/environment.ts';
 import { type TestEnvironment, testMachine } from '../../../lab/cli/test-machine.ts';
 import type { Options } from '../../../node/nodes.ts';
+import { type Outcome, outcomeOf } from '../../../support/cli.ts';
 import { VirtualCluster } from '../../../support/virtual-cluster.ts';
 
 export const served = { serveAdmin: { insecure: true } } as const;
-
-export interface Outcome {
-  readonly code: number;
-  readonly out: string;
-  readonly err: string;
-}
-
-export const outcomeOf = (code: number, env: TestEnvironment): Outcome => ({
-  code,
-  out: env.printed.join(''),
-  err: env.errors.join(''),
-});
 
 /** Runs commands against a cluster of `a`, `b` and `c` in virtual time. */
 export class Operator {
@@ -33,7 +22,7 @@ export class Operator {
   }
 
   get followers(): string[] {
-    return this.cluster.nodes.filter((node) => node !== this.cluster.leader).map(({ id }) => id);
+    return this.cluster.followers.map(({ id }) => id);
   }
 
   environment(options: { liveColumns?: number } = {}): TestEnvironment {
@@ -53,19 +42,5 @@ export class Operator {
   async start(id: string): Promise<void> {
     const join = { seeds: this.cluster.nodes.map(({ id }) => ({ id, address: id })) };
     this.cluster.nodes.push(await this.cluster.open(id, { ...served, join }));
-  }
-
-  async stop(id: string): Promise<void> {
-    const { nodes } = this.cluster;
-    await nodes
-      .splice(
-        nodes.findIndex((node) => node.id === id),
-        1,
-      )[0]
-      ?.close();
-  }
-
-  async wait(ms: number): Promise<void> {
-    await new Promise<void>((resolve) => this.cluster.clientPlatform.clock.setTimer(ms, resolve));
   }
 }

@@ -18,14 +18,14 @@ describe('kontiki status', () => {
       );
       expect(healthy.out.match(/follower/g)).toHaveLength(2);
 
-      await operator.stop(first);
-      await operator.wait(5000);
+      await operator.cluster.stop(first);
+      await operator.cluster.sleep(5000);
       const degraded = await operator.run(statusCommand, once);
       expect(degraded.code).toBe(1);
       expect(degraded.out).toContain(`kontiki member replace ${first} NEW`);
 
-      await operator.stop(second);
-      await operator.wait(5000);
+      await operator.cluster.stop(second);
+      await operator.cluster.sleep(5000);
       const unavailable = await operator.run(statusCommand, { ...once, json: true });
       expect(unavailable.code).toBe(3);
       expect(JSON.parse(unavailable.out)).toMatchObject({
@@ -50,10 +50,10 @@ describe('kontiki status', () => {
       const { cluster } = operator;
       const env = operator.environment();
       const watching = operator.run(statusCommand, { ...once, watch: true, json: true }, env);
-      await operator.wait(1000);
+      await operator.cluster.sleep(1000);
       await cluster.close();
       cluster.nodes.push(await cluster.open('a', { join: { seeds: [{ id: 'b', address: 'b' }] } }));
-      await operator.wait(4000);
+      await operator.cluster.sleep(4000);
       env.interrupt();
       const { code, out } = await watching;
       const [, ...later] = out.trim().split('\n');
@@ -75,7 +75,7 @@ describe('kontiki status', () => {
   it('stays healthy while a server asks to join, and says how to admit it', () =>
     Operator.play(async (operator) => {
       await operator.start('d');
-      await operator.wait(2000);
+      await operator.cluster.sleep(2000);
       const { code, out } = await operator.run(statusCommand, once);
       expect(code).toBe(0);
       expect(out).toContain('run `kontiki member add d`');
@@ -89,7 +89,7 @@ describe('kontiki status', () => {
       for (const json of [true, false]) {
         const env = operator.environment({ liveColumns: 80 });
         const watching = operator.run(statusCommand, { ...once, watch: true, json }, env);
-        await operator.wait(5000);
+        await operator.cluster.sleep(5000);
         env.interrupt();
         const { code, out } = await watching;
         expect(code).toBe(130);

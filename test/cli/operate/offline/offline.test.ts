@@ -2,11 +2,10 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { offlineCommand } from '../../../../cli/operate/offline/offline-command.ts';
-import { runProgram } from '../../../../cli/program.ts';
 import { GroupRegistry } from '../../../../src/host/group-registry.ts';
 import { nodeDisk } from '../../../../src/platform/files/node-disk.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
-import { type TestEnvironment, temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
+import { testMachine } from '../../../lab/cli/test-machine.ts';
 import {
   backupOf,
   CLUSTER,
@@ -15,19 +14,10 @@ import {
   platformOn,
   writeReplica,
 } from '../../../storage/offline/replicas.ts';
+import { kontiki, runCli } from '../../../support/cli.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
 
 const platform = platformOn(nodeDisk());
-const noRunner = async (): Promise<never> => {
-  throw new Error('this test must not run a scenario');
-};
-
-async function kontiki(
-  ...args: string[]
-): Promise<{ code: number; out: string; err: string; machine: TestEnvironment }> {
-  const machine = testMachine();
-  const code = await runProgram(args, machine, noRunner);
-  return { code, out: machine.printed.join(''), err: machine.errors.join(''), machine };
-}
 
 function backupFile(): { folder: string; file: string } {
   const folder = temporaryFolder();
@@ -38,11 +28,20 @@ function backupFile(): { folder: string; file: string } {
 
 const two = ['--member', 'm1=10.0.0.1:7001', '--member', 'm2=[::1]:7001'];
 
+/** Creates the directory of the host m1, with the group `users`. */
+async function createHostDirectory(directory: string): Promise<void> {
+  const instance = await fileStorage({ directory }).open({ id: 'm1', isShared: true });
+  const users = { group: 'users', log: 'users', use: 'live', incarnation: null, clusterId: CLUSTER } as const;
+  await (await GroupRegistry.open(instance)).append([users]);
+  await instance.close();
+}
+
 describe('kontiki restore', () => {
   it('creates the member directories, and prints them with instructions for starting', async () => {
     const { folder, file } = backupFile();
     const out = join(folder, 'new');
-    const { code, out: printed, err, machine } = await kontiki('restore', file, '--out', out, ...two);
+    const machine = testMachine();
+    const { code, out: printed, err } = await runCli(['restore', file, '--out', out, ...two], machine);
     expect({ code, err }).toEqual({ code: 0, err: '' });
     const { identity, content } = await openReplica(platform, join(out, 'm2'), { id: 'm2' });
     expect(content).toBe('the state');
@@ -63,16 +62,7 @@ describe('kontiki restore', () => {
     expect(cluster).toBeNull();
     const { clusterId } = (await json(...recover, '--confirm', phrase)).cluster;
     const host = join(folder, 'host');
-    const instance = await fileStorage({ directory: host }).open({ id: 'm1', isShared: true });
-    const users = {
-      group: 'users',
-      log: 'users',
-      use: 'live',
-      incarnation: null,
-      clusterId: CLUSTER,
-    } as const;
-    await (await GroupRegistry.open(instance)).append([users]);
-    await instance.close();
+    await createHostDirectory(host);
     expect(await json('adopt', join(folder, 'next', 'm1'), '--into', host)).toEqual({
       group: 'default',
       id: 'm1',
@@ -161,16 +151,7 @@ describe('kontiki adopt', () => {
     await kontiki('restore', file, '--out', made, ...two);
     const args = ['adopt', join(made, 'm1'), '--into', data];
     expect((await kontiki(...args)).err).toContain('is not a RaftHost directory');
-    const instance = await fileStorage({ directory: data }).open({ id: 'm1', isShared: true });
-    const users = {
-      group: 'users',
-      log: 'users',
-      use: 'live',
-      incarnation: null,
-      clusterId: CLUSTER,
-    } as const;
-    await (await GroupRegistry.open(instance)).append([users]);
-    await instance.close();
+    await createHostDirectory(data);
     const refused = await kontiki(...args);
     expect(refused.code).toBe(2);
     expect(refused.err).toContain('already holds group orders');

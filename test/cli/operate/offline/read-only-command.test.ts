@@ -7,7 +7,6 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -19,35 +18,26 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { readOnlyCommand } from '../../../../cli/operate/offline/read-only-command.ts';
-import { runProgram } from '../../../../cli/program.ts';
 import { nodeDisk } from '../../../../src/platform/files/node-disk.ts';
 import { readIdentity, writeIdentity } from '../../../../src/storage/disk/metadata/identity-file.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
 import { writeReplicaContent } from '../../../fixtures/replica-content.ts';
-import { type TestEnvironment, temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
+import { type TestEnvironment, testMachine } from '../../../lab/cli/test-machine.ts';
+import { type Outcome, runCli } from '../../../support/cli.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
 import { skipOnWindows, temporaryDirectoryVariable } from '../../../windows.ts';
 
 const backends = ['files', 'level'] as const;
-const noRunner = async (): Promise<never> => {
-  throw new Error('this test must not run a scenario');
-};
 
-interface CommandResult {
-  readonly code: number;
-  readonly out: string;
-  readonly err: string;
-}
-
-async function kontiki(...args: string[]): Promise<CommandResult> {
+async function kontiki(...args: string[]): Promise<Outcome> {
   const machine = testMachine();
   // Give the command its own temporary directory, so that leftover copies can be detected.
-  const scratch = mkdtempSync(join(tmpdir(), 'kontiki-reading-'));
+  const scratch = temporaryFolder();
   vi.stubEnv(temporaryDirectoryVariable, scratch);
-  const code = await runProgram(args, machine, noRunner).finally(() => vi.unstubAllEnvs());
+  const outcome = await runCli(args, machine).finally(() => vi.unstubAllEnvs());
   expect(machine.listening()).toBe(false);
   expect(readdirSync(scratch)).toEqual([]);
-  rmSync(scratch, { recursive: true });
-  return { code, out: machine.printed.join(''), err: machine.errors.join('') };
+  return outcome;
 }
 
 /**
@@ -66,7 +56,7 @@ function fingerprint(folder: string): Record<string, string> {
 }
 
 /** Runs a command, and asserts that it does not modify the directory. */
-async function runReadOnly(directory: string, ...args: string[]): Promise<CommandResult> {
+async function runReadOnly(directory: string, ...args: string[]): Promise<Outcome> {
   const before = fingerprint(directory);
   const result = await kontiki(...args);
   expect(fingerprint(directory)).toEqual(before);
@@ -518,7 +508,7 @@ describe('input that cannot be read', () => {
     });
     chmodSync(folder, 0o755);
     const isRoot = process.getuid?.() === 0;
-    const unprivileged = async (...args: string[]): Promise<CommandResult> => {
+    const unprivileged = async (...args: string[]): Promise<Outcome> => {
       if (!isRoot) return runReadOnly(directory, ...args);
       process.seteuid?.(65_534);
       try {
@@ -580,7 +570,7 @@ describe('input that cannot be read', () => {
 describe('a command that reads directories', () => {
   const read = async (
     failing: (machine: TestEnvironment) => void,
-  ): Promise<CommandResult & { removed: boolean }> => {
+  ): Promise<Outcome & { removed: boolean }> => {
     const machine = testMachine();
     let copies = '';
     const code = await readOnlyCommand(['a', 'b'], machine, {

@@ -4,14 +4,12 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { runProgram } from '../../../../cli/program.ts';
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
 import { crc32 } from '../../../../src/platform/checksum.ts';
 import { nodeDisk } from '../../../../src/platform/files/node-disk.ts';
 import { inspectBackup } from '../../../../src/storage/offline/backup-inspection.ts';
 import { packageVersion } from '../../../../src/tooling/package.ts';
 import { writeReplicaContent } from '../../../fixtures/replica-content.ts';
-import { temporaryFolder, testMachine } from '../../../lab/cli/test-machine.ts';
 import {
   backupOf,
   CLUSTER,
@@ -20,12 +18,8 @@ import {
   platformOn,
   writeReplica,
 } from '../../../storage/offline/replicas.ts';
-
-async function kontiki(...args: string[]): Promise<{ code: number; out: string; err: string }> {
-  const machine = testMachine();
-  const code = await runProgram(args, machine, () => Promise.reject(new Error('no runner')));
-  return { code, out: machine.printed.join(''), err: machine.errors.join('') };
-}
+import { kontiki } from '../../../support/cli.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
 
 function fileOf(content: string | Uint8Array, name = 'monday.backup', folder = temporaryFolder()): string {
   writeFileSync(join(folder, name), content);
