@@ -12,7 +12,7 @@ export interface TestStage extends Stage {
 }
 
 /** The tests that run the fuzzer, or compare the text of the build and so would fail for harmless mutants. */
-const NOT_UNIT_TESTS = /^test\/(lab\/(zoo|fuzz|cli\/fuzzing)\b|tools\/|examples\/ci\.)/;
+const NOT_UNIT_TESTS = /^test\/(lab\/(zoo|fuzz)\b|cli\/lab\/fuzzing\/|tools\/|examples\/ci\.)/;
 /** The folders that test the mutated code most directly. A kill there is cheaper to confirm than one elsewhere. */
 const FIRST_FOLDERS = ['raft', 'node', 'client', 'host'];
 
