@@ -309,19 +309,13 @@ describe('OpenTelemetry traces', () => {
     const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], options);
     await leader.propose(1);
     await until(() => followers.every((node) => node.status().appliedIndex === leader.status().appliedIndex));
-    for (const { id } of followers) {
-      nodes.network.cut({ from: leader.id, to: id });
-      nodes.network.cut({ from: id, to: leader.id });
-    }
+    const heal = nodes.isolate(leader, followers);
     exporter.reset();
     applied.length = 0;
     const lost = leader.propose(100).catch((error: { code: string }) => error.code);
     const next = await electedAmong(followers);
     await until(() => next.status().commitIndex === next.status().lastIndex);
-    for (const { id } of followers) {
-      nodes.network.heal({ from: leader.id, to: id });
-      nodes.network.heal({ from: id, to: leader.id });
-    }
+    heal();
     expect(await lost).toBe('KONTIKI_PROPOSAL_DROPPED');
     const [propose] = named('raft.propose');
     expect(propose?.attributes['raft.replica']).toBe(leader.id);

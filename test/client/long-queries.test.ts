@@ -8,6 +8,7 @@ import { memoryStorage } from '../../src/storage/index.ts';
 import { memoryNetwork, tcpTransport } from '../../src/transport/index.ts';
 import { tcpDial } from '../../src/transport/tcp/dial.ts';
 import { HostWorld, type Node } from '../host/world.ts';
+import { linksBetween } from '../support/cluster.ts';
 import { clientProcess } from '../support/hosted-cluster.ts';
 
 const ids = ['a', 'b', 'c'];
@@ -69,13 +70,7 @@ async function start(longQueries: StateMachineHooks['longQueries'] = true) {
     await world.advance(50);
     return { outcome: () => world.settle(outcome) };
   };
-  const cutOff = (from: readonly string[]) =>
-    world.network.cut(
-      from.flatMap((id) => [
-        { from: id, to: leader.id },
-        { from: leader.id, to: id },
-      ]),
-    );
+  const cutOff = (from: readonly string[]) => world.network.cut(linksBetween([leader.id], from));
   return { world, client, leader, hosts, runs, channels, sent, proxy, begin, cutOff };
 }
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RaftHost } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
+import { linksBetween } from '../support/cluster.ts';
 import { HostWorld, type Node, type Options } from './world.ts';
 
 /** Starts one group on these hosts. `stepsWhenIdle` counts how often its leader runs in two idle seconds. */
@@ -67,12 +68,7 @@ describe('a hosted group becomes quiescent', () => {
       const { world, leader, stepsWhenIdle, join } = await group(voters);
       const learner = await join('n4');
       await world.settle(leader.changeMembership({ add: [{ id: 'n4', role: 'learner' }] }));
-      const heal = world.network.cut(
-        voters.flatMap((id) => [
-          { from: id, to: 'n4' },
-          { from: 'n4', to: id },
-        ]),
-      );
+      const heal = world.network.cut(linksBetween(voters, ['n4']));
       await world.settle(leader.propose(5));
       expect(await stepsWhenIdle()).toBe(0);
       heal();

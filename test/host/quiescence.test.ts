@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RaftHost } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
+import { linksBetween } from '../support/cluster.ts';
 import { leaderOf } from '../support/replicas.ts';
 import { HostWorld, type Node } from './world.ts';
 
@@ -90,11 +91,7 @@ describe('idle Raft groups that have paused their heartbeats (quiescent) on thre
   it('elect a new leader when the old one is partitioned, and the old one steps down', async () => {
     const { world: made, nodesOf } = await world(['a']);
     await made.advance(5000);
-    const links = ['n2', 'n3'].flatMap((other) => [
-      { from: 'n1', to: other },
-      { from: other, to: 'n1' },
-    ]);
-    made.network.cut(links);
+    made.network.cut(linksBetween(['n1'], ['n2', 'n3']));
     await made.until(() =>
       nodesOf('a')
         .slice(1)

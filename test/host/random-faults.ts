@@ -1,4 +1,5 @@
 import type { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
+import { linksBetween } from '../support/cluster.ts';
 import { HostedGroups } from './hosted-groups.ts';
 import { HostWorld, type Options } from './world.ts';
 
@@ -21,12 +22,7 @@ function injectFault(groups: HostedGroups, random: SimulatedRandom): () => void 
   const other = ids[random.integer(0, ids.length)] ?? '';
   const group = [...groups.ledgers.keys()][random.integer(0, groups.ledgers.size)] ?? '';
   const machine = world.machine(id);
-  const links = ids
-    .filter((one) => one !== id)
-    .flatMap((one) => [
-      { from: id, to: one },
-      { from: one, to: id },
-    ]);
+  const links = linksBetween([id], ids);
   switch (random.integer(0, 8)) {
     case 0:
       return groups.kill(id, { power: random.chance(500) });

@@ -49,10 +49,7 @@ describe('a leader whose machine was suspended', () => {
       }));
       await leader.propose(1);
       const read = () => leader.read('total', { consistency: 'lease', timeoutMs: 200 });
-      for (const { id } of followers) {
-        nodes.network.cut({ from: leader.id, to: id });
-        nodes.network.cut({ from: id, to: leader.id });
-      }
+      nodes.isolate(leader, followers);
       expect(await read()).toBe(1);
       slept.forMs += forMs;
       for (let time = 1; time < times; time += 1) {

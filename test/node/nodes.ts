@@ -3,6 +3,7 @@ import { RaftNode, type RaftNodeEvents, type RaftNodeOptions, type StateMachine 
 import type { Storage } from '../../src/storage/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { type MemoryNetwork, memoryNetwork } from '../../src/transport/index.ts';
+import { cutLinks, linksBetween } from '../support/cluster.ts';
 import { electedAmong, membersOf } from '../support/replicas.ts';
 import { until } from '../support/waiting.ts';
 import { wrapInstance } from './wrap-instance.ts';
@@ -93,6 +94,12 @@ export class Nodes {
     const leader = await electedAmong(nodes);
     await until(() => nodes.every((node) => node.status().leader !== null));
     return { nodes, leader, followers: nodes.filter((node) => node !== leader) };
+  }
+
+  /** Cuts a node off from the others in both directions, until the returned function is called. */
+  isolate(node: Node, others: readonly Node[]): () => void {
+    const ids = others.map(({ id }) => id);
+    return cutLinks(this.network, linksBetween([node.id], ids));
   }
 
   async close(): Promise<void> {

@@ -12,13 +12,6 @@ const nodes = Nodes.perTest();
 const ids = ['n1', 'n2', 'n3'];
 const members = ids.map((id) => ({ id, address: id }));
 
-async function isolate(one: Node, others: readonly Node[], how: 'cut' | 'heal'): Promise<void> {
-  for (const { id } of others) {
-    nodes.network[how]({ from: one.id, to: id });
-    nodes.network[how]({ from: id, to: one.id });
-  }
-}
-
 describe('6.3: "a command may be executed multiple times" when its client retries at a new leader', () => {
   it('without a session, the command is executed twice if the leader fails after replicating it', async () => {
     const machines = new Map(ids.map((id) => [id, new Total()]));
@@ -59,13 +52,13 @@ describe('6.3: "a command may be executed multiple times" when its client retrie
       stateMachine: machines.get(id) as Total,
     }));
     const session = await leader.session();
-    await isolate(leader, followers, 'cut');
+    const heal = nodes.isolate(leader, followers);
     const first = session.propose(10, { timeoutMs: 100 });
     await expect(first).rejects.toBeInstanceOf(OutcomeUnknown);
     const successor = await electedAmong(followers);
     const resumed = await successor.session({ resume: session.token });
     expect(await resumed.retry(10)).toBe(10);
-    await isolate(leader, followers, 'heal');
+    heal();
     // Retry once more after the partition heals: every retry returns the first result.
     await until(() => leader.status().appliedIndex === successor.status().appliedIndex);
     const again = await successor.session({ resume: session.token });

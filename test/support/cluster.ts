@@ -1,4 +1,5 @@
 import type { RaftNode, RaftNodeOptions, StateMachine } from '../../src/index.ts';
+import type { MemoryNetwork } from '../../src/transport/index.ts';
 import { leaderAmong, leaderOf, membersOf } from './replicas.ts';
 
 export interface Link {
@@ -103,6 +104,14 @@ export abstract class Cluster<C, R, Q, A, Machine extends StateMachine<C, R, Q, 
   remove(node: RaftNode<C, R, Q, A> | undefined): void {
     if (node !== undefined && this.nodes.includes(node)) this.nodes.splice(this.nodes.indexOf(node), 1);
   }
+}
+
+/** Cuts links of an in-memory network, until the returned function is called. */
+export function cutLinks(network: MemoryNetwork, links: readonly Link[]): () => void {
+  for (const link of links) network.cut(link);
+  return () => {
+    for (const link of links) network.heal(link);
+  };
 }
 
 /** Returns the links between `some` and the rest of `all`, in both directions. */

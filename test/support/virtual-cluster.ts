@@ -6,7 +6,7 @@ import type { Message } from '../../src/raft/message.ts';
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';
 import { memoryNetwork, type Transport } from '../../src/transport/index.ts';
 import { type Node, type Options, Total } from '../node/nodes.ts';
-import { Cluster, type Link } from './cluster.ts';
+import { Cluster, cutLinks, type Link } from './cluster.ts';
 import { sleepOn } from './waiting.ts';
 
 /** How a message is delivered: the number of copies that arrive (0 drops it), or a promise that delays it. */
@@ -134,10 +134,7 @@ export class VirtualCluster<Machine extends Summing = Summing> extends Cluster<
   }
 
   protected cut(links: Link[]): () => void {
-    for (const link of links) this.network.cut(link);
-    return () => {
-      for (const link of links) this.network.heal(link);
-    };
+    return cutLinks(this.network, links);
   }
 
   #interceptedTransport(id: string): Transport {

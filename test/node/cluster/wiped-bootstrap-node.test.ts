@@ -4,6 +4,7 @@ import { newClusterId } from '../../../src/node/cluster/cluster-id.ts';
 import { nodeRandom } from '../../../src/platform/node-random.ts';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
 import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
+import { cutLinks, linksBetween } from '../../support/cluster.ts';
 import { electedAmong } from '../../support/replicas.ts';
 import { until } from '../../support/waiting.ts';
 import { type Node, Nodes, next, type Options } from '../nodes.ts';
@@ -206,18 +207,14 @@ describe('the node that created a cluster (bootstrap node), if it lost its disk 
     const { first, later } = await grownCluster(['n1'], ['n2', 'n3']);
     const clusterId = first[0]?.status().clusterId ?? '';
     await first[0]?.close();
-    const links = ['n2', 'n3'].flatMap((id) => [
-      { from: 'n1', to: id },
-      { from: id, to: 'n1' },
-    ]);
-    for (const link of links) nodes.network.cut(link);
+    const heal = cutLinks(nodes.network, linksBetween(['n1'], ['n2', 'n3']));
     const { storage } = await adopted('n1', clusterId);
     const restarted = await nodes.open({ id: 'n1', bootstrap: { members: list('n1') }, storage });
     await expect(restarted.waitForLeader({ timeoutMs: 1_000 })).rejects.toThrow(
       `cluster ${clusterId} invited this replica, but has not admitted it yet`,
     );
     expect(restarted.status()).toMatchObject({ role: 'follower', term: 0, lastIndex: 0 });
-    for (const link of links) nodes.network.heal(link);
+    heal();
     await until(() => isVoterAgain(restarted));
     expect(await restarted.read('')).toBe(5);
     expect([restarted, ...later].map((node) => node.status().clusterId)).toEqual(Array(3).fill(clusterId));

@@ -3,7 +3,7 @@ import { type MetricSample, type Metrics, metricCatalogue, snapshotPolicy } from
 import { memoryStorage } from '../../../src/storage/index.ts';
 import { eventually, until } from '../../support/waiting.ts';
 import { HeldStorage } from '../held-storage.ts';
-import { type Node, Nodes, next, proposeOnes, Total } from '../nodes.ts';
+import { Nodes, next, proposeOnes, Total } from '../nodes.ts';
 import { emptyHead } from '../sessions/snapshot-bytes.ts';
 
 const nodes = Nodes.perTest();
@@ -13,12 +13,6 @@ const steady = { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 3_000 };
 
 const valueFor = (samples: readonly MetricSample[], peer: string): number | undefined =>
   samples.find(({ labels }) => labels.peer === peer)?.value;
-
-/** Partitions or heals the link between two nodes in both directions. */
-function setLink(one: Node, other: Node, act: 'cut' | 'heal'): void {
-  nodes.network[act]({ from: one.id, to: other.id });
-  nodes.network[act]({ from: other.id, to: one.id });
-}
 
 describe('the metrics of a cluster', () => {
   it('include every declared metric on every replica, each with its declared shape', async () => {
@@ -75,7 +69,7 @@ describe('the metrics of a cluster', () => {
     if (away === undefined || near === undefined) throw new Error('no followers');
     await proposeOnes(leader, 1);
     await until(() => leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0));
-    for (const other of [leader, near]) setLink(away, other, 'cut');
+    const heal = nodes.isolate(away, [leader, near]);
     await proposeOnes(leader, 40);
     await until(() => valueFor(leader.metrics().raft_peer_match_lag, near.id) === 0);
     const cut = leader.metrics();
@@ -87,7 +81,7 @@ describe('the metrics of a cluster', () => {
     expect(dropped?.value).toBeGreaterThan(0);
     await until(() => (valueFor(leader.metrics().raft_peer_contact_age_seconds, away.id) ?? 0) > 0.2);
     await until(() => away.metrics().raft_leader_known === 0);
-    for (const other of [leader, near]) setLink(away, other, 'heal');
+    heal();
     await until(() => leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0));
     expect(valueFor(leader.metrics().raft_peer_inflight_bytes, away.id)).toBe(0);
     await until(() => (valueFor(leader.metrics().raft_peer_contact_age_seconds, away.id) ?? 9) < 0.2);

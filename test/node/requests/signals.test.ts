@@ -9,8 +9,7 @@ const alone = { bootstrap: { members: [{ id: 'a', address: 'a' }] } };
 
 describe('the `signal` option that aborts calls to a node', () => {
   it('is refused by every method, before any work starts, if it is not an AbortSignal', async () => {
-    const node = await cluster.open({ id: 'a', ...alone });
-    await node.waitForLeader();
+    const node = await cluster.openAlone({ id: 'a' });
     // biome-ignore lint/suspicious/noExplicitAny: untyped JavaScript callers can pass anything.
     const options = { signal: new AbortController() as any, timeoutMs: 1 };
     for (const call of [
@@ -30,8 +29,7 @@ describe('the `signal` option that aborts calls to a node', () => {
   });
 
   it('adds one listener however many calls share the signal, and removes it once they finish', async () => {
-    const node = await cluster.open({ id: 'a', ...alone });
-    await node.waitForLeader();
+    const node = await cluster.openAlone({ id: 'a' });
     const { signal } = new AbortController();
     const calls = Array.from({ length: 50 }, () => node.propose(1, { signal }));
     expect(getEventListeners(signal, 'abort').length).toBe(1);

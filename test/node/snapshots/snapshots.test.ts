@@ -320,10 +320,7 @@ describe('a pending proposal whose index is covered by a received snapshot', () 
     // past its index.
     const ids = ['n1', 'n2', 'n3'];
     const { leader, followers } = await nodes.bootstrap(ids, () => every(10));
-    for (const { id } of followers) {
-      nodes.network.cut({ from: leader.id, to: id });
-      nodes.network.cut({ from: id, to: leader.id });
-    }
+    const heal = nodes.isolate(leader, followers);
     const proposal = leader.propose(1000, { timeoutMs: 60_000 });
     const settled = expect(proposal).rejects.toThrow(
       /restored a snapshot up to entry \d+ instead of applying the entry/,
@@ -331,10 +328,7 @@ describe('a pending proposal whose index is covered by a received snapshot', () 
     const successor = await electedAmong(followers);
     await proposeOnes(successor, 30);
     await until(() => successor.status().floorIndex >= 20);
-    for (const { id } of followers) {
-      nodes.network.heal({ from: leader.id, to: id });
-      nodes.network.heal({ from: id, to: leader.id });
-    }
+    heal();
     await settled;
     await expect(proposal).rejects.toBeInstanceOf(OutcomeUnknown);
     await until(() => leader.status().appliedIndex === successor.status().appliedIndex);
