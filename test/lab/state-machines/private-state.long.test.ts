@@ -178,7 +178,7 @@ describe('for a state machine with private state that only queries reveal, under
           }
         })(),
       'time-or-chance',
-      /the result of query\(\) differs .* calls Math\.random\(\), at .*private-state\.test\.ts:\d+/,
+      /the result of query\(\) differs .* calls Math\.random\(\), at .*private-state\.long\.test\.ts:\d+/,
     ],
   ])('%s', async (_what, stateMachine, kind, pattern) => {
     const failure = await failureOf(stateMachine);
@@ -220,7 +220,7 @@ describe('for a state machine with private state that only queries reveal, under
       }
     }
     expect((await failureOf(() => new Salted())).message).toMatch(
-      /or on Math\.random\(\), which is called when the state machine is created, at .*private-state\.test\.ts:\d+/,
+      /or on Math\.random\(\), which is called when the state machine is created, at .*private-state\.long\.test\.ts:\d+/,
     );
   });
 });

@@ -200,7 +200,7 @@ describe('underFaults', () => {
     [
       'time-or-chance',
       RandomResult,
-      /calls Math\.random\(\), at RandomResult\.apply .*under-faults\.test\.ts:\d+/,
+      /calls Math\.random\(\), at RandomResult\.apply .*under-faults\.long\.test\.ts:\d+/,
     ],
     ['time-or-chance', Dated, /`changedAt` differs .* calls Date\.now\(\), at Dated\.apply/],
     ['snapshot-forgets', Forgetful, /a snapshot after \d commands? does not restore `reserved`/],
