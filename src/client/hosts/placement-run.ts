@@ -92,18 +92,11 @@ export class PlacementRun {
     // running hosts are comparable, since a plan leaves out the moves that need a host that is down.
     const smallest = new Map<string, number>();
     const stalledRounds = new Map<string, number>();
-    let readinessRounds = 0;
     for (let layout = await this.#caller.survey(); ; layout = await this.#surveyAgain()) {
       const surveyed = layout;
       const plans = phases.map((phase) => phase(surveyed, declines));
       const plan = plans.find(({ stepCount }) => stepCount > 0) ?? plans.find(({ size }) => size > 0);
-      if (plan === undefined) {
-        // After a move or a transfer, members need a heartbeat or two to confirm that they are up to date.
-        if (!layout.groups.some(hasUnreadyMember) || readinessRounds === READINESS_ROUNDS_MAX)
-          return { ...summaryOf(layout), steps: this.#steps };
-        await this.#pause(readinessRounds++);
-        continue;
-      }
+      if (plan === undefined) return { ...summaryOf(await this.#onceReady(layout)), steps: this.#steps };
       const situation = [plans.indexOf(plan), ...layout.up.keys()].join(' ');
       const declinedBefore = this.#declined.size;
       const failures = await this.#runSteps(layout, plan);
@@ -121,6 +114,23 @@ export class PlacementRun {
       }
       if (stalls > 0 || failures.length > 0) await this.#pause(stalls);
     }
+  }
+
+  /**
+   * Returns the layout to report. After a move or a transfer, members need a heartbeat or two to confirm that they are
+   * up to date. The goal has been reached, so a timeout or a failure during this wait does not fail the operation.
+   */
+  async #onceReady(finished: Layout): Promise<Layout> {
+    let layout = finished;
+    try {
+      for (let round = 0; round < READINESS_ROUNDS_MAX && layout.groups.some(hasUnreadyMember); round += 1) {
+        await this.#pause(round);
+        layout = await this.#caller.survey();
+      }
+    } catch (error) {
+      if (error !== this.#scope.failure && !(error instanceof KontikiError)) throw error;
+    }
+    return layout;
   }
 
   /** Surveys the hosts, and bears with a short loss of contact with all of them. */
