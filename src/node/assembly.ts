@@ -1,6 +1,5 @@
 import { logCodec, userCodec } from '../common/codec/command-codec.ts';
 import type { Clock } from '../platform/clock.ts';
-import { nodeClock } from '../platform/node-clock.ts';
 import { nodeRandom } from '../platform/node-random.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { platformKey } from '../raft/option-validation.ts';
@@ -70,8 +69,8 @@ export class NodeParts<Command, Result, Query, Answer> {
 
   constructor(options: RaftNodeOptions<Command, Result, Query, Answer>, raft: RaftOptions, emit: Emit) {
     const { id, group = 'default', transport, stateMachine, observer = null } = options;
-    const platform = options[platformKey(options)] ?? { clock: nodeClock(), random: nodeRandom() };
-    const clock = bindClockToAsyncContext(platform.clock);
+    const platform = options[platformKey(options)];
+    const clock = bindClockToAsyncContext(platform?.clock);
     const codec = options.codec === undefined ? logCodec<Command>() : userCodec('codec', options.codec);
     const limits = {
       timeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
@@ -95,7 +94,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       storage: this.storage,
       transport,
       clock,
-      random: platform.random,
+      random: platform?.random ?? nodeRandom(),
       observer,
       isHosted: hostingOf(options) !== undefined,
       storageStallMs: options.storageStallMs ?? 2 * raft.electionTimeoutMaxMs,

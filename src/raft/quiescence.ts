@@ -135,7 +135,7 @@ export function quiesceUnder(state: RaftState, leader: NodeId, leaderState: Idle
 
 /**
  * Restarts the timers of a quiescent replica (one that stopped them while idle) if it now has work to do.
- * Runs in every `takeEffects()` call.
+ * Runs in every `takeEffects()` call of a quiescent replica.
  */
 export function wakeIfBusy(context: Context): void {
   if (idleStateOf(context.state) === null) wake(context, 0);

@@ -225,9 +225,9 @@ describe('a remote client of a Raft cluster', () => {
     const client = connectTo(['a']);
     await client.propose(1);
     await leader.session();
-    const proposed = client.propose(1);
+    const refused = expect(client.propose(1)).rejects.toMatchObject({ code: 'KONTIKI_CLOSED' });
     await client.close();
-    await expect(proposed).rejects.toMatchObject({ code: 'KONTIKI_CLOSED' });
+    await refused;
   });
 
   it('fails an unanswered read with ReadFailed, never with OutcomeUnknown', async () => {

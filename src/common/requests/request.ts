@@ -58,8 +58,8 @@ export interface RequestOwner<T> {
 /**
  * One pending call. It settles once, on the first of a result, a failure, a timeout or an abort.
  *
- * To stay small, it notifies an owner object instead of allocating closures or promises. Size matters because
- * a request has left the CPU cache by the time its result arrives, and must be loaded from memory again.
+ * To stay small, it notifies an owner object instead of allocating closures or promises; only a signal needs
+ * a listener. Size matters because a request has left the CPU cache by the time its result arrives, and must be loaded from memory again.
  */
 export class Request<T> implements TimerTarget {
   /**

@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import type { Clock } from '../../platform/clock.ts';
+import { nodeClock } from '../../platform/node-clock.ts';
 
 /**
  * Wraps a node's clock so that every callback runs in the async context (AsyncLocalStorage) that is current
@@ -8,15 +9,18 @@ import type { Clock } from '../../platform/clock.ts';
  * All background work of a node starts from its clock. Without this wrapper, the work would inherit the
  * context of the first caller in an event-loop turn, apply other callers' commands in that context, and keep
  * the context alive for as long as one timer sets the next.
+ *
+ * @param given - The program's own clock, whose methods it may replace later. Default: the system's clock.
  */
-export function bindClockToAsyncContext(clock: Clock): Clock {
+export function bindClockToAsyncContext(given?: Clock): Clock {
+  const clock = given ?? nodeClock();
   const resource = new AsyncResource('KontikiNode');
   const run: (callback: () => void) => void = resource.runInAsyncScope;
   return {
-    now: clock.now.bind(clock),
-    wall: clock.wall.bind(clock),
+    now: given ? () => given.now() : clock.now,
+    wall: given ? () => given.wall() : clock.wall,
     setTimer: (delayMs, callback) => clock.setTimer(delayMs, run.bind(resource, callback)),
-    clearTimer: clock.clearTimer.bind(clock),
+    clearTimer: (handle) => clock.clearTimer(handle),
     endOfTurn: (callback) => clock.endOfTurn(run.bind(resource, callback)),
   };
 }

@@ -133,10 +133,6 @@ export class EffectRunner implements BootService {
   /** Saves the committed position if it has advanced. */
   afterDrain(state: RaftState): boolean {
     if (state.settledIndex > this.#savedIndex) this.#saveCommitted(state.durable.index);
-    this.#applier.persistent?.confirm(state);
-    // The event is delayed until here, because no listener can be attached while the node opens.
-    const rebuilt = this.#applier.persistent?.takeRebuilt() ?? null;
-    if (rebuilt !== null) this.#actions.emit('state-rebuilt', rebuilt);
     return false;
   }
 

@@ -52,6 +52,7 @@ export class RunningBoot {
   constructor(boot: Boot, parts: RunningBootParts, actions: BootActions) {
     const { instruments, timed } = parts;
     const { stamps } = parts.sessions;
+    const { persistent } = parts.applier;
     const { state } = boot.core;
     const clock = new BootClock(parts.settings.clock);
     const settings = { ...parts.settings, clock };
@@ -72,7 +73,7 @@ export class RunningBoot {
     // Negotiation and forwarding must precede the repair, because they also use its kinds of message.
     const services = [
       parts.consistency.serviceFor({ boot, negotiation, actions }),
-      boot.orphan ? parts.applier.persistent?.orphanService : null,
+      boot.orphan ? persistent?.orphanService : null,
       this.effects.snapshots,
       this.effects,
       agreement.notices,
@@ -81,6 +82,7 @@ export class RunningBoot {
       this.admission,
       this.forwarding,
       this.repair,
+      persistent?.serviceFor(actions.emit),
       agreement,
       timed.isDeclared ? this.time : null,
       parts.disk,

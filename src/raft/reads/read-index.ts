@@ -37,7 +37,8 @@ import { nextRound } from './waiting-reads.ts';
 
 /**
  * Grants the pending linearizable reads for which the leader has confirmed its leadership, and sends the
- * heartbeats or ReadIndex request needed to confirm the rest. Runs in every `takeEffects()` call.
+ * heartbeats or ReadIndex request needed to confirm the rest. Runs in every `takeEffects()` call
+ * while reads are pending, and must not run otherwise.
  */
 export function advanceReads(context: Context): void {
   const { state } = context;

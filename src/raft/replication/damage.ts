@@ -74,8 +74,8 @@ export function isPastMissing(
  * position that the replica may have acknowledged. If the index of that position is unknown, this function
  * sends a ReadIndex request, and the leader's commit index is used instead.
  *
- * Runs in every `takeEffects()` call, but does nothing while a hole in the middle of the log is being
- * repaired: the entries stored after the hole do not count yet, and must not be discarded.
+ * Runs in every `takeEffects()` call while entries are missing, but does nothing while a hole in the middle
+ * of the log is being repaired: the entries stored after the hole do not count yet, and must not be discarded.
  */
 export function advanceRecovery(context: Context): void {
   const { state } = context;

@@ -87,7 +87,7 @@ export function onSnapshotFailed({ state }: Context, transferId: RequestId): voi
 
 /**
  * Installs an incoming snapshot once it is stored, or abandons a transfer that is no longer needed. Runs in
- * every `takeEffects()` call.
+ * every `takeEffects()` call during a transfer.
  */
 export function finishReceiving(context: Context): void {
   const { state } = context;

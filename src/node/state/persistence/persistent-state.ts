@@ -7,8 +7,9 @@ import type { Entry, Index, Position } from '../../../raft/log/entry.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { RecoveredLog, StorageInstance } from '../../../storage/contract.ts';
 import { initialVersions } from '../../../storage/library-format.ts';
+import type { Emit } from '../../base/events.ts';
 import type { Persistence, StateOrphaned, StatePosition, StateRebuilt } from '../../base/persistence.ts';
-import type { BootService } from '../../base/service.ts';
+import { type BootService, Change } from '../../base/service.ts';
 import type { RestoreMeta } from '../../base/state-machine.ts';
 import { unsettledAfter } from '../../base/unsettled.ts';
 import type { LibraryState } from '../tables/library-state.ts';
@@ -143,6 +144,20 @@ export class PersistentState {
     this.#changes.markStored(position.index);
     this.#unconfirmed = position;
     return position;
+  }
+
+  /** Returns the service that checks the resumed position against the log, and reports a rebuild. */
+  serviceFor(emit: Emit): BootService {
+    return {
+      watches: Change.log | Change.cluster,
+      afterDrain: (state) => {
+        this.confirm(state);
+        // The event is delayed until here, because no listener can be attached while the node opens.
+        const rebuilt = this.takeRebuilt();
+        if (rebuilt !== null) emit('state-rebuilt', rebuilt);
+        return false;
+      },
+    };
   }
 
   /** Inspects an incoming message for proof that the orphaned state can be rebuilt. */
