@@ -1,10 +1,10 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { mutants } from '../../lab/zoo/mutants.ts';
 import { plant } from '../../lab/zoo/plant.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const build = fileURLToPath(new URL('../../dist', import.meta.url));
 
@@ -21,8 +21,7 @@ it('mutant names are unique', () => {
 });
 
 it('plant() patches only the copy, and throws if the mutant no longer matches the code', () => {
-  const into = mkdtempSync(join(tmpdir(), 'kontiki-zoo-'));
-  onTestFinished(() => rmSync(into, { recursive: true, force: true }));
+  const into = temporaryFolder();
   const [mutant] = mutants;
   if (mutant === undefined) throw new Error('the zoo is empty');
   const path = join(build, mutant.file);

@@ -4,7 +4,7 @@ export async function itemsOf<Item>(items: AsyncIterable<Item> | Iterable<Item>)
   return all;
 }
 
-export async function bytesOf(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
+export async function bytesOf(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<Buffer> {
   return Buffer.concat(await itemsOf(chunks));
 }
 

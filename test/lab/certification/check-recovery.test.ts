@@ -18,14 +18,11 @@ import type { OpenResult, RecoveredGroup } from '../../../lab/certification/veri
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { LogDamage } from '../../../src/storage/contract.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
+import { commandEntry, configurationOf } from '../../support/entries.ts';
 
 const [orders] = groups;
-const entry = (index: number, term: number, text = `${index}`): Entry => ({
-  kind: 'command',
-  index,
-  term,
-  payload: Buffer.from(text),
-});
+const entry = (index: number, term: number, text = `${index}`): Entry =>
+  commandEntry(index, term, Buffer.from(text));
 const vote = { id: 'n2', incarnation: '0123456789abcdef' };
 /** The acknowledged log: a vote in term 2, and the entries 1:1 2:1 3:2 4:2 (index:term). */
 const acknowledged: LogState = {
@@ -185,7 +182,7 @@ describe('the check of a storage reopened after disk corruption passes', () => {
   });
 
   it('if the storage lost its snapshot and reports the covered entries as missing, from entry 1 or after an older snapshot', () => {
-    const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
+    const configuration = configurationOf([]);
     const floor = { index: 3, term: 2, configuration };
     const compacted: LogState = { ...acknowledged, floor, entries: [entry(4, 2)] };
     const at = (index: number) => ({
@@ -283,7 +280,7 @@ describe('the check of a storage reopened after disk corruption fails', () => {
 });
 
 describe('an acknowledged snapshot', () => {
-  const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
+  const configuration = configurationOf([]);
   const written = { index: 2, term: 1, configuration, content: Buffer.from('state') };
   const digest = createHash('sha256').update(written.content).digest('hex');
   const kept = withGroup(expectation, orders, { snapshot: written, snapshots: [written] });

@@ -11,6 +11,7 @@ import {
   StorageRefused,
   type WriteRequest,
 } from '../../../src/storage/index.ts';
+import { bytesOf } from '../../support/chunks.ts';
 
 type SnapshotPosition = Parameters<SnapshotStorage['write']>[0];
 type Event =
@@ -151,9 +152,7 @@ class WholeFileInstance implements StorageInstance {
     return {
       ...memory,
       write: async (at, chunks, expected) => {
-        const parts: Uint8Array[] = [];
-        for await (const chunk of chunks) parts.push(chunk);
-        const content = Buffer.concat(parts);
+        const content = await bytesOf(chunks);
         await this.#file.add({ kind: 'snapshot', group, at, content });
         return memory.write(at, [content], expected);
       },

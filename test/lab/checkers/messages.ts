@@ -1,5 +1,6 @@
 import type { Index, Term } from '../../../src/raft/log/entry.ts';
 import type { Message } from '../../../src/raft/message.ts';
+import * as build from '../../support/messages.ts';
 
 export function requestVote(term: Term): Message {
   return { kind: 'RequestVote', term, lastLogIndex: 0, lastLogTerm: 0, leadershipTransfer: false };
@@ -18,15 +19,7 @@ export function heartbeat(term: Term): Message {
 }
 
 export function heartbeatResponse(term: Term, matchIndex: Index): Message {
-  return {
-    kind: 'HeartbeatResponse',
-    term,
-    round: 1,
-    matchIndex,
-    verifiedIndex: matchIndex,
-    promiseMs: 500,
-    stamp: 0,
-  };
+  return build.heartbeatResponse({ term, round: 1, matchIndex });
 }
 
 export function append(term: Term): Message {
@@ -38,12 +31,5 @@ export function accepted(term: Term, matchIndex: Index, verifiedIndex: Index = m
 }
 
 export function rejected(term: Term): Message {
-  return {
-    kind: 'AppendEntriesResponse',
-    accepted: false,
-    term,
-    rejectedIndex: 5,
-    hintIndex: 0,
-    hintTerm: 0,
-  };
+  return build.appendRejected({ term, rejectedIndex: 5, hint: [0, 0] });
 }

@@ -1,7 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
 import type { CliEnvironment } from '../../../cli/environment.ts';
 import { nodeEnvironment } from '../../../cli/node-environment.ts';
 
@@ -59,11 +55,4 @@ export function testMachine(
     },
     listening: () => listeners.length > 0,
   };
-}
-
-/** Creates a temporary folder that is removed when the test finishes. */
-export function temporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'kontiki-cli-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
 }

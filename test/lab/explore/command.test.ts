@@ -2,7 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { scopes } from '../../../lab/explore/scopes.ts';
-import { temporaryFolder, testMachine } from '../cli/test-machine.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { testMachine } from '../cli/test-machine.ts';
 import { explore } from './run-explore.ts';
 
 function traceFile(text: string): string {

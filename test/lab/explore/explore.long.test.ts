@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { scopes } from '../../../lab/explore/scopes.ts';
 import { Search } from '../../../lab/explore/search.ts';
-import { temporaryFolder, testMachine } from '../cli/test-machine.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { testMachine } from '../cli/test-machine.ts';
 import { auditModel } from './equal-successors.ts';
 import { explore } from './run-explore.ts';
 

@@ -1,13 +1,6 @@
-import { runProgram } from '../../../cli/program.ts';
-import { type TestEnvironment, testMachine } from '../cli/test-machine.ts';
+import { type Outcome, runCli } from '../../support/cli.ts';
+import { testMachine } from '../cli/test-machine.ts';
 
 /** Runs `kontiki explore` in this process, and returns its exit code and output. */
-export async function explore(
-  args: readonly string[],
-  machine: TestEnvironment = testMachine(),
-): Promise<{ readonly code: number; readonly out: string; readonly err: string }> {
-  const code = await runProgram(['explore', ...args], machine, () =>
-    Promise.reject(new Error('no simulator')),
-  );
-  return { code, out: machine.printed.join(''), err: machine.errors.join('') };
-}
+export const explore = (args: readonly string[], machine = testMachine()): Promise<Outcome> =>
+  runCli(['explore', ...args], machine);

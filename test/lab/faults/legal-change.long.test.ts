@@ -7,6 +7,7 @@ import { parseScenario } from '../../../lab/parser/parse.ts';
 import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 import { planMembership } from '../../../src/raft/membership/membership-plan.ts';
+import { configurationOf } from '../../support/entries.ts';
 
 const emptyChange: ResolvedChange = {
   add: [],
@@ -22,13 +23,9 @@ const membership = {
   learners: ['n4'],
 };
 const memberOf = (id: string) => ({ id, incarnation: `${id}-1`, address: id });
-const configuration = {
-  id: '1.1',
-  voters: membership.replicas.map(memberOf),
-  outgoing: [],
+const configuration = configurationOf(membership.replicas.map(memberOf), {
   learners: membership.learners.map(memberOf),
-  retired: [],
-};
+});
 /** Returns the voters, learners and retired members that the change results in, each sorted by id. */
 const outcomeOf = (change: ResolvedChange) => {
   const plan = planOf(change);

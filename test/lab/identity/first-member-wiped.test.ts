@@ -1,10 +1,8 @@
 import { expect, it } from 'vitest';
+import { linksBetween } from '../../support/cluster.ts';
 import { IdentityWorld, seeds } from './identity-world.ts';
 
-const linksOfFirst = ['n2', 'n3'].flatMap((other) => [
-  { from: 'n1', to: other },
-  { from: other, to: 'n1' },
-]);
+const linksOfFirst = linksBetween(['n1'], ['n2', 'n3']);
 
 it.each(seeds)(
   'the member that bootstrapped the cluster, when wiped and partitioned, does not bootstrap a new one and reports the members it is waiting for (seed %i)',

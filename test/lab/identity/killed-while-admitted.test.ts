@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { linksBetween } from '../../support/cluster.ts';
 import { IdentityWorld, seeds } from './identity-world.ts';
 
 const others = ['n2', 'n3'];
@@ -26,12 +27,7 @@ describe('a replica that bootstrapped the cluster alone, was later wiped, and is
       cluster.crash('n1', { power: false });
       heal();
 
-      const healPartition = cluster.cut(
-        others.flatMap((id) => [
-          { from: 'n1', to: id },
-          { from: id, to: 'n1' },
-        ]),
-      );
+      const healPartition = cluster.cut(linksBetween(['n1'], others));
       cluster.restart('n1');
       await world.for(5_000);
       expect(world.status('n1')).toMatchObject({ role: 'follower', term: 0, lastIndex: 0 });

@@ -11,6 +11,7 @@ import {
   type StatePosition,
   type StoredState,
 } from '../../../src/index.ts';
+import { textOf } from '../../support/chunks.ts';
 
 export interface Content {
   counts: Record<string, number>;
@@ -95,7 +96,5 @@ export class FileCounters implements Persistence {
 }
 
 export async function countsOf(chunks: AsyncIterable<Uint8Array>): Promise<Record<string, number>> {
-  const parts: Uint8Array[] = [];
-  for await (const chunk of chunks) parts.push(chunk);
-  return JSON.parse(Buffer.concat(parts).toString());
+  return JSON.parse(await textOf(chunks));
 }

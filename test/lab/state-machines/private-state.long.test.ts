@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StateMachineAtFault, underFaults } from '../../../lab/index.ts';
+import { textOf } from '../../support/chunks.ts';
 
 /** A state machine that keeps its total in a private field, so that only queries reveal it. */
 class Votes {
@@ -24,12 +25,6 @@ class Votes {
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     this.#total = Number(await textOf(chunks));
   }
-}
-
-async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
-  let text = '';
-  for await (const chunk of chunks) text += Buffer.from(chunk).toString();
-  return text;
 }
 
 type More = Partial<Parameters<typeof underFaults<Votes>>[0]>;
@@ -340,10 +335,9 @@ it('underFaults tests a state machine with a large state at least once with a sn
       return [Buffer.from(JSON.stringify([...this.stock]))];
     }
     async restore(chunks: AsyncIterable<Uint8Array>) {
-      const read: Uint8Array[] = [];
-      for await (const chunk of chunks) read.push(chunk);
+      const text = await textOf(chunks);
       this.stock.clear();
-      for (const [name, left] of JSON.parse(Buffer.concat(read).toString())) this.stock.set(name, left);
+      for (const [name, left] of JSON.parse(text)) this.stock.set(name, left);
     }
   }
   const article = fc.nat(49_999).map((at) => `article ${at}`);

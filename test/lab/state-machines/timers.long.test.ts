@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { underFaults } from '../../../lab/index.ts';
 import { CommandRefused, hooks, type StateMachineHooks, type TimedMeta } from '../../../src/index.ts';
+import { textOf } from '../../support/chunks.ts';
 
 class Seats {
   taken: Record<string, number> = {};
@@ -34,9 +35,7 @@ class Seats {
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const parts: Uint8Array[] = [];
-    for await (const chunk of chunks) parts.push(chunk);
-    [this.taken, this.expired] = JSON.parse(Buffer.concat(parts).toString());
+    [this.taken, this.expired] = JSON.parse(await textOf(chunks));
   }
 }
 

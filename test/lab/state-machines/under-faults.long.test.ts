@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type Order, Inventory as Sound } from '../../../examples/inventory/inventory.ts';
 import { StateMachineAtFault, underFaults } from '../../../lab/index.ts';
 import { CommandRefused } from '../../../src/index.ts';
+import { textOf } from '../../support/chunks.ts';
 
 /**
  * The inventory's interface with loose result types, because the buggy subclasses below return other values.
@@ -145,9 +146,7 @@ class RandomAfterLimit extends Inventory {
     return [Buffer.from(JSON.stringify([this.count, this.reserved, ...this.bySku]))];
   }
   override async restore(chunks: AsyncIterable<Uint8Array>) {
-    const read: Uint8Array[] = [];
-    for await (const chunk of chunks) read.push(chunk);
-    const [count, reserved, ...bySku] = JSON.parse(Buffer.concat(read).toString());
+    const [count, reserved, ...bySku] = JSON.parse(await textOf(chunks));
     Object.assign(this, { count, reserved, bySku: new Map(bySku) });
   }
 }

@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { parseScenario, StateMachineAtFault, underFaults } from '../../../lab/index.ts';
 import type { ApplyMeta } from '../../../src/index.ts';
 import { CommandRefused, InvalidOptions } from '../../../src/index.ts';
+import { textOf } from '../../support/chunks.ts';
 import { sendMail } from './mail.ts';
 
 vi.mock('./mail.ts', () => ({ sendMail: vi.fn() }));
@@ -24,9 +25,7 @@ class Sum {
     return [Buffer.from(`${this.total}`)];
   }
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    let text = '';
-    for await (const chunk of chunks) text += Buffer.from(chunk).toString();
-    this.total = Number(text);
+    this.total = Number(await textOf(chunks));
   }
 }
 
@@ -123,9 +122,7 @@ describe('underFaults accepts a state machine', () => {
             return [Buffer.from(JSON.stringify({ total: this.total, last: this.last }))];
           }
           override async restore(chunks: AsyncIterable<Uint8Array>) {
-            const read: Uint8Array[] = [];
-            for await (const chunk of chunks) read.push(chunk);
-            const { total, last } = JSON.parse(Buffer.concat(read).toString());
+            const { total, last } = JSON.parse(await textOf(chunks));
             this.total = total;
             this.last = last;
           }
@@ -224,18 +221,16 @@ describe('with a buggy state machine, underFaults', () => {
     expect(await kindOf(() => new Coupon())).toBe('time-or-chance');
   });
 
-  const textOf = async (chunks: AsyncIterable<Uint8Array>): Promise<string> => {
-    let text = '';
-    for await (const chunk of chunks) text += Buffer.from(chunk).toString();
-    return text;
-  };
   class Named extends Sum {
     name = 'é';
     override snapshot(): Iterable<Uint8Array> {
       return [Buffer.from(JSON.stringify([this.total, this.name]))];
     }
     override async restore(chunks: AsyncIterable<Uint8Array>) {
-      [this.total, this.name] = JSON.parse(await textOf(chunks));
+      // The bug: each chunk is decoded by itself.
+      let text = '';
+      for await (const chunk of chunks) text += Buffer.from(chunk).toString();
+      [this.total, this.name] = JSON.parse(text);
     }
   }
   it.each<[string, () => Sum, RegExp]>([

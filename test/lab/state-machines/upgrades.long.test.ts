@@ -8,12 +8,9 @@ import {
   type RestoreMeta,
   type StateMachineHooks,
 } from '../../../src/index.ts';
+import { textOf } from '../../support/chunks.ts';
 
-async function parse(chunks: AsyncIterable<Uint8Array>): Promise<never> {
-  const parts: Uint8Array[] = [];
-  for await (const chunk of chunks) parts.push(chunk);
-  return JSON.parse(Buffer.concat(parts).toString()) as never;
-}
+const parse = async (chunks: AsyncIterable<Uint8Array>) => JSON.parse(await textOf(chunks)) as never;
 
 class Deployed {
   total = 0;

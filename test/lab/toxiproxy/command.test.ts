@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../../cli/program.ts';
 import { Toxiproxy } from '../../../lab/toxiproxy/server.ts';
-import { temporaryFolder, testMachine } from '../cli/test-machine.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { testMachine } from '../cli/test-machine.ts';
 
 const run = (machine: ReturnType<typeof testMachine>, ...args: string[]): Promise<number> =>
   runProgram(['toxiproxy', ...args], machine, () => Promise.reject(new Error('no scenario should be run')));

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { gate } from '../../support/waiting.ts';
 import { createProxy, echo, startToxiproxy, TestClient, upstream } from './fixtures.ts';
 
 /** Starts a Toxiproxy server with one proxy in front of an echo server, and adds the given toxic. */
@@ -91,10 +92,7 @@ describe('injected network faults (toxics)', () => {
     'the timeout toxic with a timeout of 0 keeps a connection open until the toxic is removed through %s',
     async (path) => {
       const { ask: request } = await startToxiproxy();
-      let onUpstreamConnection = (): void => {};
-      const upstreamConnected = new Promise<void>((resolve) => {
-        onUpstreamConnection = resolve;
-      });
+      const [upstreamConnected, onUpstreamConnection] = gate();
       const listen = await createProxy(request, () => onUpstreamConnection());
       const toxic = { type: 'timeout', attributes: { timeout: 0 }, stream: 'upstream', name: 't' };
       await request('POST', '/proxies/p/toxics', toxic);

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { digestValue, mixBytes, startDigest } from '../../../lab/workload/digest.ts';
 import type { KvCommand } from '../../../lab/workload/kv.ts';
 import { isKvCommand, KvStateMachine } from '../../../lab/workload/kv.ts';
+import { inPieces } from '../../support/chunks.ts';
 
 const command = fc.oneof(
   fc.record({
@@ -61,10 +62,6 @@ test('in the key-value state machine, equal command sequences give equal digests
   );
 });
 
-const piecesOf = async function* (bytes: Uint8Array, size: number): AsyncIterable<Uint8Array> {
-  for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
-};
-
 test('a key-value state machine restored from a snapshot behaves exactly like the original', async () => {
   await fc.assert(
     fc.asyncProperty(
@@ -75,7 +72,7 @@ test('a key-value state machine restored from a snapshot behaves exactly like th
         const original = machineAfter(before);
         const bytes = Buffer.concat([...original.snapshot()]);
         const restored = machineAfter([{ kind: 'write', key: 'other', value: 1 }]);
-        await restored.restore(piecesOf(bytes, size));
+        await restored.restore(inPieces(bytes, size));
         expect(restored.appliedIndex).toBe(original.appliedIndex);
         after.forEach((one, at) => {
           const meta = { index: before.length + at + 1, term: 1 };
@@ -115,7 +112,7 @@ test("a restored key-value state machine computes its content digest from the sn
   const contentOf = async (...lines: readonly string[]): Promise<number> => {
     const machine = new KvStateMachine();
     const head = JSON.stringify({ appliedIndex: 2, high: 1, low: 1, keys: lines.length });
-    await machine.restore(piecesOf(Buffer.from([head, ...lines, ''].join('\n')), 10));
+    await machine.restore(inPieces(Buffer.from([head, ...lines, ''].join('\n')), 10));
     expect(machine.digest).toBe(digestValue({ high: 1, low: 1 }));
     return machine.content;
   };
@@ -169,7 +166,7 @@ test.each([
   'the key-value state machine refuses an invalid snapshot, and keeps its state: %s',
   async (_name, text, message) => {
     const machine = machineAfter([{ kind: 'write', key: 'a', value: 7 }]);
-    await expect(machine.restore(piecesOf(Buffer.from(text), 10))).rejects.toThrow(message);
+    await expect(machine.restore(inPieces(Buffer.from(text), 10))).rejects.toThrow(message);
     expect(machine.query({ kind: 'read', key: 'a' })).toEqual({ kind: 'read', value: 7 });
   },
 );

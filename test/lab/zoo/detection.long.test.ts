@@ -1,7 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import type { CertifyOptions } from '../../../lab/index.ts';
 import { formatPage } from '../../../lab/report/page/page.ts';
 import { RunRecording } from '../../../lab/report/page/run-recording.ts';
@@ -10,6 +9,7 @@ import { mutants } from '../../../lab/zoo/mutants.ts';
 import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
 import type { FileStorageOptions } from '../../../src/storage/index.ts';
 import { itInBrowser } from '../../browser/browser.ts';
+import { temporaryFolder } from '../../support/folders.ts';
 import { oldFilesWorkload } from '../certification/old-files.ts';
 import { firstViolation } from './first-violation.ts';
 import { mutatedBuild, mutatedSqlite } from './mutated-build.ts';
@@ -318,8 +318,7 @@ itInBrowser(
     });
     expect(result.violation?.checker).toBe('commit-quorum');
     const message = result.violation?.message ?? '';
-    const folder = mkdtempSync(join(tmpdir(), 'kontiki-violation-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const folder = temporaryFolder();
     const file = join(folder, 'run.html');
     writeFileSync(file, formatPage([result], { result, recording }));
     const page = await open(file);

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import type { Checker } from '../../../../lab/checkers/checker.ts';
 import { DurableBeforeSend } from '../../../../lab/checkers/durability/durable-before-send.ts';
 import { PersistedSurvives } from '../../../../lab/checkers/durability/persisted-survives.ts';
 import { AcknowledgedWrites } from '../../../../lab/checkers/history/acknowledged-writes.ts';
@@ -18,13 +17,8 @@ import {
   requestVote,
   vote,
 } from '../messages.ts';
-import { command, noop, Stream } from '../stream.ts';
-
-function violationMessage(checker: Checker, feed: (stream: Stream) => Stream): string | null {
-  const { violation } = feed(new Stream(checker));
-  if (violation) expect(violation.checker).toBe(checker.name);
-  return violation?.message ?? null;
-}
+import { command, noop, type Stream } from '../stream.ts';
+import { violationMessage } from '../violation-message.ts';
 
 describe('the checker that state is durable before a message relies on it (durable-before-send)', () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>

@@ -5,6 +5,7 @@ import { findOverloadNotRefused } from '../../../../lab/checkers/liveness/overlo
 import { History } from '../../../../lab/workload/history.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 import { Single } from '../../../raft/single.ts';
+import { appendAccepted } from '../../../support/messages.ts';
 
 const options = {
   messageBytesMax: 100,
@@ -22,13 +23,7 @@ const options = {
  */
 function full(): Single {
   const n1 = new Single({ options }).lead();
-  n1.receive('n2', {
-    kind: 'AppendEntriesResponse',
-    accepted: true,
-    term: 2,
-    matchIndex: 2,
-    verifiedIndex: 2,
-  });
+  n1.receive('n2', appendAccepted({ term: 2, matchIndex: 2 }));
   for (let count = 0; count < 100; count += 1) {
     n1.core.propose(n1.now, [{ kind: 'command', payload: new Uint8Array(34) }]);
     n1.drain();

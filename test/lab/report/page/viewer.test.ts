@@ -1,16 +1,15 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
-import { afterAll, expect } from 'vitest';
+import { expect } from 'vitest';
 import { formatPage, type RecordedRun } from '../../../../lab/report/page/page.ts';
 import { buildPageData } from '../../../../lab/report/page/page-data.ts';
 import { barOf, layoutOf } from '../../../../lab/report/viewer/layout.ts';
 import { itInBrowser } from '../../../browser/browser.ts';
+import { temporaryFolderForFile } from '../../../support/folders.ts';
 import { recordedRun } from './recorded-run.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'kontiki-report-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = temporaryFolderForFile();
 
 const partition = `duration: 6s
 timeline:

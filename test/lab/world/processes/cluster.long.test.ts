@@ -1,13 +1,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { startTimeOf } from '../../../../lab/world/processes/process-start-time.ts';
 import type { RunResult } from '../../../../lab/world/results/run-result.ts';
 import { firstRelease, noHistory } from '../../../promises/first-release.ts';
+import { temporaryFolder } from '../../../support/folders.ts';
 import { isWindows, temporaryDirectoryVariable } from '../../../windows.ts';
-import { temporaryFolder } from '../../cli/test-machine.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../../dist/cli/main.js');
 /** Signal 0 would also find a zombie, but Windows has none. */
@@ -89,30 +89,24 @@ it('the log size limit is also checked for replicas that run a different version
   const folder = temporaryFolder();
   const root = join(import.meta.dirname, '../../../..');
   // Put the build inside the project, so that it resolves the same packages.
-  const parent = join(root, '.kontiki');
-  mkdirSync(parent, { recursive: true });
-  const build = mkdtempSync(join(parent, 'build-'));
-  try {
-    cpSync(join(root, 'dist', 'src'), join(build, 'dist', 'src'), { recursive: true });
-    const file = join(folder, 'bound.yaml');
-    writeFileSync(file, 'duration: 5s\nworkload: {mix: {write: 1}}\nexpect: {log-at-most: 20}\n');
-    const json = join(folder, 'results.json');
-    const others = ['n1', 'n2', 'n3'].flatMap((id) => ['--replica', `${id}=${build}`]);
-    const args = [PROGRAM, 'run', file, '--world', 'processes', '--json', json, ...others];
-    const runner = spawn(process.execPath, args, {
-      env: { ...process.env, [temporaryDirectoryVariable]: folder },
-      stdio: 'ignore',
-    });
-    expect((await once(runner, 'exit'))[0]).toBe(1);
-    const { results } = JSON.parse(readFileSync(json, 'utf8')) as { results: RunResult[] };
-    const [{ violation, checkers, notExpressed } = {}] = results as Partial<RunResult>[];
-    expect(violation?.message).toMatch(/^the log of n\d has \d+ entries/);
-    expect(checkers?.filter(({ passed }) => !passed).map(({ name }) => name)).toEqual(['log-bounded']);
-    expect(checkers?.map(({ name }) => name)).not.toContain('core-invariants');
-    expect(notExpressed?.join()).toContain('n1, n2, n3');
-  } finally {
-    rmSync(build, { recursive: true, force: true });
-  }
+  const build = temporaryFolder(join(root, '.kontiki'));
+  cpSync(join(root, 'dist', 'src'), join(build, 'dist', 'src'), { recursive: true });
+  const file = join(folder, 'bound.yaml');
+  writeFileSync(file, 'duration: 5s\nworkload: {mix: {write: 1}}\nexpect: {log-at-most: 20}\n');
+  const json = join(folder, 'results.json');
+  const others = ['n1', 'n2', 'n3'].flatMap((id) => ['--replica', `${id}=${build}`]);
+  const args = [PROGRAM, 'run', file, '--world', 'processes', '--json', json, ...others];
+  const runner = spawn(process.execPath, args, {
+    env: { ...process.env, [temporaryDirectoryVariable]: folder },
+    stdio: 'ignore',
+  });
+  expect((await once(runner, 'exit'))[0]).toBe(1);
+  const { results } = JSON.parse(readFileSync(json, 'utf8')) as { results: RunResult[] };
+  const [{ violation, checkers, notExpressed } = {}] = results as Partial<RunResult>[];
+  expect(violation?.message).toMatch(/^the log of n\d has \d+ entries/);
+  expect(checkers?.filter(({ passed }) => !passed).map(({ name }) => name)).toEqual(['log-bounded']);
+  expect(checkers?.map(({ name }) => name)).not.toContain('core-invariants');
+  expect(notExpressed?.join()).toContain('n1, n2, n3');
 });
 
 it("the replica processes and the run's directory are cleaned up after the test runner is killed", async () => {

@@ -69,6 +69,12 @@ export class Machine {
   }
 }
 
+/** Runs a script on a new machine. */
+export function onMachine(script: (machine: Machine, disk: Disk) => Promise<void>): Promise<void> {
+  const machine = new Machine();
+  return machine.play((disk) => script(machine, disk));
+}
+
 export const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 export const bytes = (content: string): Uint8Array => new Uint8Array(Buffer.from(content, 'latin1'));
 

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { DiskFaults } from '../../../../../lab/world/processes/faults/disk-faults.ts';
 import { SimulatedRandom } from '../../../../../lab/world/simulated/engine/random.ts';
 import { nodeDisk } from '../../../../../src/platform/files/node-disk.ts';
-import { temporaryFolder } from '../../../cli/test-machine.ts';
+import { temporaryFolder } from '../../../../support/folders.ts';
 
 async function machine() {
   const directory = temporaryFolder();

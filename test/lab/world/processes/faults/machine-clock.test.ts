@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { ClockSetter } from '../../../../../lab/world/processes/faults/clock-setter.ts';
 import { MachineClock } from '../../../../../lab/world/processes/faults/machine-clock.ts';
-import { temporaryFolder } from '../../../cli/test-machine.ts';
+import { temporaryFolder } from '../../../../support/folders.ts';
 
 function machine() {
   const path = join(temporaryFolder(), 'clock');

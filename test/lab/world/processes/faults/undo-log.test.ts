@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { loseUnsynced, UndoLog } from '../../../../../lab/world/processes/faults/undo-log.ts';
 import type { Disk } from '../../../../../src/platform/disk.ts';
 import { nodeDisk } from '../../../../../src/platform/files/node-disk.ts';
-import { temporaryFolder } from '../../../cli/test-machine.ts';
+import { temporaryFolder } from '../../../../support/folders.ts';
 
 const text = (written: string) => new TextEncoder().encode(written);
 

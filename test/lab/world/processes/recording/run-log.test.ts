@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { RunLog } from '../../../../../lab/world/processes/recording/run-log.ts';
 import { RunRecorder } from '../../../../../lab/world/processes/recording/run-record.ts';
-import { temporaryFolder } from '../../../cli/test-machine.ts';
+import { temporaryFolder } from '../../../../support/folders.ts';
 
 /** Reads the log and summarizes each entry as its time and source. */
 function read(log: RunLog) {

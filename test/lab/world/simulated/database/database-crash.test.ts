@@ -1,7 +1,7 @@
 import type { AbstractBatchOptions } from 'abstract-level';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { bytes, codeOf, Machine, text } from '../fixture-machine.ts';
+import { bytes, codeOf, Machine, onMachine, text } from '../fixture-machine.ts';
 import { play, stateAfter } from '../play.ts';
 
 type BatchOptions = AbstractBatchOptions<Uint8Array, Uint8Array> & { readonly sync: boolean };
@@ -12,9 +12,8 @@ const keysLeft = (machine: Machine): string =>
   (machine.databases.inspect('/db') ?? []).map((entry) => text(entry.key)).join('');
 
 describe('a failed write to a simulated database', () => {
-  it('makes every later write through the same database handle fail until the database is reopened, without affecting other handles', async () => {
-    const machine = new Machine();
-    await machine.play(async () => {
+  it('makes every later write through the same database handle fail until the database is reopened, without affecting other handles', () =>
+    onMachine(async (machine) => {
       const db = machine.openDatabase('/db');
       await db.put(bytes('a'), bytes('1'));
       machine.device.failNext('write', 1, 'ENOSPC');
@@ -32,8 +31,7 @@ describe('a failed write to a simulated database', () => {
       await db.close();
       await db.open();
       expect(await codeOf(db.put(bytes('e'), bytes('1')))).toBe('resolved');
-    });
-  });
+    }));
 
   it('also fails the other writes in flight through the same database handle', async () => {
     const machine = new Machine();
@@ -196,14 +194,12 @@ describe('a simulated database after a crash', () => {
   });
 });
 
-it('closing a simulated database waits for in-flight writes', async () => {
-  const machine = new Machine();
-  await machine.play(async () => {
+it('closing a simulated database waits for in-flight writes', () =>
+  onMachine(async (machine) => {
     const db = machine.openDatabase('/db');
     await db.open();
     const order: string[] = [];
     const writing = db.batch([putOf('a')], SYNC).then(() => order.push('written'));
     await Promise.all([db.close().then(() => order.push('closed')), writing]);
     expect(order).toEqual(['written', 'closed']);
-  });
-});
+  }));

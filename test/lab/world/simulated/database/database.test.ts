@@ -1,11 +1,9 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import fc from 'fast-check';
 import { Level } from 'level';
 import { describe, expect, it } from 'vitest';
 import type { Database } from '../../../../../src/platform/database.ts';
-import { bytes, codeOf, Machine, text } from '../fixture-machine.ts';
+import { temporaryFolder } from '../../../../support/folders.ts';
+import { bytes, codeOf, Machine, onMachine, text } from '../fixture-machine.ts';
 import { play } from '../play.ts';
 
 /**
@@ -80,7 +78,7 @@ function plain(result: unknown): unknown {
 
 describe('the simulated database without faults', () => {
   it('returns the same results as the real LevelDB for random operations', async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'kontiki-level-'));
+    const directory = temporaryFolder();
     const real: Database = new Level<Uint8Array, Uint8Array>(directory, {
       keyEncoding: 'view',
       valueEncoding: 'view',
@@ -99,13 +97,11 @@ describe('the simulated database without faults', () => {
       );
     } finally {
       await real.close();
-      await rm(directory, { recursive: true });
     }
   });
 
-  it('shares no memory with the values passed to it or returned from it', async () => {
-    const machine = new Machine();
-    await machine.play(async () => {
+  it('shares no memory with the values passed to it or returned from it', () =>
+    onMachine(async (machine) => {
       const db = machine.openDatabase('/db');
       const [one, two] = [bytes('one'), Buffer.from('two')];
       const writing = db.batch([{ type: 'put', key: bytes('k'), value: one }]);
@@ -116,12 +112,10 @@ describe('the simulated database without faults', () => {
       (await db.get(bytes('k')))?.fill(0);
       for (const [, read] of await db.iterator().all()) read.fill(0);
       expect(plain(await db.values().all())).toEqual(['one', 'two']);
-    });
-  });
+    }));
 
-  it('iterates over more entries than one read-ahead batch holds', async () => {
-    const machine = new Machine();
-    await machine.play(async () => {
+  it('iterates over more entries than one read-ahead batch holds', () =>
+    onMachine(async (machine) => {
       const db = machine.openDatabase('/db');
       const keys = Array.from({ length: 2500 }, (_, i) => bytes(String(i).padStart(5, '0')));
       await db.batch(keys.map((one) => ({ type: 'put' as const, key: one, value: one })));
@@ -132,12 +126,10 @@ describe('the simulated database without faults', () => {
         expect(text(one)).toBe(String(2500 - count).padStart(5, '0'));
       }
       expect(count).toBe(2500);
-    });
-  });
+    }));
 
-  it("lets an iterator seek to a key or, if it is absent, to the next key in the direction of iteration, but not outside the iterator's range", async () => {
-    const machine = new Machine();
-    await machine.play(async () => {
+  it("lets an iterator seek to a key or, if it is absent, to the next key in the direction of iteration, but not outside the iterator's range", () =>
+    onMachine(async (machine) => {
       const db = machine.openDatabase('/db');
       await db.batch(
         ['b', 'd', 'f'].map((one) => ({ type: 'put' as const, key: bytes(one), value: bytes('') })),
@@ -155,8 +147,7 @@ describe('the simulated database without faults', () => {
       expect(await found('a', { reverse: true })).toBe('');
       expect(await found('a', { gte: bytes('d') })).toBe('');
       expect(await found('g', { lte: bytes('d'), reverse: true })).toBe('');
-    });
-  });
+    }));
 
   it('opens automatically on first use, and accepts Buffers', async () => {
     const machine = new Machine();
@@ -204,9 +195,8 @@ describe('opening a simulated database', () => {
     await machine.play(() => machine.openDatabase('/db').open());
   });
 
-  it('creates a missing database and opens an existing one, unless the options forbid it', async () => {
-    const machine = new Machine();
-    await machine.play(async () => {
+  it('creates a missing database and opens an existing one, unless the options forbid it', () =>
+    onMachine(async (machine) => {
       const missing = await causeOf(machine.openDatabase('/db').open({ createIfMissing: false }));
       expect(missing.cause.message).toMatch(/does not exist/);
       const db = machine.openDatabase('/db');
@@ -216,12 +206,10 @@ describe('opening a simulated database', () => {
       await db.close();
       const present = await causeOf(machine.openDatabase('/db').open({ errorIfExists: true }));
       expect(present.cause.message).toMatch(/exists \(error_if_exists/);
-    });
-  });
+    }));
 
-  it("fails with LevelDB's error codes when the device fails", async () => {
-    const machine = new Machine();
-    await machine.play(async () => {
+  it("fails with LevelDB's error codes when the device fails", () =>
+    onMachine(async (machine) => {
       machine.device.failNext('read', 1);
       const db = machine.openDatabase('/db');
       const error = await causeOf(db.open());
@@ -229,6 +217,5 @@ describe('opening a simulated database', () => {
       await db.open();
       machine.device.failNext('read', 1);
       expect(await codeOf(db.get(bytes('k')))).toBe('EIO');
-    });
-  });
+    }));
 });

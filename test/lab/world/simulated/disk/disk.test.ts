@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Disk } from '../../../../../src/platform/disk.ts';
-import { bytes, codeOf, Machine, text } from '../fixture-machine.ts';
+import { bytes, codeOf, Machine, onMachine, text } from '../fixture-machine.ts';
 import { stateAfter } from '../play.ts';
 
 const readAll = async (disk: Disk, path: string): Promise<string> => {
@@ -199,17 +199,15 @@ describe('simulated directory locks', () => {
     });
   });
 
-  it("can be released while the disk's reads are failing", async () => {
-    const machine = new Machine();
-    await machine.play(async (disk) => {
+  it("can be released while the disk's reads are failing", () =>
+    onMachine(async (machine, disk) => {
       await disk.makeDirectory('/d');
       const lock = await disk.lock('/d');
       const heal = machine.device.failNext('read', 5);
       await lock.release();
       heal();
       await disk.lock('/d');
-    });
-  });
+    }));
 
   it('are released when their process dies', async () => {
     const machine = new Machine();
@@ -254,9 +252,8 @@ describe('the simulated disk, when the process that uses it is paused or killed,
 });
 
 describe('simulated disk faults', () => {
-  it('fail exactly the requested number of operations of the requested kind', async () => {
-    const machine = new Machine();
-    await machine.play(async (disk) => {
+  it('fail exactly the requested number of operations of the requested kind', () =>
+    onMachine(async (machine, disk) => {
       const file = await disk.open('/f', { create: true });
       machine.device.failNext('write', 2);
       machine.device.failNext('write', 1, 'ENOSPC');
@@ -273,8 +270,7 @@ describe('simulated disk faults', () => {
       machine.device.failNext('name', 1);
       expect(await codeOf(disk.remove('/f'))).toBe('EIO');
       expect(machine.device.failedOperations).toBe(6);
-    });
-  });
+    }));
 
   it('can be cancelled before they occur, and are refused if the number of operations to fail is below one', async () => {
     const machine = new Machine();

@@ -1,6 +1,6 @@
 import type { AbstractBatchOptions } from 'abstract-level';
 import { describe, expect, it } from 'vitest';
-import { bytes, codeOf, Machine, text } from '../fixture-machine.ts';
+import { bytes, codeOf, Machine, onMachine, text } from '../fixture-machine.ts';
 
 const SYNC: AbstractBatchOptions<Uint8Array, Uint8Array> & { readonly sync: boolean } = Object.freeze({
   sync: true,
@@ -8,9 +8,8 @@ const SYNC: AbstractBatchOptions<Uint8Array, Uint8Array> & { readonly sync: bool
 const NO_SPACE = { code: 'LEVEL_IO_ERROR', message: expect.stringMatching(/No space left on device/) };
 
 describe('a full disk', () => {
-  it('reports its free space without delay, even while reads are failing', async () => {
-    const machine = new Machine();
-    await machine.play(async (disk) => {
+  it('reports its free space without delay, even while reads are failing', () =>
+    onMachine(async (machine, disk) => {
       expect(await disk.space('/')).toEqual({ freeBytes: Infinity, totalBytes: Infinity });
       const file = await disk.open('/f', { create: true });
       await file.append(bytes('abc'));
@@ -24,12 +23,10 @@ describe('a full disk', () => {
       expect(machine.simulation.nowUs).toBe(before);
       heal();
       expect((await disk.space('/')).freeBytes).toBe(Infinity);
-    });
-  });
+    }));
 
-  it('writes the part of an append that fits and fails with ENOSPC, until space is free again', async () => {
-    const machine = new Machine();
-    await machine.play(async (disk) => {
+  it('writes the part of an append that fits and fails with ENOSPC, until space is free again', () =>
+    onMachine(async (machine, disk) => {
       const file = await disk.open('/f', { create: true });
       await file.append(bytes('abc'));
       const free = machine.device.fill(4);
@@ -40,12 +37,10 @@ describe('a full disk', () => {
       free();
       expect(await codeOf(file.append(bytes('h')))).toBe('resolved');
       expect(text(machine.files.inspect('/f'))).toBe('abcdefgh');
-    });
-  });
+    }));
 
-  it('still allows overwrites, syncs, reads and creating files', async () => {
-    const machine = new Machine();
-    await machine.play(async (disk) => {
+  it('still allows overwrites, syncs, reads and creating files', () =>
+    onMachine(async (machine, disk) => {
       const file = await disk.open('/f', { create: true });
       await file.append(bytes('abc'));
       machine.device.fill(0);
@@ -56,12 +51,10 @@ describe('a full disk', () => {
       expect(text(await file.read(0, 9))).toBe('xy1');
       expect(await codeOf(file.truncate(4))).toBe('ENOSPC');
       expect(await codeOf(disk.open('/g', { create: true }))).toBe('resolved');
-    });
-  });
+    }));
 
-  it('regains the space of removed and truncated files', async () => {
-    const machine = new Machine();
-    await machine.play(async (disk) => {
+  it('regains the space of removed and truncated files', () =>
+    onMachine(async (machine, disk) => {
       const file = await disk.open('/f', { create: true });
       const other = await disk.open('/g', { create: true });
       await other.append(bytes('12345'));
@@ -73,8 +66,7 @@ describe('a full disk', () => {
       expect(machine.device.freeBytes).toBe(5);
       expect(await codeOf(file.append(bytes('abcde')))).toBe('resolved');
       expect(await codeOf(file.append(bytes('f')))).toBe('ENOSPC');
-    });
-  });
+    }));
 
   it('has the smaller capacity when two disk-full faults overlap, and unlimited space when none is active', () => {
     const { device } = new Machine();
@@ -103,9 +95,8 @@ describe('a full disk', () => {
 });
 
 describe('a database on a full disk', () => {
-  it('fails every write after one has run out of space, until the database is reopened, even if space is free again', async () => {
-    const machine = new Machine();
-    await machine.play(async () => {
+  it('fails every write after one has run out of space, until the database is reopened, even if space is free again', () =>
+    onMachine(async (machine) => {
       const db = machine.openDatabase('/db');
       await db.batch([{ type: 'put', key: bytes('a'), value: bytes('1') }], SYNC);
       const free = machine.device.fill(3);
@@ -118,12 +109,10 @@ describe('a database on a full disk', () => {
       await db.open();
       expect((await db.keys().all()).map(text)).toEqual(['a', 'b']);
       expect(await codeOf(db.put(bytes('c'), bytes('3')))).toBe('resolved');
-    });
-  });
+    }));
 
-  it('fails to open, because LevelDB needs space for a new log file each time it opens', async () => {
-    const machine = new Machine();
-    await machine.play(async () => {
+  it('fails to open, because LevelDB needs space for a new log file each time it opens', () =>
+    onMachine(async (machine) => {
       const db = machine.openDatabase('/db');
       await db.put(bytes('a'), bytes('1'));
       await db.close();
@@ -132,12 +121,10 @@ describe('a database on a full disk', () => {
       free();
       await db.open();
       expect((await db.keys().all()).map(text)).toEqual(['a']);
-    });
-  });
+    }));
 
-  it('shares the free space with the files on the same machine', async () => {
-    const machine = new Machine();
-    await machine.play(async (disk) => {
+  it('shares the free space with the files on the same machine', () =>
+    onMachine(async (machine, disk) => {
       const db = machine.openDatabase('/db');
       await db.open();
       const file = await disk.open('/f', { create: true });
@@ -145,6 +132,5 @@ describe('a database on a full disk', () => {
       await db.put(bytes('a'), bytes('12'));
       expect(await codeOf(file.append(bytes('xy')))).toBe('ENOSPC');
       expect(text(machine.files.inspect('/f'))).toBe('x');
-    });
-  });
+    }));
 });
