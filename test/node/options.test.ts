@@ -4,6 +4,7 @@ import { type RaftNodeOptions, resolveRaftOptions } from '../../src/node/options
 import { defaultRaftOptions } from '../../src/raft/options.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
+import { thrownBy } from '../support/failures.ts';
 
 const good: RaftNodeOptions<string, string, string, string> = {
   id: 'n1',
@@ -14,13 +15,9 @@ const good: RaftNodeOptions<string, string, string, string> = {
 };
 
 function problemsOf(changes: object): readonly string[] {
-  try {
-    resolveRaftOptions({ ...good, ...changes });
-  } catch (error) {
-    if (error instanceof InvalidOptions) return error.problems;
-    throw error;
-  }
-  return [];
+  const error = thrownBy(() => resolveRaftOptions({ ...good, ...changes }));
+  if (error !== undefined && !(error instanceof InvalidOptions)) throw error;
+  return error?.problems ?? [];
 }
 
 describe('the options of RaftNode.open', () => {

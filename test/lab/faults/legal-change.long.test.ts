@@ -8,15 +8,8 @@ import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 import { planMembership } from '../../../src/raft/membership/membership-plan.ts';
 import { configurationOf } from '../../support/entries.ts';
+import { emptyChange } from './empty-changes.ts';
 
-const emptyChange: ResolvedChange = {
-  add: [],
-  addLearners: [],
-  promote: [],
-  demote: [],
-  remove: [],
-  replace: [],
-};
 const membership = {
   machineIds: ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'],
   replicas: ['n1', 'n2', 'n3'],

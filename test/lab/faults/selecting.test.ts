@@ -6,16 +6,9 @@ import type { Link, World } from '../../../lab/faults/world.ts';
 import type { Fault, MembershipWish, PartitionShape, Selector } from '../../../lab/scenario/scenario.ts';
 import { parseSelector } from '../../../lab/scenario/values/selectors.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { emptySpec } from './empty-changes.ts';
 
 const random = SimulatedRandom.fromSeed(1);
-const emptySpec: MembershipWish = {
-  add: [],
-  addLearners: [],
-  promote: [],
-  demote: null,
-  remove: null,
-  replace: [],
-};
 
 /** A fake world in which n1 has been removed, n2 leads n3 and n4, and n5 is a spare. */
 function world(leader: string | null = 'n2'): World & { readonly links: Link[] } {

@@ -6,15 +6,8 @@ import { MembershipAborted, MembershipRefused, OutcomeUnknown } from '../../../s
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import { votersOf } from '../checkers/stream.ts';
+import { emptyChange } from '../faults/empty-changes.ts';
 
-const emptyChange: ResolvedChange = {
-  add: [],
-  addLearners: [],
-  promote: [],
-  demote: [],
-  remove: [],
-  replace: [],
-};
 const addN4: ResolvedChange = { ...emptyChange, add: ['n4'] };
 const three = votersOf('1.1', 'n1', 'n2', 'n3');
 const four = votersOf('5.1', 'n1', 'n2', 'n3', 'n4');

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
-import { StorageFailed, StorageRefused } from '../../../../src/storage/errors.ts';
+import { StorageFailed } from '../../../../src/storage/errors.ts';
 import type { StorageInstance } from '../../../../src/storage/index.ts';
 import { commandEntry, configurationOf } from '../../../support/entries.ts';
 import { MemoryDisk, storageOn } from '../memory-disk.ts';
-import { type Change, ExpectedLog } from './expected-log.ts';
+import { type Change, ExpectedLog, outcomesOf } from './expected-log.ts';
 
 const groups = ['orders', 'users'];
 const configuration = configurationOf([{ id: 'n1', incarnation: '0123456789abcdef', address: 'a:1' }]);
@@ -43,27 +43,6 @@ async function written(): Promise<{ disk: MemoryDisk; models: ExpectedLog[] }> {
   const models = await writeSample(instance, () => {});
   await instance.close();
   return { disk, models };
-}
-
-/**
- * Opens the storage and returns each log's outcome, or the refusal reason. Fails the test if a log reports
- * wrong data.
- */
-async function outcomesOf(disk: MemoryDisk, models: readonly ExpectedLog[], what: string): Promise<string[]> {
-  try {
-    const instance = await storageOn(disk).open({ id: 'n1' });
-    try {
-      const outcomes: string[] = [];
-      for (const model of models)
-        outcomes.push(await model.outcomeOf(await instance.openLog(model.group), what));
-      return outcomes;
-    } finally {
-      await instance.close();
-    }
-  } catch (error) {
-    if (!(error instanceof StorageRefused)) throw error;
-    return models.map(() => error.reason);
-  }
 }
 
 const bytesOf = (disk: MemoryDisk): string[] =>

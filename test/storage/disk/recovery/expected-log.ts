@@ -2,6 +2,8 @@ import { expect } from 'vitest';
 import type { HardState } from '../../../../src/raft/effect.ts';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
 import type { LogFloor, LogHole, LogStorage, WriteRequest } from '../../../../src/storage/contract.ts';
+import { StorageRefused } from '../../../../src/storage/errors.ts';
+import { type MemoryDisk, storageOn } from '../memory-disk.ts';
 
 export type Change = Partial<Omit<WriteRequest, 'writeId'>>;
 
@@ -110,4 +112,29 @@ export class ExpectedLog {
 /** Reads entries `from` .. `to`, or returns an empty list if the range is empty. */
 export async function contentOf(log: LogStorage, from: number, to: number): Promise<readonly Entry[]> {
   return from > to ? [] : log.read({ from, to, bytesMax: Number.MAX_SAFE_INTEGER });
+}
+
+/**
+ * Opens the storage and returns each log's outcome, or the refusal reason. Fails the test if a log reports
+ * wrong data.
+ */
+export async function outcomesOf(
+  disk: MemoryDisk,
+  models: readonly ExpectedLog[],
+  what: string,
+): Promise<string[]> {
+  try {
+    const instance = await storageOn(disk).open({ id: 'n1' });
+    try {
+      const outcomes: string[] = [];
+      for (const model of models)
+        outcomes.push(await model.outcomeOf(await instance.openLog(model.group), what));
+      return outcomes;
+    } finally {
+      await instance.close();
+    }
+  } catch (error) {
+    if (!(error instanceof StorageRefused)) throw error;
+    return models.map(() => error.reason);
+  }
 }

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { StorageRefused } from '../../../../src/storage/errors.ts';
 import type { LogStorage } from '../../../../src/storage/index.ts';
 import { MemoryDisk, storageOn } from '../memory-disk.ts';
-import { type Change, ExpectedLog } from './expected-log.ts';
+import { type Change, ExpectedLog, outcomesOf } from './expected-log.ts';
 
 const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 const shards = (disk: MemoryDisk): string[] =>
@@ -65,17 +64,7 @@ function appendTornBlock(disk: MemoryDisk): void {
  * wrong data.
  */
 async function outcomeOf(disk: MemoryDisk, model: ExpectedLog, what: string): Promise<string> {
-  try {
-    const instance = await storageOn(disk).open({ id: 'n1' });
-    try {
-      return await model.outcomeOf(await instance.openLog('orders'), what);
-    } finally {
-      await instance.close();
-    }
-  } catch (error) {
-    if (!(error instanceof StorageRefused)) throw error;
-    return error.reason;
-  }
+  return (await outcomesOf(disk, [model], what)).join();
 }
 
 function last({ stages }: { readonly stages: readonly MemoryDisk[] }): MemoryDisk {
