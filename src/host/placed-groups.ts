@@ -107,7 +107,9 @@ export class PlacedGroups {
    *    change, which waits until the copy has acknowledged L (raft/membership/catch-up.ts).
    * 2. So if the copy's own latest configuration is not after P, it has not been a voter at any time since P.
    * 3. The replica is closed in the same turn as that check, so it never acknowledges L. If the group is placed
-   *    here again, it gets a new incarnation, which an old request does not name.
+   *    here again, it gets a new incarnation, which an old request does not name. The exception is a copy of the
+   *    group `default` that never had a cluster id. It keeps the storage's incarnation, but has acknowledged nothing,
+   *    and step 2 protects its successor.
    *
    * At worst, the copy has just been added as a learner and does not know it yet. It then counts in no quorum, and
    * the other operator repeats its move. The argument needs no clock, lock or leader, so a proof from a deposed or

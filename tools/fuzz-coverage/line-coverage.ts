@@ -18,8 +18,8 @@ const EXCLUDED: readonly RegExp[] = [
   // The conformance suites are tests for other implementations.
   /^src\/(storage|transport)\/conformance\b/,
   // These files call the operating system or OpenSSL directly, and the simulator replaces or omits them.
-  /^src\/platform\/(node-[\w-]+|mapped-tables)\.ts$/,
-  /^src\/transport\/tcp\/(open-socket|tls|tls-watch|tls-credentials|credentials-key|x509)\.ts$/,
+  /^src\/platform\/(files\/)?(node-[\w-]+|mapped-tables)\.ts$/,
+  /^src\/transport\/tcp\/(open-socket|tls\/(tls|tls-watch|tls-credentials|credentials-key|x509))\.ts$/,
 ];
 
 export interface FileCoverage {
