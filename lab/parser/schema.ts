@@ -25,7 +25,7 @@ export const clusterSettings = withFeatureSettings('cluster', {
   groups: integer(1, 16)
     .default(1)
     .describe(
-      'The number of Raft groups. With more than one, each process is a `RaftHost` with a replica of every group. Selectors such as `leader` refer to the first group. Every second group gets the full `workload`; the others get a request only every few seconds.',
+      'The number of Raft groups. With more than one, each process is a `RaftHost` with a replica of every group, unless `workload.placement` spreads them. Selectors such as `leader` refer to the first group. Every second group gets the full `workload`; the others get a request only every few seconds.',
     ),
   'deletes-logs': flag()
     .default(true)
