@@ -1,6 +1,8 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { emptyConfiguration, members } from '../../../src/raft/membership/configuration.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
+import { SimulatedFailover } from '../../features/failover/simulated-failover.ts';
+import { TcpNetwork } from '../../features/tcp/tcp-network.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { Injection } from '../../world/results/run-result.ts';
 import { SimulatedCluster } from '../../world/simulated/cluster.ts';
@@ -140,7 +142,7 @@ class ClusterRun {
       observe: (observation) => this.#observe(observation),
       found: ({ message }) => this.#recordFault({ kind: 'stopped', message }),
     });
-    this.#cluster.extensions.push({ inject: (step, { on }) => this.#rollout.act(step, on) });
+    this.#extendCluster();
     const process = new SimulatedProcess(simulation, 'clients');
     this.#clients = new Clients({
       clock: new SimulatedClock({ simulation, name: 'clients', originUs: 0 }).forProcess(process),
@@ -165,6 +167,24 @@ class ClusterRun {
       },
       onInject: () => {},
       onMissed: () => {},
+    });
+  }
+
+  /** Most features of the lab need its key-value workload. These two change only the network, so they apply here too. */
+  #extendCluster(): void {
+    const { network, extensions } = this.#cluster;
+    const { tcp } = this.#scenario.network;
+    const { failover } = this.#scenario.cluster;
+    const report = (_checker: string, message: string | null): void => {
+      if (message !== null) this.#recordFault({ kind: 'stopped', message });
+    };
+    if (tcp) extensions.push({ wiring: new TcpNetwork(network, tcp, report), servesClients: true });
+    if (failover) extensions.push(new SimulatedFailover(network, failover, this.#scenario.network));
+    extensions.push({
+      inject: (step, { on }) => {
+        if (step.kind === 'group') throw new RangeError(`there is no group ${step.group}`);
+        return this.#rollout.act(step, on);
+      },
     });
   }
 
