@@ -89,6 +89,6 @@ export interface StateRebuilt {
 export interface StateOrphaned {
   /** The position of the state, or null if it is damaged. */
   readonly position: StatePosition | null;
-  /** What was found, and what the operator can do. */
+  /** A description of the state, and of what the operator can do. */
   readonly report: string;
 }

@@ -1,7 +1,7 @@
 import type { Envelope, Message } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
 
-/** What a service can subscribe to. The values are bits, and are combined with `|`. */
+/** The changes that a service can subscribe to. The values are bits, and are combined with `|`. */
 export const Change = {
   /**
    * The Raft core reported anything other than a commit or a dropped message, such as a new role, leader or
