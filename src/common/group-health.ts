@@ -69,7 +69,7 @@ export class GroupHealth {
   }
 }
 
-/** What the replica with a member's id says about itself. */
+/** The own report of the replica with a member's id. */
 export interface ReplicaReport {
   readonly clusterId: ClusterId | null;
   readonly incarnation: Incarnation;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Node } from './nodes.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
+import type { Node } from './nodes.ts';
 
 /** Counts the event-loop turns that a single-node cluster spends on `act`. */
 async function turnsFor(act: (node: Node) => unknown): Promise<number> {

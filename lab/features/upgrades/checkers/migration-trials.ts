@@ -6,7 +6,7 @@ import { type Checker, endsProcess, type WorldObservation } from '../../../check
 import { isBaselineCalm } from '../../../scenario/fault-traits.ts';
 import type { Scenario } from '../../../scenario/scenario.ts';
 
-/** What is known of one replica since its state machine was created. */
+/** The known history of one replica since its state machine was created. */
 interface Life {
   isTrying: boolean;
   /** The version of its latest trial that failed while it was the leader, and when that trial ended. */
