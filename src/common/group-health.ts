@@ -69,7 +69,7 @@ export class GroupHealth {
   }
 }
 
-/** The own report of the replica with a member's id. */
+/** The state that the replica with a member's id reports about itself. */
 export interface ReplicaReport {
   readonly clusterId: ClusterId | null;
   readonly incarnation: Incarnation;
