@@ -27,6 +27,7 @@ export function sharedTurns(clock: Clock): Clock {
     wall: () => clock.wall(),
     setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
     clearTimer: (handle) => clock.clearTimer(handle),
+    slices: clock.slices,
     endOfTurn: (callback) => {
       if (due.length === 0) clock.endOfTurn(run);
       due.push(callback);

@@ -22,4 +22,14 @@ export interface Clock {
    * the work of one turn, and to process waiting input before it acts on a late timer.
    */
   endOfTurn(callback: () => void): void;
+  /** Schedules the slices of long work. Default: each job runs for 10 ms, and continues with `endOfTurn`. */
+  readonly slices?: SliceScheduler | undefined;
+}
+
+/** Decides when long work, such as a snapshot, continues after it has yielded to the event loop. */
+export interface SliceScheduler {
+  /** Calls `resume` once, no earlier than `Clock.endOfTurn` would, with the milliseconds for which the job may run. */
+  schedule(resume: (sliceMs: number) => void): void;
+  /** Ends a slice after this many steps, even if it has time left. This is for clocks that stand still while code runs. */
+  readonly stepsMax?: number | undefined;
 }

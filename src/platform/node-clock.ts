@@ -1,4 +1,5 @@
 import type { Clock, TimerHandle } from './clock.ts';
+import { sharedSlices } from './slices.ts';
 
 /** Returns a `Clock` that uses the system clocks and Node's event loop. */
 export function nodeClock(): Clock {
@@ -24,8 +25,12 @@ export function nodeClock(): Clock {
       // phase, in the next.
       setImmediate(callback);
     },
+    slices,
   };
 }
+
+/** All clocks of a thread share one scheduler, because they share the event loop. */
+const slices = sharedSlices((callback) => setImmediate(callback));
 
 interface PendingTimer {
   timeout: NodeJS.Timeout | undefined;

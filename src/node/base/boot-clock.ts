@@ -11,6 +11,7 @@ export class BootClock implements Clock {
   readonly now: Clock['now'];
   readonly wall: Clock['wall'];
   readonly endOfTurn: Clock['endOfTurn'];
+  readonly slices: Clock['slices'];
   readonly #clock: Clock;
   readonly #timers = new Set<TimerHandle>();
   #ended = false;
@@ -20,6 +21,7 @@ export class BootClock implements Clock {
     this.now = clock.now.bind(clock);
     this.wall = clock.wall.bind(clock);
     this.endOfTurn = clock.endOfTurn.bind(clock);
+    this.slices = clock.slices;
   }
 
   setTimer(delayMs: number, callback: () => void): TimerHandle {

@@ -16,11 +16,16 @@ export function bindClockToAsyncContext(given?: Clock): Clock {
   const clock = given ?? nodeClock();
   const resource = new AsyncResource('KontikiNode');
   const run: (callback: () => void) => void = resource.runInAsyncScope;
+  const { slices } = clock;
   return {
     now: given ? () => given.now() : clock.now,
     wall: given ? () => given.wall() : clock.wall,
     setTimer: (delayMs, callback) => clock.setTimer(delayMs, run.bind(resource, callback)),
     clearTimer: (handle) => clock.clearTimer(handle),
     endOfTurn: (callback) => clock.endOfTurn(run.bind(resource, callback)),
+    slices: slices && {
+      stepsMax: slices.stepsMax,
+      schedule: (resume) => slices.schedule((sliceMs) => resource.runInAsyncScope(resume, null, sliceMs)),
+    },
   };
 }

@@ -1,0 +1,100 @@
+import type { Clock, SliceScheduler } from './clock.ts';
+
+/** The part of a `Clock` that sliced work needs. */
+export type SliceClock = Pick<Clock, 'now' | 'endOfTurn' | 'slices'>;
+
+/** How long work runs before it yields. This is far less than a heartbeat interval, and far more than a yield costs. */
+export const SLICE_MS = 10;
+
+/**
+ * Divides one long job into slices of about 10 ms, and lets the event loop run between them. Kontiki shares the event
+ * loop with the application, and a leader that sends no heartbeats is replaced, so all work whose size users control
+ * runs this way.
+ *
+ * Any `Clock` is enough. The job asks `isOver()` after each step, so every slice makes progress:
+ *
+ * ```ts
+ * const slices = new Slices(clock);
+ * for (const item of items) {
+ *   handle(item);
+ *   if (slices.isOver()) await slices.next();
+ * }
+ * ```
+ *
+ * Code that uses callbacks keeps one instance, calls `begin()` when new work arrives, and continues with
+ * `later(callback)`. Anything may have changed between two slices, including that the job's owner was closed.
+ *
+ * Virtual time does not advance while code runs, so a simulated clock ends slices after a number of steps instead
+ * (`SliceScheduler.stepsMax`). A clock that wraps another one must pass its `slices` on.
+ */
+export class Slices {
+  readonly #clock: SliceClock;
+  #endsAt = 0;
+  #stepsLeft = 0;
+
+  /** Begins the first slice. */
+  constructor(clock: SliceClock) {
+    this.#clock = clock;
+    this.begin();
+  }
+
+  /** Begins a slice now, without yielding. `later` and `next` do this themselves. */
+  begin(sliceMs: number = SLICE_MS): void {
+    this.#endsAt = this.#clock.now() + sliceMs;
+    this.#stepsLeft = this.#clock.slices?.stepsMax ?? STEPS_UNLIMITED;
+  }
+
+  /** Counts a step, and returns whether the job must yield. This reads the clock, which takes about 50 ns. */
+  isOver(): boolean {
+    this.#stepsLeft -= 1;
+    return this.#stepsLeft <= 0 || this.#clock.now() >= this.#endsAt;
+  }
+
+  /** Calls `callback` at the beginning of the job's next slice, after the event loop has polled for I/O. */
+  later(callback: () => void): void {
+    const resume = (sliceMs?: number): void => {
+      this.begin(sliceMs);
+      callback();
+    };
+    const scheduler = this.#clock.slices;
+    if (scheduler === undefined) this.#clock.endOfTurn(() => resume());
+    else scheduler.schedule(resume);
+  }
+
+  /** Resolves at the beginning of the job's next slice. */
+  next(): Promise<void> {
+    return new Promise((resolve) => this.later(resolve));
+  }
+
+  /** Runs a generator that yields after each step, and resolves with the value that it returns. */
+  async run<Result>(steps: Iterator<unknown, Result>): Promise<Result> {
+    for (;;) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      if (this.isOver()) await this.next();
+    }
+  }
+}
+
+/**
+ * Returns a scheduler under which all waiting jobs share one slice per turn, in round-robin order. Without it, a
+ * thousand groups that each take a snapshot would run a thousand slices in every turn.
+ */
+export function sharedSlices(endOfTurn: Clock['endOfTurn']): SliceScheduler {
+  const waiting: ((sliceMs: number) => void)[] = [];
+  const admit = (): void => {
+    const admitted = waiting.splice(0, JOBS_PER_TURN_MAX);
+    // Each job has a callback of its own, so that its promise continuations run before the next job's slice begins.
+    for (const resume of admitted) endOfTurn(() => resume(SLICE_MS / admitted.length));
+    if (waiting.length > 0) endOfTurn(admit);
+  };
+  return {
+    schedule(resume) {
+      if (waiting.push(resume) === 1) endOfTurn(admit);
+    },
+  };
+}
+
+const JOBS_PER_TURN_MAX = 10;
+/** A small integer, which V8 stores without allocating. No slice has this many steps. */
+const STEPS_UNLIMITED = 2 ** 30 - 1;
