@@ -20,6 +20,7 @@ import { sleep } from '../platform/timer.ts';
 import { invalid, type OriginOptions } from './arguments.ts';
 import { type CoordinationRefusal, CoordinationRefused } from './errors.ts';
 import { ASSUMED, type OriginOf, Origins } from './origins.ts';
+import { PendingWrites } from './pending-writes.ts';
 import type { Commands, CoordinationCommand, CoordinationQuery, Queries } from './protocol.ts';
 
 /**
@@ -65,6 +66,8 @@ export class Connection {
    * only seen another holder with the same number still means its own.
    */
   readonly grants = new Origins();
+  /** Must be given every write in the turn of its call, or a release could overtake it. */
+  readonly writes: PendingWrites;
   /** Called with the id of a cluster that the node or client no longer reaches. */
   onClusterGone = (_clusterId: string): void => {};
   #clusterId: string | null = null;
@@ -78,6 +81,7 @@ export class Connection {
   constructor(cluster: CoordinationCluster, clock: Clock, watchersMax: number) {
     this.cluster = cluster;
     this.clock = clock;
+    this.writes = new PendingWrites(clock);
     this.#watchersMax = watchersMax;
   }
 
@@ -150,8 +154,14 @@ export class Connection {
     { timeoutMs, signal }: RequestOptions = {},
     pin: Pin = unpinned(),
   ): Promise<ReturnType<Commands[Name]>> {
-    const options = { timeoutMs, signal, forward: true, pin };
-    return this.#call(options, ProposalDropped, () => this.cluster.propose(command as never, options));
+    const [name] = command;
+    // Only a renewal may overtake other commands, because its effect does not depend on their order.
+    const priority = name === 'renew' ? 'high' : 'normal';
+    const options = { timeoutMs, signal, forward: true, priority, pin } as const;
+    const send = (): Promise<unknown> => this.cluster.propose(command as never, options);
+    const answer = this.#call<ReturnType<Commands[Name]>>(options, ProposalDropped, send);
+    if (name === 'put' || name === 'transaction') this.writes.add(answer);
+    return answer;
   }
 
   read<Name extends keyof Queries>(

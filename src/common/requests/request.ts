@@ -17,8 +17,17 @@ export interface RequestOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+export interface PriorityOptions {
+  /**
+   * Use `high` for small, periodic commands that keep something alive, such as the renewal of a lease. Such a
+   * command overtakes the `normal` ones that are not in the log yet, and may use a reserve beyond the limits that
+   * cause `Overloaded`. See docs/bounds.md. Default: `normal`.
+   */
+  readonly priority?: 'normal' | 'high' | undefined;
+}
+
 /** The options of `propose`. */
-export interface ProposeOptions extends RequestOptions {
+export interface ProposeOptions extends RequestOptions, PriorityOptions {
   /**
    * Decides what happens if another replica is the leader. If true, the command is forwarded to the leader,
    * and the call resolves with the result from this replica's own state machine. If false, the call fails
@@ -39,10 +48,10 @@ export interface ProposeOptions extends RequestOptions {
  * timeoutMs }` makes V8 create a new hidden class each time, which slows down the code that reads the object.
  */
 export function withTimeout(
-  { signal, forward, whenNoLeader }: ProposeOptions,
+  { signal, forward, whenNoLeader, priority }: ProposeOptions,
   timeoutMs: number,
 ): ProposeOptions & { readonly timeoutMs: number } {
-  return { timeoutMs, signal, forward, whenNoLeader };
+  return { timeoutMs, signal, forward, whenNoLeader, priority };
 }
 
 export type RequestLimits = RequestOptions & { readonly timeoutMs: number };
