@@ -61,6 +61,14 @@ export function isLibraryRecord(entry: Entry): boolean {
   return entry.kind === 'session' && entry.payload[0] === RECORD_VERSION;
 }
 
+/**
+ * Returns the session id and the sequence number of a session's command as text, or null for any other record. The
+ * layout is that of `common/sessions/session-record.ts`.
+ */
+export function sessionCommandKey(payload: Buffer): string | null {
+  return payload[0] === 1 && payload[1] === 2 ? payload.toString('hex', 10, 34) : null;
+}
+
 export function encodeActivation(versions: Versions): Uint8Array {
   const bytes = Buffer.alloc(RECORD_BYTES);
   bytes.set([RECORD_VERSION, VERSIONS_TABLE]);

@@ -141,12 +141,17 @@ export const recover = {
     '<directories...>': 'data directories of stopped replicas; only read, apart from taking their lock',
     ...newCluster,
     '--group <name>': 'the group to recover, if the directories hold several',
+    '--omit <index>': {
+      help: 'replace the command at this log index, and its retries, with no-ops; repeat for each command',
+      repeats: true,
+    },
     '--confirm <phrase>':
       'the confirmation phrase printed at the end of the report; without it nothing is changed',
   },
   help: `
-Use this only if a majority of the cluster is permanently lost. If a majority
-can still be started, start it instead, which loses no data.
+Use this only if a majority of the cluster is permanently lost, or with --omit
+if a committed command never ends. Otherwise start the majority instead, which
+loses no data.
 
 Run it without --confirm first. It then changes nothing, and reports what each
 survivor holds, which one is chosen, which entries may be lost, and which

@@ -2,6 +2,7 @@ import { recoverCluster } from '../../../src/storage/index.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { invalidOption } from '../../option-values.ts';
 import { printableJson } from '../cluster/output.ts';
 import type { recover } from './commands.ts';
 import { formatNewCluster, parseMembers } from './new-cluster.ts';
@@ -19,13 +20,25 @@ export async function recoverCommand(
   const { directories: survivors, out, group, confirm } = args;
   const problems: string[] = [];
   const members = parseMembers(args.member, problems);
+  const omit = (args.omit ?? []).map((text) => {
+    if (!/^\d+$/.test(text)) problems.push(invalidOption('--omit', text, 'a log index'));
+    return Number(text);
+  });
   if (problems.length > 0) return refuse(env, 'recover', problems, 'created');
   return offlineCommand('recover', env, async (signal) => {
-    const { account, cluster } = await recoverCluster({ survivors, out, members, signal, group, confirm });
+    const { account, cluster } = await recoverCluster({
+      survivors,
+      out,
+      members,
+      signal,
+      group,
+      omit,
+      confirm,
+    });
     const report = formatRecoveryReport(account);
     if (args.json) {
-      const { phrase, isQuorum, last } = account;
-      env.print(`${printableJson({ report, phrase, isQuorum, last, cluster })}\n`);
+      const { phrase, isQuorum, last, omitted } = account;
+      env.print(`${printableJson({ report, phrase, isQuorum, last, omitted, cluster })}\n`);
       return cluster === null ? exitCode.notConfirmed : exitCode.ok;
     }
     env.print(report);

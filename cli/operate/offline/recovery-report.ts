@@ -44,7 +44,7 @@ function formatSurvivor({ directory, identity, held, damage }: Survivor): string
   ];
 }
 
-function formatChoice({ chosen, last, leftOut, voters, isQuorum }: RecoveryAccount): string[] {
+function formatChoice({ chosen, last, leftOut, voters, isQuorum, omitted }: RecoveryAccount): string[] {
   const lines = [
     `${chosen.directory} is chosen. Its log reaches the index of every snapshot found, and its last entry,`,
     `${last.index} in term ${last.term}, is the most up to date (highest term, then highest index).`,
@@ -53,7 +53,7 @@ function formatChoice({ chosen, last, leftOut, voters, isQuorum }: RecoveryAccou
       : 'It does not hold everything that the others hold; see below.',
     `Of the ${formatCounted(voters.all, 'voter')} in its configuration, ${formatCount(voters.surviving)} ${voters.surviving === 1 ? 'is' : 'are'} among the undamaged survivors.`,
   ];
-  if (!isQuorum) return lines;
+  if (!isQuorum || omitted !== undefined) return lines;
   return [
     ...lines,
     'THAT IS A MAJORITY: start them as they are, and they continue as the same cluster with no data loss. Recover only',
@@ -61,9 +61,16 @@ function formatChoice({ chosen, last, leftOut, voters, isQuorum }: RecoveryAccou
   ];
 }
 
-function formatLoss({ chosen, last, leftOut, survivors, isQuorum }: RecoveryAccount): string[] {
+function formatLoss({ chosen, last, leftOut, survivors, isQuorum, omitted }: RecoveryAccount): string[] {
   const lines: string[] = [];
-  if (isQuorum) lines.push('- No acknowledged entries, because the survivors are a majority.');
+  if (omitted !== undefined) {
+    lines.push(
+      `- The commands that --omit names, with their retries: the entries ${omitted.join(', ')}. If one of them was`,
+      '  applied, later commands may now have other results than their callers received.',
+    );
+  }
+  if (isQuorum)
+    lines.push(`- No ${omitted ? 'other ' : ''}acknowledged entries, because the survivors are a majority.`);
   else {
     lines.push(
       '- Acknowledged entries that only the lost members had. Their number is unknown. To estimate it,',

@@ -156,7 +156,7 @@ const READ_BYTES = 1024 * 1024;
  * Derives a new cluster's initial state from a survivor. The snapshot is unchanged and every later entry
  * keeps its index and term, so the state machine receives the same commands with the same `meta`.
  *
- * Only configurations change. The new configuration goes at the start of the log, replacing the snapshot's or
+ * Only configurations and `omitted` commands change. The new configuration goes at the start of the log, replacing the snapshot's or
  * entry 1. Each later configuration entry becomes a no-op with the same index and term. If it were kept, it
  * would come back into force with the lost members, and no member would accept it from another, because it
  * names the old cluster. Neither kind of entry reaches the state machine, so nothing else changes. The old
@@ -165,10 +165,14 @@ const READ_BYTES = 1024 * 1024;
  */
 export function initialStateOf(
   { held, log, snapshots }: OpenedCopy,
-  options: { readonly term: number; readonly signal: AbortSignal | undefined },
+  options: {
+    readonly term: number;
+    readonly signal: AbortSignal | undefined;
+    readonly omitted?: readonly Index[] | undefined;
+  },
 ): InitialState {
   const { group, snapshot } = held;
-  const { signal, term } = options;
+  const { signal, term, omitted = [] } = options;
   async function* chunks(): AsyncGenerator<Uint8Array> {
     if (snapshot === null) return;
     for (let offset = 0; offset < snapshot.size; ) {
@@ -184,7 +188,9 @@ export function initialStateOf(
       signal?.throwIfAborted();
       const piece = await log.read({ from, to, bytesMax: READ_BYTES });
       from += piece.length;
-      yield piece.map((entry) => replaceConfiguration(entry, bootstrap));
+      yield piece.map((entry) =>
+        omitted.includes(entry.index) ? noopAt(entry) : replaceConfiguration(entry, bootstrap),
+      );
     }
   }
   return { group, term, snapshot: snapshot === null ? null : { meta: snapshot, chunks }, entries };
@@ -192,6 +198,9 @@ export function initialStateOf(
 
 function replaceConfiguration(entry: Entry, bootstrap: ClusterBootstrap): Entry {
   if (entry.kind !== 'configuration') return entry;
-  const { index, term } = entry;
-  return index === 1 ? { ...entry, ...bootstrap } : { kind: 'noop', index, term };
+  return entry.index === 1 ? { ...entry, ...bootstrap } : noopAt(entry);
+}
+
+function noopAt({ index, term }: Entry): Entry {
+  return { kind: 'noop', index, term };
 }

@@ -8,6 +8,7 @@ import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platf
 import { RecoveryRefused } from '../errors.ts';
 import { initialStateOf, type NewCluster, writeNewCluster } from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
+import { omittedCommands } from './omitted-commands.ts';
 import { buildRecoveryReport, type RecoveryAccount } from './recovery-report.ts';
 import { buildStaged } from './staging.ts';
 import { identityIn, inspect, type Survivor, withCopy } from './survivor.ts';
@@ -30,6 +31,11 @@ export interface RecoverOptions {
    * group.
    */
   readonly group?: string | undefined;
+  /**
+   * The log indexes of commands that the new cluster must not apply, such as one that never ends. They and their
+   * retries are replaced by no-ops.
+   */
+  readonly omit?: readonly number[] | undefined;
   /**
    * Confirms a recovery that may lose data. Pass the phrase (`account.phrase`) from the report that an
    * earlier `recoverCluster` call returned. If it is missing or different, nothing is recovered and only the
@@ -71,7 +77,7 @@ export interface Recovery {
  * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
  */
 export async function recoverCluster(options: RecoverOptions): Promise<Recovery> {
-  const { survivors: directories, out, members, group, confirm, signal } = options;
+  const { survivors: directories, out, members, group, omit = [], confirm, signal } = options;
   const platform = options[platformKey(options)] ?? nodeStoragePlatform();
   refuseBadMembers(members);
   if (directories.length === 0) {
@@ -89,14 +95,18 @@ export async function recoverCluster(options: RecoverOptions): Promise<Recovery>
       for (const [position, directory] of directories.entries()) {
         survivors.push(await inspect(directory, found[position] ?? { kind: 'none' }, context));
       }
-      const account = buildRecoveryReport(onlyCluster(survivors), survivors, members);
-      if (confirm !== account.phrase) return { value: { account, cluster: null }, publish: false };
+      let account = buildRecoveryReport(onlyCluster(survivors), survivors, members);
       const { directory } = account.chosen;
       const identity = identityOf(found[directories.indexOf(directory)]);
+      if (omit.length > 0) {
+        const omitted = await withCopy(directory, identity, context, (copy) => omittedCommands(copy, omit));
+        account = { ...account, omitted, phrase: `${account.phrase}-omit-${omitted.join('-')}` };
+      }
+      if (confirm !== account.phrase) return { value: { account, cluster: null }, publish: false };
       const term = 1 + Math.max(...survivors.map(({ held }) => held?.hardState.term ?? 0));
       const cluster = await withCopy(directory, identity, context, (copy) => {
         const { backend, shards } = identity;
-        const initialState = initialStateOf(copy, { term, signal });
+        const initialState = initialStateOf(copy, { term, signal, omitted: account.omitted });
         return writeNewCluster(initialState, { folder, members, backend, shards, platform });
       });
       signal?.throwIfAborted();

@@ -31,6 +31,8 @@ export interface RecoveryAccount {
    * in the new cluster.
    */
   readonly leftOut: readonly { readonly by: Survivor; readonly from: number; readonly to: LogPosition }[];
+  /** The indexes of the entries that become no-ops. Present only if the option `omit` names a command. */
+  readonly omitted?: readonly number[];
   /**
    * True if the undamaged surviving replicas form a quorum of the configuration in the log chosen for
    * recovery. They could then simply be restarted, with no data loss.

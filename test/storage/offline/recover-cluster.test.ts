@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { encodeSessionRecord } from '../../../src/common/sessions/session-record.ts';
 import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { readIdentity, writeIdentity } from '../../../src/storage/disk/metadata/identity-file.ts';
@@ -561,5 +562,47 @@ describe('an interrupted recovery of a cluster from surviving directories', () =
     await (
       await fileStorage({ directory: '/old/n2', platform: platformOn(disk) }).open({ id: 'n2' })
     ).close();
+  });
+});
+
+describe('omitting commands from a recovered cluster', () => {
+  const attempt = (index: number, sequence: number, session = 2): Entry => {
+    const id = { index: session, salt: '00000000000000ab' };
+    // A retry can differ from the first attempt in its time and in what it acknowledges.
+    const record = { id, sequence, lowestUnanswered: index < 5 ? 1 : sequence, command: Buffer.of(1) };
+    return {
+      kind: 'session',
+      index,
+      term: 1,
+      payload: encodeSessionRecord({ kind: 'command', ...record }, index),
+    };
+  };
+  const entries = [
+    ...logOf([1, 1]),
+    attempt(3, 7),
+    attempt(4, 8),
+    attempt(5, 7),
+    attempt(6, 7, 9),
+    command(7, 1),
+  ];
+
+  it('replaces them and their retries with no-ops, under a confirmation phrase of its own', async () => {
+    const disk = await diskWith({ n1: { id: 'n1', entries } });
+    const { phrase } = (await recover(disk, ['n1'])).account;
+    expect((await recover(disk, ['n1'], { omit: [5, 7], confirm: phrase })).cluster).toBeNull();
+    const { account } = await confirmed(disk, ['n1'], { omit: [5, 7] });
+    expect(account.omitted).toEqual([3, 5, 7]);
+    const recovered = await openReplica(platformOn(disk), '/new/m2', { id: 'm2' });
+    expect(recovered.entries.map(({ kind }) => kind).join(' ')).toBe(
+      'configuration command noop session noop session noop',
+    );
+  });
+
+  it.each([
+    [1, 'entry 1 is not a command'],
+    [8, 'are 1 to 7, found 8'],
+  ])('refuses to omit entry %i', async (index, message) => {
+    const disk = await diskWith({ n1: { id: 'n1', entries } });
+    await expect(recover(disk, ['n1'], { omit: [index] })).rejects.toThrow(message);
   });
 });
