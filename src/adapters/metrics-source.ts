@@ -5,6 +5,7 @@ import {
   metricCatalogue,
 } from '../metrics/catalogue.ts';
 import type { HistogramValue } from '../metrics/histogram.ts';
+import { stoppedReplicasOf } from '../metrics/stopped-replicas.ts';
 
 /** A source of metrics. Every RaftNode implements this interface. */
 export interface MetricsSource {
@@ -26,7 +27,9 @@ export class Snapshot {
 
   constructor(sources: MetricsSources) {
     const nodes = typeof sources === 'function' ? sources() : sources;
-    this.#nodes = [...nodes].map((node) => ({
+    // A failed replica reports nothing else, because its last values would keep other alerts firing.
+    const stopped = stoppedReplicasOf(nodes).map((one) => ({ ...one, metrics: () => ({ raft_running: 0 }) }));
+    this.#nodes = [...nodes, ...stopped].map((node) => ({
       labels: { replica: node.id, group: node.group },
       metrics: node.metrics(),
     }));
@@ -45,6 +48,8 @@ export class Snapshot {
   }
 
   histograms(name: string): { readonly labels: MetricSample['labels']; readonly value: HistogramValue }[] {
-    return this.#nodes.map(({ labels, metrics }) => ({ labels, value: Reflect.get(metrics, name) }));
+    return this.#nodes.flatMap(({ labels, metrics }) =>
+      name in metrics ? { labels, value: Reflect.get(metrics, name) } : [],
+    );
   }
 }

@@ -1,8 +1,9 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
 import { ADMIN_CHANNEL } from '../common/admin/protocol.ts';
-import { Closed, InvalidOptions } from '../common/errors.ts';
+import { Closed, InvalidOptions, Removed } from '../common/errors.ts';
 import type { Anything } from '../common/requests/read-options.ts';
+import { STOPPED_REPLICAS } from '../metrics/stopped-replicas.ts';
 import type { AdminCallEvent, AdminRefusedEvent } from '../node/base/admin-events.ts';
 import { unsettledAfter } from '../node/base/unsettled.ts';
 import { HOSTING, type Hosting } from '../node/hosting.ts';
@@ -72,7 +73,11 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   /** The nodes that have not finished shutting down. */
   readonly #nodes = new Map<GroupId, HostedNode>();
   /** The nodes that have not begun to shut down. */
-  readonly #running = new StableIterationMap<GroupId, HostedNode>();
+  readonly #running = new StableIterationMap<GroupId, HostedNode>(() => ({
+    [STOPPED_REPLICAS]: [...this.#failed].map((group) => ({ id: this.id, group })),
+  }));
+  /** The groups whose replicas have stopped on an error or failed to open, until they are opened or removed. */
+  readonly #failed = new Set<GroupId>();
   /** For each group that is being opened, the promise of that operation. */
   readonly #opening = new Map<GroupId, Promise<unknown>>();
   readonly #removing = new Map<GroupId, Promise<unknown>>();
@@ -151,7 +156,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   /**
    * The replicas that are open on this host, by group. The map is live, and a lookup takes constant time. An
    * iteration visits the groups that were open when it began. To export their metrics, use
-   * `collectMetrics({ nodes: () => host.nodes.values() })`.
+   * `collectMetrics({ nodes: () => host.nodes.values() })`, which also reports the replicas that have failed.
    */
   get nodes(): ReadonlyMap<GroupId, HostedNode> {
     return this.#running;
@@ -192,6 +197,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     assertValidGroup(group);
     await this.#exclusively(this.#removing, group, async () => {
       await this.#nodes.get(group)?.close();
+      this.#failed.delete(group);
       if (this.#placed.isInitial(group)) await this.#storage.rememberRemoval(group);
       await this.#storage.remove(group, movedCluster);
       await this.#options.onGroupRemoved?.(group);
@@ -231,6 +237,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
 
   /** Reports a group that could not be opened like a replica that has stopped, since no caller gets the error. */
   #reportFailure(group: GroupId, error: unknown): void {
+    this.#failed.add(group);
     new EventReporter(new EventEmitter(), {
       subject: `replica ${this.id} of group ${group}`,
       logger: this.#options.logger?.child({ replica: this.id, group }) as Logger | undefined,
@@ -258,8 +265,9 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       hasCustomPlatform: this.#hasCustomPlatform,
       admin: this.#admin,
       onClosing,
-      onStopped: ({ leftBehind }) => {
+      onStopped: ({ error, leftBehind }) => {
         phase = 'stopped';
+        if (error !== null && !(error instanceof Removed)) this.#failed.add(group);
         this.#nodes.delete(group);
         if (this.#closing !== null && leftBehind.length > 0) this.#isResponsive = false;
       },
@@ -278,7 +286,9 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     try {
       const node = await RaftNode.open<Command, Result, Query, Answer>(nodeOptions);
       if (phase !== 'stopped') this.#nodes.set(group, node as unknown as HostedNode);
-      if (phase === 'running') this.#running.set(group, node as unknown as HostedNode);
+      if (phase !== 'running') return node;
+      this.#running.set(group, node as unknown as HostedNode);
+      this.#failed.delete(group);
       return node;
     } catch (error) {
       await transport.close();

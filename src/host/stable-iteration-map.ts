@@ -4,6 +4,14 @@
  * nothing.
  */
 export class StableIterationMap<Key, Value> extends Map<Key, Value> {
+  readonly #extension: () => object;
+
+  /** @param extension - Returns further properties for each iterator of `values`. */
+  constructor(extension: () => object) {
+    super();
+    this.#extension = extension;
+  }
+
   override entries(): MapIterator<[Key, Value]> {
     return this.#copy().entries();
   }
@@ -13,7 +21,7 @@ export class StableIterationMap<Key, Value> extends Map<Key, Value> {
   }
 
   override values(): MapIterator<Value> {
-    return this.#copy().values();
+    return Object.assign(this.#copy().values(), this.#extension());
   }
 
   override [Symbol.iterator](): MapIterator<[Key, Value]> {
