@@ -69,7 +69,7 @@ export interface ReplicaSources {
  *   Raft core's internal state are then omitted, because its layout may differ.
  */
 export function replicaCheckers(
-  { cluster, expect }: Scenario,
+  { cluster, expect, workload }: Scenario,
   sources: ReplicaSources,
   isOwnBuild = true,
 ): Checker[] {
@@ -83,7 +83,13 @@ export function replicaCheckers(
     // The limit on pending requests applies to proposals and reads separately, so their total may be twice
     // the limit.
     ...(memoryBounded && isOwnBuild
-      ? [new MemoryBounded({ pendingRequestsMax: 2 * cluster.limits.pendingRequests, pendingRequests })]
+      ? [
+          new MemoryBounded({
+            pendingRequestsMax: 2 * cluster.limits.pendingRequests,
+            pendingRequests,
+            hasPriority: workload.coordination !== undefined,
+          }),
+        ]
       : []),
   ];
 }

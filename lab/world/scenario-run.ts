@@ -165,14 +165,15 @@ export class ScenarioRun<AnyStage extends Stage> {
     for (const { drivers } of this.#groups) for (const driver of drivers) driver.onHealed?.();
     this.#probeOtherGroups(within);
     if (!(await this.#waitForAllGroups((one) => one.whyNotRecovered(healedAt), within, healedAt))) return;
+    // The members must serve their own callers while the clients still load the leader. They are first asked when the
+    // faults are healed, possibly long after the last one has ended.
+    if (!(await this.#waitForAllGroups((one) => one.whyNotServed(), within, this.#loadEndedAt))) return;
     let drained = false;
     void Promise.all(this.#groups.map(({ clients }) => clients.stop())).then(() => {
       drained = true;
     });
     await this.#runUntil(this.#nowMs + workload.timeoutMs + DRAIN_GRACE_MS, () => drained);
     for (const monitor of this.#monitors) monitor.onClientsStopped(this.#nowMs);
-    // A leader that the clients keep overloaded may refuse every forwarded proposal, so this wait comes after them.
-    if (!(await this.#waitForAllGroups((one) => one.whyNotServed(), within, this.#nowMs))) return;
     if (await this.#waitForAllGroups((one) => one.whyNotConverged(), within, this.#nowMs))
       await this.#runFinalChecks();
   }

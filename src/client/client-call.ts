@@ -10,6 +10,7 @@ import {
   ReadFailed,
 } from '../common/errors.ts';
 import { AwaitingCaller } from '../common/requests/caller.ts';
+import type { PriorityOptions } from '../common/requests/priority.ts';
 import { Request, type RequestLimits, type RequestOwner } from '../common/requests/request.ts';
 import type { ClusterPin, PinOptions } from './cluster-identity.ts';
 import type { DispatchedCall, Dispatcher, FailureOptions } from './dispatcher.ts';
@@ -18,7 +19,7 @@ import type { Outcome } from './replica-link.ts';
 /** Any outcome that a replica can report for a request, except a failure. */
 export type DeliveredOutcome = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
 
-export type CallLimits = RequestLimits & PinOptions;
+export type CallLimits = RequestLimits & PinOptions & PriorityOptions;
 
 /**
  * One client call, retried until an attempt gives a final result or the call times out. Use it only for
@@ -34,6 +35,7 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
   readonly timeoutMs: number;
   readonly begunAt: number;
   readonly pin: ClusterPin | undefined;
+  readonly isHighPriority: boolean;
   timesBehind = 0;
   /**
    * True if some attempt of this call failed in a way that leaves open whether the cluster executed it, for
@@ -51,6 +53,7 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
     this.timeoutMs = limits.timeoutMs;
     this.begunAt = dispatcher.clock.now();
     this.pin = limits.pin;
+    this.isHighPriority = limits.priority === 'high';
     this.#onEnded = onEnded;
     this.request = new Request<Value>(dispatcher.timers, limits, this);
   }

@@ -1,4 +1,5 @@
 import { Closed, InvalidOptions, Overloaded, ReadFailed } from '../common/errors.ts';
+import { PRIORITY_RESERVE, type PriorityOptions, validatePriority } from '../common/requests/priority.ts';
 import {
   type Anything,
   type ReadOptions,
@@ -92,11 +93,11 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    * @throws SessionExpired if the client's session expired while an answer was outstanding, or the command
    *   was applied and its result is lost.
    */
-  propose(command: Command, options: RequestOptions & PinOptions = {}): Promise<Result> {
+  propose(command: Command, options: RequestOptions & PinOptions & PriorityOptions = {}): Promise<Result> {
     // `propose` and `read` are deliberately not `async` methods, because that would allocate two more
     // promises per call. This `try` turns synchronous errors into rejections instead.
     try {
-      const limits = this.#limitsOf(options, giveUpProposal);
+      const limits = this.#limitsOf(options, giveUpProposal, options.priority);
       const encoded = this.#settings.codecs.command.encode(command);
       this.#pendingCalls += 1;
       return this.#session.propose(encoded, limits);
@@ -180,25 +181,30 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   }
 
   /**
-   * Returns the timeout, signal and pin for a new call.
+   * Returns the timeout, signal, pin and priority for a new call.
    *
    * @param notStartedError - Creates the error for a call whose signal is already aborted.
    * @throws if the client is closed or overloaded, the options are invalid, or the signal is already aborted.
    */
-  #limitsOf(options: RequestOptions & PinOptions, notStartedError: GiveUp): CallLimits {
+  #limitsOf(
+    options: RequestOptions & PinOptions,
+    notStartedError: GiveUp,
+    priority?: CallLimits['priority'],
+  ): CallLimits {
     if (this.#closing !== null) throw new Closed(null, 'client');
-    const refused = refusalOf(options, notStartedError);
+    const refused = refusalOf(options, notStartedError) ?? validatePriority(priority);
     if (refused !== null) throw refused;
     const { timeoutMs, signal, pin } = options;
     if (pin !== undefined && pin?.clusterId !== null && typeof pin?.clusterId !== 'string')
       throw new InvalidOptions(['pin: expected { clusterId }, with the id of a cluster or null']);
-    if (this.#pendingCalls >= this.#settings.pendingRequestsMax) {
+    const reserve = priority === 'high' ? PRIORITY_RESERVE.requests : 0;
+    if (this.#pendingCalls >= this.#settings.pendingRequestsMax + reserve) {
       throw new Overloaded(
         'pending-requests',
         `${this.#pendingCalls} calls are pending; wait for some to finish`,
       );
     }
-    return { timeoutMs: timeoutMs ?? this.#settings.requestTimeoutMs, signal, pin };
+    return { timeoutMs: timeoutMs ?? this.#settings.requestTimeoutMs, signal, pin, priority };
   }
 
   readonly #onEnded = (): void => {

@@ -23,6 +23,9 @@ import { SessionWindow } from './session-window.ts';
  * The session in which a client proposes its commands. The cluster deduplicates commands within a session, so
  * it is safe to resend a command whose answer is missing. A session is opened for the first command, and
  * again whenever the cluster has dropped the previous one.
+ *
+ * The cluster enforces the window, so no command can be sent ahead of a full one. A high-priority command that would
+ * have to wait goes to a second session instead, which only such commands use.
  */
 export class ManagedSession<Result> {
   readonly dispatcher: Dispatcher;
@@ -31,6 +34,8 @@ export class ManagedSession<Result> {
   readonly onEnded: () => void;
   /** The minimum timeout for opening a session, in milliseconds. */
   readonly #timeoutMs: number;
+  readonly #priority: 'normal' | 'high';
+  #prioritySession: ManagedSession<Result> | null = null;
   #session: SessionWindow | null = null;
   #isOpening = false;
   /** Why the latest attempt to open a session failed, or null if it succeeded. */
@@ -42,7 +47,14 @@ export class ManagedSession<Result> {
   readonly #waiting = new RenewedSet<Proposal<Result>>();
   #admitsSoon = false;
 
-  constructor(dispatcher: Dispatcher, results: CommandCodec<Result>, timeoutMs: number, onEnded: () => void) {
+  constructor(
+    dispatcher: Dispatcher,
+    results: CommandCodec<Result>,
+    timeoutMs: number,
+    onEnded: () => void,
+    priority: 'normal' | 'high' = 'normal',
+  ) {
+    this.#priority = priority;
     this.dispatcher = dispatcher;
     this.results = results;
     this.onEnded = onEnded;
@@ -61,6 +73,10 @@ export class ManagedSession<Result> {
    * request is lost, the session expires by itself.
    */
   async close(timeoutMs: number): Promise<void> {
+    await Promise.all([this.#closeOwn(timeoutMs), this.#prioritySession?.close(timeoutMs)]);
+  }
+
+  async #closeOwn(timeoutMs: number): Promise<void> {
     for (const proposal of [...this.#waiting]) proposal.end(new Closed(null, 'client'));
     if (this.#session === null || !this.isCurrent(this.#session)) return;
     await this.#call({ kind: 'close-session', session: this.#session.id }, timeoutMs, () => {}).promise.catch(
@@ -70,7 +86,7 @@ export class ManagedSession<Result> {
 
   whyNoSequence(): string {
     if (this.#session !== null)
-      return `the session window is full (${this.#session.size} unanswered commands)`;
+      return `the session window is full (${this.#session.size} unanswered commands, or 4 MiB of them)`;
     const failure =
       this.#openFailure === null
         ? ''
@@ -107,6 +123,11 @@ export class ManagedSession<Result> {
     else if (this.#waiting.size === 0 && this.#session?.hasRoom) {
       proposal.enter(this.#session);
       this.dispatcher.dispatch(proposal);
+    } else if (proposal.isHighPriority && this.#priority === 'normal') {
+      const { dispatcher, results, onEnded } = this;
+      this.#prioritySession ??= new ManagedSession(dispatcher, results, this.#timeoutMs, onEnded, 'high');
+      proposal.manager = this.#prioritySession;
+      this.#prioritySession.assignSequence(proposal);
     } else {
       this.#waiting.add(proposal);
       this.#admitSoon();
@@ -185,6 +206,7 @@ export class ManagedSession<Result> {
   ): ReadCall<Value> {
     const call = new ReadCall({ dispatcher: this.dispatcher, answerOf, onEnded: () => {} }, request, {
       timeoutMs,
+      priority: request.kind === 'open-session' ? this.#priority : 'normal',
     });
     this.dispatcher.dispatch(call);
     return call;
@@ -198,25 +220,25 @@ export class ManagedSession<Result> {
  * effect.
  */
 class Proposal<Result> extends ClientCall<Result> {
-  readonly #manager: ManagedSession<Result>;
+  manager: ManagedSession<Result>;
   readonly #command: Uint8Array;
   #session: SessionWindow | null = null;
   #sequence = 0;
 
   constructor(manager: ManagedSession<Result>, command: Uint8Array, limits: CallLimits) {
     super(manager.dispatcher, limits, manager.onEnded);
-    this.#manager = manager;
+    this.manager = manager;
     this.#command = command;
   }
 
   enter(session: SessionWindow): void {
     this.#session = session;
-    this.#sequence = session.take();
+    this.#sequence = session.take(this.#command.length);
   }
 
   nextRequest(): ClientRequest | null {
     if (this.#session === null) throw new Error('cannot send a command without a session');
-    if (!this.#manager.isCurrent(this.#session)) {
+    if (!this.manager.isCurrent(this.#session)) {
       this.#leaveFormerCluster(this.#session);
       return null;
     }
@@ -240,20 +262,20 @@ class Proposal<Result> extends ClientCall<Result> {
   }
 
   protected override onSettled(): void {
-    this.#session?.release(this.#sequence);
-    this.#manager.onReleased(this);
+    this.#session?.release(this.#sequence, this.#command.length);
+    this.manager.onReleased(this);
   }
 
   protected override whyWaiting(): string {
-    return this.#session === null ? this.#manager.whyNoSequence() : super.whyWaiting();
+    return this.#session === null ? this.manager.whyNoSequence() : super.whyWaiting();
   }
 
   #onRefused(outcome: Extract<DeliveredOutcome, { readonly kind: 'refused' }>): void {
     const gone = outcome.reason === 'session-gone' ? this.#session : null;
-    if (gone !== null) this.#manager.onSessionGone(gone);
+    if (gone !== null) this.manager.onSessionGone(gone);
     if (gone === null || this.outcomeUnknown) throw refusalError(outcome, !this.outcomeUnknown);
     this.#session = null;
-    this.#manager.assignSequence(this);
+    this.manager.assignSequence(this);
   }
 
   /**
@@ -261,18 +283,18 @@ class Proposal<Result> extends ClientCall<Result> {
    * been applied there, the new cluster may have inherited its effect, so it is never sent again.
    */
   #leaveFormerCluster(session: SessionWindow): void {
-    this.#manager.onSessionGone(session);
+    this.manager.onSessionGone(session);
     if (this.outcomeUnknown) {
       this.abandon('it was sent to a cluster that has since been replaced', { reason: 'cluster-changed' });
       return;
     }
     this.#session = null;
-    this.#manager.assignSequence(this);
+    this.manager.assignSequence(this);
   }
 
   #decode(result: Uint8Array): Result {
     try {
-      return this.#manager.results.decode(result);
+      return this.manager.results.decode(result);
     } catch (error) {
       throw new SessionExpired(
         'result-dropped',

@@ -41,8 +41,8 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
    */
   adaptTo(link: ReplicaLink, request: ClientRequest): ClientRequest {
     this.isLong = false;
-    if (request.kind !== 'read' || link.longQueries === 'none') return request;
-    this.isLong = (this.#isDeclaredLong || link.longQueries === 'all') && link.hasJustAnswered;
+    if (request.kind !== 'read' || link.notice.longQueries === 'none') return request;
+    this.isLong = (this.#isDeclaredLong || link.notice.longQueries === 'all') && link.hasJustAnswered;
     return this.isLong ? request : { ...request, kind: 'short-read' };
   }
 

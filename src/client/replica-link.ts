@@ -11,7 +11,7 @@ import {
   type StreamRequest,
 } from '../common/client-protocol/client-request.ts';
 import type { AddressedShipment } from '../common/client-protocol/event-message.ts';
-import { decodeNotice, type LongQueries, NOTICE_ID } from '../common/client-protocol/long-queries.ts';
+import { decodeNotice, NO_NOTICE, NOTICE_ID, type Notice } from '../common/client-protocol/notice.ts';
 import { RenewedMap } from '../common/collections/renewed-map.ts';
 import { ReadFailed } from '../common/errors.ts';
 import { backoffMs } from '../platform/backoff.ts';
@@ -59,6 +59,7 @@ export type Outcome = RequestOutcome | { readonly kind: 'lost'; readonly why: st
 export interface ResponseHandler {
   /** Whether the request is a long query, which is not reported as lost while the replica may be running it. */
   readonly isLong?: boolean;
+  readonly isHighPriority?: boolean;
   onOutcome(outcome: Outcome): void;
   /** Present if the request can be cancelled. */
   onSent?(link: ReplicaLink, id: number): void;
@@ -82,8 +83,8 @@ export class ReplicaLink {
   readonly id: NodeId;
   /** Set by the owner once it has accepted the connected replica as one of the client's cluster. */
   isAdmitted = false;
-  /** The queries that the connected replica has declared as possibly long. */
-  longQueries: LongQueries = 'none';
+  /** What the connected replica has announced. */
+  notice: Notice = NO_NOTICE;
   readonly #settings: LinkSettings;
   readonly #owner: LinkOwner;
   readonly #history = new AddressHistory();
@@ -195,7 +196,8 @@ export class ReplicaLink {
   send(request: ClientRequest, timeoutMs: number, handler: ResponseHandler): string | null {
     const id = this.#lastRequest + 1;
     const appliedIndexMin = isExtendedVersion(this.#welcome?.version) ? this.#owner.seenIndex : undefined;
-    const message = encodeClientRequest({ id, timeoutMs, appliedIndexMin }, request);
+    const isHighPriority = handler.isHighPriority === true && this.notice.takesPriority;
+    const message = encodeClientRequest({ id, timeoutMs, appliedIndexMin, isHighPriority }, request);
     const bytesMax = this.#welcome?.messageBytesMax ?? 0;
     if (message.length > bytesMax) {
       return `it has ${message.length} bytes, but ${this.id} accepts at most ${bytesMax}`;
@@ -292,9 +294,8 @@ export class ReplicaLink {
   #onMessage(message: Uint8Array): void {
     if (this.#rejected !== null) return;
     const answer = decodeClientAnswer(message);
-    if (answer.kind === 'answered' && answer.id === NOTICE_ID)
-      this.longQueries = decodeNotice(answer.payload);
-    if (this.longQueries !== 'none') this.#receivedAt = this.#settings.clock.now();
+    if (answer.kind === 'answered' && answer.id === NOTICE_ID) this.notice = decodeNotice(answer.payload);
+    if (this.notice.longQueries !== 'none') this.#receivedAt = this.#settings.clock.now();
     if (answer.kind === 'news') {
       this.#report = answer;
       this.#owner.onTopologyUpdate();
@@ -321,7 +322,7 @@ export class ReplicaLink {
   #onClosed(reason: string, refusal: ClientRefusal | null, isAbsent: boolean): void {
     const why = `the connection to ${this.id} ended: ${reason}`;
     this.#keepLongQueries(why, isAbsent);
-    this.longQueries = 'none';
+    this.notice = NO_NOTICE;
     this.#channel = null;
     this.#welcome = null;
     this.#report = null;

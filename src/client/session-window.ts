@@ -1,6 +1,12 @@
 import type { SessionId } from '../common/sessions/session-record.ts';
 
 /**
+ * The size of the unanswered commands at which a session sends no more. A connection and the log are first in, first
+ * out, so this limits how long one client's large commands can delay a high-priority one.
+ */
+const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024;
+
+/**
  * Tracks the sequence numbers of one session: the next one to assign, and the lowest one that still awaits an
  * answer (dissertation 6.3).
  */
@@ -9,6 +15,7 @@ export class SessionWindow {
   readonly size: number;
   /** The `ClusterView.generation` in which the session was opened. */
   readonly generation: number;
+  #bytes = 0;
   #next = 1;
   #lowestUnanswered = 1;
   /**
@@ -33,19 +40,22 @@ export class SessionWindow {
   }
 
   get hasRoom(): boolean {
-    return this.#next < this.#lowestUnanswered + this.size;
+    return this.#next < this.#lowestUnanswered + this.size && this.#bytes < UNANSWERED_BYTES_MAX;
   }
 
-  take(): number {
+  /** Returns the sequence number for a command of this size. */
+  take(bytes = 0): number {
+    this.#bytes += bytes;
     this.#next += 1;
     return this.#next - 1;
   }
 
   /**
    * Marks a sequence number as finished, whether it was answered or abandoned. Call this once per sequence
-   * number.
+   * number, with the size that was given to `take`.
    */
-  release(sequence: number): void {
+  release(sequence: number, bytes = 0): void {
+    this.#bytes -= bytes;
     if (sequence !== this.#lowestUnanswered) {
       this.#released.add(sequence);
       return;

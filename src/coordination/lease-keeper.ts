@@ -6,13 +6,12 @@ import {
   type ReadOptions,
   type RequestOptions,
 } from '../index.ts';
-import type { TimerHandle } from '../platform/clock.ts';
 import { ClockWatch, Stopwatch } from '../platform/clock-watch.ts';
 import { Timer } from '../platform/timer.ts';
 import { type Connection, isClusterChange, type Pin, RETRY_MS, unpinned, wasForeign } from './connection.ts';
 import { LeaseLost } from './errors.ts';
 import { ASSUMED, identifiers } from './origins.ts';
-import { LIMITS, type Queries } from './protocol.ts';
+import { type Commands, LIMITS, type Queries } from './protocol.ts';
 
 /** A lease that this process was granted. Disposing of it revokes it. */
 export interface Lease extends AsyncDisposable {
@@ -37,7 +36,17 @@ export interface Lease extends AsyncDisposable {
 /** The leases with one time to live, which are renewed together. */
 interface RenewalGroup {
   readonly leases: Set<HeldLease>;
-  timer: TimerHandle;
+  /** The leases whose renewal has failed, and is about to be repeated. */
+  readonly failed: Set<HeldLease>;
+  readonly roundTimer: Timer;
+  readonly retryTimer: Timer;
+}
+
+/** The renewals that are sent as one command at the end of this event-loop turn. */
+interface RenewalBatch extends RequestOptions, Pin {
+  readonly ids: number[];
+  /** Resolves with the ids of the leases that no longer exist. */
+  readonly missing: Promise<ReadonlySet<number>>;
 }
 
 /** How long `close` waits for the cluster to confirm a revocation. Without one, the lease expires by itself. */
@@ -56,6 +65,7 @@ export class LeaseKeeper {
   /** All of these leases belong to the current cluster, so their ids are unique. */
   readonly #held = new Map<number, HeldLease>();
   readonly #groups = new Map<number, RenewalGroup>();
+  #openBatch: RenewalBatch | null = null;
   readonly #clocks: ClockWatch;
   readonly #checkTimer: Timer;
 
@@ -81,7 +91,7 @@ export class LeaseKeeper {
         // A grant that waited for an election has used up much of the time that the holder may trust it for.
         if (sent.elapsedMs > ttlMs / 3) {
           const renewed = new Stopwatch(connection.clock);
-          if ((await connection.propose(['renew', [id]], options, pin)).length === 0) sent = renewed;
+          if (!(await this.#sendRenewal([id], pin, options)).has(id)) sent = renewed;
           else if (attempt < GRANT_ATTEMPTS) continue;
         }
         await connection.refuseIfForeign(pin, options);
@@ -120,7 +130,7 @@ export class LeaseKeeper {
     options?: RequestOptions,
   ): Promise<readonly [revision: number, revoked: number]> {
     this.find(id, pin)?.end('revoked');
-    const answer = await this.connection.propose(['revoke', [id]], options, pin).catch((error: unknown) => {
+    const answer = await this.#sendRevocation([id], pin, options).catch((error: unknown) => {
       if (!wasForeign(error)) throw error;
       pin.clusterId = null;
       return this.connection.propose(['revoke', []], options, pin);
@@ -131,9 +141,7 @@ export class LeaseKeeper {
 
   async revokeQuietly(ids: readonly number[], pin: Pin): Promise<void> {
     const options = { timeoutMs: REVOKE_WITHIN_MS };
-    await Promise.allSettled(
-      batchesOf(ids).map((batch) => this.connection.propose(['revoke', batch], options, pin)),
-    );
+    await Promise.allSettled(batchesOf(ids).map((batch) => this.#sendRevocation(batch, pin, options)));
   }
 
   async renew(leases: readonly HeldLease[], options: RequestOptions): Promise<void> {
@@ -141,7 +149,7 @@ export class LeaseKeeper {
     const sent = new Stopwatch(this.connection.clock);
     const ids = leases.map(({ id }) => id);
     try {
-      const missing = new Set(await this.connection.propose(['renew', ids], options, leases[0]?.pin));
+      const missing = await this.#sendRenewal(ids, leases[0]?.pin ?? unpinned(), options);
       for (const lease of leases) {
         if (missing.has(lease.id)) lease.end('not-found');
         else lease.onRenewed(sent);
@@ -160,8 +168,10 @@ export class LeaseKeeper {
     this.connection.grants.note(identifiers.lease(lease.id), lease.clusterId);
     if (this.#held.size === 0) this.#checkTimer.stop();
     const group = this.#groups.get(lease.ttlMs);
+    group?.failed.delete(lease);
     if (!group?.leases.delete(lease) || group.leases.size > 0) return;
-    this.connection.clock.clearTimer(group.timer);
+    group.roundTimer.stop();
+    group.retryTimer.stop();
     this.#groups.delete(lease.ttlMs);
   }
 
@@ -177,16 +187,68 @@ export class LeaseKeeper {
     );
   }
 
+  #sendRevocation(
+    ids: readonly number[],
+    pin: Pin,
+    options: RequestOptions = {},
+  ): Promise<ReturnType<Commands['revoke']>> {
+    const { connection } = this;
+    // An id of unknown origin stands for the cluster at the time of the call, which may be replaced during the wait.
+    const assumed = pin.clusterId === ASSUMED ? connection.currentCluster() : null;
+    return connection.writes.after(options, async (remaining) => {
+      if (assumed === null || assumed === connection.currentCluster())
+        return connection.propose(['revoke', ids], remaining, pin);
+      const why = `the command was not proposed: cluster ${assumed} has been replaced since the call`;
+      throw new ProposalDropped(why, { reason: 'cluster-changed' });
+    });
+  }
+
+  /**
+   * Joins the renewals of one turn that have the same options. Thousands of single ones would otherwise fill the
+   * reserve for high-priority commands, and delay each other.
+   */
+  #sendRenewal(
+    ids: readonly number[],
+    { clusterId }: Pin,
+    { timeoutMs, signal }: RequestOptions,
+  ): RenewalBatch['missing'] {
+    const open = this.#openBatch;
+    const isAlike = open?.clusterId === clusterId && open.timeoutMs === timeoutMs && open.signal === signal;
+    if (isAlike && open.ids.length + ids.length <= LIMITS.leasesPerCommand) {
+      open.ids.push(...ids);
+      return open.missing;
+    }
+    const send = async (): RenewalBatch['missing'] => {
+      await new Promise<void>((resolve) => this.connection.clock.endOfTurn(resolve));
+      if (this.#openBatch === batch) this.#openBatch = null;
+      return new Set(await this.connection.propose(['renew', batch.ids], batch, { clusterId }));
+    };
+    const batch: RenewalBatch = { clusterId, timeoutMs, signal, ids: [...ids], missing: send() };
+    this.#openBatch = batch;
+    return batch.missing;
+  }
+
   #hold(lease: HeldLease, keepAlive: boolean): HeldLease {
     const { id, ttlMs } = lease;
     this.#held.set(id, lease);
     this.connection.grants.note(identifiers.lease(id), lease.clusterId);
     this.#checkLater();
     if (!keepAlive) return lease;
-    const group = this.#groups.get(ttlMs) ?? { leases: new Set(), timer: this.#renewAfter(ttlMs / 3, ttlMs) };
-    this.#groups.set(ttlMs, group);
-    group.leases.add(lease);
+    (this.#groups.get(ttlMs) ?? this.#addGroup(ttlMs)).leases.add(lease);
     return lease;
+  }
+
+  #addGroup(ttlMs: number): RenewalGroup {
+    const { clock } = this.connection;
+    const group: RenewalGroup = {
+      leases: new Set(),
+      failed: new Set(),
+      roundTimer: new Timer(clock),
+      retryTimer: new Timer(clock),
+    };
+    this.#groups.set(ttlMs, group);
+    this.#renewAfter(ttlMs / 3, group, ttlMs);
+    return group;
   }
 
   #checkLater(): void {
@@ -201,28 +263,29 @@ export class LeaseKeeper {
   /** Timers run on the monotonic clock, so a suspension has made all of them late. */
   #onResumed(lateMs: number): void {
     for (const lease of [...this.#held.values()]) lease.checkDeadline();
-    for (const [ttlMs, group] of this.#groups) {
-      if (lateMs < ttlMs / 3) continue;
-      this.connection.clock.clearTimer(group.timer);
-      group.timer = this.#renewAfter(0, ttlMs);
-    }
+    for (const [ttlMs, group] of this.#groups) if (lateMs >= ttlMs / 3) this.#renewAfter(0, group, ttlMs);
   }
 
   /** A round of renewals does not wait for the previous one, which may be stuck on a replica that was cut off. */
-  #renewAfter(delayMs: number, ttlMs: number): TimerHandle {
-    const { clock } = this.connection;
-    return clock.setTimer(delayMs, () => {
-      const group = this.#groups.get(ttlMs) as RenewalGroup;
-      const next = this.#renewAfter(ttlMs / 3, ttlMs);
-      group.timer = next;
-      const retrySoon = (): void => {
-        if (this.#groups.get(ttlMs)?.timer !== next) return;
-        clock.clearTimer(next);
-        group.timer = this.#renewAfter(RETRY_MS, ttlMs);
-      };
-      for (const batch of batchesOf([...group.leases]))
-        this.renew(batch, { timeoutMs: ttlMs }).catch(retrySoon);
+  #renewAfter(delayMs: number, group: RenewalGroup, ttlMs: number): void {
+    group.roundTimer.start(delayMs, () => {
+      this.#renewAfter(ttlMs / 3, group, ttlMs);
+      this.#renewAll([...group.leases], group, ttlMs);
     });
+  }
+
+  /** Repeats only the renewals that fail. Under overload, the first batches would otherwise crowd out the last. */
+  #renewAll(leases: readonly HeldLease[], group: RenewalGroup, ttlMs: number): void {
+    const { failed, retryTimer } = group;
+    failed.clear();
+    retryTimer.stop();
+    for (const batch of batchesOf(leases)) {
+      this.renew(batch, { timeoutMs: ttlMs }).catch(() => {
+        for (const lease of batch) if (group.leases.has(lease)) failed.add(lease);
+        if (failed.size > 0)
+          retryTimer.startIfIdle(RETRY_MS, () => this.#renewAll([...failed], group, ttlMs));
+      });
+    }
   }
 }
 

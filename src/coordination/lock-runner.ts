@@ -206,7 +206,7 @@ export class LockRunner {
     if (hold === null) return void ticket.release();
     this.holds.delete(hold);
     held.abort(RELEASED);
-    const released = ticket.release();
+    const released = this.#keeper.connection.writes.after({}, ticket.release);
     hold.lease.countUser(-1);
     return unlessAborted(released, hold.lease.signal).catch(() => {});
   }

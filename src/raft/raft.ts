@@ -187,10 +187,17 @@ export class Raft {
    * Appends all of the proposals or none. The leader replicates them in the next `takeEffects()` call.
    *
    * @param forwardedBy - The member that forwarded the proposals, or null if they were made locally.
+   * @param isReserved - Exempts the proposals from `uncommittedBytesMax` and `diskBacklogBytesMax`. The caller must
+   *   then bound them itself.
    */
-  propose(now: number, proposals: readonly Proposal[], forwardedBy: MemberId | null = null): ProposeResult {
+  propose(
+    now: number,
+    proposals: readonly Proposal[],
+    forwardedBy: MemberId | null = null,
+    isReserved = false,
+  ): ProposeResult {
     if (!this.#begin(now)) return { accepted: false, reason: 'not-leader' };
-    const result = propose(this.#context, proposals);
+    const result = propose(this.#context, proposals, isReserved);
     const progress = forwardedBy === null ? undefined : progressOf(this.state, forwardedBy);
     if (result.accepted && progress !== undefined) recordAwaited(progress, this.state.log.lastIndex);
     return result;

@@ -15,6 +15,6 @@ export const clientMutants: readonly Mutant[] = [
     description: 'A client resends a long query to the next leader while the former one may be running it.',
     source: 'release a821399 of Kontiki',
     file: 'src/client/read-call.js',
-    edits: [{ find: "link.longQueries === 'none'", plant: 'true' }],
+    edits: [{ find: "link.notice.longQueries === 'none'", plant: 'true' }],
   },
 ];

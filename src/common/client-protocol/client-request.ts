@@ -20,7 +20,7 @@ export type ClientRequest =
       readonly command: Uint8Array;
     }
   | {
-      /** A `short-read` is not run if its query may be long (see long-queries.ts). */
+      /** A `short-read` is not run if its query may be long (see notice.ts). */
       readonly kind: 'read' | 'short-read';
       /**
        * The consistency level of the read, or null to use the `readConsistency` option of the node that
@@ -55,6 +55,8 @@ export interface RequestHead {
    * in other requests.
    */
   readonly appliedIndexMin?: Index | undefined;
+  /** Marks a `command` or `open-session` as high-priority. Send it only if the replica's notice allows it. */
+  readonly isHighPriority?: boolean | undefined;
 }
 
 /**
@@ -62,13 +64,14 @@ export interface RequestHead {
  * query.
  */
 export function encodeClientRequest(
-  { id, timeoutMs, appliedIndexMin }: RequestHead,
+  { id, timeoutMs, appliedIndexMin, isHighPriority }: RequestHead,
   request: ClientRequest,
 ): Uint8Array {
   const writer = new HeaderWriter()
     .integer('id', id)
     .integer('timeoutMs', timeoutMs, 1)
     .checkedText(request.kind);
+  if (isHighPriority === true) writer.flag(true);
   switch (request.kind) {
     case 'open-session':
     case 'withdraw':
@@ -109,11 +112,18 @@ export function decodeClientRequest(message: Uint8Array): { head: RequestHead; r
   const id = reader.integer('id');
   const timeoutMs = reader.integer('timeoutMs', 1);
   const kind = reader.text('kind');
-  const hasIndex = (kind === 'read' || kind === 'short-read') && count - 1 === FIELD_COUNTS.get(kind);
-  if (!hasIndex && count !== FIELD_COUNTS.get(kind)) {
+  const hasExtraField = count - 1 === FIELD_COUNTS.get(kind);
+  const hasIndex = hasExtraField && (kind === 'read' || kind === 'short-read');
+  const hasPriority = hasExtraField && (kind === 'command' || kind === 'open-session');
+  if (!hasIndex && !hasPriority && count !== FIELD_COUNTS.get(kind)) {
     throw new MalformedFrame(`invalid request: kind ${JSON.stringify(kind)} with ${count} fields`);
   }
-  const head = { id, timeoutMs, appliedIndexMin: hasIndex ? reader.integer('appliedIndexMin') : undefined };
+  const head = {
+    id,
+    timeoutMs,
+    appliedIndexMin: hasIndex ? reader.integer('appliedIndexMin') : undefined,
+    isHighPriority: hasPriority ? reader.flag('isHighPriority') : undefined,
+  };
   const request = readRequest(reader, kind, message);
   const isComplete = request.kind === 'command' || 'query' in request || reader.position === message.length;
   if (!isComplete)
@@ -155,7 +165,7 @@ function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): C
 
 /**
  * The number of fields in each kind of request, including the id, the timeout and the kind. Version 1002 adds one to
- * a read.
+ * a read, and a high-priority request has one more.
  */
 const FIELD_COUNTS: ReadonlyMap<string, number> = new Map([
   ['open-session', 3],

@@ -4,6 +4,7 @@ import type { RequestId } from '../../raft/identity.ts';
 import type { InterruptionReason, ReasonOptions, RequestFailureReason } from '../error-reasons.ts';
 import { type KontikiError, OutcomeUnknown, ProposalDropped } from '../errors.ts';
 import { validateSignal } from './abort-signal.ts';
+import type { PriorityOptions } from './priority.ts';
 import type { Timers, TimerTarget } from './shared-timer.ts';
 
 /** The timeout and abort signal of one call. */
@@ -15,15 +16,6 @@ export interface RequestOptions {
   readonly timeoutMs?: number | undefined;
   /** Stops waiting when the signal is aborted. An operation that has already started is not undone. */
   readonly signal?: AbortSignal | undefined;
-}
-
-export interface PriorityOptions {
-  /**
-   * Use `high` for small, periodic commands that keep something alive, such as the renewal of a lease. Such a
-   * command overtakes the `normal` ones that are not in the log yet, and may use a reserve beyond the limits that
-   * cause `Overloaded`. See docs/bounds.md. Default: `normal`.
-   */
-  readonly priority?: 'normal' | 'high' | undefined;
 }
 
 /** The options of `propose`. */

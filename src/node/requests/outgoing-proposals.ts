@@ -3,7 +3,7 @@ import type { Instruments } from '../base/instruments.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 
-/** Proposals that are waiting to be forwarded to the leader, in call order. */
+/** Proposals that are waiting to be forwarded to the leader. Those of one priority are in call order. */
 export class OutgoingProposals {
   readonly #batchBytesMax: number;
   readonly #pending: PendingRequests;
@@ -11,6 +11,7 @@ export class OutgoingProposals {
   readonly #returnToQueue: (proposals: readonly QueuedProposal[]) => void;
   #proposals: QueuedProposal[] = [];
   #bytes = 0;
+  #wasHighPriority = false;
 
   /**
    * @param returnToQueue - Returns proposals to the local queue, which offers them to this replica's own
@@ -47,10 +48,19 @@ export class OutgoingProposals {
    * proposals have already settled. The leader may append the batch, and this replica may apply it, before
    * the leader's answer says at which index. So the outcomes of applied entries are cached until that answer
    * arrives and `settled` is called.
+   *
+   * All proposals of a batch have the same priority. While both priorities are waiting they take turns, so that
+   * neither can starve the other.
    */
   next(): readonly QueuedProposal[] {
-    this.#proposals = this.#proposals.filter(({ request }) => !request.settled);
-    const batch = this.#proposals.splice(0, batchLength(this.#proposals, this.#batchBytesMax));
+    const normal: QueuedProposal[] = [];
+    const high: QueuedProposal[] = [];
+    for (const proposal of this.#proposals)
+      if (!proposal.request.settled) (proposal.isHighPriority ? high : normal).push(proposal);
+    this.#wasHighPriority = high.length > 0 && (normal.length === 0 || !this.#wasHighPriority);
+    const due = this.#wasHighPriority ? high : normal;
+    const batch = due.splice(0, batchLength(due, this.#batchBytesMax));
+    this.#proposals = high.concat(normal);
     this.#bytes = bytesOf(this.#proposals);
     for (const { request } of batch) request.inLog = true;
     if (batch.length > 0) this.#pending.startCachingOutcomes();

@@ -1,19 +1,20 @@
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped } from '../../common/errors.ts';
 import { AwaitingCaller, type Caller, settleFromPromise } from '../../common/requests/caller.ts';
+import { PRIORITY_RESERVE, validatePriority } from '../../common/requests/priority.ts';
 import {
   type GiveUp,
   giveUpProposal,
   type ProposeOptions,
   Request,
-  type RequestOptions,
   refusalOf,
 } from '../../common/requests/request.ts';
 import { SharedTimer } from '../../common/requests/shared-timer.ts';
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
-import type { Proposal, ProposeResult } from '../../raft/raft.ts';
+import type { CommandProposal } from '../../raft/log/proposal.ts';
+import type { ProposeResult } from '../../raft/raft.ts';
 import { channels, type ProposeMessage } from '../base/channels.ts';
 import type { Instruments } from '../base/instruments.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
@@ -43,6 +44,7 @@ export interface ProposalLimits {
 }
 
 type Refused = Extract<ProposeResult, { readonly accepted: false }>;
+type Propose = (proposals: readonly CommandProposal[], isHighPriority: boolean) => ProposeResult;
 type Proposed = Pick<QueuedProposal, 'kind' | 'payload' | 'message'>;
 
 interface ProposalQueueParts {
@@ -70,6 +72,8 @@ export class ProposalQueue<Command, Result> {
   readonly #tally: ProposalTally;
   #proposals: QueuedProposal[] = [];
   #queuedBytes = 0;
+  /** False only if no queued proposal has high priority. */
+  #hasHighPriority = false;
 
   constructor(parts: ProposalQueueParts, limits: ProposalLimits, codec: CommandCodec<Command>) {
     const { clock, pending, instruments, replica } = parts;
@@ -179,8 +183,11 @@ export class ProposalQueue<Command, Result> {
     options: ProposeOptions,
     caller: C,
   ): C {
+    const isHighPriority = options.priority === 'high';
     const refused =
-      validateProposeOptions(options) ?? this.#refusal(options) ?? this.#refuseBytes(payload.length);
+      validateProposeOptions(options) ??
+      this.#refusal(options) ??
+      this.#refuseBytes(payload.length, isHighPriority);
     if (refused !== null) {
       this.#instruments.requestRefused('proposal', refused);
       caller.reject(refused);
@@ -191,27 +198,55 @@ export class ProposalQueue<Command, Result> {
     const forwards = options.forward ?? this.#limits.forward ?? false;
     const waits = options.whenNoLeader === undefined ? forwards : options.whenNoLeader === 'wait';
     // List the fields explicitly: an object spread would take longer than the rest of this method.
-    this.#enqueue({ kind, payload, waitsForLeader: waits, forwards, message, request });
+    this.#enqueue({ kind, payload, waitsForLeader: waits, forwards, isHighPriority, message, request });
     return caller;
   }
 
   /**
    * Passes all queued proposals to the Raft core in batches, so that if the core's limits cannot take them
-   * all, the first batches are still accepted. During a leadership transfer the proposals stay queued instead
-   * of failing, because a transfer takes no longer than an election.
+   * all, the first batches are still accepted. High-priority proposals go first. During a leadership transfer
+   * the proposals stay queued instead of failing, because a transfer takes no longer than an election.
    *
    * @param refusal - Creates the error for proposals that the core refused.
    */
-  flush(
-    propose: (proposals: readonly Proposal[]) => ProposeResult,
+  flush(propose: Propose, refusal: (refused: Refused) => Error): void {
+    const hasHighPriority = this.#hasHighPriority;
+    const queued = this.#takeQueued();
+    if (!hasHighPriority) {
+      this.#proposeAll(queued, false, propose, refusal);
+      return;
+    }
+    const normal = queued.filter(({ isHighPriority }) => !isHighPriority);
+    try {
+      this.#proposeAll(
+        queued.filter(({ isHighPriority }) => isHighPriority),
+        true,
+        propose,
+        refusal,
+      );
+    } catch (error) {
+      // The replica is about to stop, and then rejects the queued proposals.
+      this.#requeueFirst(normal);
+      throw error;
+    }
+    this.#proposeAll(normal, false, propose, refusal);
+  }
+
+  #proposeAll(
+    queued: readonly QueuedProposal[],
+    isHighPriority: boolean,
+    propose: Propose,
     refusal: (refused: Refused) => Error,
   ): void {
-    let proposals = this.#takeQueued();
+    let proposals = queued;
     while (proposals.length > 0) {
       const batch = proposals.slice(0, batchLength(proposals, this.#limits.batchBytesMax));
       let result: ProposeResult;
       try {
-        result = propose(batch.map(({ kind, payload }) => ({ kind, payload })));
+        result = propose(
+          batch.map(({ kind, payload }) => ({ kind, payload })),
+          isHighPriority,
+        );
       } catch (error) {
         // The Raft core threw while proposing, so the outcome is unknown: any entries that it had appended
         // may still be committed by other replicas.
@@ -292,22 +327,28 @@ export class ProposalQueue<Command, Result> {
   }
 
   /** Returns the error that would refuse any proposal with these options, or null. */
-  #refusal(options: RequestOptions): Error | null {
+  #refusal(options: ProposeOptions): Error | null {
     const refused = refusalOf(options, giveUpProposal);
     if (refused !== null) return refused;
     // Count proposals that timed out or were aborted towards the pending limit too, because each stays
     // registered until its entry, or a conflicting one, is applied.
     const pending = Math.max(this.#tally.unsettled, this.#pending.size);
-    if (pending < this.#limits.pendingMax) return null;
+    const reserve = options.priority === 'high' ? PRIORITY_RESERVE.requests : 0;
+    if (pending < this.#limits.pendingMax + reserve) return null;
     return new Overloaded(
       'pending-requests',
       `${pending} requests are pending; wait for some to finish, then retry`,
     );
   }
 
-  #refuseBytes(bytes: number): Error | null {
+  #refuseBytes(bytes: number, isHighPriority: boolean): Error | null {
     const queued = this.#queuedBytes + this.outgoing.bytes;
-    if (queued === 0 || queued + bytes <= this.#limits.queuedBytesMax) return null;
+    const { queuedBytesMax, commandBytesMax } = this.#limits;
+    // The reserve begins above the most that normal proposals can take, which may be one large command.
+    const bytesMax = isHighPriority
+      ? Math.max(queuedBytesMax, commandBytesMax) + PRIORITY_RESERVE.bytes
+      : queuedBytesMax;
+    if (queued === 0 || queued + bytes <= bytesMax) return null;
     return new Overloaded(
       'queued-bytes',
       `${queued} bytes of commands are already queued; wait for the next event-loop turn, then retry`,
@@ -317,22 +358,24 @@ export class ProposalQueue<Command, Result> {
   #enqueue(proposal: QueuedProposal): void {
     this.#queuedBytes += proposal.payload.length;
     this.#proposals.push(proposal);
+    this.#hasHighPriority ||= proposal.isHighPriority;
     this.isEmpty = false;
   }
 
   /** Empties the queue, and returns the proposals that have not settled yet. */
   #takeQueued(): QueuedProposal[] {
     this.#queuedBytes = 0;
+    this.#hasHighPriority = false;
     this.isEmpty = true;
     return this.#proposals.splice(0).filter(({ request }) => !request.settled);
   }
 }
 
-function validateProposeOptions({ whenNoLeader, forward }: ProposeOptions): Error | null {
+function validateProposeOptions({ whenNoLeader, forward, priority }: ProposeOptions): Error | null {
   if (whenNoLeader !== undefined && whenNoLeader !== 'fail' && whenNoLeader !== 'wait') {
     return new RangeError(`whenNoLeader: expected "fail" or "wait", found ${String(whenNoLeader)}`);
   }
-  return forward === undefined || typeof forward === 'boolean'
-    ? null
-    : new RangeError(`forward: expected true or false, found ${String(forward)}`);
+  if (forward !== undefined && typeof forward !== 'boolean')
+    return new RangeError(`forward: expected true or false, found ${String(forward)}`);
+  return priority === undefined ? null : validatePriority(priority);
 }

@@ -12,6 +12,7 @@ export interface QueuedProposal {
   readonly waitsForLeader: boolean;
   /** If true, the proposal is forwarded when another replica is the leader. */
   readonly forwards: boolean;
+  readonly isHighPriority: boolean;
   /** The message for the tracing channel, or null if the channel has no subscribers. */
   readonly message: ProposeMessage | null;
 }

@@ -75,8 +75,14 @@ export class TimeKeeper implements BootService {
   }
 
   /** Like `core.propose`, but puts a time record before the proposals if they need one. */
-  propose(now: number, core: Raft, proposals: readonly Proposal[], forwardedBy?: ReplicaId): ProposeResult {
-    if (!this.#agreement.recordsTime) return core.propose(now, proposals, forwardedBy);
+  propose(
+    now: number,
+    core: Raft,
+    proposals: readonly Proposal[],
+    forwardedBy?: ReplicaId,
+    isReserved?: boolean,
+  ): ProposeResult {
+    if (!this.#agreement.recordsTime) return core.propose(now, proposals, forwardedBy, isReserved);
     this.#followLog(now);
     const { clusterId, hardState, log } = this.#state;
     const isFirst = this.#recordTerm !== hardState.term;
@@ -86,7 +92,7 @@ export class TimeKeeper implements BootService {
     if (needsRecord) {
       const settings = isFirst ? { cluster: clusterId ?? '', streams: this.#timed.events.declared } : null;
       const payload = encodeTimeRecord({ elapsedMs: Math.max(0, elapsedMs), settings });
-      result = core.propose(now, [{ kind: 'session', payload }, ...proposals], forwardedBy);
+      result = core.propose(now, [{ kind: 'session', payload }, ...proposals], forwardedBy, isReserved);
       if (!result.accepted) return result;
       // The fraction of a millisecond is left for the next record.
       this.#countsFrom += elapsedMs;
@@ -94,7 +100,7 @@ export class TimeKeeper implements BootService {
       this.#recordTerm = result.term;
       if (isFirst || elapsedMs < 0) this.#firstRecordAt = now;
       result = { accepted: true, term: result.term, from: result.from + 1 };
-    } else result = core.propose(now, proposals, forwardedBy);
+    } else result = core.propose(now, proposals, forwardedBy, isReserved);
     this.#seenIndex = log.lastIndex;
     this.#seenTerm = lastTerm(log);
     return result;

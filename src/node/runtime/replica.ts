@@ -360,7 +360,7 @@ export class Replica implements ReplicaHandle {
     }
   }
 
-  #flushProposals({ boot: { core }, time, forwarding, services }: RunningBoot): void {
+  #flushProposals({ boot: { core }, reserves, forwarding, services }: RunningBoot): void {
     const { stall, role } = core.state;
     // A result would come from the diverged state machine, even if the command were forwarded.
     if (stall.isolated) {
@@ -368,7 +368,7 @@ export class Replica implements ReplicaHandle {
       return;
     }
     this.#parts.queue.flush(
-      (proposals) => time.propose(this.#now(core), core, proposals),
+      (proposals, isHighPriority) => reserves.propose(this.#now(core), core, proposals, isHighPriority),
       (refused) => proposalRefusal(refused, core.state),
     );
     if (role !== 'leader') services.schedule(forwarding);

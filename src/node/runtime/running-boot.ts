@@ -9,6 +9,7 @@ import { Negotiation } from '../peers/negotiation/negotiation.ts';
 import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
+import { LogReserves } from '../requests/log-reserves.ts';
 import type { ProposalQueue } from '../requests/proposal-queue.ts';
 import { TimeKeeper } from '../requests/time-keeper.ts';
 import type { SessionStamps } from '../sessions/session-stamps.ts';
@@ -42,6 +43,7 @@ export class RunningBoot {
   readonly agreement: VersionAgreement;
   readonly admission: VersionAdmission;
   readonly time: TimeKeeper;
+  readonly reserves: LogReserves;
   readonly startup: ClusterStartup;
   readonly repair: LogRepair;
   readonly forwarding: Forwarding;
@@ -66,7 +68,8 @@ export class RunningBoot {
     this.time = new TimeKeeper(state, clock, timed, agreement, actions);
     this.startup = new ClusterStartup(boot, settings, actions);
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
-    const forwardingParts = { instruments, stamps, negotiation, agreement, time: this.time };
+    this.reserves = new LogReserves(this.time);
+    const forwardingParts = { instruments, stamps, negotiation, agreement, reserves: this.reserves };
     this.forwarding = new Forwarding(boot, clock, parts.queue.outgoing, forwardingParts, actions);
     this.effects = new EffectRunner(boot, settings, parts, actions);
     // The order matters for messages: each is offered to the services from the top, until one consumes it.

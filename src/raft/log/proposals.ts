@@ -9,8 +9,8 @@ import { appendEntry, trimCache, uncommittedBaseIndex } from './log-changes.ts';
 import { payloadEntry } from './payload-entry.ts';
 import type { Proposal, ProposeResult } from './proposal.ts';
 
-/** Appends either all of the proposals or none of them. */
-export function propose(context: Context, proposals: readonly Proposal[]): ProposeResult {
+/** Appends either all of the proposals or none of them. See `Raft.propose`. */
+export function propose(context: Context, proposals: readonly Proposal[], isReserved = false): ProposeResult {
   const { state } = context;
   if (state.role !== 'leader') return { accepted: false, reason: 'not-leader' };
   if (state.leadershipTransfer !== null) return { accepted: false, reason: 'transferring-leadership' };
@@ -20,13 +20,15 @@ export function propose(context: Context, proposals: readonly Proposal[]): Propo
   const entries = proposals.map((proposal, position) => entryOf(state, proposal, from + position));
   let bytes = 0;
   for (const entry of entries) bytes += entryMemoryBytes(entry);
-  const uncommitted = uncommittedBytes(state);
-  // Accept any size when nothing is uncommitted. Otherwise a command larger than the limit could never be
-  // proposed.
-  if (uncommitted > 0 && uncommitted + bytes > state.options.uncommittedBytesMax) {
-    return { accepted: false, reason: 'overloaded', bound: 'uncommitted-bytes' };
+  if (!isReserved) {
+    const uncommitted = uncommittedBytes(state);
+    // Accept any size when nothing is uncommitted. Otherwise a command larger than the limit could never be
+    // proposed.
+    if (uncommitted > 0 && uncommitted + bytes > state.options.uncommittedBytesMax)
+      return { accepted: false, reason: 'overloaded', bound: 'uncommitted-bytes' };
+    if (bytes > backlogCapacity(state))
+      return { accepted: false, reason: 'overloaded', bound: 'disk-backlog' };
   }
-  if (bytes > backlogCapacity(state)) return { accepted: false, reason: 'overloaded', bound: 'disk-backlog' };
   for (const entry of entries) appendEntry(context, entry);
   state.verifiedIndex = state.log.lastIndex;
   trimCache(state);

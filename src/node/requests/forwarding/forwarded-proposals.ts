@@ -21,7 +21,11 @@ export interface ForwardedProposalsActions {
    * Passes forwarded proposals to the Raft core, which applies the same limits as for local ones. Returns
    * null if the core has stopped.
    */
-  propose(proposals: readonly CommandProposal[], forwardedBy: ReplicaId): ProposeResult | null;
+  propose(
+    proposals: readonly CommandProposal[],
+    forwardedBy: ReplicaId,
+    isHighPriority: boolean,
+  ): ProposeResult | null;
   send(to: ReplicaId, answer: ProposeAnswer): void;
 }
 
@@ -64,13 +68,14 @@ export class ForwardedProposals {
     this.#lastAnswers = [];
   }
 
-  receive(from: ReplicaId, request: ProposeRequest): void {
+  receive(from: ReplicaId, request: ProposeRequest, isHighPriority = false): void {
     this.trackTerm();
     if (request.leaderTerm !== this.#term || !isMember(currentConfiguration(this.#state), from)) return;
     const last = this.#lastAnswers.find(({ sender }) => sameMember(sender, from));
     const age = last === undefined ? 1 : compare(request.requestId, last.answer.requestId);
     if (age < 0) return;
-    const answer = age === 0 && last !== undefined ? last.answer : this.#answerTo(from, request);
+    const answer =
+      age === 0 && last !== undefined ? last.answer : this.#answerTo(from, request, isHighPriority);
     if (answer === null) return;
     if (answer !== last?.answer && !isProvisional(answer)) {
       this.#lastAnswers = this.#lastAnswers.filter((one) => one !== last);
@@ -79,11 +84,15 @@ export class ForwardedProposals {
     this.#actions.send(from, answer);
   }
 
-  #answerTo(from: ReplicaId, { requestId, proposals }: ProposeRequest): ProposeAnswer | null {
+  #answerTo(
+    from: ReplicaId,
+    { requestId, proposals }: ProposeRequest,
+    isHighPriority: boolean,
+  ): ProposeAnswer | null {
     const refused = { kind: 'ProposeAnswer', requestId, accepted: false } as const;
     if (this.#state.role !== 'leader') return { ...refused, reason: 'not-leader' };
     if (proposals.length === 0) return { ...refused, reason: 'not-received' };
-    const result = this.#actions.propose(proposals, from);
+    const result = this.#actions.propose(proposals, from, isHighPriority);
     if (result === null) return null;
     if (!result.accepted) {
       return { ...refused, reason: result.reason === 'overloaded' ? result.bound : result.reason };

@@ -12,6 +12,7 @@ import type { OutgoingProposals } from '../outgoing-proposals.ts';
 import { overloadedAt } from '../proposal-refusal.ts';
 import type { QueuedProposal } from '../queued-proposal.ts';
 import { forwardingProbe, parseProbeAnswer } from './capability-probe.ts';
+import { encodePriorityRequest, PRIORITY_TOPIC } from './priority-request.ts';
 
 /** The name under which a replica reports that it accepts forwarded proposals. */
 const FORWARDING = 'forwarding';
@@ -41,8 +42,8 @@ export interface ForwarderActions {
  * `PendingRequests`).
  *
  * One request is in flight at a time, and proposals made in the meantime go into the next request. Entries
- * are therefore appended in call order, and the leader needs to remember only the last request of each
- * member. Until a request is answered, the follower asks about it once per heartbeat interval, and resends it
+ * of one priority are therefore appended in call order, and the leader needs to remember only the last request
+ * of each member. Until a request is answered, the follower asks about it once per heartbeat interval, and resends it
  * if it was lost.
  *
  * - **The leader changes.** The old leader may never answer, so the outcome of the in-flight request is
@@ -215,8 +216,16 @@ export class Forwarder {
     const proposals = inFlight.isLost
       ? inFlight.proposals.map(({ kind, payload }) => ({ kind, payload }))
       : [];
+    const isHighPriority = inFlight.isLost && inFlight.proposals[0]?.isHighPriority === true;
     inFlight.isLost = false;
-    this.#actions.send(to, { kind: 'ProposeRequest', requestId, leaderTerm: term, proposals });
+    const request = { kind: 'ProposeRequest', requestId, leaderTerm: term, proposals } as const;
+    if (isHighPriority && this.#negotiation.supports(to, PRIORITY_TOPIC)) {
+      this.#negotiation.send(to, PRIORITY_TOPIC, encodePriorityRequest(request));
+      return;
+    }
+    // The leader may have answered only the probe, because its report was lost.
+    if (isHighPriority && this.#negotiation.reportOf(to) === null) this.#negotiation.ask(to);
+    this.#actions.send(to, request);
   }
 
   #onRefused({ to, proposals }: InFlightRequest, { reason }: ProposalsRefused): void {

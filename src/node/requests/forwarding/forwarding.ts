@@ -8,18 +8,19 @@ import type { Instruments } from '../../base/instruments.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
 import type { SessionStamps } from '../../sessions/session-stamps.ts';
+import type { LogReserves } from '../log-reserves.ts';
 import type { OutgoingProposals } from '../outgoing-proposals.ts';
-import type { TimeKeeper } from '../time-keeper.ts';
 import { answerForwardingProbe } from './capability-probe.ts';
 import { ForwardedProposals } from './forwarded-proposals.ts';
 import { Forwarder } from './forwarder.ts';
+import { PRIORITY_TOPIC, parsePriorityRequest } from './priority-request.ts';
 
 interface ForwardingParts {
   readonly instruments: Pick<Instruments, 'appended'>;
   readonly stamps: Pick<SessionStamps, 'catchUp'>;
   readonly negotiation: Negotiation;
   readonly agreement: { readonly holdsProposals: boolean };
-  readonly time: Pick<TimeKeeper, 'propose'>;
+  readonly reserves: LogReserves;
 }
 
 /**
@@ -38,7 +39,7 @@ export class Forwarding implements BootService {
     boot: Boot,
     clock: Clock,
     outgoing: OutgoingProposals,
-    { instruments, stamps, negotiation, agreement, time }: ForwardingParts,
+    { instruments, stamps, negotiation, agreement, reserves }: ForwardingParts,
     actions: BootActions,
   ) {
     const { state } = boot.core;
@@ -48,17 +49,21 @@ export class Forwarding implements BootService {
     this.#forwarder = new Forwarder(state, clock, outgoing, negotiation, { send, wake: actions.wake });
     this.#forwarded = new ForwardedProposals(state, {
       send,
-      propose: (proposals, forwardedBy) => {
+      propose: (proposals, forwardedBy, isHighPriority) => {
         // This refusal makes the sender try again after a pause.
         if (agreement.holdsProposals) return { accepted: false, reason: 'transferring-leadership' };
         if (proposals.some(({ kind }) => kind === 'session')) stamps.catchUp();
         let result: ReturnType<Raft['propose']> | null = null;
         actions.input((now, core) => {
-          result = time.propose(now, core, proposals, forwardedBy);
+          result = reserves.propose(now, core, proposals, isHighPriority, forwardedBy);
           if (result.accepted) instruments.appended(proposals.length, result);
         });
         return result;
       },
+    });
+    negotiation.handle(PRIORITY_TOPIC, (from, body) => {
+      const request = parsePriorityRequest(body);
+      if (request !== null) this.#forwarded.receive(from, request, true);
     });
   }
 

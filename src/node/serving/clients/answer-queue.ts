@@ -25,6 +25,8 @@ interface Answer {
 export class AnswerQueue {
   /** The total size of the results in the queue. */
   bytes = 0;
+  /** The number of answers to high-priority requests. They are at the front of the queue. */
+  highPriorityLength = 0;
   /** The total size of the messages that were passed to the channel. */
   sentBytes = 0;
   readonly #channel: ClientChannel;
@@ -49,9 +51,10 @@ export class AnswerQueue {
     return this.#isCongested;
   }
 
-  push(id: number, outcome: RequestOutcome, appliedIndex: Index | undefined): void {
+  push(id: number, outcome: RequestOutcome, appliedIndex: Index | undefined, isHighPriority = false): void {
     if (this.isCongested) {
-      this.#answers.push({ id, outcome, appliedIndex });
+      const position = isHighPriority ? this.highPriorityLength++ : this.#answers.length;
+      this.#answers.splice(position, 0, { id, outcome, appliedIndex });
       this.bytes += bytesOf(outcome);
       return;
     }
@@ -64,6 +67,7 @@ export class AnswerQueue {
     this.#isCongested = false;
     this.#isClosed = true;
     this.#answers.length = 0;
+    this.highPriorityLength = 0;
     this.bytes = 0;
   }
 
@@ -101,6 +105,7 @@ export class AnswerQueue {
       this.#send(id, outcome, appliedIndex);
     }
     this.#answers.splice(0, sent);
+    this.highPriorityLength = Math.max(0, this.highPriorityLength - sent);
     this.#isCongested = false;
     if (this.#channel.queuedBytes >= CHANNEL_BYTES_MAX) this.#checkLater(0);
     else this.#owner.onDrained();

@@ -3,7 +3,7 @@ import {
   isExtendedVersion,
   type TopologyUpdate,
 } from '../../../common/client-protocol/client-answer.ts';
-import { encodeNotice } from '../../../common/client-protocol/long-queries.ts';
+import { encodeNotice } from '../../../common/client-protocol/notice.ts';
 import type { ClusterId, MemberId } from '../../../raft/identity.ts';
 import { type Configuration, emptyConfiguration, members } from '../../../raft/membership/configuration.ts';
 import type { ConfigurationAt } from '../../../raft/membership/state.ts';
@@ -32,7 +32,7 @@ export class ClientService {
     this.#node.channels.add(channel);
     const { longQueries } = this.#node;
     // A client sends no request before the first topology update, so it has the notice by then.
-    if (longQueries !== 'none' && isExtendedVersion(channel.version)) channel.send(encodeNotice(longQueries));
+    if (isExtendedVersion(channel.version)) channel.send(encodeNotice({ longQueries, takesPriority: true }));
     // An isolated replica sends no topology, because that would reset the client's backoff at every attempt.
     if (this.#isolation === null) channel.send(this.#encodeTopology(channel));
     else channel.close(this.#isolation);

@@ -20,6 +20,7 @@ import {
 } from '../../../common/errors.ts';
 import type { SignalWatcher } from '../../../common/requests/abort-signal.ts';
 import { AwaitingCaller } from '../../../common/requests/caller.ts';
+import { PRIORITY_RESERVE } from '../../../common/requests/priority.ts';
 import type { ProposeOptions } from '../../../common/requests/request.ts';
 import type { SessionOutcome } from '../../../common/sessions/session-outcome.ts';
 import type { SessionId } from '../../../common/sessions/session-record.ts';
@@ -37,6 +38,11 @@ import type { ServingNode } from './serving-node.ts';
 
 /** The maximum number of requests per client that are in flight, or whose answers wait to be sent. */
 const REQUESTS_MAX = 8192;
+/**
+ * The maximum number of high-priority requests per client that are in flight, or whose answers wait to be sent. They
+ * run even while the client is not reading its answers, so further ones are treated as normal requests.
+ */
+const PRIORITY_REQUESTS_MAX = 128;
 /**
  * The maximum total size of the in-flight requests of all clients. A request of any size is accepted if it is
  * the only one. The requests of a client whose answers are waiting count only for that client.
@@ -72,6 +78,7 @@ export class ServedClient implements ChannelOwner {
   #subscriptions: ServedSubscriptions | null = null;
   #isDisconnected = false;
   #inFlight = 0;
+  #highPriorityInFlight = 0;
   /** The total size of this client's in-flight requests. */
   #requestBytes = 0;
   /** The part of `#requestBytes` that is included in the node's `requestBytes`. */
@@ -106,12 +113,16 @@ export class ServedClient implements ChannelOwner {
       this.#onStreamRequest(head.id, request);
       return;
     }
-    const refused = this.#overload(message.length);
+    const isHighPriority =
+      head.isHighPriority === true &&
+      this.#highPriorityInFlight + this.#answers.highPriorityLength < PRIORITY_REQUESTS_MAX;
+    const refused = this.#overload(message.length, isHighPriority);
     if (refused !== null) {
       this.#refuse(head.id, failed(refused));
       return;
     }
     this.#inFlight += 1;
+    if (isHighPriority) this.#highPriorityInFlight += 1;
     this.#countRequestBytes(message.length);
     // Always let this replica forward the client's command to the leader. A client contacts the leader
     // directly if it can, so it uses a follower only when it cannot reach the leader.
@@ -119,9 +130,10 @@ export class ServedClient implements ChannelOwner {
       timeoutMs: head.timeoutMs,
       signal: this.#signal,
       forward: true,
+      priority: isHighPriority ? 'high' : undefined,
       appliedIndexMin: head.appliedIndexMin,
-    };
-    const accepted = { id: head.id, bytes: message.length };
+    } as const;
+    const accepted = { id: head.id, bytes: message.length, isHighPriority };
     if ('query' in request) this.#read(request, options, accepted);
     else if (request.kind !== 'command') {
       const outcome =
@@ -129,17 +141,18 @@ export class ServedClient implements ChannelOwner {
           ? this.#openSession(options)
           : this.#closeSession(request.session, options);
       outcome.catch(failed).then((settled) => this.finish(accepted, settled));
-    } else if (this.#answers.isCongested) {
+    } else if (this.#answers.isCongested && !isHighPriority) {
       this.#deferred.push({ request, accepted, deadline: this.#node.clock.now() + head.timeoutMs });
     } else this.#propose(request, options, accepted);
   }
 
   /** Sends the outcome of a request to the client. Must be called exactly once per accepted request. */
-  finish({ id, bytes }: AcceptedRequest, outcome: RequestOutcome): void {
+  finish({ id, bytes, isHighPriority }: AcceptedRequest, outcome: RequestOutcome): void {
     this.#inFlight -= 1;
+    if (isHighPriority) this.#highPriorityInFlight -= 1;
     if (this.abortableReads.size > 0) this.abortableReads.delete(id);
     this.#countRequestBytes(-bytes);
-    if (!this.#isDisconnected) this.#sendOutcome(id, outcome);
+    if (!this.#isDisconnected) this.#sendOutcome(id, outcome, isHighPriority);
   }
 
   /** Encodes the answer of a query. */
@@ -214,12 +227,13 @@ export class ServedClient implements ChannelOwner {
     }
   }
 
-  #overload(bytes: number): Overloaded | null {
+  #overload(bytes: number, isHighPriority: boolean): Overloaded | null {
     const requestBytes = this.#node.requestBytes - this.#sharedBytes + this.#requestBytes;
-    if (this.#inFlight + this.#answers.length >= REQUESTS_MAX) {
+    if (this.#inFlight + this.#answers.length >= REQUESTS_MAX && !isHighPriority) {
       return new Overloaded('pending-requests', `this client already has ${REQUESTS_MAX} requests in flight`);
     }
-    if (requestBytes === 0 || requestBytes + bytes <= REQUEST_BYTES_MAX) return null;
+    const reserve = isHighPriority ? PRIORITY_RESERVE.bytes : 0;
+    if (requestBytes === 0 || requestBytes + bytes <= REQUEST_BYTES_MAX + reserve) return null;
     return new Overloaded(
       'queued-bytes',
       `the client requests in flight already total ${requestBytes} bytes`,
@@ -282,9 +296,9 @@ export class ServedClient implements ChannelOwner {
     node.sessions.attempt(record, options, new ServedCommand(this, node, record, accepted));
   }
 
-  #sendOutcome(id: number, outcome: RequestOutcome): void {
+  #sendOutcome(id: number, outcome: RequestOutcome, isHighPriority = false): void {
     const index = isExtendedVersion(this.#channel.version) ? this.#node.answeredIndex : undefined;
-    this.#answers.push(id, outcome, index);
+    this.#answers.push(id, outcome, index, isHighPriority);
     this.#countRequestBytes();
   }
 }

@@ -10,6 +10,7 @@ export interface AcceptedRequest {
   readonly id: number;
   /** The size of the request message, in bytes. */
   readonly bytes: number;
+  readonly isHighPriority: boolean;
 }
 
 interface RequestFinisher {

@@ -1,4 +1,4 @@
-import type { LongQueries } from '../../../common/client-protocol/long-queries.ts';
+import type { LongQueries } from '../../../common/client-protocol/notice.ts';
 import { type CommandCodec, remoteCodec } from '../../../common/codec/command-codec.ts';
 import { isPackedBytes } from '../../../common/codec/value-packer.ts';
 import type { Index } from '../../../raft/log/entry.ts';

@@ -1,0 +1,34 @@
+import { encodeOutcome } from './client-answer.ts';
+
+/**
+ * What a replica announces at the start of each channel. The notice has the form of an answer to request 0, which no
+ * client makes and earlier clients ignore, so it needs no new protocol version.
+ */
+export interface Notice {
+  /** Unless this is `none`, the client may send the requests `short-read` and `withdraw`. */
+  readonly longQueries: LongQueries;
+  /** Whether the client may mark requests as high-priority. An earlier release would close the channel. */
+  readonly takesPriority: boolean;
+}
+
+/**
+ * A long query can block a replica's thread, and the replica then looks like one that has failed. A client that
+ * resent the query to each new leader would block a quorum, so it must know beforehand which queries are long.
+ */
+export type LongQueries = 'none' | 'some' | 'all';
+
+export const NOTICE_ID = 0;
+/** What holds for a replica that has sent no notice. */
+export const NO_NOTICE: Notice = { longQueries: 'none', takesPriority: false };
+
+/** On the wire, the notice has one byte for each field. The first is an index into this list. */
+const SCOPES: readonly LongQueries[] = ['none', 'some', 'all'];
+
+export function encodeNotice({ longQueries, takesPriority }: Notice): Uint8Array {
+  const payload = Uint8Array.of(SCOPES.indexOf(longQueries), Number(takesPriority));
+  return encodeOutcome(NOTICE_ID, { kind: 'answered', payload });
+}
+
+export function decodeNotice(payload: Uint8Array): Notice {
+  return { longQueries: SCOPES[payload[0] ?? 0] ?? 'none', takesPriority: payload[1] === 1 };
+}
