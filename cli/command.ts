@@ -66,6 +66,8 @@ type ValueOf<Syntax, P> = [Syntax, P] extends
     ? string
     : boolean;
 
+const UNSET = 'Is a shell variable in the command unset?';
+
 /** Adds a subcommand to the program. `action` receives its positional arguments and options by name. */
 export function addCommand<Definition extends CommandDefinition>(
   program: Command,
@@ -74,6 +76,10 @@ export function addCommand<Definition extends CommandDefinition>(
 ): void {
   const command = defineCommand(program, definition);
   command.action(() => {
+    for (const [at, argument] of command.registeredArguments.entries()) {
+      if ([command.processedArgs[at]].flat().includes(''))
+        command.error(`found an empty argument for the ${argument.name()} of ${definition.name}. ${UNSET}`);
+    }
     const positionals = command.registeredArguments.map((one, at) => [one.name(), command.processedArgs[at]]);
     return action({ ...command.opts(), ...Object.fromEntries(positionals) });
   });
@@ -117,6 +123,16 @@ function addParameter(command: Command, syntax: string, parameter: Parameter): v
   }
   const option = command.createOption(syntax, parameter.help).default(parameter.default);
   if (parameter.required) option.makeOptionMandatory();
-  if (parameter.repeats) option.argParser((text, previous: readonly string[] = []) => [...previous, text]);
+  if (option.required || option.optional) {
+    option.argParser((text, previous: string | readonly string[] | undefined) => {
+      if (text === '') command.error(`found an empty argument after ${option.long}. ${UNSET}`);
+      if (command.options.some(({ long }) => long === text.split('=')[0]))
+        command.error(`found ${text} after ${option.long}, expected a value. ${UNSET}`);
+      if (parameter.repeats) return [...(previous ?? []), text];
+      if (command.getOptionValueSource(option.attributeName()) === 'cli' && previous !== text)
+        command.error(`found ${option.long} twice with different values, expected it once`);
+      return text;
+    });
+  }
   command.addOption(option);
 }

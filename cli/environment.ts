@@ -34,9 +34,10 @@ export interface CliEnvironment {
    * Returns the contents of a text file.
    *
    * @param format - The format that error messages ask for. Default: a scenario in YAML.
-   * @throws FileRefused if the file cannot be read.
+   * @param bytesMax - Default: 1 MiB for `text`, 16 MiB for `yaml` and 256 MiB for `json`.
+   * @throws FileRefused if the file cannot be read, or is too large.
    */
-  readText(path: string, format?: 'yaml' | 'json' | 'text'): string;
+  readText(path: string, format?: 'yaml' | 'json' | 'text', bytesMax?: number): string;
   /**
    * Checks that a file can be written, so that a command can fail early, before the work that produces the
    * file's contents. An existing file is unchanged until `commit` is called on the returned object.
@@ -62,7 +63,7 @@ export interface CliEnvironment {
 export function existingText(path: string, env: CliEnvironment): string | null {
   try {
     // Reading a pipe or a device could block.
-    return statSync(path).isFile() ? env.readText(path, 'text') : null;
+    return statSync(path).isFile() ? env.readText(path, 'json') : null;
   } catch {
     return null;
   }

@@ -1,10 +1,11 @@
 import {
   closeSync,
   existsSync,
+  fstatSync,
   fsyncSync,
   mkdirSync,
   openSync,
-  readFileSync,
+  readSync,
   renameSync,
   rmSync,
   statSync,
@@ -12,7 +13,9 @@ import {
 } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join, parse } from 'node:path';
+import { formatCount } from '../src/tooling/quantities.ts';
 import { type CliEnvironment, FileRefused, messageOf, type PreparedFile } from './environment.ts';
+import { holdsPem } from './secrets.ts';
 
 /** The signals sent by Ctrl-C, by a process manager, and by closing the terminal. */
 const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -63,12 +66,20 @@ export function supportsColour(
 }
 
 const FORMAT_NAMES = { yaml: 'a scenario in YAML', json: 'JSON', text: 'a text file' } as const;
+const BYTES_MAX = { yaml: 16 * 2 ** 20, json: 256 * 2 ** 20, text: 2 ** 20 } as const;
 
-function readText(path: string, format: keyof typeof FORMAT_NAMES = 'yaml'): string {
+function readText(
+  path: string,
+  format: keyof typeof FORMAT_NAMES = 'yaml',
+  bytesMax: number = BYTES_MAX[format],
+): string {
   let bytes: Uint8Array;
   try {
-    bytes = readFileSync(path);
+    bytes = readAtMost(path, bytesMax);
   } catch (error) {
+    if (error instanceof FileRefused) throw error;
+    if (holdsPem(path))
+      throw new FileRefused('found the text of a key or certificate, expected the path of a file');
     throw new FileRefused(`${path}: ${describeReadError(error)}`, { cause: error });
   }
   // Windows PowerShell writes redirected output as UTF-16 with a byte order mark.
@@ -80,6 +91,26 @@ function readText(path: string, format: keyof typeof FORMAT_NAMES = 'yaml'): str
     throw new FileRefused(`${path}: found invalid ${encoding}, expected ${FORMAT_NAMES[format]}`, {
       cause: error,
     });
+  }
+}
+
+function readAtMost(path: string, bytesMax: number): Uint8Array {
+  const handle = openSync(path, 'r');
+  try {
+    const chunks: Uint8Array[] = [];
+    const { size } = fstatSync(handle);
+    // A pipe or a device has no size, so the bytes are also counted as they arrive.
+    for (let total = 0; Math.max(size, total) <= bytesMax; ) {
+      const chunk = Buffer.allocUnsafe(64 * 1024);
+      const length = readSync(handle, chunk);
+      if (length === 0) return Buffer.concat(chunks);
+      chunks.push(Buffer.from(chunk.subarray(0, length)));
+      total += length;
+    }
+    const found = size > bytesMax ? `has ${formatCount(size)} bytes` : 'is too large';
+    throw new FileRefused(`${path}: the file ${found}, but the size limit is ${formatCount(bytesMax)} bytes`);
+  } finally {
+    closeSync(handle);
   }
 }
 

@@ -8,8 +8,9 @@ import {
   type CommandDefinition,
   findCommand,
 } from './command.ts';
-import type { CliEnvironment } from './environment.ts';
+import { type CliEnvironment, messageOf } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
+import { FailureOutput } from './failure-output.ts';
 import { explore } from './lab/exploring/commands.ts';
 import { fuzz, merge, soak, zoo } from './lab/fuzzing/commands.ts';
 import { list, parity, replay, run, schema } from './lab/scenarios/commands.ts';
@@ -36,10 +37,12 @@ type Implementation<Args> = (
  */
 export async function runProgram(
   args: readonly string[],
-  env: CliEnvironment,
+  given: CliEnvironment,
   loadRunner: () => Promise<Runner>,
   prepareForLab: () => Promise<void> = async () => {},
 ): Promise<ExitCode> {
+  const failures = new FailureOutput(given);
+  const { env } = failures;
   let code: ExitCode = exitCode.ok;
   const program = new Command('kontiki')
     .description("Kontiki's fault-injection lab for Raft clusters, and its tools for operators.")
@@ -94,6 +97,7 @@ export async function runProgram(
   const maintenance = () => import('./operate/cluster/maintenance.ts');
   add(cluster.status, async () => (await import('./operate/cluster/status.ts')).statusCommand);
   addParentCommand(program, cluster.member);
+  add(cluster.memberList, async () => (await members()).memberListCommand);
   add(cluster.memberAdd, async () => (await members()).memberAddCommand);
   add(cluster.memberRemove, async () => (await members()).memberRemoveCommand);
   add(cluster.memberReplace, async () => (await members()).memberReplaceCommand);
@@ -133,27 +137,35 @@ export async function runProgram(
     return ({ shell }) => completionCommand(shell, program, env);
   });
 
+  let message: string | undefined;
   try {
     if (args.length === 0) {
       program.outputHelp({ error: true });
       return exitCode.badInput;
     }
-    const empty = args.indexOf('');
-    if (empty >= 0) {
-      const where = empty === 0 ? '' : ` after ${args[empty - 1]}`;
-      env.printError(`found an empty argument${where}. Is a shell variable in the command unset?\n`);
-      return exitCode.badInput;
-    }
     await program.parseAsync([...args], { from: 'user' });
-    return code;
   } catch (error) {
-    if (error instanceof SandboxUnavailable) {
-      env.printError(`${error.message}\n`);
-      return exitCode.labFailed;
-    }
-    if (!(error instanceof CommanderError)) throw error;
-    return error.exitCode === 0 ? exitCode.ok : exitCode.badInput;
+    message = messageOf(error);
+    code = exitCode.labFailed;
+    if (error instanceof CommanderError) code = error.exitCode === 0 ? exitCode.ok : exitCode.badInput;
+    else if (error instanceof SandboxUnavailable) env.printError(`${message}\n`);
+    else throw error;
+  } finally {
+    if (asksForJson(program, args)) failures.printJson(code, message);
   }
+  return code;
+}
+
+/** Whether stdout must be JSON. It reads the arguments itself, because parsing may have stopped before `--json`. */
+function asksForJson(program: Command, args: readonly string[]): boolean {
+  const options = args.slice(0, args.includes('--') ? args.indexOf('--') : undefined);
+  const command = findCommand(program, args.slice(0, 1));
+  const takesFile = command?.options.some(({ long, required }) => long === '--json' && required);
+  if (!takesFile) return options.includes('--json');
+  return (
+    command?.name() === 'run' &&
+    options.some((one, at) => one === '--json=-' || (one === '--json' && options[at + 1] === '-'))
+  );
 }
 
 function printHelp(program: Command, words: readonly string[]): void {

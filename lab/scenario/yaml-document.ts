@@ -9,6 +9,7 @@ import {
   parseDocument,
   visit,
 } from 'yaml';
+import { normalisePastedText } from '../../src/tooling/pasted-text.ts';
 import type { ScenarioProblem } from './problems.ts';
 
 export type Path = readonly PropertyKey[];
@@ -50,9 +51,7 @@ export function readYaml(
       createProblem({ line: 1, column: 1 }, found, `a scenario of at most ${charactersMax} characters`),
     ]);
   }
-  // Text from old Macs ends its lines with CR alone, and text copied from web pages has non-breaking and other
-  // unusual spaces. The parser would take both for part of a value.
-  const text = source.replace(/\r(?!\n)/g, '\n').replace(/\p{Zs}/gu, ' ');
+  const text = normalisePastedText(source);
   const lines = new LineCounter();
   // Use the log level `error`, because with `silent` the YAML parser would not report a second document in
   // the file.

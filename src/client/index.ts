@@ -46,10 +46,10 @@ export {
   type AdminBackupOptions,
   type AdminMemberOptions,
   type AdminMembershipOptions,
-  type AdminOptions,
   type AdminRepairOptions,
   connectAdmin,
 } from './admin/admin.ts';
+export type { AdminOptions } from './admin/admin-options.ts';
 export type { ClusterStatus, MemberStatus } from './admin/cluster-status.ts';
 export { type Client, connect } from './client.ts';
 export type { ClusterPin, PinOptions } from './cluster-identity.ts';

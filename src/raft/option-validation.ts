@@ -80,6 +80,9 @@ export function isText(value: unknown): value is string {
 
 /** Formats any option value briefly for use in an error message. */
 export function formatValue(value: unknown): string {
+  // PEM text in the wrong option may be a private key.
+  if (typeof value === 'string' && value.includes('-----BEGIN '))
+    return `PEM text${value.includes('PRIVATE KEY') ? ' with a private key' : ''}`;
   if (typeof value === 'string')
     return JSON.stringify(value.length > 80 ? `${value.slice(0, 80)}...` : value);
   if (typeof value === 'symbol' || typeof value === 'function') return `a ${typeof value}`;

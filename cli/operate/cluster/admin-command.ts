@@ -10,13 +10,20 @@ export function adminCommand(
   args: ConnectionArguments,
   env: CliEnvironment,
   work: (admin: Admin, context: ClusterContext) => Promise<ExitCode>,
+  problems: readonly string[] = [],
 ): Promise<ExitCode> {
-  return clusterCommand(name, args, env, async (context) => {
-    const admin = connectAdmin(context.connection);
-    try {
-      return await work(admin, context);
-    } finally {
-      await admin.close();
-    }
-  });
+  return clusterCommand(
+    name,
+    args,
+    env,
+    async (context) => {
+      const admin = connectAdmin(context.connection);
+      try {
+        return await work(admin, context);
+      } finally {
+        await admin.close();
+      }
+    },
+    { api: 'admin', problems },
+  );
 }

@@ -6,35 +6,48 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { type ConnectionArguments, type ConnectionOptions, resolveConnection } from './connection.ts';
 import { failureOf, InvalidInput } from './failures.ts';
 import { Output } from './output.ts';
+import { type Api, checkTarget } from './target-check.ts';
 
 export interface ClusterContext {
   /** The options for `connect` or `connectAdmin`. The command closes the client that it opens. */
   readonly connection: ConnectionOptions;
+  /** Why the endpoints are in doubt, or null. Only a command that reads still runs then, and it exits with 1. */
+  readonly conflict: string | null;
   readonly output: Output;
   readonly clock: Clock;
   /** Aborted by Ctrl-C. */
   readonly signal: AbortSignal;
 }
 
+/** Every other command counts as one that changes something, so a new command is guarded by default. */
+const READING_COMMANDS = ['status', 'check', 'member list', 'hosts list', 'kv get', 'kv watch', 'locks'];
+
 /**
- * Runs a command for a running cluster. It resolves the connection settings, handles Ctrl-C, and turns the errors
- * of `work` into a message and an exit code. `work` throws `InvalidInput` if its own arguments are invalid.
+ * Runs a command for a running cluster. It resolves the connection settings, checks which cluster they lead to,
+ * handles Ctrl-C, and turns the errors of `work` into a message and an exit code.
  *
  * @param name - The command as the user types it, such as `member add`.
+ * @param options - `problems` are those of the command's own arguments, and are reported before anything connects.
  */
 export function clusterCommand(
   name: string,
   args: ConnectionArguments,
   env: CliEnvironment,
   work: (context: ClusterContext) => Promise<ExitCode>,
+  options: { readonly api?: Api; readonly problems?: readonly string[] } = {},
 ): Promise<ExitCode> {
   const output = new Output(env, args.json === true);
   return interruptible(env, async (signal) => {
     try {
-      const problems: string[] = [];
-      const connection = await resolveConnection(args, env, problems);
+      const problems = [...(options.problems ?? [])];
+      const resolved = await resolveConnection(args, env, problems);
       if (problems.length > 0) throw new InvalidInput(...problems);
-      return await work({ connection, output, clock: env.clientPlatform?.clock ?? nodeClock(), signal });
+      const { api = name.startsWith('hosts ') ? 'hosts' : 'client' } = options;
+      const changes = !READING_COMMANDS.includes(name);
+      const target = await checkTarget(resolved, { api, changes, output, signal });
+      signal.throwIfAborted();
+      const code = await work({ ...target, output, clock: env.clientPlatform?.clock ?? nodeClock(), signal });
+      return code === exitCode.ok && target.conflict !== null ? exitCode.degraded : code;
     } catch (error) {
       const failure = failureOf(error, name);
       if (signal.aborted) {

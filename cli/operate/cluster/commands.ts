@@ -38,7 +38,17 @@ Exit codes:
 
 export const member = {
   name: 'member',
-  description: 'Add, remove, replace, promote or demote members.',
+  description: 'List, add, remove, replace, promote or demote members.',
+} as const satisfies CommandDefinition;
+
+export const memberList = {
+  name: 'member list',
+  description: 'List the voters and learners, with their addresses.',
+  parameters: connectionParameters,
+  help: `
+Without a leader, the list is the latest one that any member has, and may be
+outdated. \`kontiki status\` shows whether the members are up.
+${operationHelp}`,
 } as const satisfies CommandDefinition;
 
 const changeParameters = {

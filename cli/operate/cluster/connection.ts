@@ -1,16 +1,19 @@
 import { dirname, resolve } from 'node:path';
 import type { ConnectOptions, TlsOptions } from '../../../src/client/index.ts';
+import { normalisePastedText } from '../../../src/tooling/pasted-text.ts';
 import { type CliEnvironment, FileRefused, messageOf } from '../../environment.ts';
 import { durationOption } from '../../option-values.ts';
+import { holdsPem } from '../../secrets.ts';
 
 /** The options that every command for a running cluster takes. Spread them into its `parameters`. */
 export const connectionParameters = {
   '--endpoints <list>': 'members as ID=HOST:PORT, separated by commas; one is enough',
   '--group <name>': 'Raft group (default: "default")',
+  '--cluster-id <id>': 'refuse any other cluster; `kontiki status` shows the id',
   '--ca <file>': "certificate of the cluster's authority",
   '--cert <file>': 'certificate to present',
   '--key <file>': 'private key of that certificate',
-  '--config <file>': 'YAML or JSON file with endpoints, group, ca, cert and key',
+  '--config <file>': 'YAML or JSON file with endpoints, group, clusterId, ca, cert and key',
   '--timeout <duration>': 'how long to wait for the cluster, such as 30s or 5m',
   '--json': 'print the result or the error as JSON',
 } as const;
@@ -20,14 +23,19 @@ export const connectionHelp = `
 Each connection setting comes from its flag, or else from its environment
 variable (KONTIKI_ENDPOINTS, KONTIKI_GROUP, KONTIKI_CA, KONTIKI_CERT,
 KONTIKI_KEY, KONTIKI_CONFIG, KONTIKI_TIMEOUT), or else from the config file.
-Paths in the config file are relative to that file.`;
+Paths in the config file are relative to that file. A command that changes
+something is refused if the settings lead to more than one cluster.`;
 
-const FILE_SETTINGS = ['endpoints', 'group', 'ca', 'cert', 'key'] as const;
+const FILE_SETTINGS = ['endpoints', 'group', 'ca', 'cert', 'key', 'clusterId'] as const;
+const PATH_SETTINGS: readonly string[] = ['ca', 'cert', 'key', 'config'];
+/** The parser's time grows with the square of the number of keys. */
+const CONFIG_BYTES_MAX = 64 * 1024;
 type Setting = (typeof FILE_SETTINGS)[number] | 'config' | 'timeout';
 
 /** The parsed values of `connectionParameters`. */
 export type ConnectionArguments = { readonly [Name in Setting]?: string | undefined } & {
   readonly json?: boolean | undefined;
+  readonly allowUnrelatedHosts?: boolean | undefined;
 };
 
 /** Options that both `connect` and `connectAdmin` accept. */
@@ -38,6 +46,19 @@ export interface ConnectionOptions {
   /** Undefined unless the user set a timeout, so that a long operation can choose a longer default. */
   readonly requestTimeoutMs?: number | undefined;
   readonly platform?: ConnectOptions<unknown, unknown, unknown, unknown>['platform'];
+}
+
+export interface ResolvedConnection extends ConnectionOptions {
+  readonly clusterId?: string | undefined;
+  readonly allowUnrelatedHosts?: boolean | undefined;
+  /** Present if a variable has replaced a setting of the config file that chooses the cluster. */
+  readonly overridden?:
+    | {
+        readonly file: string;
+        readonly by: string;
+        readonly settings: Pick<ConnectionOptions, 'members' | 'group'>;
+      }
+    | undefined;
 }
 
 /** A setting's value, and the flag, variable or file that it came from, for error messages. */
@@ -56,19 +77,27 @@ export async function resolveConnection(
   args: ConnectionArguments,
   env: CliEnvironment,
   problems: string[],
-): Promise<ConnectionOptions> {
+): Promise<ResolvedConnection> {
   const given = (name: Setting): Found | undefined => {
     const [flag, variable] = [args[name], `KONTIKI_${name.toUpperCase()}`];
-    if (flag !== undefined) return { value: flag, source: `--${name}` };
-    const value = env.variables[variable];
+    if (flag !== undefined)
+      return { value: flag, source: name === 'clusterId' ? '--cluster-id' : `--${name}` };
+    // The pin has no variable, because it guards against stale variables.
+    const value = name === 'clusterId' ? undefined : env.variables[variable];
     return value ? { value, source: variable } : undefined;
   };
   const configFile = given('config');
   const problemsBefore = problems.length;
-  const config = configFile === undefined ? {} : await readConfig(configFile, env, problems);
+  for (const name of [...FILE_SETTINGS, 'config'] as const) problems.push(...pemProblems(name, given(name)));
+  const config =
+    configFile === undefined || problems.length > problemsBefore
+      ? {}
+      : await readConfig(configFile, env, problems);
   if (problems.length > problemsBefore) return { members: [] };
-  const [endpoints, group, ca, cert, key] = FILE_SETTINGS.map((name) => given(name) ?? config[name]);
-  const members = (endpoints?.value ?? '').split(/[\s,]+/).filter((member) => member !== '');
+  const [endpoints, group, ca, cert, key, clusterId] = FILE_SETTINGS.map(
+    (name) => given(name) ?? config[name],
+  );
+  const members = membersOf(endpoints);
   if (members.length === 0) {
     problems.push(
       'found no endpoints: name a member with --endpoints ID=HOST:PORT, with KONTIKI_ENDPOINTS, or in a --config file',
@@ -77,13 +106,38 @@ export async function resolveConnection(
   const timeout = given('timeout');
   const timeoutMs = timeout && durationOption(timeout.source, timeout.value, problems);
   if (timeoutMs === 0) problems.push(`${timeout?.source}: expected a duration greater than 0`);
+  // With a config file from a variable, KONTIKI_GROUP is the ordinary way to choose among the groups of its hosts.
+  const [byEndpoints, byGroup] = (['endpoints', 'group'] as const).map(
+    (name) =>
+      args[name] === undefined &&
+      (name === 'endpoints' || args.config !== undefined) &&
+      config[name] !== undefined &&
+      config[name].value !== (given(name) ?? config[name]).value,
+  );
+  const by = [byEndpoints && endpoints?.source, byGroup && group?.source].filter(Boolean).join(' with ');
+  const settings = {
+    members: byEndpoints ? membersOf(config.endpoints) : members,
+    group: (byGroup ? config.group : group)?.value,
+  };
   return {
     members,
     group: group?.value,
+    clusterId: clusterId?.value,
+    allowUnrelatedHosts: args.allowUnrelatedHosts,
+    overridden: configFile && by !== '' ? { file: configFile.value, by, settings } : undefined,
     tls: readTls({ ca, cert, key }, env, problems),
     requestTimeoutMs: timeoutMs && Math.ceil(timeoutMs),
     platform: env.clientPlatform,
   };
+}
+
+const membersOf = (endpoints: Found | undefined): string[] =>
+  (endpoints?.value ?? '').split(/[\s,]+/).filter((member) => member !== '');
+
+function pemProblems(name: string, found: Found | undefined): string[] {
+  if (found === undefined || !holdsPem(found.value)) return [];
+  const expected = PATH_SETTINGS.includes(name) ? ', expected the path of a file' : '';
+  return [`${found.source}: found the text of a key or certificate${expected}`];
 }
 
 async function readConfig(
@@ -91,14 +145,22 @@ async function readConfig(
   env: CliEnvironment,
   problems: string[],
 ): Promise<Partial<Record<Setting, Found>>> {
-  const text = readFile(file, env, problems);
-  if (text === null) return {};
+  const problemsBefore = problems.length;
+  const text = normalisePastedText(readFile(file, env, problems, CONFIG_BYTES_MAX) ?? '');
+  if (problems.length > problemsBefore) return {};
+  if (/^ *(```|~~~)/m.test(text)) {
+    problems.push(
+      `${file.value}: found a Markdown code fence, expected only YAML or JSON: delete the lines with \`\`\``,
+    );
+    return {};
+  }
   // The parser is loaded only when needed, because `kontiki --help` imports this module.
   const { parse } = await import('yaml');
   let content: unknown;
   try {
-    // The failsafe schema reads every scalar as a string, so that a group named 007 keeps its name.
-    content = parse(text, { schema: 'failsafe', logLevel: 'error' });
+    // The failsafe schema reads every scalar as a string, so that a group named 007 keeps its name. Only an
+    // unquoted null is not a name.
+    content = parse(text, { schema: 'failsafe', customTags: ['null'], logLevel: 'error' });
   } catch (error) {
     // Later lines of the message quote the file, which could be a private key that was named by mistake.
     problems.push(`${file.value}: ${messageOf(error).split('\n')[0]?.replace(/:$/, '')}`);
@@ -118,9 +180,12 @@ async function readConfig(
     const source = `${file.value}: ${key}`;
     if (name === undefined) problems.push(`${source}: unknown key, expected one of ${expected}`);
     else if (typeof value !== 'string' || value === '') {
-      problems.push(`${source}: expected ${name === 'endpoints' ? 'a list of ID=HOST:PORT' : 'a string'}`);
+      problems.push(
+        `${source}: expected ${name === 'endpoints' ? 'a list of ID=HOST:PORT' : 'a string'}${found === null ? ', found no value' : ''}`,
+      );
     } else {
-      const isPath = name !== 'endpoints' && name !== 'group';
+      problems.push(...pemProblems(name, { value, source }));
+      const isPath = PATH_SETTINGS.includes(name);
       config[name] = { value: isPath ? resolve(dirname(file.value), value) : value, source };
     }
   }
@@ -140,9 +205,14 @@ function readTls(
   return { ca: read(files.ca), cert: read(files.cert), key: read(files.key) };
 }
 
-function readFile({ value, source }: Found, env: CliEnvironment, problems: string[]): string | null {
+function readFile(
+  { value, source }: Found,
+  env: CliEnvironment,
+  problems: string[],
+  bytesMax?: number,
+): string | null {
   try {
-    return env.readText(value, 'text');
+    return env.readText(value, 'text', bytesMax);
   } catch (error) {
     if (!(error instanceof FileRefused)) throw error;
     problems.push(`${source}: ${error.message}`);

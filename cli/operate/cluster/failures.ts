@@ -1,6 +1,7 @@
 import { InvalidOptions, KontikiError } from '../../../src/common/errors.ts';
 import { FileRefused } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { withoutSecrets } from '../../secrets.ts';
 
 /** Thrown by a command whose arguments are invalid, before it has changed anything. */
 export class InvalidInput extends Error {
@@ -60,6 +61,18 @@ const REFUSED: ReadonlyMap<string | null, string> = new Map([
   ['would-lose-quorum', '`kontiki status` shows who is down. --force starts the change anyway.'],
 ]);
 
+export const adviceOnTargets =
+  'Name one cluster with --endpoints and --group, or unset the variable. For hosts that belong together but share no group, pass --allow-unrelated-hosts.';
+
+/** The reasons for which the settings name no single cluster, with the advice for each. */
+const WRONG_TARGET: ReadonlyMap<string | null, string> = new Map([
+  ['mixed-clusters', `Nothing was changed. ${adviceOnTargets}`],
+  [
+    'wrong-cluster',
+    'Nothing was changed. Check the endpoints and the group. After a restore, update the cluster id.',
+  ],
+]);
+
 /** Returns the message and exit code for an error, or null if the error is unexpected, and so is a bug. */
 export function failureOf(error: unknown, command: string): Failure | null {
   if (error instanceof InvalidInput || error instanceof InvalidOptions || error instanceof FileRefused) {
@@ -67,19 +80,21 @@ export function failureOf(error: unknown, command: string): Failure | null {
     return {
       code: 'KONTIKI_INVALID_INPUT',
       reason: null,
-      message: problems.join('; '),
+      message: withoutSecrets(problems.join('; ')),
       advice: `Nothing was changed. See \`kontiki ${command} --help\` for usage.`,
       exitCode: exitCode.badInput,
     };
   }
   if (!(error instanceof KontikiError)) return null;
   const reason = 'reason' in error && typeof error.reason === 'string' ? error.reason : null;
-  const failure = { code: error.code, reason, message: error.message };
+  const failure = { code: error.code, reason, message: withoutSecrets(error.message) };
   if (!error.outcomeKnown) {
     const advice =
       'The operation may have taken effect, or may still do so. Check its effect before you repeat it.';
     return { ...failure, advice, exitCode: exitCode.outcomeUnknown };
   }
+  const onTarget = WRONG_TARGET.get(reason);
+  if (onTarget !== undefined) return { ...failure, advice: onTarget, exitCode: exitCode.badInput };
   const advice = UNAVAILABLE.get(reason) ?? REFUSED.get(reason) ?? null;
   return { ...failure, advice, exitCode: UNAVAILABLE.has(reason) ? exitCode.unavailable : exitCode.refused };
 }
@@ -90,6 +105,7 @@ function inTermsOfFlags(problem: string): string {
     .replace(/^members(\[\d+\])?(\.\w+)?:/, '--endpoints:')
     .replace(/^(?:tls\.)?(group|ca|cert|key|from):/, '--$1:')
     .replace(/^(?:add|remove|replace|promote|demote)\[\d+\][.\w]*: /, '')
+    .replace(/^clusterId:/, '--cluster-id or clusterId:')
     .replace(/^tls:/, '--ca, --cert or --key:')
     .replace('with `tls`', 'with TLS');
 }

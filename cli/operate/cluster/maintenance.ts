@@ -9,7 +9,6 @@ import { adminCommand } from './admin-command.ts';
 import { type SavedBackup, withBackupFile } from './backup-file.ts';
 import type { backup, check, repair, snapshot, transferLeader, upgrade } from './commands.ts';
 import { divergenceOf } from './diagnosis.ts';
-import { InvalidInput } from './failures.ts';
 import { formatBytes } from './formats.ts';
 
 export function transferLeaderCommand(
@@ -46,17 +45,22 @@ export function snapshotCommand(args: ArgumentsOf<typeof snapshot>, env: CliEnvi
 
 export function backupCommand(args: ArgumentsOf<typeof backup>, env: CliEnvironment): Promise<ExitCode> {
   const { file: path, member, local, overwrite = false } = args;
-  return adminCommand('backup', args, env, async (admin, context) => {
-    const { output, signal } = context;
-    if (local && member === undefined)
-      throw new InvalidInput('--local needs --member, the member to back up');
-    const saved = await withBackupFile({ path, overwrite }, context, (save) => {
-      output.step('taking a snapshot');
-      return save(admin.backup({ member, consistency: local ? 'local' : 'linearizable', signal }));
-    });
-    output.result(saved, [describeBackup(saved)]);
-    return exitCode.ok;
-  });
+  const problems = local && member === undefined ? ['--local needs --member, the member to back up'] : [];
+  return adminCommand(
+    'backup',
+    args,
+    env,
+    async (admin, context) => {
+      const { output, signal } = context;
+      const saved = await withBackupFile({ path, overwrite }, context, (save) => {
+        output.step('taking a snapshot');
+        return save(admin.backup({ member, consistency: local ? 'local' : 'linearizable', signal }));
+      });
+      output.result(saved, [describeBackup(saved)]);
+      return exitCode.ok;
+    },
+    problems,
+  );
 }
 
 const describeBackup = ({ file, bytes, group, index }: SavedBackup): string =>
@@ -108,16 +112,21 @@ export function repairCommand(args: ArgumentsOf<typeof repair>, env: CliEnvironm
 }
 
 export function upgradeCommand(args: ArgumentsOf<typeof upgrade>, env: CliEnvironment): Promise<ExitCode> {
-  return adminCommand('upgrade', args, env, async (admin, { output, signal }) => {
-    const problems: string[] = [];
-    const version = integerOption('version', args.version, 1, VERSION_MAX, problems);
-    if (problems.length > 0) throw new InvalidInput(...problems);
-    const { dryRun = false } = args;
-    output.step(`${dryRun ? 'trying' : 'activating'} version ${version}`);
-    await admin.activateVersion(version, { signal, dryRun });
-    if (dryRun)
-      output.result({ version, dryRun }, [`Version ${version} passed the dry run. Nothing was changed.`]);
-    else output.result({ version }, [`Version ${version} is active.`]);
-    return exitCode.ok;
-  });
+  const problems: string[] = [];
+  const version = integerOption('version', args.version, 1, VERSION_MAX, problems);
+  return adminCommand(
+    'upgrade',
+    args,
+    env,
+    async (admin, { output, signal }) => {
+      const { dryRun = false } = args;
+      output.step(`${dryRun ? 'trying' : 'activating'} version ${version}`);
+      await admin.activateVersion(version, { signal, dryRun });
+      if (dryRun)
+        output.result({ version, dryRun }, [`Version ${version} passed the dry run. Nothing was changed.`]);
+      else output.result({ version }, [`Version ${version} is active.`]);
+      return exitCode.ok;
+    },
+    problems,
+  );
 }

@@ -1,24 +1,70 @@
-import { type Admin, OutcomeUnknown } from '../../../src/client/index.ts';
+import { type Admin, AdminFailed, OutcomeUnknown } from '../../../src/client/index.ts';
 import { MembershipAborted } from '../../../src/common/errors.ts';
 import type { NodeStatus, RequestedChange } from '../../../src/index.ts';
 import { hasTakenEffect } from '../../../src/node/serving/admin/change-effect.ts';
 import type { MembershipProgress } from '../../../src/raft/event.ts';
 import { sameMember } from '../../../src/raft/identity.ts';
-import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
+import {
+  type Configuration,
+  isVoter,
+  type Member,
+  members,
+} from '../../../src/raft/membership/configuration.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { adminCommand } from './admin-command.ts';
 import { type ClusterContext, pause } from './cluster-command.ts';
 import { clusterViewOf } from './cluster-view.ts';
-import type { memberAbort, memberAdd, memberRemove, memberReplace } from './commands.ts';
+import type { memberAbort, memberAdd, memberList, memberRemove, memberReplace } from './commands.ts';
 import { describeProgress } from './formats.ts';
+import { table } from './output.ts';
+import { STATUS_TIMEOUT_MS } from './status.ts';
 
 const POLL_MS = 1000;
 const ABORTED =
   'the membership change was aborted, by an operator or because a server did not answer or catch up; the voters are unchanged';
 
 type IdsArguments = ArgumentsOf<typeof memberRemove>;
+
+export function memberListCommand(
+  args: ArgumentsOf<typeof memberList>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
+  return adminCommand('member list', args, env, async (admin, { connection, output, signal }) => {
+    const status = await admin.status({
+      signal,
+      timeoutMs: connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS,
+    });
+    const { reference, leader } = clusterViewOf(status);
+    if (reference === null) {
+      const causes = status.members.map(
+        ({ address, error }) => `; ${address}: ${error?.message ?? 'not a member yet'}`,
+      );
+      throw new AdminFailed(`no member of a cluster has answered${causes.join('')}`, { reason: 'timed-out' });
+    }
+    const { clusterId, configuration } = reference;
+    const listed = members(configuration)
+      .map((one) => ({
+        id: one.id,
+        address: one.address,
+        membership: isVoter(configuration, one) ? 'voter' : 'learner',
+      }))
+      .sort((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
+    if (leader === null) output.note('There is no leader, so this list may be outdated.');
+    const rows = listed.map(({ id, address, membership }) => [
+      id,
+      address,
+      membership,
+      id === leader ? 'yes' : 'no',
+    ]);
+    output.result(
+      { clusterId, leader, members: listed },
+      table([['MEMBER', 'ADDRESS', 'MEMBERSHIP', 'LEADER'], ...rows]),
+    );
+    return exitCode.ok;
+  });
+}
 
 export function memberAddCommand(
   args: ArgumentsOf<typeof memberAdd>,

@@ -15,7 +15,7 @@ import { formatBytes } from './formats.ts';
 import { table } from './output.ts';
 
 /** The default of `--timeout`. It is short, because a member that is down delays the whole table by this much. */
-const TIMEOUT_MS = 3000;
+export const STATUS_TIMEOUT_MS = 3000;
 const INTERVAL_MS_MIN = 100;
 const CLEAR_SCREEN = '\x1b[H\x1b[2J';
 
@@ -29,7 +29,7 @@ export function statusCommand(args: ArgumentsOf<typeof status>, env: CliEnvironm
     const intervalMs = durationOption('--interval', args.interval, problems);
     if (intervalMs < INTERVAL_MS_MIN) problems.push(`--interval: expected at least ${INTERVAL_MS_MIN}ms`);
     if (problems.length > 0) throw new InvalidInput(...problems);
-    const timeoutMs = connection.requestTimeoutMs ?? TIMEOUT_MS;
+    const timeoutMs = connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS;
     const refresh = (json: object, lines: readonly string[]): void => {
       const time = timeOf(clock.wall());
       if (env.isOutputTerminal && !output.isJson) env.print(CLEAR_SCREEN);
@@ -38,8 +38,13 @@ export function statusCommand(args: ArgumentsOf<typeof status>, env: CliEnvironm
     for (let isFirst = true; ; isFirst = false) {
       try {
         const view = clusterViewOf(await admin.status({ signal, timeoutMs }));
-        const diagnosis = diagnose(view, clock.wall());
-        const json = { ...diagnosis, leader: view.leader, members: view.members };
+        const diagnosis = withConflict(diagnose(view, clock.wall()), context.conflict);
+        const json = {
+          ...diagnosis,
+          clusterId: view.reference?.clusterId ?? null,
+          leader: view.leader,
+          members: view.members,
+        };
         const lines = formatStatus(view, diagnosis);
         if (!args.watch) {
           output.result({ time: timeOf(clock.wall()), ...json }, lines);
@@ -56,6 +61,18 @@ export function statusCommand(args: ArgumentsOf<typeof status>, env: CliEnvironm
       await pause(intervalMs, context);
     }
   });
+}
+
+function withConflict(diagnosis: Diagnosis, conflict: string | null): Diagnosis {
+  if (conflict === null) return diagnosis;
+  const { health, problems } = diagnosis;
+  const message = `The table shows only one cluster, but ${conflict}.`;
+  const problem = { kind: 'mixed-clusters', member: null, message, advice: 'Correct the endpoints.' };
+  return {
+    ...diagnosis,
+    health: health === 'healthy' ? 'degraded' : health,
+    problems: [problem, ...problems],
+  };
 }
 
 const timeOf = (nowMs: number): string => dateOf(Math.floor(nowMs / 1000) * 1000);
@@ -79,6 +96,7 @@ function formatStatus(view: ClusterView, { health, problems, notes }: Diagnosis)
   return [
     ...table([heading, ...view.members.map(rowOf)]),
     '',
+    ...(view.reference === null ? [] : [`Cluster id: ${view.reference.clusterId}`]),
     `The cluster is ${health}.`,
     ...list('Problems:', problems),
     ...list('Notes:', notes),

@@ -35,8 +35,9 @@ export const kvGet = {
     ...connectionParameters,
   },
   help: `
-A string is printed as it is, with its control characters escaped, and any
-other value as JSON. Use --json to get a string exactly.
+The value of one key is printed as it is if it is a string, with its control
+characters escaped, and otherwise as JSON. Use --json to get a string exactly.
+The table shows every value as JSON, so strings have quotes there.
 
   kontiki kv get config/limit --endpoints n1=10.0.0.1:7001
   kontiki kv get --prefix config/ --json
@@ -70,11 +71,14 @@ export const kvDel = {
   parameters: {
     '[name]': 'the key to delete',
     '--prefix <text>': 'delete the keys that start with this text, if there are at most 10,000',
+    '--in-pages': 'with --prefix, delete any number of keys, in several writes',
     ...ifRevision,
     ...connectionParameters,
   },
   help: `
-Deleting a key that does not exist is not an error.
+Deleting a key that does not exist is not an error. With --in-pages, readers
+can see a part of the keys deleted, and keys that are added meanwhile may stay.
+After an interruption, run the command again.
 
   kontiki kv del config/limit
 ${connectionHelp}${exitCodes('the write was refused, and changed nothing', OUTCOME_UNKNOWN)}`,

@@ -20,21 +20,26 @@ export function coordinatorCommand(
   env: CliEnvironment,
   prepare: (problems: string[]) => Work,
 ): Promise<ExitCode> {
-  return clusterCommand(name, args, env, async (context) => {
-    const problems: string[] = [];
-    const work = prepare(problems);
-    if (problems.length > 0) throw new InvalidInput(...problems);
-    const { connection, signal } = context;
-    const client = connect<unknown, unknown, unknown, unknown>(connection);
-    const coordinator = new Coordinator(client, { platform: connection.platform });
-    try {
-      await requireCoordination(coordinator, signal);
-      return await work(coordinator, context);
-    } finally {
-      await coordinator.close();
-      await client.close();
-    }
-  });
+  const problems: string[] = [];
+  const work = prepare(problems);
+  return clusterCommand(
+    name,
+    args,
+    env,
+    async (context) => {
+      const { connection, signal } = context;
+      const client = connect<unknown, unknown, unknown, unknown>(connection);
+      const coordinator = new Coordinator(client, { platform: connection.platform });
+      try {
+        await requireCoordination(coordinator, signal);
+        return await work(coordinator, context);
+      } finally {
+        await coordinator.close();
+        await client.close();
+      }
+    },
+    { problems },
+  );
 }
 
 /** Reads before any write, because a command that another state machine does not expect can stop all its replicas. */

@@ -1,8 +1,10 @@
-import type { Entry } from '../../../src/coordination/index.ts';
+import { CoordinationRefused, type Coordinator, type Entry } from '../../../src/coordination/index.ts';
+import { prefixEnd, successor } from '../../../src/coordination/key-order.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, messageOf } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { integerOption } from '../../option-values.ts';
+import type { ClusterContext } from '../cluster/cluster-command.ts';
 import { table } from '../cluster/output.ts';
 import type { kvDel, kvGet, kvPut, kvWatch } from './commands.ts';
 import { coordinatorCommand, selectorOf } from './coordinator-command.ts';
@@ -48,8 +50,19 @@ export function kvDelCommand(args: ArgumentsOf<typeof kvDel>, env: CliEnvironmen
     const ifRevision = revisionOption('--if-revision', args.ifRevision, 0, problems);
     if (ifRevision !== undefined && args.prefix !== undefined)
       problems.push('--if-revision: expected a key instead of --prefix');
-    return async ({ kv }, { output, signal }) => {
-      const { revision, deleted } = await kv.delete(selector, { ifRevision, signal });
+    if (args.inPages && args.prefix === undefined) problems.push('--in-pages: expected --prefix');
+    return async ({ kv }, context) => {
+      const { output, signal } = context;
+      const { revision, deleted } = await (args.inPages && args.prefix !== undefined
+        ? deleteInPages(kv, args.prefix, context)
+        : kv.delete(selector, { ifRevision, signal }).catch((error: unknown) => {
+            if (!(error instanceof CoordinationRefused && error.reason === 'transaction-too-large' && args.prefix))
+              throw error;
+            throw new CoordinationRefused(
+              error.reason,
+              `${error.message}; to delete them in several writes, add --in-pages`,
+            );
+          }));
       const keys = deleted === 1 ? '1 key' : `${deleted} keys`;
       output.result({ revision, deleted }, [
         deleted === 0 ? 'No key matches.' : `Deleted ${keys} at revision ${revision}.`,
@@ -57,6 +70,35 @@ export function kvDelCommand(args: ArgumentsOf<typeof kvDel>, env: CliEnvironmen
       return exitCode.ok;
     };
   });
+}
+
+/** Half of what one write may delete, which leaves room for keys that are added between the read and the write. */
+const PAGE_KEYS = 5000;
+
+async function deleteInPages(
+  kv: Coordinator['kv'],
+  prefix: string,
+  { output, signal }: ClusterContext,
+): Promise<{ revision: number; deleted: number }> {
+  const end = prefixEnd(prefix);
+  let total = 0;
+  try {
+    // The position only moves forward, so a writer that puts deleted keys back cannot keep the command running.
+    for (let from = prefix; ; ) {
+      const page = await kv.range({ from, ...(end === null ? {} : { to: end }), limit: PAGE_KEYS, signal });
+      const last = page.entries.at(-1);
+      if (last === undefined) return { revision: page.revision, deleted: total };
+      const to = successor(last.key);
+      const { revision, deleted } = await kv.delete({ from, to }, { signal });
+      total += deleted;
+      if (page.next === null) return { revision, deleted: total };
+      output.progress(() => `deleted ${total} keys, ${page.count - deleted} to go`);
+      from = to;
+    }
+  } catch (error) {
+    if (total > 0) output.note(`Deleted ${total} keys so far. Run the command again to delete the rest.`);
+    throw error;
+  }
 }
 
 export function kvWatchCommand(args: ArgumentsOf<typeof kvWatch>, env: CliEnvironment): Promise<ExitCode> {
@@ -102,7 +144,7 @@ function tableOf(entries: readonly Entry<unknown>[]): string[] {
     key,
     modRevision,
     lease ?? '-',
-    textOf(value),
+    typedTextOf(value),
   ]);
   return table([['KEY', 'REVISION', 'LEASE', 'VALUE'], ...rows]);
 }
@@ -110,6 +152,13 @@ function tableOf(entries: readonly Entry<unknown>[]): string[] {
 const withJsonValue = (entry: Entry<unknown>): Entry<unknown> => ({ ...entry, value: jsonOf(entry.value) });
 const textOf = (value: unknown): string =>
   typeof value === 'string' ? value : JSON.stringify(jsonOf(value));
+
+/** Only a string has quotes, so a bigint, a date or NaN does not look like one. */
+function typedTextOf(value: unknown): string {
+  const json = jsonOf(value);
+  if (value === undefined || typeof value === 'bigint') return `${value}${value === undefined ? '' : 'n'}`;
+  return typeof json === 'string' && typeof value !== 'string' ? json : JSON.stringify(json);
+}
 
 /** Converts the values of the default codec that `JSON.stringify` would drop, garble or refuse. */
 function jsonOf(value: unknown): unknown {

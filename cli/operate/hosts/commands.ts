@@ -8,6 +8,7 @@ const hostParameters = {
   '--endpoints <list>':
     'the hosts, as ID=HOST:PORT separated by commas; other members of their groups are discovered',
   '--timeout <duration>': 'how long to wait for each answer of a host',
+  '--allow-unrelated-hosts': 'treat the hosts as one set although no group connects them',
 } as const;
 
 const operationParameters = {

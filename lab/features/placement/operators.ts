@@ -42,7 +42,9 @@ export class Operators {
     const random = simulation.random.stream(name);
     const dial = simulatedDial({ network, process, clock, sharesLinksOf: name, random, breaksPerMille: 0 });
     const members = machineIds.map((id) => ({ id, address: id }));
-    return { process, admin: connectAdmin({ members, platform: { clock, random, dial } }), running: null };
+    // A move can leave two sets of hosts that share no group.
+    const admin = connectAdmin({ members, allowUnrelatedHosts: true, platform: { clock, random, dial } });
+    return { process, admin, running: null };
   }
 
   start(): void {

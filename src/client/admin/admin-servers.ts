@@ -10,7 +10,7 @@ import type { CallScope } from './call-scope.ts';
 export type AdminSettings = Pick<
   ClientSettings<unknown, unknown, unknown, unknown>,
   'members' | 'group' | 'requestTimeoutMs' | 'reconnectFromMs' | 'reconnectToMs' | 'clock' | 'random' | 'dial'
->;
+> & { readonly clusterId?: ClusterId | undefined; readonly allowUnrelatedHosts?: boolean | undefined };
 
 /** An operation in the server's table, and its arguments as plain data. */
 export interface OperationRequest {

@@ -19,16 +19,10 @@ import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import type { Configuration } from '../../raft/membership/configuration.ts';
 import { aFunction, expecting, formatValue, required, unchecked } from '../../raft/option-validation.ts';
 import { Hosts } from '../hosts/hosts.ts';
-import { type ConnectOptions, clientSettings } from '../options.ts';
+import { type AdminOptions, adminSettings } from './admin-options.ts';
 import { AdminServers, isUnreachable, resultOf } from './admin-servers.ts';
 import { type ClusterStatus, clusterStatusOf } from './cluster-status.ts';
 import { type CallPlan, GroupCaller } from './group-caller.ts';
-
-/** The options of `connectAdmin`. They have the same meaning as in `connect`. */
-export type AdminOptions = Pick<
-  ConnectOptions<unknown, unknown, unknown, unknown>,
-  'members' | 'group' | 'tls' | 'requestTimeoutMs' | 'reconnect' | 'platform'
->;
 
 export interface AdminMembershipOptions extends Omit<MembershipOptions, 'onProgress'> {
   /** Called at each step of the change, and twice a second in between. If it throws, the call fails with that error. */
@@ -77,7 +71,7 @@ export interface AdminRepairOptions extends RepairStateOptions {
  * @throws InvalidOptions listing every validation problem in the options.
  */
 export function connectAdmin(options: AdminOptions | readonly string[] | string): Admin {
-  const settings = clientSettings(options);
+  const settings = adminSettings(options);
   return new Admin(new GroupCaller(new AdminServers(settings), settings.group, null));
 }
 
@@ -85,7 +79,8 @@ export function connectAdmin(options: AdminOptions | readonly string[] | string)
  * Operates one group of a running cluster. Its methods work like those of `RaftNode`, and throw the same errors. A
  * call for the leader finds it, and follows it when it changes. In addition, every call can throw:
  *
- * - `AdminRefused` if the caller lacks the admin right, or the replicas do not serve the call;
+ * - `AdminRefused` if the caller lacks the admin right, the replicas do not serve the call, or `members` lead to
+ *   different clusters;
  * - `AdminFailed` if it timed out or was aborted and has changed nothing, or `OutcomeUnknown` if it may have.
  */
 export class Admin implements AsyncDisposable {
@@ -108,12 +103,15 @@ export class Admin implements AsyncDisposable {
     assertOptions(options, requestOptions);
     const scope = this.#caller.open(options);
     try {
-      const survey = await this.#caller.survey(scope);
+      const [survey, conflict] = await Promise.all([
+        this.#caller.survey(scope),
+        this.#caller.conflict(scope),
+      ]);
       const { failure } = scope;
       if (failure !== null && !(failure instanceof AdminFailed && failure.reason === 'timed-out'))
         throw failure;
       if (survey.refusal !== null) throw survey.refusal;
-      return clusterStatusOf(survey, failure);
+      return { ...clusterStatusOf(survey, failure), ...(conflict && { conflict: conflict.message }) };
     } finally {
       scope.end();
     }

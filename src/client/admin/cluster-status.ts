@@ -8,6 +8,8 @@ import type { Survey } from './survey.ts';
 export interface ClusterStatus {
   /** The members of the latest configuration and any other replica that answered, sorted by id. */
   readonly members: readonly MemberStatus[];
+  /** Present if the client's `members` lead to different clusters, or not to its `clusterId`. Other calls then fail. */
+  readonly conflict?: string;
 }
 
 /** The answer of one member. Exactly one of `status` and `error` is null. */

@@ -17,6 +17,14 @@ import type { Exchange } from './admin-link.ts';
 import { type AdminServers, isUnreachable } from './admin-servers.ts';
 import { CallScope } from './call-scope.ts';
 import { type Answered, Survey } from './survey.ts';
+import {
+  conflictOf,
+  findTargets,
+  type Identify,
+  identifyHost,
+  identifyReplica,
+  type Target,
+} from './targets.ts';
 
 /** How to make one admin call, over all its attempts. */
 export interface CallPlan {
@@ -54,12 +62,16 @@ export class GroupCaller {
   /** The cluster on which the first call ran. Later calls run on no other. */
   #clusterId: ClusterId | null = null;
   readonly #parent: GroupCaller | null;
+  /** The cluster that the `clusterId` option demands. It does not apply to the client's other groups. */
+  readonly #pin: ClusterId | undefined;
+  #areHostsRelated = false;
   #isClosed = false;
 
   constructor(servers: AdminServers, group: GroupId, parent: GroupCaller | null) {
     this.servers = servers;
     this.group = group;
     this.#parent = parent;
+    this.#pin = group === servers.settings.group ? servers.settings.clusterId : undefined;
   }
 
   /** Starts the scope of a call. The caller must end it. */
@@ -85,9 +97,26 @@ export class GroupCaller {
     const survey = new Survey(this.servers, this.group);
     const seeds = [...this.servers.settings.members, ...this.#members];
     await survey.run(seeds, scope, () => isEnough?.(survey) ?? false, isEnough ? PATIENCE_MS : null);
-    const [latest] = survey.answersOf(this.#clusterId ?? survey.clusterId);
+    const [latest] = survey.answersOf(this.#clusterOf(survey));
     if (latest !== undefined) this.#members = members(latest.status.configuration);
     return survey;
+  }
+
+  /** Returns why the endpoints leave the group's cluster in doubt, or null if they do not. */
+  async conflict(scope: CallScope): Promise<AdminRefused | null> {
+    const targets = await this.#targets(identifyReplica(this.servers, this.group), scope);
+    return conflictOf(targets, { clusterId: this.#pin });
+  }
+
+  /** Like `conflict`, for all groups of the hosts. Related hosts stay so, even if a move separates their groups. */
+  async conflictOfHosts(scope: CallScope): Promise<AdminRefused | null> {
+    const { settings } = this.servers;
+    if (this.#areHostsRelated || (settings.allowUnrelatedHosts && settings.clusterId === undefined))
+      return null;
+    const targets = await this.#targets(identifyHost(this.servers), scope);
+    const conflict = conflictOf(targets, settings);
+    this.#areHostsRelated = conflict === null && targets.length > 0;
+    return conflict;
   }
 
   /**
@@ -166,6 +195,30 @@ export class GroupCaller {
     return this.#parent === null ? [this] : [this, ...this.#parent.#lineage];
   }
 
+  #clusterOf(survey: Survey): ClusterId | null {
+    return this.#clusterId ?? this.#pin ?? survey.clusterId;
+  }
+
+  async #targets(identify: Identify, scope: CallScope): Promise<readonly Target[]> {
+    const { settings } = this.servers;
+    const isCertain = settings.members.length === 1 && settings.clusterId === undefined;
+    return isCertain ? [] : (await findTargets(settings, identify, scope)).targets;
+  }
+
+  /**
+   * Ties this caller to the cluster of its endpoints, however many members another cluster reveals.
+   *
+   * @throws AdminRefused
+   */
+  async #chooseCluster(scope: CallScope): Promise<void> {
+    if (this.#clusterId !== null) return;
+    const targets = await this.#targets(identifyReplica(this.servers, this.group), scope);
+    const conflict = conflictOf(targets, { clusterId: this.#pin });
+    if (conflict !== null) throw conflict;
+    // A round that was cut short may have missed another cluster.
+    if (scope.failure === null) this.#clusterId ??= [...(targets[0]?.clusters.keys() ?? [])][0] ?? null;
+  }
+
   /**
    * Finds the leader, or the member with this id. Returns why it was not found if a later attempt may succeed.
    *
@@ -173,14 +226,19 @@ export class GroupCaller {
    */
   async #route(member: NodeId | undefined, scope: CallScope): Promise<Answered | string> {
     const find = (survey: Survey): Answered | undefined => {
-      const answers = survey.answersOf(this.#clusterId ?? survey.clusterId);
+      const answers = survey.answersOf(this.#clusterOf(survey));
       const id = member ?? answers[0]?.status.leader?.id;
       return answers.find((one) => one.id === id && (member !== undefined || one.status.role === 'leader'));
     };
     // The first replica to answer may be a stray one of another cluster, so the first call waits for a majority.
     const isAgreed = (survey: Survey): boolean =>
       this.#clusterId !== null || 2 * survey.answersOf(survey.clusterId).length > memberCount(survey);
-    const survey = await this.survey(scope, (one) => find(one) !== undefined && isAgreed(one));
+    const [survey] = await Promise.all([
+      this.survey(scope, (one) => find(one) !== undefined && isAgreed(one)),
+      this.#chooseCluster(scope),
+    ]);
+    // The endpoints may have come up between the two questions.
+    if (find(survey) !== undefined) await this.#chooseCluster(scope);
     const found = find(survey);
     if (scope.failure !== null) return survey.problems.join('; ');
     if (found !== undefined) {
@@ -188,14 +246,14 @@ export class GroupCaller {
       return found;
     }
     if (survey.refusal !== null) throw survey.refusal;
-    const view = survey.answersOf(this.#clusterId ?? survey.clusterId)[0]?.status;
+    const view = survey.answersOf(this.#clusterOf(survey))[0]?.status;
     if (
       view === undefined &&
       2 * survey.answersOf(survey.clusterId).length > memberCount(survey) &&
       survey.clusterId !== null
     ) {
       throw new AdminRefused(
-        `the members now belong to cluster ${survey.clusterId}, but this client has used cluster ${this.#clusterId}; create a new client`,
+        `the members now belong to cluster ${survey.clusterId}, but this client has used cluster ${this.#clusterOf(survey)}; create a new client`,
         { reason: 'cluster-changed' },
       );
     }

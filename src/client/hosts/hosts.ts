@@ -53,7 +53,7 @@ const CONCURRENCY_MAX = 128;
  *
  * - `PlacementIncomplete` if it makes no more progress, or was aborted or timed out. `problems` says why.
  * - `AdminFailed` if no host can be reached at the start, or if `list` was aborted or timed out.
- * - `AdminRefused` if the hosts refuse the caller.
+ * - `AdminRefused` if the hosts refuse the caller, or are unrelated. `list` reports the latter as `conflict`.
  */
 export class Hosts {
   readonly #caller: GroupCaller;
@@ -63,11 +63,13 @@ export class Hosts {
   }
 
   /** Lists the hosts and their groups, without waking idle groups. A host that is down is listed with an error. */
-  async list(options: HostListOptions = {}): Promise<Placement> {
+  async list(options: HostListOptions = {}): Promise<Placement & { readonly conflict?: string }> {
     assertOptions(options, requestOptions);
-    return this.#within(options, async (scope) =>
-      summaryOf(await new HostCaller(this.#caller.servers, scope).survey()),
-    );
+    return this.#within(options, async (scope) => {
+      const survey = new HostCaller(this.#caller.servers, scope).survey();
+      const [layout, conflict] = await Promise.all([survey, this.#caller.conflictOfHosts(scope)]);
+      return { ...summaryOf(layout), ...(conflict && { conflict: conflict.message }) };
+    });
   }
 
   /** Transfers leaderships until the hosts that are up lead equally many groups, as far as their members allow. */
@@ -117,8 +119,10 @@ export class Hosts {
 
   #run(options: PlacementOptions, phases: readonly Phase[]): Promise<PlacementResult> {
     const { concurrency = 4, onProgress = () => {} } = options;
-    return this.#within(options, (scope) =>
-      new PlacementRun(this.#caller.servers, scope, concurrency, onProgress)
+    return this.#within(options, async (scope) => {
+      const conflict = await this.#caller.conflictOfHosts(scope);
+      if (conflict !== null) throw conflict;
+      return new PlacementRun(this.#caller.servers, scope, concurrency, onProgress)
         .run(phases)
         .catch((error: unknown) => {
           // `AdminFailed` would claim that nothing has changed.
@@ -128,8 +132,8 @@ export class Hosts {
             reason,
             cause: error.cause,
           });
-        }),
-    );
+        });
+    });
   }
 
   async #within<T>(

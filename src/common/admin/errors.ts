@@ -16,7 +16,11 @@ export type AdminRefusal =
   | 'unknown-group'
   | 'unknown-member'
   /** The replica belongs to another cluster than the one that this client has used. */
-  | 'cluster-changed';
+  | 'cluster-changed'
+  /** The client's `members` lead to different clusters, or to hosts that no group connects. */
+  | 'mixed-clusters'
+  /** The client's `members` do not lead to the cluster that its `clusterId` option names. */
+  | 'wrong-cluster';
 
 /** An admin call was refused and had no effect. Repeating it does not help until an operator changes something. */
 export class AdminRefused extends ErrorWithReason<AdminRefusal> {

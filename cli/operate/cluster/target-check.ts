@@ -1,0 +1,161 @@
+import { adminSettings } from '../../../src/client/admin/admin-options.ts';
+import { AdminServers, type AdminSettings, keyOf } from '../../../src/client/admin/admin-servers.ts';
+import { CallScope } from '../../../src/client/admin/call-scope.ts';
+import {
+  conflictOf,
+  describeTarget,
+  type FoundTargets,
+  findTargets,
+  type Identify,
+  identifyHost,
+  identifyReplica,
+  type Target,
+} from '../../../src/client/admin/targets.ts';
+import { AdminFailed, AdminRefused, connect } from '../../../src/client/index.ts';
+import { decodeClientAnswer } from '../../../src/common/client-protocol/client-answer.ts';
+import type { ConnectionOptions, ResolvedConnection } from './connection.ts';
+import { adviceOnTargets } from './failures.ts';
+import type { Output } from './output.ts';
+
+/** The API that a command uses: that of `connect`, that of `connectAdmin` for one group, or `admin.hosts`. */
+export type Api = 'client' | 'admin' | 'hosts';
+
+interface Check {
+  readonly api: Api;
+  /** Whether the command must not run unless its target is certain. */
+  readonly changes: boolean;
+  readonly output: Output;
+  readonly signal: AbortSignal;
+}
+
+/** How long a command that only reads waits for the first endpoint. It reports an outage by itself. */
+const READING_TIMEOUT_MS = 3000;
+const RETRY_MS = 250;
+
+/**
+ * Finds out where the endpoints lead, before a command sends anything else. Returns options that lead to only one
+ * cluster. If that took a choice, which happens only for a command that reads, `conflict` says so.
+ *
+ * @throws AdminRefused if the target of a change is in doubt, or is not the pinned cluster.
+ */
+export async function checkTarget(
+  { overridden, clusterId, allowUnrelatedHosts, ...shared }: ResolvedConnection,
+  check: Check,
+): Promise<{ connection: ConnectionOptions; conflict: string | null }> {
+  const { api, changes, output } = check;
+  const expected = { clusterId, allowUnrelatedHosts };
+  const settings = adminSettings({ ...shared, ...expected });
+  const { targets } = await (changes || api === 'client' ? waitForTargets : askOnce)(shared, check);
+  const conflict = conflictOf(targets, expected);
+  if (conflict !== null && (changes || conflict.reason === 'wrong-cluster')) throw conflict;
+  const [target] = targets.filter(({ clusters }) => clusterId === undefined || clusters.has(clusterId));
+  if (target !== undefined && overridden !== undefined) {
+    const { targets: inFile } = await askOnce({ ...shared, ...overridden.settings }, check);
+    const isSame = ({ clusters }: Target): boolean =>
+      [...clusters.keys()].some((id) => target.clusters.has(id));
+    if (!inFile.some(isSame)) {
+      const other = inFile.map(describeTarget).join(' and to ') || 'no cluster that answers';
+      const message = `${overridden.file} leads to ${other}, but is overridden by ${overridden.by}, which leads to ${describeTarget(target)}`;
+      if (changes) throw new AdminRefused(message, { reason: 'mixed-clusters' });
+      output.note(`Warning: ${message}.`);
+    }
+  }
+  if (changes && target !== undefined) output.note(`Using ${targets.map(describeTarget).join(' and ')}.`);
+  if (conflict !== null)
+    output.note(
+      `Warning: ${conflict.message}.`,
+      `Reading only from ${describeTarget(target as Target)}.`,
+      adviceOnTargets,
+    );
+  // `connect` cannot be pinned, so a change is not offered the endpoints whose cluster is unknown.
+  const foreign =
+    conflict === null ? [] : targets.flatMap((one) => (one === target ? [] : one.endpoints.map(keyOf)));
+  const known = api === 'client' && (changes || clusterId) ? target?.endpoints : undefined;
+  const members = (known ?? settings.members)
+    .filter((one) => !foreign.includes(keyOf(one)))
+    .map(({ id, address }) => (id === '' ? address : `${id}=${address}`));
+  const [found = clusterId] = api === 'admin' && changes ? (target?.clusters.keys() ?? []) : [];
+  const own = api === 'client' ? {} : { clusterId: found, allowUnrelatedHosts };
+  return { connection: { ...shared, members, ...own }, conflict: conflict?.message ?? null };
+}
+
+/** Asks until an endpoint has answered, or all have refused the caller. The command itself reports a refusal. */
+async function waitForTargets(options: ConnectionOptions, check: Check): Promise<FoundTargets> {
+  return asking(options, check, undefined, async (ask, scope) => {
+    for (let why: string | undefined; ; await scope.sleep(RETRY_MS)) {
+      const found = await ask();
+      const { targets, failures } = found;
+      if (targets.length > 0) return found;
+      if (check.api === 'client') {
+        // A client knows which failures are final, and explains them.
+        const client = connect(options);
+        const limits = { timeoutMs: scope.replicaTimeoutMs, signal: check.signal };
+        await client.waitForLeader(limits).finally(() => client.close());
+        if (scope.failure === null) continue;
+      }
+      const refusals = failures.flatMap(({ error }) => (error instanceof AdminRefused ? [error] : []));
+      // A host that lacks the group says nothing about the hosts that are down.
+      const isRefused =
+        refusals.length === options.members.length ||
+        refusals.some(({ reason }) => reason !== 'unknown-group');
+      if (isRefused || (check.api === 'hosts' && failures.length < options.members.length)) return found;
+      if (scope.failure === null || why === undefined)
+        why = failures
+          .map(
+            ({ id, address, error }) =>
+              `; ${id || 'the member'} at ${address}: ${error?.message ?? 'no answer yet'}`,
+          )
+          .join('');
+      if (scope.failure !== null)
+        throw new AdminFailed(`no member of a cluster has answered${why}`, { reason: 'timed-out' });
+    }
+  });
+}
+
+function askOnce(options: ConnectionOptions, check: Check): Promise<FoundTargets> {
+  return asking(options, check, check.changes ? undefined : READING_TIMEOUT_MS, (ask) => ask());
+}
+
+async function asking<T>(
+  options: ConnectionOptions,
+  { api, signal }: Check,
+  timeoutMsMax = Number.POSITIVE_INFINITY,
+  work: (ask: () => Promise<FoundTargets>, scope: CallScope) => Promise<T>,
+): Promise<T> {
+  const settings = adminSettings(options);
+  const servers = new AdminServers(settings);
+  const identify = {
+    client: identifyAsClient(settings),
+    admin: identifyReplica(servers, settings.group),
+    hosts: identifyHost(servers),
+  }[api];
+  signal.throwIfAborted();
+  const scope = new CallScope(settings.clock, {
+    timeoutMs: Math.min(settings.requestTimeoutMs, timeoutMsMax),
+    signal,
+  });
+  try {
+    return await work(() => findTargets(settings, identify, scope), scope);
+  } finally {
+    scope.end();
+    servers.close();
+  }
+}
+
+/** Needs no admin right, because a replica names its cluster in its first message to a client. */
+function identifyAsClient({ dial, group }: AdminSettings): Identify {
+  return (server, scope) =>
+    new Promise((resolve, reject) => {
+      const fail = (why: string): void => reject(new AdminFailed(why, { reason: 'unreachable' }));
+      const receive = (message: Uint8Array): void => {
+        const answer = decodeClientAnswer(message);
+        if (answer.kind === 'news')
+          resolve({ clusters: new Map(answer.clusterId ? [[answer.clusterId, group]] : []) });
+      };
+      const channel = dial(server, { group }, { opened: () => {}, receive, closed: fail });
+      scope.onEnd(() => {
+        fail('no answer yet');
+        channel.close('closed by the client');
+      });
+    });
+}

@@ -1,0 +1,160 @@
+import { AdminRefused } from '../../common/admin/errors.ts';
+import { KontikiError } from '../../common/errors.ts';
+import type { CopyStatus, HostOperations } from '../../common/placement.ts';
+import type { NodeStatus } from '../../common/status/node-status.ts';
+import type { ClusterId, GroupId } from '../../raft/identity.ts';
+import { members } from '../../raft/membership/configuration.ts';
+import type { DialledReplica } from '../../transport/client-channel.ts';
+import { type AdminServers, keyOf, resultOf } from './admin-servers.ts';
+import { CallScope } from './call-scope.ts';
+
+/** A cluster, or a set of hosts that are connected by their groups, and the endpoints that lead to it. */
+export interface Target {
+  readonly endpoints: readonly DialledReplica[];
+  /** The group name of each cluster. Only a set of hosts has more than one. */
+  readonly clusters: ReadonlyMap<ClusterId, GroupId>;
+}
+
+export interface FoundTargets {
+  /** The target with the most endpoints comes first. An endpoint that belongs to no cluster yet is in none. */
+  readonly targets: readonly Target[];
+  /** The endpoints that did not answer. The error is null if the answer was still outstanding. */
+  readonly failures: readonly (DialledReplica & { readonly error: KontikiError | null })[];
+}
+
+/** What one server says about itself. */
+interface Identity {
+  readonly clusters: Target['clusters'];
+  /** For a host, itself and the members of its groups. */
+  readonly hosts?: readonly DialledReplica[];
+}
+
+/** Asks one server which clusters it belongs to. It must settle when `scope` ends. */
+export type Identify = (server: DialledReplica, scope: CallScope) => Promise<Identity>;
+
+export function identifyReplica(servers: AdminServers, group: GroupId): Identify {
+  return async (server, scope) => {
+    const exchange = servers.start(server, { operation: 'status', group }, scope);
+    const { clusterId } = await resultOf<NodeStatus>(exchange.read());
+    return { clusters: new Map(clusterId === null ? [] : [[clusterId, group]]) };
+  };
+}
+
+export function identifyHost(servers: AdminServers): Identify {
+  return async (server, scope) => {
+    const copies: CopyStatus[] = [];
+    const exchange = servers.start(server, { operation: 'hosts.list', group: servers.settings.group }, scope);
+    const { id } = await resultOf<HostOperations['hosts.list']['result']>(exchange.read(), (page) =>
+      copies.push(...((page ?? []) as CopyStatus[])),
+    );
+    const peers = copies.flatMap(({ replica }) => (replica === null ? [] : members(replica.configuration)));
+    return {
+      clusters: new Map(copies.flatMap(({ clusterId, group }) => (clusterId ? [[clusterId, group]] : []))),
+      hosts: [{ id, address: server.address }, ...peers],
+    };
+  };
+}
+
+/**
+ * How long to wait for the remaining servers after an answer. The wait is three times as long until a majority has
+ * answered, because the quickest endpoint may be the stale one.
+ */
+const PATIENCE_MS = 1000;
+
+/** Asks each endpoint once where it leads. Other hosts are asked only if they could connect two targets. */
+export async function findTargets(
+  { members: endpoints, clock }: Pick<AdminServers['settings'], 'members' | 'clock'>,
+  identify: Identify,
+  scope: CallScope,
+): Promise<FoundTargets> {
+  const answers = new Map<string, Identity | KontikiError | null>();
+  const identities = new Map<DialledReplica, Identity>();
+  let targets: Target[] = [];
+  for (let next = endpoints; next.length > 0 && scope.failure === null; ) {
+    const round = new CallScope(clock, { timeoutMs: scope.replicaTimeoutMs });
+    const stopWatching = scope.onEnd(() => round.end());
+    let outstanding = next.length;
+    const asking = next.map(async (server, _, { length }) => {
+      try {
+        const identity = await identify(server, round);
+        identities.set(server, identity);
+        answers.set(keyOf(server), identity);
+      } catch (error) {
+        if (!(error instanceof KontikiError)) throw error;
+        answers.set(keyOf(server), round.failure === null ? error : null);
+      }
+      outstanding -= 1;
+      if (identities.size === 0 || outstanding === 0) return;
+      const patienceMs = (2 * outstanding < length ? 1 : 3) * PATIENCE_MS;
+      round.sleep(Math.min(patienceMs, Math.ceil(scope.replicaTimeoutMs / 3))).then(() => round.end());
+    });
+    await Promise.all(asking).finally(() => {
+      stopWatching();
+      round.end();
+    });
+    targets = connectedSets(endpoints, identities);
+    const listed = targets.length > 1 ? [...identities.values()].flatMap(({ hosts = [] }) => hosts) : [];
+    const unasked = listed.filter((host) => !answers.has(keyOf(host)));
+    next = [...new Map(unasked.map(({ id, address }) => [keyOf({ id, address }), { id, address }])).values()];
+  }
+  const failures = endpoints.flatMap((endpoint) => {
+    const error = answers.get(keyOf(endpoint)) ?? null;
+    return error === null || error instanceof KontikiError ? [{ ...endpoint, error }] : [];
+  });
+  return { targets, failures };
+}
+
+/** Two servers are connected if they have a cluster in common, or list the same host at the same address. */
+function connectedSets(
+  endpoints: readonly DialledReplica[],
+  identities: ReadonlyMap<DialledReplica, Identity>,
+): Target[] {
+  let sets: { servers: DialledReplica[]; clusters: Target['clusters']; marks: Set<string> }[] = [];
+  for (const [server, { clusters, hosts = [] }] of identities) {
+    const marks = [...clusters.keys(), ...hosts.map(keyOf)];
+    const joined = sets.filter((set) => marks.some((mark) => set.marks.has(mark)));
+    sets = sets.filter((set) => !joined.includes(set));
+    sets.push({
+      servers: [...joined.flatMap((set) => set.servers), server],
+      clusters: new Map([...joined.flatMap((set) => [...set.clusters]), ...clusters]),
+      marks: new Set([...joined.flatMap((set) => [...set.marks]), ...marks]),
+    });
+  }
+  const position = ({ endpoints: [first] }: Target): number => endpoints.indexOf(first as DialledReplica);
+  return sets
+    .map(({ servers, clusters }) => ({
+      endpoints: endpoints.filter((one) => servers.includes(one)),
+      clusters,
+    }))
+    .filter((target) => target.endpoints.length > 0 && target.clusters.size > 0)
+    .sort((a, b) => b.endpoints.length - a.endpoints.length || position(a) - position(b));
+}
+
+/** Returns why it is not safe to change any of the targets, or null if it is. */
+export function conflictOf(
+  targets: readonly Target[],
+  {
+    clusterId,
+    allowUnrelatedHosts,
+  }: { clusterId?: ClusterId | undefined; allowUnrelatedHosts?: boolean | undefined },
+): AdminRefused | null {
+  const found = targets.map(describeTarget).join(' and to ');
+  if (
+    clusterId !== undefined &&
+    targets.length > 0 &&
+    !targets.some(({ clusters }) => clusters.has(clusterId))
+  )
+    return new AdminRefused(`expected cluster ${clusterId}, but the endpoints lead to ${found}`, {
+      reason: 'wrong-cluster',
+    });
+  return targets.length < 2 || allowUnrelatedHosts
+    ? null
+    : new AdminRefused(`the endpoints lead to different clusters: to ${found}`, { reason: 'mixed-clusters' });
+}
+
+export function describeTarget({ endpoints, clusters }: Target): string {
+  const [[clusterId, group] = []] = [...clusters].sort(([, a], [, b]) => Number(a > b) - Number(a < b));
+  const others = clusters.size > 1 ? `, one of ${clusters.size} groups` : '';
+  const at = endpoints.map(({ id, address }) => (id === '' ? address : `${id}=${address}`));
+  return `cluster ${clusterId} (group ${group}${others}) at ${at.join(', ')}`;
+}
