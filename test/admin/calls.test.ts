@@ -108,7 +108,7 @@ describe('calls for the leader', () => {
       });
     }));
 
-  it('do not go to a stray replica of another cluster', () =>
+  it('are refused if the endpoints lead to two clusters, or not to the pinned one', () =>
     AdminWorld.play(async (world) => {
       const { leader } = await world.start();
       await using stray = await world.cluster.open('a', {
@@ -116,7 +116,13 @@ describe('calls for the leader', () => {
         bootstrap: { members: [{ id: 'a', address: 'a' }] },
       });
       await stray.ready();
-      await world.connect(['a', 'n1', 'n2']).snapshot();
+      const mixed = world.connect(['a', 'n1', 'n2']);
+      await expect(mixed.snapshot()).rejects.toMatchObject({ reason: 'mixed-clusters' });
+      expect((await mixed.status()).conflict).toContain(`${stray.status().clusterId} (group default) at a=a`);
+      const pin = { clusterId: leader.status().clusterId ?? '' };
+      await expect(world.connect(['a'], pin).snapshot()).rejects.toMatchObject({ reason: 'wrong-cluster' });
+      expect(leader.status().snapshot).toBeNull();
+      await world.connect(['gone', 'n1'], pin).snapshot();
       expect([stray.status().snapshot, leader.status().snapshot]).toEqual([null, expect.anything()]);
     }));
 

@@ -63,7 +63,12 @@ describe('the command line', () => {
     [['member', 'walk'], "unknown command 'walk'"],
     [['help', 'walk'], "unknown command 'walk'"],
     [['completion', 'constructor'], 'found the unknown shell constructor, expected one of bash, zsh, fish'],
-    [['init', ''], 'found an empty argument after init'],
+    [['init', ''], 'found an empty argument for the folder of init'],
+    [['kv', 'del', '--prefix='], 'found an empty argument after --prefix'],
+    [['kv', 'del', '--prefix', '--group=a'], 'found --group=a after --prefix, expected a value'],
+    [['status', '--group', 'a', '--group=b'], 'found --group twice'],
+    [['snapshot', '--endpoints', 'a=127.0.0.1:1,b=127.0.0.1'], '--endpoints: '],
+    [['snapshot', '--endpoints', 'a=127.0.0.1:1', '--cluster-id', 'x'], '16 hex digits'],
     [['restore', 'monday.backup', '--out', '', '--member', 'n1=n1:1'], 'found an empty argument after --out'],
   ])('%j is refused with exit code 2', async (args, message) => {
     const { code, out, err } = await kontiki(...args);

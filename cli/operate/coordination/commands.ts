@@ -107,17 +107,23 @@ ${connectionHelp}${exitCodes('the next revision is no longer in the history')}`,
 
 export const locks = {
   name: 'locks',
-  description: 'List the holders and waiters of the locks and elections of kontiki/coordination.',
+  description: 'List or release the locks and elections of kontiki/coordination.',
   usage: '[name] [options]',
   parameters: {
     '[name]': 'list only this lock',
     '--prefix <text>': 'list only the locks whose names start with this text',
+    '--release': 'take the named lock from its holder, by revoking its lease',
+    '--token <n>': 'with --release, release only the hold with this token',
+    '--force': "with --release, accept that the lease's other locks and keys go too",
     ...connectionParameters,
   },
   help: `
 The holders of each lock come first, and then its waiters, in the order in
-which they will get it.
+which they will get it. OWNER and SINCE need version 2 of the state machine.
+
+A holder that is still running learns of --release at its next renewal. Until
+then, only its token can stop it.
 
   kontiki locks --endpoints n1=10.0.0.1:7001
-${connectionHelp}${exitCodes('the cluster refused the read')}`,
+${connectionHelp}${exitCodes('the cluster refused, or there was nothing to release', OUTCOME_UNKNOWN)}`,
 } as const satisfies CommandDefinition;

@@ -37,6 +37,11 @@ describe('the connection settings', () => {
     });
   });
 
+  it('can have CR line ends and non-breaking spaces', async () => {
+    const config = configFile('endpoints:\u00a0a=file:1\rgroup: "null"\r');
+    expect(await resolve({ config })).toMatchObject({ members: ['a=file:1'], group: 'null', problems: [] });
+  });
+
   it('can be JSON in UTF-16', async () => {
     const config = configFile(Buffer.from('\ufeff{"endpoints": "a=file:1"}\r\n', 'utf16le'));
     expect(await resolve({ config })).toMatchObject({ members: ['a=file:1'], tls: undefined, problems: [] });
@@ -57,6 +62,9 @@ describe('the connection settings', () => {
     ['endpoint: a=b:1', 'endpoint: unknown key'],
     ['endpoints: [{ id: a }]', 'expected a list of ID=HOST:PORT'],
     ['', 'expected a mapping'],
+    ['{"endpoints": "a=b:1", "group": null}', 'group: expected a string, found no value'],
+    ['```yaml\nendpoints: a=b:1\n```', 'found a Markdown code fence'],
+    ['key: |\n  -----BEGIN PRIVATE KEY-----\n  secret', 'expected the path of a file'],
     ['a: [secret', 'kontiki.yaml: '],
   ])('refuse the config file %j', async (content, message) => {
     const { problems } = await resolve({ config: configFile(content) });

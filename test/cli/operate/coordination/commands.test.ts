@@ -29,12 +29,16 @@ const run = async (cluster: Cluster, line: string) => (await start(cluster, line
 
 it('puts, gets and deletes keys, and reports a missing key and a failed condition', async () => {
   const cluster = await Cluster.ready(['n1']);
-  expect(await run(cluster, 'kv put a/1 100')).toEqual({ code: 0, out: 'Set a/1 at revision 2.\n', err: '' });
+  expect(await run(cluster, 'kv put a/1 100')).toEqual({
+    code: 0,
+    out: 'Set a/1 at revision 2.\n',
+    err: `Using cluster ${cluster.leader.status().clusterId} (group coordination) at n1=n1.\n`,
+  });
   expect(JSON.parse((await run(cluster, 'kv put a/2 {"n":1} --parse --json')).out)).toEqual({ revision: 3 });
   expect((await run(cluster, 'kv put a/1 x --if-revision 0')).code).toBe(1);
   await run(cluster, 'kv put b x --if-revision 0');
   expect((await run(cluster, 'kv get --prefix a/')).out).toBe(
-    'KEY  REVISION  LEASE  VALUE\na/1  2         -      100\na/2  3         -      {"n":1}\n',
+    'KEY  REVISION  LEASE  VALUE\na/1  2         -      "100"\na/2  3         -      {"n":1}\n',
   );
   expect(JSON.parse((await run(cluster, 'kv get --all --json')).out)).toMatchObject({
     revision: 4,
@@ -96,10 +100,47 @@ it('lists the holders and waiters of locks', async () => {
   expect(await run(cluster, 'locks')).toEqual({ code: 0, out: '', err: 'No lock is held.\n' });
   await cluster.hold(cluster.user('a'));
   await cluster.hold(cluster.user('b'), { mode: 'shared' });
-  expect((await run(cluster, 'locks job')).out).toBe(
-    'NAME  STATE  MODE       LEASE  TOKEN\njob   holds  exclusive  1      1\njob   waits  shared     2      -\n',
-  );
+  const rows = (await run(cluster, 'locks job')).out
+    .split('\n')
+    .map((row) => row.split(/ +/).slice(0, 5).join(' '));
+  expect(rows).toEqual([
+    'NAME STATE MODE LEASE TOKEN',
+    'job holds exclusive 1 1',
+    'job waits shared 2 -',
+    '',
+  ]);
   expect(JSON.parse((await run(cluster, 'locks --prefix x --json')).out)).toEqual({ locks: [] });
+});
+
+it('releases a lock, but takes nothing else from its holder without --force', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  expect((await run(cluster, 'locks job --release')).code).toBe(1);
+  const user = cluster.user('a');
+  const first = await cluster.hold(user);
+  const second = await cluster.hold(cluster.user('b'));
+  await cluster.settle(user.coordinator.kv.put('address', 'a', { lease: first.lock?.lease }));
+  expect(await run(cluster, 'locks job --release')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('such as address'),
+  });
+  expect((await run(cluster, 'locks job --release --force --token 9')).code).toBe(1);
+  expect(second.lock).toBeUndefined();
+  expect((await run(cluster, 'locks job --release --force')).code).toBe(0);
+  await cluster.until(() => second.lock !== undefined);
+  expect((await run(cluster, 'locks job --release')).code).toBe(0);
+});
+
+it('deletes more than 10,000 keys only with --in-pages, and no key outside the prefix', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  const { kv } = cluster.user('n1').coordinator;
+  const keys = ['a', 'a0', ...Array.from({ length: 10_001 }, (_, at) => `a/${at}`)];
+  await cluster.settle(Promise.all(keys.map((key) => kv.put(key, 1))));
+  expect(await run(cluster, 'kv del --prefix a/')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('--in-pages'),
+  });
+  expect((await run(cluster, 'kv del --prefix a/ --in-pages')).out).toContain('Deleted 10001 keys');
+  expect((await cluster.settle(kv.list())).entries.map(({ key }) => key)).toEqual(['a', 'a0']);
 });
 
 it('refuses invalid arguments, and gives up on a cluster that does not answer', async () => {
