@@ -84,6 +84,7 @@ export interface CoordinationSpec {
   readonly historyRevisions: number;
   readonly watchersMax: number;
   readonly valueBytes: number;
+  readonly bulkWriters: number;
 }
 
 /** The reports of lost peers that replicas get, and which replicas act on them. Shares are in thousandths. */

@@ -24,6 +24,9 @@ export function withCoordination(random: SimulatedRandom, document: ScenarioDocu
     ...(hasRoom && random.chance(500) ? { 'value-size': '64KiB' } : {}),
     ...(random.chance(200) ? { 'watchers-max': random.integer(1, 3) } : {}),
   };
+  const hasSmallLimits = /"(uncommitted|pending-requests|pendingRequestsMax|sessionWindow)"/.test(
+    JSON.stringify(document),
+  );
   const options = Object(cluster.options);
   const node = { ...options.node, subscriptionsMax: pick(random, [1, 2, 4]) };
   const rate = Math.min(Number(workload['operations-per-second']), 10);
@@ -31,7 +34,11 @@ export function withCoordination(random: SimulatedRandom, document: ScenarioDocu
     ...document,
     cluster: random.chance(200) ? { ...cluster, options: { ...options, node } } : cluster,
     // The participants take the place of some of the key-value load.
-    workload: { ...workload, 'operations-per-second': rate, coordination },
+    workload: {
+      ...workload,
+      'operations-per-second': rate,
+      coordination: hasSmallLimits ? { ...coordination, 'bulk-writers': 4 } : coordination,
+    },
   };
   return withReplacedCluster(random, coordinated);
 }

@@ -61,11 +61,23 @@ async function work(
   participant.maybePause(60, 0);
   // Some holders stay until a fault takes their lease, or until they are paused past it.
   const uses = participant.chance(200) ? (2 * spec.ttlMs) / USE_INTERVAL_MS : participant.integer(1, 5);
+  const bulk = { isOver: false };
+  for (let writer = 0; writer < spec.bulkWriters; writer += 1) void writeInBulk(participant, bulk);
   for (let use = 0; use < uses && !signal.aborted && (use === 0 || !participant.isLeaving); use += 1) {
     participant.record({ kind: 'lock-used', by, name, token, isShared: mode === 'shared', use });
     await thread.sleep(USE_INTERVAL_MS);
   }
+  bulk.isOver = true;
   // A holder that has lost its lock writes too, as one does that was paused after it checked its signal.
   if (participant.chance(signal.aborted ? 1000 : 300))
     void participant.attempt(() => coordinator.kv.put(`b/${name}`, by, { ifLock: { name, token } }));
+}
+
+/** Keeps one write pending, which fills small limits. The last one is still pending when the lock is released. */
+async function writeInBulk(participant: Participant, bulk: { readonly isOver: boolean }): Promise<void> {
+  const { coordinator, thread } = participant;
+  while (!bulk.isOver && !participant.isLeaving) {
+    const written = await participant.attempt(() => coordinator.kv.put('bulk', participant.newId()));
+    if (written === undefined) await thread.sleep(USE_INTERVAL_MS);
+  }
 }

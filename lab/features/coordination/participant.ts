@@ -1,4 +1,4 @@
-import { Closed, KontikiError } from '../../../src/common/errors.ts';
+import { Closed, KontikiError, Overloaded } from '../../../src/common/errors.ts';
 import { type CoordinationCluster, Coordinator } from '../../../src/coordination/index.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { Random } from '../../../src/platform/random.ts';
@@ -45,7 +45,20 @@ export class Participant {
     this.#random = random;
     const clockDriftMaxRatio = spec.driftPerMille / 1000;
     this.thread = new PausableThread(clock, 1 + (drifts ? this.pick([-1, -1, 1]) * clockDriftMaxRatio : 0));
-    this.coordinator = new Coordinator(this.thread.connect(cluster, trueNowMs), {
+    const connected = this.thread.connect(cluster, trueNowMs);
+    const { propose } = connected;
+    connected.propose = (command, options) => {
+      const answer = propose(command, options);
+      if (command[0] === 'renew') {
+        answer.then(
+          () => record({ kind: 'renewal', by: name, refusal: null }),
+          (error) =>
+            error instanceof Overloaded && record({ kind: 'renewal', by: name, refusal: error.reason }),
+        );
+      }
+      return answer;
+    };
+    this.coordinator = new Coordinator(connected, {
       ttlMs: spec.ttlMs,
       clockDriftMaxRatio,
       watchersMax: spec.watchersMax,

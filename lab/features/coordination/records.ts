@@ -7,7 +7,13 @@ export const LOCKS = ['job', 'leader'] as const;
 export const ELECTION = LOCKS[1];
 
 /** The input of the checkers of the coordination workload. It is plain data, so that it can be stored in a file. */
-export type CoordinationRecord = Transition | LockUse | LeaderStep | WatchRecord | Misbehavior;
+export type CoordinationRecord =
+  | Transition
+  | LockUse
+  | LeaderStep
+  | WatchRecord
+  | Misbehavior
+  | RenewalOutcome;
 
 /** A record with the true time at which it was made. */
 export type Timed<Record = CoordinationRecord> = Record & { readonly atMs: number };
@@ -69,6 +75,13 @@ export type WatchRecord = { readonly by: string } & (
     }
   | { readonly kind: 'leader-observed'; readonly token: number }
 );
+
+/** A renewal was acknowledged, or was refused with `Overloaded` for this reason. */
+export interface RenewalOutcome {
+  readonly kind: 'renewal';
+  readonly by: string;
+  readonly refusal: string | null;
+}
 
 /** A call ended in a way that its documentation does not allow. */
 export interface Misbehavior {

@@ -19,6 +19,9 @@ const settings = section({
   'value-size': size()
     .prefault('0B')
     .describe('The padding of the written values. With large values, a slow watcher runs out of credit.'),
+  'bulk-writers': integer(0, 1000)
+    .default(0)
+    .describe('The number of loops that write without a pause while a participant holds a lock.'),
 }).transform((given) => ({
   clients: given.clients,
   members: given.members,
@@ -27,6 +30,7 @@ const settings = section({
   historyRevisions: given['history-revisions'],
   watchersMax: given['watchers-max'],
   valueBytes: given['value-size'],
+  bulkWriters: given['bulk-writers'],
 }));
 
 /** The schema of `workload.coordination`. */

@@ -1,4 +1,4 @@
-import { Overloaded, SessionExpired } from '../../../src/common/errors.ts';
+import { SessionExpired } from '../../../src/common/errors.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { ExternalClient } from '../../workload/external-clients.ts';
 
@@ -23,10 +23,8 @@ export async function useNewCluster(client: ExternalClient, timeoutMs: number): 
     );
     const read = await client.read({ kind: 'read', key: KEY }, { timeoutMs });
     if (read.kind === 'read' && read.value === NEW_VALUE) return;
-    // Under a tiny limit on uncommitted bytes, the leader's own timestamp entries often leave no room. A
-    // short session can then expire while the client waits.
-    const mayLackRoom = failure instanceof Overloaded || failure instanceof SessionExpired;
-    if (failure !== null && attempt < (mayLackRoom ? 50 : 3)) continue;
+    // A short session can expire while the client waits.
+    if (failure !== null && attempt < (failure instanceof SessionExpired ? 50 : 3)) continue;
     const why = failure === null ? 'none' : messageOf(failure);
     throw new Error(`a client of the new cluster read ${JSON.stringify(read)} (write failure: ${why})`);
   }

@@ -207,4 +207,14 @@ export const coordinationMutants: readonly Mutant[] = [
     file: 'src/coordination/connection.js',
     edits: [{ find: 'this.grants.of(identifier) ?? this.origins.of(identifier) ?? ', plant: '' }],
   },
+  {
+    name: 'renewal-waits-behind-bulk-work',
+    description: 'A replica treats the renewal of a lease like any other command, and refuses it under load.',
+    source: 'release a821399 of Kontiki',
+    file: 'src/node/requests/proposal-queue.js',
+    edits: [
+      { find: "const isHighPriority = options.priority === 'high';", plant: 'const isHighPriority = false;' },
+      { find: 'PRIORITY_RESERVE.requests', plant: '0' },
+    ],
+  },
 ];

@@ -25,6 +25,11 @@ const shortHistory = scenario(
 );
 const brokenConnections = scenario('clients: 3, members: 0', '', '', ', lost-answers: 10%');
 const largeValues = scenario('clients: 4, members: 0, value-size: 256KiB', '', '', ', lost-answers: 5%');
+const bulkWork = scenario(
+  'clients: 1, members: 2, bulk-writers: 4',
+  '',
+  ', limits: {uncommitted: 1KiB, pending-requests: 4}',
+);
 const restore = scenario('clients: 1, members: 0', '{at: 3s, drill: {on: leader, do: restore}}');
 const replaced = (action: string): string =>
   scenario('clients: 1, members: 0', `{at: 3s, drill: {on: leader, do: ${action}, client: follow}}`);
@@ -55,6 +60,7 @@ export const coordinationCases: readonly (readonly [mutant: string, checker: str
   ['lease-outlives-its-cluster', 'recovery-drill', replaced('empty')],
   ['revision-outlives-its-cluster', 'recovery-drill', replaced('restore')],
   ['restore-rewinds-revisions', 'recovery-drill', restore],
+  ['renewal-waits-behind-bulk-work', 'renewals-admitted', bulkWork],
   ['deposed-leader-keeps-working', 'leader-work', deposedLeaders],
   ['leader-works-on-old-state', 'leader-work', deposedLeaders],
 ];

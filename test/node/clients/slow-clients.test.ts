@@ -40,9 +40,9 @@ class ManualClient implements ClientChannel {
     this.#owner.closed(reason);
   }
 
-  request(request: ClientRequest, timeoutMs = 3_600_000): void {
+  request(request: ClientRequest, timeoutMs = 3_600_000, isHighPriority = false): void {
     this.#lastId += 1;
-    this.#owner.receive(encodeClientRequest({ id: this.#lastId, timeoutMs }, request));
+    this.#owner.receive(encodeClientRequest({ id: this.#lastId, timeoutMs, isHighPriority }, request));
   }
 
   /** @param bytes - The size of the answer. A query that is itself a buffer gets an empty answer. */
@@ -112,12 +112,13 @@ async function openNode(answer: (value: Buffer) => unknown = (value) => value, p
     const [opened] = await readAll(client);
     if (opened?.kind !== 'session-opened') throw new Error('no session was opened');
     let sequence = 0;
-    return (bytes: number, timeoutMs?: number): void => {
+    return (bytes: number, timeoutMs?: number, isHighPriority?: boolean): void => {
       sequence += 1;
       const command = codec.encode(bytes);
       client.request(
         { kind: 'command', session: opened.session, sequence, lowestUnanswered: 1, command },
         timeoutMs,
+        isHighPriority,
       );
     };
   };
@@ -270,4 +271,19 @@ it('a client gets an error if its query throws', async () => {
   expect(await readAll(client)).toMatchObject([
     { kind: 'failed', failure: { message: expect.stringContaining('no such key') } },
   ]);
+});
+
+it('up to 128 high-priority commands run while the client is not reading, and are answered first', async () => {
+  const { calls, run, connect, readAll, openSession } = await openNode();
+  const client = connect();
+  const propose = await openSession(client);
+  propose(5 * MiB);
+  propose(2);
+  await run();
+  for (let i = 0; i < 129; i += 1) propose(1, undefined, true);
+  await run();
+  // The last three are beyond the session's window, so the ids of the answers show which ones were deferred.
+  expect(calls.apply).toBe(128);
+  const ids = (await readAll(client)).map((answer) => ('id' in answer ? answer.id : null));
+  expect(ids).toEqual([2, ...Array.from({ length: 128 }, (_, at) => 4 + at), 3, 132]);
 });

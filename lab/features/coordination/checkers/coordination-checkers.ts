@@ -6,6 +6,7 @@ import { FencedLocks } from './fenced-locks.ts';
 import { HoldersStop } from './holders-stop.ts';
 import { LeaderWork } from './leader-work.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
+import { RenewalsAdmitted } from './renewals-admitted.ts';
 import { WatchesEqualLog } from './watches-equal-log.ts';
 
 /** Creates the checkers of `workload.coordination`, which all judge the history at the end of the run. */
@@ -32,6 +33,7 @@ export function coordinationCheckers(scenario: Scenario, history: CoordinationHi
     ...(isWithinDrift ? [new HoldersStop(history)] : []),
     new WatchesEqualLog(history, spec.historyRevisions),
     new LeaderWork(history),
+    new RenewalsAdmitted(history),
     outcomes,
   ];
 }

@@ -41,7 +41,7 @@ export class WatchesEqualLog implements Checker {
     return this.#history.findViolation(this.name, (record) => {
       if (record.kind === 'transition') return this.#apply(record);
       if (record.kind === 'lock-used' || record.kind === 'leader-worked') return null;
-      return record.kind === 'misbehaved' ? null : this.#check(record);
+      return record.kind === 'misbehaved' || record.kind === 'renewal' ? null : this.#check(record);
     });
   }
 
