@@ -11,6 +11,7 @@ import { benchCore } from './core.ts';
 import { benchDiskState } from './disk-state.ts';
 import { benchGroups } from './groups.ts';
 import { benchGrowth } from './growth.ts';
+import { benchLimits, LIMIT_CASE_NAMES } from './limits.ts';
 import { benchManyGroups } from './many-groups.ts';
 import { benchMemory } from './memory.ts';
 import { benchOpening } from './opening.ts';
@@ -29,10 +30,11 @@ import { benchToxiproxy } from './toxiproxy.ts';
  * The directory for benchmark data. It is inside the checkout, so the benchmarks measure the checkout's disk.
  */
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
-/** README.md describes these flags with their sections: `calls`, `coordination`, `builds` and `peers`. */
+/** README.md describes these flags with their sections: `calls`, `coordination`, `limits`, `builds` and `peers`. */
 const { values: flags, positionals } = parseArgs({
   options: {
     part: { type: 'string', multiple: true },
+    case: { type: 'string', multiple: true },
     short: { type: 'boolean' },
     other: { type: 'string' },
     publish: { type: 'boolean' },
@@ -41,6 +43,7 @@ const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
 });
 const parts = flags.part ?? COORDINATION_PARTS;
+const cases = flags.case?.flatMap((names) => names.split(',')) ?? LIMIT_CASE_NAMES;
 const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>> = {
   core: () => benchCore(),
   calls: () => benchCalls(flags.other),
@@ -55,6 +58,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
     await benchGroups(scratch, count ?? 1000);
     for (const each of count === undefined ? [1000, 10_000] : [count]) await benchManyGroups(each);
   },
+  limits: () => benchLimits(scratch, cases),
   growth: (behind = 1_000_000) => benchGrowth(scratch, behind),
   opening: (entriesMax = 10_000_000) => benchOpening(scratch, entriesMax),
   overload: (seconds = 6) => benchOverload(scratch, seconds),
@@ -75,6 +79,9 @@ if (unknown.length > 0) {
   process.exitCode = 2;
 } else if (parts.some((part) => !COORDINATION_PARTS.includes(part))) {
   console.error(`--part: expected one of ${COORDINATION_PARTS.join(', ')}`);
+  process.exitCode = 2;
+} else if (cases.some((name) => !LIMIT_CASE_NAMES.includes(name))) {
+  console.error(`--case: expected one of ${LIMIT_CASE_NAMES.join(', ')}`);
   process.exitCode = 2;
 } else if (flags.publish && flags.short) {
   console.error('--publish: the figures of a --short run are too rough to publish; leave out --short');
