@@ -44,7 +44,8 @@ export function clusterCommand(
       if (problems.length > 0) throw new InvalidInput(...problems);
       const { api = name.startsWith('hosts ') ? 'hosts' : 'client' } = options;
       const changes = !READING_COMMANDS.includes(name);
-      const target = await checkTarget(resolved, { api, changes, output, signal });
+      const needsGroups = name === 'hosts balance' || name === 'hosts rebalance';
+      const target = await checkTarget(resolved, { api, changes, needsGroups, output, signal });
       signal.throwIfAborted();
       const code = await work({ ...target, output, clock: env.clientPlatform?.clock ?? nodeClock(), signal });
       return code === exitCode.ok && target.conflict !== null ? exitCode.degraded : code;

@@ -14,7 +14,7 @@ import {
 import { AdminFailed, AdminRefused, connect } from '../../../src/client/index.ts';
 import { decodeClientAnswer } from '../../../src/common/client-protocol/client-answer.ts';
 import type { ConnectionOptions, ResolvedConnection } from './connection.ts';
-import { adviceOnTargets } from './failures.ts';
+import { adviceOnTargets, CommandFailed } from './failures.ts';
 import type { Output } from './output.ts';
 
 /** The API that a command uses: that of `connect`, that of `connectAdmin` for one group, or `admin.hosts`. */
@@ -24,6 +24,8 @@ interface Check {
   readonly api: Api;
   /** Whether the command must not run unless its target is certain. */
   readonly changes: boolean;
+  /** Whether the command would do nothing on hosts that have no group. */
+  readonly needsGroups: boolean;
   readonly output: Output;
   readonly signal: AbortSignal;
 }
@@ -45,7 +47,11 @@ export async function checkTarget(
   const { api, changes, output } = check;
   const expected = { clusterId, allowUnrelatedHosts };
   const settings = adminSettings({ ...shared, ...expected });
-  const { targets } = await (changes || api === 'client' ? waitForTargets : askOnce)(shared, check);
+  const { targets, failures } = await (changes || api === 'client' ? waitForTargets : askOnce)(shared, check);
+  if (check.needsGroups && targets.length === 0 && failures.length < settings.members.length) {
+    const message = 'the hosts that answered have no groups: also name a host that has some in the endpoints';
+    throw new CommandFailed('KONTIKI_COMMAND_FAILED', message, { reason: 'no-groups' });
+  }
   const conflict = conflictOf(targets, expected);
   if (conflict !== null && (changes || conflict.reason === 'wrong-cluster')) throw conflict;
   const [target] = targets.filter(({ clusters }) => clusterId === undefined || clusters.has(clusterId));

@@ -72,7 +72,7 @@ describe('kontiki member', () => {
       });
       expect(JSON.parse(out).error.code).toBe('KONTIKI_MEMBERSHIP_ABORTED');
       expect(code).toBe(1);
-      expect(err).toMatch(/^waiting for a majority of the new voters/);
+      expect(err).toMatch(/^Using cluster .*\nwaiting for a majority of the new voters/);
     }));
 
   it('keeps waiting for a server that needs longer than the default timeout to catch up', () =>

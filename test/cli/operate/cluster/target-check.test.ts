@@ -93,3 +93,11 @@ it('hosts that no group connects are not rebalanced together', async () => {
   expect((await world.settle(hosts.list())).conflict).toContain('group other');
   expect([...other.nodes.keys()]).toEqual(['other']);
 });
+
+it('a rebalance fails if the endpoints name only a new, empty host', async () => {
+  const cluster = new PlacementCluster(1, ['a', 'b', 'c', 'd'], 1);
+  await cluster.bootstrapped();
+  const env = testMachine({ clientPlatform: cluster.connection('operator').platform });
+  const code = await cluster.world.settle(rebalanceCommand({ concurrency: '4', endpoints: 'd=d' }, env));
+  expect([code, env.errors.join('')]).toEqual([1, expect.stringContaining('have no groups')]);
+});
