@@ -5,6 +5,7 @@ import {
   encodeClientAnswer,
 } from '../../src/common/client-protocol/client-answer.ts';
 import { decodeClientRequest, encodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
+import { NOTICE_ID } from '../../src/common/client-protocol/notice.ts';
 import { hooks, msgpackCodec, type TimedMeta } from '../../src/index.ts';
 import type { AcceptClient, ChannelOwner, ClientChannel, Dial } from '../../src/transport/client-channel.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
@@ -266,7 +267,7 @@ it('a replica that is cut off from its leader ends its streams, and refuses new 
     const outcomes: ClientAnswer[] = [];
     const receive = (message: Uint8Array): void => {
       const answer = decodeClientAnswer(message);
-      if ('id' in answer) outcomes.push(answer);
+      if ('id' in answer && answer.id !== NOTICE_ID) outcomes.push(answer);
     };
     const to = { id: follower.id, address: follower.id };
     const channel = cluster.clientPlatform.dial(
