@@ -46,6 +46,9 @@ export const HOST_CASES: LimitCases = {
       const registry = new Registry();
       collectMetrics({ registry, nodes });
       await phase('Prometheus', () => registry.metrics());
+      const totals = new Registry();
+      collectMetrics({ registry: totals, nodes, hostTotals: true });
+      await phase('Prometheus, host totals', () => totals.metrics());
       await phase('OpenTelemetry', () => metricProducer({ nodes }).collect());
       await phase('close', () => host.close());
     },

@@ -1,6 +1,10 @@
 import { type Attributes, type HrTime, ValueType } from '@opentelemetry/api';
+import type { MetricDefinition } from '../metrics/catalogue.ts';
 import type { HistogramValue } from '../metrics/histogram.ts';
-import { definitions, type MetricsSources, Snapshot } from './metrics-source.ts';
+import { nodeClock } from '../platform/node-clock.ts';
+import { Slices } from '../platform/slices.ts';
+import type { Steps } from '../platform/steps.ts';
+import { definitions, type MetricsOptions, metricsReader, type Snapshot } from './metrics-source.ts';
 import { isTotal, units } from './opentelemetry-units.ts';
 
 /**
@@ -62,50 +66,63 @@ const noResource: ProducedResource = {
 /**
  * Creates a metric producer for a reader of the OpenTelemetry SDK. It provides every metric in
  * docs/metrics.md for one or more nodes, with the attributes `replica` and `group`, and exports histograms as
- * real histograms. All values are read at the same moment, when the reader collects.
+ * real histograms. The values are read when the reader collects.
  *
  * ```js
  * new PeriodicExportingMetricReader({ exporter, metricProducers: [metricProducer({ nodes: [node] })] });
  * ```
- *
- * @param options.nodes - The nodes, or a function that returns them at each collection if they change over
- *   time.
  */
-export function metricProducer(options: { readonly nodes: MetricsSources }): {
+export function metricProducer(options: MetricsOptions): {
   collect(): Promise<ProducedMetrics>;
 } {
+  const read = metricsReader(options);
   const startTime = now();
   return {
     collect: async () => {
-      const snapshot = new Snapshot(options.nodes);
+      const snapshot = await read();
       const times = { startTime, endTime: now() };
-      const metrics = metricsOf(snapshot, times).filter(({ dataPoints }) => dataPoints.length > 0);
+      const metrics = await new Slices(nodeClock()).run(metricsOf(snapshot, times));
       const scopeMetrics = [{ scope: { name: 'kontiki' }, metrics }];
       return { resourceMetrics: { resource: noResource, scopeMetrics }, errors: [] };
     },
   };
 }
 
-function metricsOf(snapshot: Snapshot, times: Pick<Point<never>, 'startTime' | 'endTime'>): ProducedMetric[] {
-  return definitions.map(([name, definition]): ProducedMetric => {
-    const { kind, help: description, unit } = definition;
-    const described: Described = {
-      descriptor: { name, description, unit: units[unit], valueType: ValueType.DOUBLE },
-      aggregationTemporality: 1,
-    };
-    if (kind === 'histogram') {
-      const dataPoints = snapshot
-        .histograms(name)
-        .map(({ labels, value }) => ({ ...times, attributes: labels, value: bucketsOf(value) }));
-      return { ...described, dataPointType: 0, dataPoints };
-    }
+type Times = Pick<Point<never>, 'startTime' | 'endTime'>;
+
+function* metricsOf(snapshot: Snapshot, times: Times): Steps<ProducedMetric[]> {
+  const metrics: ProducedMetric[] = [];
+  for (const [name, definition] of definitions) {
+    const metric = metricOf(name, definition, snapshot, times);
+    if (metric.dataPoints.length > 0) metrics.push(metric);
+    yield;
+  }
+  return metrics;
+}
+
+function metricOf(
+  name: string,
+  definition: MetricDefinition,
+  snapshot: Snapshot,
+  times: Times,
+): ProducedMetric {
+  const { kind, help: description, unit } = definition;
+  const described: Described = {
+    descriptor: { name, description, unit: units[unit], valueType: ValueType.DOUBLE },
+    aggregationTemporality: 1,
+  };
+  if (kind === 'histogram') {
     const dataPoints = snapshot
-      .samples(name)
-      .map(({ labels, value }) => ({ ...times, attributes: labels, value }));
-    return kind === 'gauge'
-      ? { ...described, dataPointType: 2, dataPoints }
-      : { ...described, dataPointType: 3, dataPoints, isMonotonic: isTotal(name, definition) };
-  });
+      .histograms(name)
+      .map(({ labels, value }) => ({ ...times, attributes: labels, value: bucketsOf(value) }));
+    return { ...described, dataPointType: 0, dataPoints };
+  }
+  const dataPoints = snapshot
+    .samples(name)
+    .map(({ labels, value }) => ({ ...times, attributes: labels, value }));
+  return kind === 'gauge'
+    ? { ...described, dataPointType: 2, dataPoints }
+    : { ...described, dataPointType: 3, dataPoints, isMonotonic: isTotal(name, definition) };
 }
 
 /** Converts Kontiki's cumulative bucket counts to the per-bucket counts that OpenTelemetry uses. */

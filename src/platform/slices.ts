@@ -32,6 +32,16 @@ export class Slices {
   #endsAt = 0;
   #stepsLeft = 0;
 
+  /**
+   * Returns the slices of a job that many groups may start in the same turn, such as a snapshot. Its first slice is
+   * very short, because only the later ones share the turn with other jobs.
+   */
+  static inBackground(clock: SliceClock): Slices {
+    const slices = new Slices(clock);
+    slices.begin(BACKGROUND_START_MS);
+    return slices;
+  }
+
   /** Begins the first slice. */
   constructor(clock: SliceClock) {
     this.#clock = clock;
@@ -68,10 +78,27 @@ export class Slices {
 
   /** Runs a generator that yields after each step, and resolves with the value that it returns. */
   async run<Result>(steps: Iterator<unknown, Result>): Promise<Result> {
+    return this.complete(steps);
+  }
+
+  /** Like `run`, but returns a promise only if the steps do not fit into the current slice. */
+  complete<Result>(steps: Iterator<unknown, Result>): Result | Promise<Result> {
+    const step = this.#advance(steps);
+    return step.done === true ? step.value : this.#continue(steps);
+  }
+
+  async #continue<Result>(steps: Iterator<unknown, Result>): Promise<Result> {
+    for (;;) {
+      await this.next();
+      const step = this.#advance(steps);
+      if (step.done === true) return step.value;
+    }
+  }
+
+  #advance<Result>(steps: Iterator<unknown, Result>): IteratorResult<unknown, Result> {
     for (;;) {
       const step = steps.next();
-      if (step.done === true) return step.value;
-      if (this.isOver()) await this.next();
+      if (step.done === true || this.isOver()) return step;
     }
   }
 }
@@ -95,6 +122,7 @@ export function sharedSlices(endOfTurn: Clock['endOfTurn']): SliceScheduler {
   };
 }
 
+const BACKGROUND_START_MS = 0.1;
 const JOBS_PER_TURN_MAX = 10;
 /** A small integer, which V8 stores without allocating. No slice has this many steps. */
 const STEPS_UNLIMITED = 2 ** 30 - 1;
