@@ -1,14 +1,18 @@
 import { bufferOf } from '../platform/buffer-of.ts';
+import type { Slices } from '../platform/slices.ts';
 
 /**
  * Reads byte ranges of known length from the start of a stream of chunks, and lets another consumer read the
  * rest.
  */
 export class ChunkReader {
+  /** If given, the reader yields to the event loop, because a stream in memory never does. */
+  readonly slices: Slices | undefined;
   readonly #chunks: AsyncIterator<Uint8Array>;
   #held: Uint8Array = new Uint8Array(0);
 
-  constructor(chunks: AsyncIterable<Uint8Array>) {
+  constructor(chunks: AsyncIterable<Uint8Array>, slices?: Slices) {
+    this.slices = slices;
     this.#chunks = chunks[Symbol.asyncIterator]();
   }
 
@@ -20,6 +24,7 @@ export class ChunkReader {
     const taken = Buffer.alloc(length);
     let filled = 0;
     while (filled < length) {
+      if (this.slices?.isOver() === true) await this.slices.next();
       if (this.#held.length === 0) {
         const step = await this.#chunks.next();
         if (step.done === true) return null;
@@ -42,6 +47,7 @@ export class ChunkReader {
     try {
       if (this.#held.length > 0) yield bufferOf(this.#held);
       for (let step = await chunks.next(); step.done !== true; step = await chunks.next()) {
+        if (this.slices?.isOver() === true) await this.slices.next();
         yield bufferOf(step.value);
       }
     } finally {

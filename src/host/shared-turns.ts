@@ -1,24 +1,27 @@
 import type { Clock } from '../platform/clock.ts';
+import { Slices } from '../platform/slices.ts';
 
 /**
  * Wraps a clock so that the callbacks that all groups schedule for the end of the event-loop turn run
  * together. Their messages to one peer then go out in one write, and their storage writes share one sync.
+ * A turn runs one slice of them, so that many busy groups do not block the event loop.
  */
 export function sharedTurns(clock: Clock): Clock {
   let due: (() => void)[] = [];
+  const slices = new Slices(clock);
   const run = (): void => {
     const callbacks = due;
     due = [];
-    for (const [at, callback] of callbacks.entries()) {
-      try {
-        callback();
-      } catch (error) {
-        // One of the end-of-turn callbacks threw. Reschedule the remaining ones before rethrowing, so that
-        // they still run.
-        const others = callbacks.slice(at + 1);
-        if (others.length > 0 && due.length === 0) clock.endOfTurn(run);
-        due.unshift(...others);
-        throw error;
+    let count = 0;
+    slices.begin();
+    try {
+      do callbacks[count++]?.();
+      while (count < callbacks.length && !slices.isOver());
+    } finally {
+      // The callbacks that are left when the slice is over, or one has thrown, run first in the next turn.
+      if (count < callbacks.length) {
+        if (due.length === 0) clock.endOfTurn(run);
+        due = callbacks.slice(count).concat(due);
       }
     }
   };

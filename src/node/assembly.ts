@@ -2,6 +2,7 @@ import { logCodec, userCodec } from '../common/codec/command-codec.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeRandom } from '../platform/node-random.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
+import { Slices } from '../platform/slices.ts';
 import { platformKey } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import type { Emit } from './base/events.ts';
@@ -30,6 +31,7 @@ import { PendingRequests } from './state/pending-requests.ts';
 import { PersistentState } from './state/persistence/persistent-state.ts';
 import { scalingSnapshotPolicy } from './state/snapshots/scaling-policy.ts';
 import { snapshotPolicy } from './state/snapshots/snapshot-policy.ts';
+import { inSlices } from './state/snapshots/snapshot-source.ts';
 import { SnapshotTaker } from './state/snapshots/snapshot-taker.ts';
 import { withSnapshotHead } from './state/tables/snapshot-head.ts';
 import { TimedState } from './state/time/timed-state.ts';
@@ -134,7 +136,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     );
     const persistence = stateMachine[hooks]?.persistence;
     if (persistence !== undefined) {
-      this.applier.persistent = new PersistentState(persistence, this.applier.library, (applied) =>
+      this.applier.persistent = new PersistentState(persistence, this.applier.library, clock, (applied) =>
         this.taker.isWantedAfter(applied),
       );
     }
@@ -164,7 +166,10 @@ export class NodeParts<Command, Result, Query, Answer> {
     // An async `snapshot()` can read the state at any time before it settles, so applying is paused until
     // then.
     if (isPromiseLike(chunks)) this.applier.holdUntil(chunks);
-    const whole = withSnapshotHead(this.applier.library.freeze(), chunks);
+    const slices = Slices.inBackground(this.clock);
+    const head = slices.complete(this.applier.library.freeze());
+    if (isPromiseLike(head)) this.applier.holdUntil(head);
+    const whole = inSlices(withSnapshotHead(head, chunks), slices);
     return this.applier.persistent?.syncAfter(whole, (error) => this.lifecycle.stop(error)) ?? whole;
   }
 }

@@ -1,51 +1,47 @@
 import type { Clock } from '../platform/clock.ts';
 import { sha256 } from '../platform/digest.ts';
+import { Slices } from '../platform/slices.ts';
+import { sleep } from '../platform/timer.ts';
 import { type DriverConnection, type DriverRow, type DriverStatement, prepare, quoteName } from './driver.ts';
 import type { ReadView } from './wal-database.ts';
 
-/** The amount of text that is hashed before the digest yields to the event loop. It takes about 2 ms. */
-const SLICE_LENGTH = 256 * 1024;
-/** The cost that a value adds to a slice besides its text, so that slices of small values take no longer than others. */
-const VALUE_COST = 32;
+/** The length of a slice. It is short, because commands wait for it. */
+const DIGEST_SLICE_MS = 2;
+/** The amount of text that is hashed at once. */
+const HASHED_LENGTH = 64 * 1024;
 /**
  * While commands are applied, the digest pauses between slices, because a command needs several turns of the event
  * loop. But the WAL cannot be checkpointed meanwhile, and a large checkpoint blocks the event loop. So once the WAL has
- * grown by `BACKLOG_BYTES`, the digest stops pausing, and takes one slice per turn for each multiple of that size.
+ * grown by `BACKLOG_BYTES`, the digest stops pausing, and its slices grow with each multiple of that size.
  */
 const PAUSE_MS = 2;
 const BACKLOG_BYTES = 16 * 1024 * 1024;
-const SLICES_PER_TURN_MAX = 8;
+const SLICE_GROWTH_MAX = 8;
 const OWN_TABLES = `'kontiki_format', 'kontiki_position', 'kontiki_records'`;
 
 /**
  * Hashes the schema, every row with its rowid, and the number of entries in each index. The result does not depend on
  * the layout of the pages, on Kontiki's own tables, or on the version of SQLite.
  */
-export async function logicalDigest(
-  view: ReadView,
-  clock: Pick<Clock, 'endOfTurn' | 'setTimer'>,
-): Promise<string> {
+export async function logicalDigest(view: ReadView, clock: Clock): Promise<string> {
   const hash = sha256();
   let text = '';
-  let cost = 0;
-  let slices = 0;
+  const slices = new Slices(clock);
+  slices.begin(DIGEST_SLICE_MS);
   for (const row of rowsOf(view.reader)) {
     for (const name in row) {
       const value = row[name];
       text += typeof value === 'number' ? `r${value},` : `${value},`;
-      cost += VALUE_COST;
     }
     text += '\n';
-    if (text.length + cost < SLICE_LENGTH) continue;
-    hash.update(Buffer.from(text, 'latin1'));
-    [text, cost] = ['', 0];
-    slices += 1;
+    if (text.length >= HASHED_LENGTH) {
+      hash.update(Buffer.from(text, 'latin1'));
+      text = '';
+    }
+    if (!slices.isOver()) continue;
     const backlog = view.walGrowthBytes() / BACKLOG_BYTES;
-    if (slices < Math.min(backlog, SLICES_PER_TURN_MAX)) continue;
-    slices = 0;
-    await new Promise<void>((resolve) =>
-      backlog > 0 && backlog < 1 ? clock.setTimer(PAUSE_MS, resolve) : clock.endOfTurn(resolve),
-    );
+    await (backlog > 0 && backlog < 1 ? sleep(clock, PAUSE_MS) : slices.next());
+    slices.begin(DIGEST_SLICE_MS * Math.min(Math.max(1, backlog), SLICE_GROWTH_MAX));
     view.assertOpen();
   }
   hash.update(Buffer.from(text, 'latin1'));

@@ -3,6 +3,7 @@ import { type ApplyMeta, hooks, type StateMachineHooks } from '../../../src/node
 import type { TimerRefused } from '../../../src/node/base/timed-hooks.ts';
 import type { Row } from '../../../src/node/state/tables/library-table.ts';
 import { TimedState } from '../../../src/node/state/time/timed-state.ts';
+import { runAtOnce } from '../../../src/platform/steps.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import { initialVersions, TIME_FORMAT } from '../../../src/storage/library-format.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
@@ -123,9 +124,9 @@ export class TimedDriver {
     return [[...this.#state.timers.freeze()], [...this.#state.events.freeze()]];
   }
 
-  load([timers, events]: Tables): void {
-    this.#state.timers.load(new Map(timers));
-    this.#state.events.load(new Map(events));
+  load([timers = [], events = []]: Tables): void {
+    runAtOnce(this.#state.timers.load(timers));
+    runAtOnce(this.#state.events.load(events));
   }
 }
 

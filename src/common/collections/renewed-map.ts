@@ -34,7 +34,7 @@ export class RenewedMap<Key, Value> {
   set(key: Key, value: Value): void {
     this.#untilRenewed -= 1;
     if (this.#untilRenewed < 0) {
-      this.#map = new Map(this.#map);
+      if (this.#map.size <= RENEWED_SIZE_MAX) this.#map = new Map(this.#map);
       this.#untilRenewed = RENEWED_AFTER + 4 * this.#map.size;
     }
     this.#map.set(key, value);
@@ -67,3 +67,5 @@ export class RenewedMap<Key, Value> {
  * The per-entry part keeps the amortized cost of copying low.
  */
 const RENEWED_AFTER = 1000;
+/** A larger map is not copied, because that would block the event loop. Its table fills up only rarely. */
+const RENEWED_SIZE_MAX = 65_536;

@@ -11,6 +11,7 @@ import { type GiveUp, refusalOf } from '../../common/requests/request.ts';
 import { SharedTimer } from '../../common/requests/shared-timer.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
+import { Slices } from '../../platform/slices.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import { channels } from '../base/channels.ts';
@@ -58,6 +59,7 @@ type Queried<Query, Answer> = Pick<StateMachine<never, unknown, Query, Answer>, 
  */
 export class ReadQueue<Query, Answer> {
   readonly #clock: Clock;
+  readonly #slices: Slices;
   readonly #timers: SharedTimer;
   readonly #limits: ReadLimits;
   readonly #stateMachine: Queried<Query, Answer>;
@@ -104,6 +106,7 @@ export class ReadQueue<Query, Answer> {
   constructor(parts: ReadQueueParts, limits: ReadLimits, stateMachine: Queried<Query, Answer>) {
     const { clock, instruments } = parts;
     this.#clock = clock;
+    this.#slices = new Slices(this.#clock);
     this.#timers = new SharedTimer(clock, limits.timeoutMs);
     this.#limits = limits;
     this.#stateMachine = stateMachine;
@@ -253,7 +256,9 @@ export class ReadQueue<Query, Answer> {
       this.#due.push(...this.#local);
       this.#local.clear();
     }
-    if (this.#due.length > 0 && !this.#isContinuationScheduled) this.#answerDue();
+    if (this.#due.length === 0 || this.#isContinuationScheduled) return;
+    this.#slices.begin();
+    this.#answerDue();
   }
 
   /**
@@ -261,10 +266,9 @@ export class ReadQueue<Query, Answer> {
    * long, and a leader that delays its heartbeats for them is replaced.
    */
   #answerDue(): void {
-    const beganAt = this.#clock.now();
     let answered = 0;
     for (const read of this.#due) {
-      if (answered > 0 && this.#clock.now() - beganAt >= ANSWER_SLICE_MS) break;
+      if (answered > 0 && this.#slices.isOver()) break;
       answered += 1;
       if (read.recipient?.isBusy === true && !read.request.settled) {
         this.#held.push(read);
@@ -286,7 +290,7 @@ export class ReadQueue<Query, Answer> {
   #continueLater(): void {
     if (this.#isContinuationScheduled) return;
     this.#isContinuationScheduled = true;
-    this.#clock.endOfTurn(() => {
+    this.#slices.later(() => {
       this.#isContinuationScheduled = false;
       // Reads cannot be answered while a command is being applied. They are not forgotten: `answerReady` is
       // called again when the command finishes.
@@ -453,9 +457,6 @@ export class ReadQueue<Query, Answer> {
 
 const NO_QUERY: unknown = Symbol('barrier');
 const BARRIER_TIMEOUT_MAX_MS = 60_000;
-
-/** How long reads are answered before yielding to the event loop. */
-const ANSWER_SLICE_MS = 10;
 
 const notStartedError: GiveUp = (_inLog, why, interruption) =>
   new ReadFailed(`the read was not started: ${why}`, interruption);

@@ -4,6 +4,7 @@ import { encodeBareRefusal, encodeRefusal } from '../../common/sessions/kept-ref
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import { parseSessionRecord } from '../../common/sessions/session-record.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
+import type { Steps } from '../../platform/steps.ts';
 import { asError, messageOf } from '../../platform/thrown-value.ts';
 import type { Index, SessionEntry } from '../../raft/log/entry.ts';
 import type { KeptAnswer, SessionChanges, SessionTableContent } from './session-content.ts';
@@ -49,13 +50,19 @@ export class AppliedSessions {
    * Applies one session entry. If it contains a command that must be applied, the command is passed to
    * `execute`.
    *
+   * @param sweep - Runs the steps of an expiry or eviction, and returns a promise if it yields to the event loop.
    * @throws UnknownRecordVersion, and any error that `execute` throws or rejects with.
    */
   apply(
     entry: SessionEntry,
     execute: (command: Uint8Array, entry: SessionEntry) => ApplyOutcome | Promise<ApplyOutcome>,
+    sweep?: (steps: Steps) => Promise<void> | undefined,
   ): SessionOutcome | Promise<SessionOutcome> {
-    const verdict = this.#table.apply(entry.index, parseSessionRecord(entry.payload));
+    const record = parseSessionRecord(entry.payload);
+    const steps = this.#table.sweepFor(record);
+    const sweeping = steps === null ? undefined : sweep?.(steps);
+    if (sweeping !== undefined) return sweeping.then(this.apply.bind(this, entry, execute, undefined));
+    const verdict = this.#table.apply(entry.index, record);
     if (verdict.kind !== 'execute') return verdict;
     const answer = execute(verdict.command, entry);
     // If `apply` is asynchronous, the result is stored in the session table only when it resolves. That is
@@ -107,9 +114,9 @@ export class AppliedSessions {
   }
 
   /** Replaces the table with that of a snapshot, once the state machine is restored and the digest verified. */
-  restore(content: SessionTableContent): void {
+  *restore(content: SessionTableContent): Steps {
     const { changes } = this.#table;
-    this.#table = SessionTable.restored(content, this.counts);
+    this.#table = yield* SessionTable.restored(content, this.counts);
     this.#table.changes = changes;
   }
 

@@ -7,8 +7,15 @@ import type {
   SessionId,
   SessionRecord,
 } from '../../common/sessions/session-record.ts';
+import { runAtOnce, type Steps, sortInSteps } from '../../platform/steps.ts';
 import type { Index } from '../../raft/log/entry.ts';
-import type { KeptAnswer, KeptResult, SessionChanges, SessionTableContent } from './session-content.ts';
+import type {
+  KeptAnswer,
+  KeptResult,
+  SessionChanges,
+  SessionContent,
+  SessionTableContent,
+} from './session-content.ts';
 
 /**
  * The session table's decision on an entry: either its final outcome, or a command to execute now. After
@@ -109,7 +116,7 @@ export class SessionTable {
     this.#counts = counts;
   }
 
-  static restored(content: SessionTableContent, counts: SessionCounts): SessionTable {
+  static *restored(content: SessionTableContent, counts: SessionCounts): Steps<SessionTable> {
     const table = new SessionTable(counts);
     table.#timeMs = content.timeMs;
     table.#timeStepMaxMs = content.timeStepMaxMs;
@@ -131,8 +138,12 @@ export class SessionTable {
         session.results.set(sequence, result);
         all.push(result);
       }
+      yield;
     }
-    for (const result of all.sort((a, b) => a.index - b.index)) table.#track(result);
+    for (const result of yield* sortInSteps(all, (a, b) => a.index - b.index)) {
+      table.#track(result);
+      yield;
+    }
     table.#nextExpiryMs = table.#earliestExpiry();
     return table;
   }
@@ -174,23 +185,49 @@ export class SessionTable {
 
   /**
    * Returns a copy of the table that later changes do not affect. The bytes of results are shared, not
-   * copied.
+   * copied. No entry may be applied until the last step.
    */
-  content(): SessionTableContent {
+  *content(): Steps<SessionTableContent> {
+    const sessions: SessionContent[] = [];
+    for (const session of this.#sessions.values()) {
+      const results = Array.from(session.results.values(), ({ sequence, index, bytes, isRefusal }) => ({
+        sequence,
+        index,
+        bytes,
+        isRefusal,
+      }));
+      sessions.push({ ...session, results });
+      yield;
+    }
     return {
       timeMs: this.#timeMs,
       timeStepMaxMs: this.#timeStepMaxMs,
       resultBytesMax: this.#resultBytesMax,
-      sessions: [...this.#sessions.values()].map((session) => ({
-        ...session,
-        results: [...session.results.values()].map(({ sequence, index, bytes, isRefusal }) => ({
-          sequence,
-          index,
-          bytes,
-          isRefusal,
-        })),
-      })),
+      sessions,
     };
+  }
+
+  /**
+   * Returns the steps that remove the sessions that `record` will expire or evict, or null if there are none. One
+   * entry can remove them all. `apply` gives the same table whether or not the steps have run before it.
+   */
+  sweepFor(record: SessionRecord | MalformedRecord): Steps | null {
+    if (record.kind === 'malformed') return null;
+    const mayExpire = record.stampMs > this.#nextExpiryMs;
+    return mayExpire || (record.kind === 'open' && this.size > record.sessionsMax)
+      ? this.#sweep(record)
+      : null;
+  }
+
+  *#sweep(record: SessionRecord): Steps {
+    const to = Math.min(record.stampMs, this.#timeMs + this.#timeStepMaxMs);
+    if (to > this.#timeMs && to > this.#nextExpiryMs) yield* this.#expire(to);
+    if (record.kind !== 'open') return;
+    // The order is that of `#open`: evicting first would leave room for results that it drops.
+    this.#resultBytesMax = record.resultBytesMax;
+    this.#enforceResultLimit();
+    // The table must not become empty here, because that would reset `timeStepMaxMs`.
+    yield* this.#evict(Math.max(1, record.sessionsMax));
   }
 
   /** @param index - The log index of the entry that contains the record. */
@@ -214,13 +251,26 @@ export class SessionTable {
     const to = stampMs < latest ? stampMs : latest;
     if (to <= this.#timeMs) return;
     this.#timeMs = to;
-    if (to <= this.#nextExpiryMs) return;
+    if (to > this.#nextExpiryMs) runAtOnce(this.#expire(to));
+  }
+
+  *#expire(timeMs: number): Steps {
     for (const session of this.#sessions.values()) {
-      if (to <= expiryOf(session)) continue;
+      if (timeMs <= expiryOf(session)) continue;
       this.#remove(session);
       this.#counts.expired += 1;
+      yield;
     }
     this.#nextExpiryMs = this.#earliestExpiry();
+  }
+
+  *#evict(sessionsMax: number): Steps {
+    for (const oldest of this.#sessions.values()) {
+      if (this.#sessions.size <= sessionsMax) break;
+      this.#remove(oldest);
+      this.#counts.evicted += 1;
+      yield;
+    }
   }
 
   /**
@@ -247,11 +297,7 @@ export class SessionTable {
     this.#latest = session;
     this.changes?.sessionChanged(session, index);
     if (expiryOf(session) < this.#nextExpiryMs) this.#nextExpiryMs = expiryOf(session);
-    for (const oldest of this.#sessions.values()) {
-      if (this.#sessions.size <= sessionsMax) break;
-      this.#remove(oldest);
-      this.#counts.evicted += 1;
-    }
+    runAtOnce(this.#evict(sessionsMax));
     return { kind: 'opened', id: session.id, window };
   }
 

@@ -2,8 +2,9 @@ import { type ApplyOutcome, refusalOf, resultOf } from '../../common/apply-outco
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import { messageOf, StateMachineFailed } from '../../common/errors.ts';
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
-import type { Clock } from '../../platform/clock.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
+import { type SliceClock, Slices } from '../../platform/slices.ts';
+import type { Steps } from '../../platform/steps.ts';
 import { isInstance } from '../../platform/thrown-value.ts';
 import type { Entry, Index, Position } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
@@ -24,11 +25,8 @@ import { TimedState } from './time/timed-state.ts';
  */
 type Outcome = ApplyOutcome | SessionOutcome | RecordOutcome | undefined;
 
-/**
- * The applier's place in a batch: the entry being applied, its position in the batch, and when the current
- * time slice (the run of commands since the last yield to the event loop) began.
- */
-type ApplyCursor = { entries: readonly Entry[]; position: number; entry: Entry; beganAt: number };
+/** The applier's place in a batch: the entry being applied, and its position in the batch. */
+type ApplyCursor = { entries: readonly Entry[]; position: number; entry: Entry };
 
 /** The methods of a state machine that the applier calls. The query types are irrelevant here. */
 type ApplyingStateMachine<Command, Result> = Pick<
@@ -52,7 +50,9 @@ export class Applier<Command, Result> {
   readonly #versions: AppliedVersions;
   readonly #timed: TimedState;
   readonly #records: ReturnType<typeof recordHandlers>;
-  readonly #clock: Pick<Clock, 'now' | 'endOfTurn'>;
+  readonly #clock: SliceClock;
+  /** A slice lasts across asynchronous commands, because promises that resolve immediately do not yield. */
+  readonly #slices: Slices;
   readonly #onApplied: (entry: Entry, result: unknown, isRefused: boolean) => void;
   #appliedIndex: Index = 0;
   #replayIndex: Index = 0;
@@ -75,20 +75,21 @@ export class Applier<Command, Result> {
     codec: CommandCodec<Command>,
     pending: PendingRequests,
     sessions: AppliedSessions,
-    clock: Pick<Clock, 'now' | 'endOfTurn'>,
+    clock: SliceClock,
     onApplied: (entry: Entry, result: unknown, isRefused: boolean) => void,
     versions: AppliedVersions = new AppliedVersions(),
     timed: TimedState = new TimedState({}, versions),
   ) {
     this.library = new LibraryState(sessions, versions, [timed.timers, timed.events]);
     this.#timed = timed;
-    this.#records = recordHandlers(versions, timed);
+    this.#records = recordHandlers(versions, timed, () => this.#pauseInEntry());
     this.#stateMachine = stateMachine;
     this.#codec = codec;
     this.#pending = pending;
     this.#sessions = sessions;
     this.#versions = versions;
     this.#clock = clock;
+    this.#slices = new Slices(clock);
     this.#onApplied = onApplied;
   }
 
@@ -201,6 +202,7 @@ export class Applier<Command, Result> {
    * @throws StateMachineFailed, synchronously or as a rejection. The failed entry does not count as applied.
    */
   apply(entries: readonly Entry[]): void | Promise<void> {
+    this.#slices.begin();
     const outcome = this.#applyFrom(entries, 0);
     if (outcome !== undefined) {
       this.#running = outcome.catch(() => {});
@@ -210,7 +212,12 @@ export class Applier<Command, Result> {
 
   /** Like `apply`, but starts at the end of the current event-loop turn, after the work already scheduled. */
   applySoon(entries: readonly Entry[]): Promise<void> {
-    const outcome = this.#applyAtEndOfTurn(entries, 0);
+    const outcome = this.#applyWhen(entries, 0, (resume) =>
+      this.#clock.endOfTurn(() => {
+        this.#slices.begin();
+        resume();
+      }),
+    );
     this.#running = outcome.catch(() => {});
     return outcome;
   }
@@ -242,10 +249,12 @@ export class Applier<Command, Result> {
     this.#replayIndex = Math.max(this.#replayIndex, this.#appliedIndex);
     this.#midCommand = true;
     this.#isTorn = true;
+    const slices = Slices.inBackground(this.#clock);
     const target = {
       stateMachine: this.#stateMachine,
       versions: this.#versions,
       persistent: this.persistent,
+      slices,
     };
     let head: Awaited<ReturnType<typeof restoreState>> | undefined;
     try {
@@ -258,26 +267,21 @@ export class Applier<Command, Result> {
     if (this.#stopped || head === undefined) return;
     // The digest is verified first, so that a corrupt snapshot is not mistaken for one of another version.
     try {
-      await content.finish();
+      await content.finish(slices);
     } catch (error) {
       // A state machine that did not read `chunks` to their end has stored unverified data with a valid position.
       if (!(head instanceof StateMachineFailed)) await this.persistent?.discard();
       throw error;
     }
     if (head instanceof StateMachineFailed) throw head;
-    this.library.load(head);
+    await slices.complete(this.library.load(head));
+    if (this.#stopped) return;
     if (this.persistent !== null) await this.persistent.afterRestore(index);
     this.resumeAt(meta);
   }
 
-  /**
-   * Applies the entries from position `start` onwards.
-   *
-   * @param beganAt - When the applier last resumed after yielding to the event loop, which determines when it
-   *   must yield again. The value carries over across asynchronous commands, because promises that resolve
-   *   immediately do not yield.
-   */
-  #applyFrom(entries: readonly Entry[], start: number, beganAt = this.#clock.now()): void | Promise<void> {
+  /** Applies the entries from position `start` onwards. */
+  #applyFrom(entries: readonly Entry[], start: number): void | Promise<void> {
     for (let position = start; position < entries.length; position += 1) {
       const entry = entries[position];
       if (entry === undefined || this.#stopped) break;
@@ -291,22 +295,32 @@ export class Applier<Command, Result> {
       const outcome =
         this.persistent === null
           ? this.#applyEntry(entry)
-          : this.#applyAndCommit(this.persistent, entry, isLast ? Number.NEGATIVE_INFINITY : beganAt);
-      if (isPromiseLike(outcome)) return this.#afterCommand(outcome, { entries, position, entry, beganAt });
+          : this.#applyAndCommit(this.persistent, entry, isLast);
+      if (isPromiseLike(outcome)) return this.#afterCommand(outcome, { entries, position, entry });
       this.#finishEntry(entry, outcome);
-      if (!isLast && this.#mustYield(beganAt)) return this.#applyAtEndOfTurn(entries, position + 1);
+      if (!isLast && this.#mustYield()) return this.#applyInNextSlice(entries, position + 1);
     }
   }
 
   /** The applier yields only after a commit, so that a persistent state can be read in the meantime. */
-  #mustYield(beganAt: number): boolean {
-    return this.persistent?.isUncommitted !== true && this.#clock.now() - beganAt >= APPLY_SLICE_MS;
+  #mustYield(): boolean {
+    return this.persistent?.isUncommitted !== true && this.#slices.isOver();
   }
 
-  /** Applies an entry to a persistent state machine, and commits if the time slice that began at `beganAt` is over. */
-  #applyAndCommit(persistent: PersistentState, entry: Entry, beganAt: number): Outcome | Promise<Outcome> {
+  /**
+   * Yields in the middle of an entry if the slice is over. The entry then counts as an asynchronous one, so nothing
+   * reads or copies the state meanwhile. A persistent state machine is exempt, because a synchronous one may rely on
+   * its transaction ending within the turn. The promise never resolves once the applier is stopped.
+   */
+  #pauseInEntry(): Promise<void> | undefined {
+    if (this.persistent !== null || !this.#slices.isOver()) return undefined;
+    return new Promise((resolve) => this.#slices.later(() => this.#stopped || resolve()));
+  }
+
+  /** Applies an entry to a persistent state machine, and commits if the batch or the slice is over. */
+  #applyAndCommit(persistent: PersistentState, entry: Entry, isLast: boolean): Outcome | Promise<Outcome> {
     const commit = (outcome: Outcome): Outcome | Promise<Outcome> => {
-      const committing = persistent.afterEntry(entry, this.#clock.now() - beganAt >= APPLY_SLICE_MS);
+      const committing = persistent.afterEntry(entry, isLast || this.#slices.isOver());
       return committing === undefined ? outcome : committing.then(() => outcome);
     };
     persistent.beforeEntry();
@@ -316,25 +330,25 @@ export class Applier<Command, Result> {
 
   /**
    * Resumes applying at `position` once the promise that paused it has resolved. This method and
-   * `#applyAtEndOfTurn` are kept outside the loop in `#applyFrom`, because a closure written inside the loop
+   * `#applyInNextSlice` are kept outside the loop in `#applyFrom`, because a closure written inside the loop
    * would allocate memory on every iteration, even on those that never create the closure.
    */
   #afterHold(held: Promise<void>, entries: readonly Entry[], position: number): Promise<void> {
-    return held.then(() => this.#applyFrom(entries, position));
+    return held.then(() => {
+      this.#slices.begin();
+      return this.#applyFrom(entries, position);
+    });
   }
 
-  #afterCommand(
-    outcome: Promise<Outcome>,
-    { entries, position, entry, beganAt }: ApplyCursor,
-  ): Promise<void> {
+  #afterCommand(outcome: Promise<Outcome>, { entries, position, entry }: ApplyCursor): Promise<void> {
     this.#midCommand = true;
     return outcome.then(
       (settled) => {
         this.#midCommand = false;
         this.#finishEntry(entry, settled);
         const isLast = position === entries.length - 1;
-        if (!isLast && this.#mustYield(beganAt)) return this.#applyAtEndOfTurn(entries, position + 1);
-        return this.#applyFrom(entries, position + 1, beganAt);
+        if (!isLast && this.#mustYield()) return this.#applyInNextSlice(entries, position + 1);
+        return this.#applyFrom(entries, position + 1);
       },
       (error: unknown) => {
         const isCommitError = isInstance(error, StateMachineFailed) && error.reason === 'persistence-failed';
@@ -343,13 +357,17 @@ export class Applier<Command, Result> {
     );
   }
 
-  /**
-   * Continues applying at the end of the event-loop turn, so that heartbeats can be sent first. A leader that
-   * sends no heartbeats is replaced.
-   */
-  #applyAtEndOfTurn(entries: readonly Entry[], position: number): Promise<void> {
+  #applyInNextSlice(entries: readonly Entry[], position: number): Promise<void> {
+    return this.#applyWhen(entries, position, (resume) => this.#slices.later(resume));
+  }
+
+  #applyWhen(
+    entries: readonly Entry[],
+    position: number,
+    schedule: (resume: () => void) => void,
+  ): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#clock.endOfTurn(() => {
+      schedule(() => {
         try {
           resolve(this.#applyFrom(entries, position));
         } catch (error) {
@@ -369,11 +387,18 @@ export class Applier<Command, Result> {
       return (this.#records[table] ?? refuseUnknownRecord)(entry);
     try {
       if (entry.kind === 'command') return this.#applyCommand(entry.payload, entry);
-      return this.#sessions.apply(entry, this.#applyCommand);
+      return this.#sessions.apply(entry, this.#applyCommand, this.#sweep);
     } catch (error) {
       throw applyFailed(entry, error);
     }
   }
+
+  readonly #sweep = (steps: Steps): Promise<void> | undefined => {
+    while (steps.next().done !== true) {
+      const pause = this.#pauseInEntry();
+      if (pause !== undefined) return pause.then(() => this.#sweep(steps));
+    }
+  };
 
   readonly #applyCommand = (command: Uint8Array, entry: Entry): ApplyOutcome | Promise<ApplyOutcome> => {
     try {
@@ -396,12 +421,6 @@ export class Applier<Command, Result> {
     this.#pending.onApplied(entry, result, refusal);
   }
 }
-
-/**
- * How long commands are applied before yielding to the event loop. This is a small fraction of the heartbeat
- * interval, and far more than the cost of yielding.
- */
-const APPLY_SLICE_MS = 10;
 
 function applyFailed(entry: Entry, cause: unknown): StateMachineFailed {
   return new StateMachineFailed(

@@ -2,7 +2,7 @@ import type { Position, SessionEntry } from '../../raft/log/entry.ts';
 import { parseActivation, VERSIONS_TABLE } from '../../storage/library-format.ts';
 import { parseTimeRecord, TIMER_TABLE } from '../../storage/time-record.ts';
 import { type Activated, type AppliedVersions, unsupported } from './applied-versions.ts';
-import type { TimeAdvanced, TimedState } from './time/timed-state.ts';
+import type { Pause, TimeAdvanced, TimedState } from './time/timed-state.ts';
 
 /** The result that the applier reports for a library record. */
 export type RecordOutcome = Activated | TimeAdvanced;
@@ -14,10 +14,11 @@ export type RecordHandler = (entry: SessionEntry) => RecordOutcome | Promise<Rec
 export function recordHandlers(
   versions: AppliedVersions,
   timed: TimedState,
+  pause: Pause,
 ): Readonly<Record<number, RecordHandler>> {
   return {
     [VERSIONS_TABLE]: handler(parseActivation, (at, wanted) => versions.apply(at, wanted)),
-    [TIMER_TABLE]: handler(parseTimeRecord, (at, record) => timed.applyRecord(at, record)),
+    [TIMER_TABLE]: handler(parseTimeRecord, (at, record) => timed.applyRecord(at, record, pause)),
   };
 }
 

@@ -15,6 +15,7 @@ import {
   type SnapshotHead,
   withSnapshotHead,
 } from '../../../src/node/state/tables/snapshot-head.ts';
+import { runAtOnce } from '../../../src/platform/steps.ts';
 import golden from '../../fixtures/persistence/golden.json' with { type: 'json' };
 import { bytesOf } from '../../support/chunks.ts';
 
@@ -66,10 +67,10 @@ const goldenRecords = (): Map<string, Buffer> =>
 
 describe('the stored records', () => {
   it('have the golden bytes', () => {
-    expect(Object.fromEntries([...recordsOf(head)].map(([key, bytes]) => [key, hex(bytes)]))).toEqual(
-      golden.records,
-    );
-    expect(headOf(goldenRecords(), 12)).toEqual(head);
+    expect(
+      Object.fromEntries([...runAtOnce(recordsOf(head))].map(([key, bytes]) => [key, hex(bytes)])),
+    ).toEqual(golden.records);
+    expect(runAtOnce(headOf(goldenRecords(), 12))).toEqual(head);
   });
 
   it('are damaged if any byte is changed', () => {
@@ -77,7 +78,7 @@ describe('the stored records', () => {
     for (const bytes of records.values()) {
       for (const [offset, byte] of bytes.entries()) {
         bytes[offset] = byte ^ 1;
-        expect(() => headOf(records, 12)).toThrow(StateDamaged);
+        expect(() => runAtOnce(headOf(records, 12))).toThrow(StateDamaged);
         bytes[offset] = byte;
       }
     }
@@ -92,12 +93,12 @@ describe('the stored records', () => {
   ])('are damaged if %s', (message, change) => {
     const records = goldenRecords();
     change(records);
-    expect(() => headOf(records, 12)).toThrow(message);
+    expect(() => runAtOnce(headOf(records, 12))).toThrow(message);
   });
 
   it('of a later layout are not taken for damaged', () => {
     const layout = Buffer.from(Float64Array.of(2).buffer);
-    expect(headOf(new Map([['versions', rowRecord('versions', layout)]]), 12)).toBeNull();
+    expect(runAtOnce(headOf(new Map([['versions', rowRecord('versions', layout)]]), 12))).toBeNull();
   });
 });
 
@@ -143,7 +144,8 @@ class Rows implements LibraryTable {
     return [...this.#rows];
   }
 
-  load(rows: ReadonlyMap<string, Uint8Array>): void {
+  *load(rows: Iterable<Row>) {
+    yield;
     this.#rows = new Map(rows);
   }
 
@@ -233,7 +235,7 @@ describe('the records of a commit', () => {
       const live = new Committer();
       committers.push(live);
       for (const { kind, next, a, b, length } of steps) {
-        const { sessions, timeMs } = live.library.freeze();
+        const { sessions, timeMs } = runAtOnce(live.library.freeze());
         const { id, lowestUnanswered } = sessions[a % sessions.length] ?? {
           id: { index: 1, salt },
           lowestUnanswered: 1,
@@ -249,13 +251,13 @@ describe('the records of a commit', () => {
             command(id.index, lowestUnanswered + b - 1, lowestUnanswered + (length % 3), stampMs, length),
           );
         if (next === 'nothing') continue;
-        const before = live.library.freeze();
-        if (next === 'restore') live.stored = recordsOf(before);
+        const before = runAtOnce(live.library.freeze());
+        if (next === 'restore') live.stored = runAtOnce(recordsOf(before));
         else live.commit();
-        const found = headOf(new Map([...live.stored].reverse()), live.index) as SnapshotHead;
+        const found = runAtOnce(headOf(new Map([...live.stored].reverse()), live.index)) as SnapshotHead;
         if (plain(found) !== plain(before)) expect(found).toEqual(before);
         if (next === 'commit') continue;
-        live.library.load(found);
+        runAtOnce(live.library.load(found));
         live.changes.markStored(live.index);
       }
     });

@@ -4,6 +4,7 @@ import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import type { SessionLimits, SessionRecord } from '../../../src/common/sessions/session-record.ts';
 import { SessionTable } from '../../../src/node/sessions/session-table.ts';
 import { readSnapshotHead, withSnapshotHead } from '../../../src/node/state/tables/snapshot-head.ts';
+import { runAtOnce } from '../../../src/platform/steps.ts';
 import { bytesOf } from '../../support/chunks.ts';
 import { NaiveTable } from './naive-table.ts';
 import { newCounts } from './snapshot-bytes.ts';
@@ -50,6 +51,9 @@ class TableDriver {
   /** Applies the next entry and describes its outcome in one line. */
   apply(record: SessionRecord): string {
     this.#index += 1;
+    // The table must be the same whether or not a sweep runs first.
+    const sweep = this.#index % 3 === 0 ? null : this.table.sweepFor(record);
+    if (sweep !== null) runAtOnce(sweep);
     const verdict = this.table.apply(this.#index, record);
     if (verdict.kind === 'execute') {
       const text = Buffer.from(verdict.command).toString();
@@ -63,15 +67,15 @@ class TableDriver {
 
   /** Replaces the table with one restored from its own snapshot, read in chunks of this length. */
   async restart(chunkBytes: number): Promise<void> {
-    const bytes = await bytesOf(withSnapshotHead(this.table.content(), [Buffer.from('user')]));
+    const bytes = await bytesOf(withSnapshotHead(runAtOnce(this.table.content()), [Buffer.from('user')]));
     const chunks = (async function* () {
       for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.subarray(at, at + chunkBytes);
     })();
     const reader = new ChunkReader(chunks);
-    this.table = SessionTable.restored(await readSnapshotHead(reader, bytes.length), this.counts);
+    this.table = runAtOnce(SessionTable.restored(await readSnapshotHead(reader, bytes.length), this.counts));
     expect((await bytesOf(reader.rest())).toString()).toBe('user');
     // Equal tables must encode to equal bytes.
-    const again = await bytesOf(withSnapshotHead(this.table.content(), [Buffer.from('user')]));
+    const again = await bytesOf(withSnapshotHead(runAtOnce(this.table.content()), [Buffer.from('user')]));
     expect(again.equals(bytes)).toBe(true);
   }
 }
@@ -236,7 +240,7 @@ describe('eviction from the replicated table of client sessions', () => {
 it('a copy of the table from content() is not affected by later entries', () => {
   const driver = withOpenSession();
   driver.apply(send(1, 1));
-  const before = driver.table.content();
+  const before = runAtOnce(driver.table.content());
   const copy = JSON.stringify(before);
   driver.apply(send(1, 2, { lowest: 2, stampMs: 20 }));
   driver.apply(open());
@@ -341,7 +345,7 @@ describe('the replicated table of client sessions, given random log entries,', (
             sessionsMax = record.sessionsMax > sessionsMax ? record.sessionsMax : sessionsMax;
           }
           driver.apply(record);
-          const { sessions } = driver.table.content();
+          const { sessions } = runAtOnce(driver.table.content());
           expect(sessions.length).toBeLessThanOrEqual(sessionsMax);
           expect(driver.table.resultBytes).toBeLessThanOrEqual(bytesMax);
           for (const { results, window } of sessions) expect(results.length).toBeLessThanOrEqual(window);

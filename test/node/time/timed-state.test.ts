@@ -7,6 +7,7 @@ import { validateVersioning } from '../../../src/node/state/support.ts';
 import { encodePrefix } from '../../../src/node/state/tables/table-prefix.ts';
 import { TimedState } from '../../../src/node/state/time/timed-state.ts';
 import { TimerQueue } from '../../../src/node/state/time/timer-queue.ts';
+import { runAtOnce } from '../../../src/platform/steps.ts';
 import { encodeTimeRecord, parseTimeRecord, type TimeRecord } from '../../../src/storage/time-record.ts';
 import golden from '../../fixtures/time/golden.json' with { type: 'json' };
 
@@ -43,7 +44,7 @@ function started(more: StateMachineHooks = {}) {
 
 function prefixOf({ timers, events }: TimedState): string {
   const tables = new Map([timers, events].map((table) => [table.number, table.freeze()]));
-  return hex(Buffer.concat([...encodePrefix(active, tables)]));
+  return hex(Buffer.concat([...encodePrefix(active, tables)].filter((part) => part !== undefined)));
 }
 
 // The golden bytes follow the layouts that the sources document. Never change them: add a new format instead.
@@ -95,8 +96,8 @@ it('the tracked rows, the frozen rows and a state loaded from them all agree', (
       }
       expect([...frozen]).toHaveLength(1);
       const loaded = started();
-      loaded.state.timers.load(new Map([...(rows[0] ?? [])].reverse()));
-      loaded.state.events.load(new Map([...(rows[1] ?? [])].reverse()));
+      runAtOnce(loaded.state.timers.load(new Map([...(rows[0] ?? [])].reverse())));
+      runAtOnce(loaded.state.events.load(new Map([...(rows[1] ?? [])].reverse())));
       expect(prefixOf(loaded.state)).toBe(prefixOf(state));
       expect(loaded.state.timers.first).toEqual(state.timers.first);
       expect(loaded.state.events.bytes).toBe(state.events.bytes);
@@ -137,7 +138,7 @@ describe('an event history', () => {
     expect([4, 5, 6, 7].map((after) => history?.after(after)?.length)).toEqual([undefined, 2, 1, 0]);
     run(({ emit }) => emit('s', 'x'.repeat(100)));
     expect(sequences()).toEqual([8]);
-    state.events.load(new Map());
+    runAtOnce(state.events.load(new Map()));
     expect(history?.lastSequence).toBe(0);
     expect(changes).toEqual([...Array(5).fill('appended'), 'restored']);
   });

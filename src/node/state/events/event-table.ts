@@ -1,5 +1,6 @@
 import { bufferOf } from '../../../platform/buffer-of.ts';
 import { readIntegerLE } from '../../../platform/read-integer.ts';
+import { type Steps, sortInSteps } from '../../../platform/steps.ts';
 import { EVENT_TABLE, type StreamSettings } from '../../../storage/time-record.ts';
 import type { StreamOptions } from '../../base/timed-hooks.ts';
 import type { LibraryTable, Row, RowListener } from '../tables/library-table.ts';
@@ -76,23 +77,26 @@ export class EventTable implements LibraryTable {
     return rowsOf(Array.from(this.#stored, ([name, history]) => [name, history.content()]));
   }
 
-  load(rows: ReadonlyMap<string, Uint8Array>): void {
-    const contents = new Map<string, HistoryContent & { readonly events: StoredEvent[] }>();
-    for (const [name, bytes] of rows) {
-      if (name.includes('/')) continue;
-      const limits = { historyEvents: readIntegerLE(bytes, 0), historyBytes: readIntegerLE(bytes, 8) };
-      contents.set(name, { limits, compactedSequence: readIntegerLE(bytes, 16), events: [] });
-    }
+  *load(rows: Iterable<Row>): Steps {
+    const streams: Row[] = [];
+    const events = new Map<string, StoredEvent[]>();
     for (const [key, bytes] of rows) {
       const [name = '', sequence] = key.split('/');
-      if (sequence !== undefined)
-        contents.get(name)?.events.push(parseEvent(Number(sequence), bufferOf(bytes)));
+      if (!events.has(name)) events.set(name, []);
+      if (sequence === undefined) streams.push([name, bytes]);
+      else events.get(name)?.push(parseEvent(Number(sequence), bufferOf(bytes)));
+      yield;
+    }
+    const contents = new Map<string, HistoryContent>();
+    for (const [name, bytes] of streams) {
+      contents.set(name, {
+        limits: { historyEvents: readIntegerLE(bytes, 0), historyBytes: readIntegerLE(bytes, 8) },
+        compactedSequence: readIntegerLE(bytes, 16),
+        events: yield* sortInSteps(events.get(name) ?? [], (a, b) => a.sequence - b.sequence),
+      });
     }
     this.#stored.clear();
-    for (const [name, content] of contents) {
-      content.events.sort((a, b) => a.sequence - b.sequence);
-      this.#store(name).restore(content);
-    }
+    for (const [name, content] of contents) this.#store(name).restore(content);
     for (const [name, history] of this.#declared)
       if (!contents.has(name))
         history.restore({ limits: defaultHistoryLimits, compactedSequence: 0, events: [] });

@@ -1,6 +1,7 @@
 import { StateMachineFailed } from '../../../common/errors.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { isPromiseLike } from '../../../platform/promise-like.ts';
+import { type SliceClock, Slices } from '../../../platform/slices.ts';
 import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
 import type { ClusterId } from '../../../raft/identity.ts';
 import type { Entry, Index, Position } from '../../../raft/log/entry.ts';
@@ -55,6 +56,7 @@ export class PersistentState {
   isUncommitted = false;
   readonly #hooks: Persistence;
   readonly #library: LibraryState;
+  readonly #clock: SliceClock;
   readonly #changes: RecordChanges;
   readonly #isWanted: (entry: Entry) => boolean;
   #storage: Pick<StorageInstance, 'identity'> | null = null;
@@ -75,9 +77,15 @@ export class PersistentState {
   #isClosed = false;
 
   /** @param isWanted - Called once for each entry. Returns true if a snapshot may be taken right after it. */
-  constructor(hooks: Persistence, library: LibraryState, isWanted: (entry: Entry) => boolean) {
+  constructor(
+    hooks: Persistence,
+    library: LibraryState,
+    clock: SliceClock,
+    isWanted: (entry: Entry) => boolean,
+  ) {
     this.#hooks = hooks;
     this.#library = library;
+    this.#clock = clock;
     this.#changes = new RecordChanges(library);
     this.#isWanted = isWanted;
   }
@@ -140,7 +148,7 @@ export class PersistentState {
       head.versions,
     );
     if (refusal !== null) throw refusal;
-    this.#library.load(head);
+    await Slices.inBackground(this.#clock).complete(this.#library.load(head));
     this.#changes.markStored(position.index);
     this.#unconfirmed = position;
     return position;
@@ -240,13 +248,15 @@ export class PersistentState {
   };
 
   /** Calls the state machine's `restore` with the position and records of a snapshot. */
-  restore(
+  async restore(
     at: Position,
     head: SnapshotHead,
     restore: (meta: RestoreMeta) => void | Promise<void>,
+    slices: Slices,
   ): Promise<void> {
     const version = (head.versions ?? initialVersions).stateMachine;
-    return this.#inTurn(() => restore({ version, position: this.#positionOf(at), records: recordsOf(head) }));
+    const records = await slices.complete(recordsOf(head));
+    await this.#inTurn(() => restore({ version, position: this.#positionOf(at), records }));
   }
 
   /** Called when the state machine and the library state both hold the snapshot of entry `index`. */
@@ -303,7 +313,7 @@ export class PersistentState {
   }
 
   #open(): Promise<FoundState> {
-    this.#found ??= readStoredState(this.#hooks).catch((cause: unknown) => {
+    this.#found ??= readStoredState(this.#hooks, Slices.inBackground(this.#clock)).catch((cause: unknown) => {
       throw isInstance(cause, StateMachineFailed) ? cause : hookFailed('open', cause);
     });
     return this.#found;

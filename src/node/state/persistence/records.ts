@@ -2,6 +2,7 @@ import { StateDamaged } from '../../../common/errors.ts';
 import { bufferOf } from '../../../platform/buffer-of.ts';
 import { crc32 } from '../../../platform/checksum.ts';
 import { readIntegerLE } from '../../../platform/read-integer.ts';
+import { type Steps, sortInSteps } from '../../../platform/steps.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { type ActiveVersions, initialVersions } from '../../../storage/library-format.ts';
 import type { KeptResult, SessionContent, SessionTableContent } from '../../sessions/session-content.ts';
@@ -59,7 +60,7 @@ export function rowRecord(key: string, bytes: Uint8Array): Uint8Array {
 }
 
 /** Returns all records of the state that a snapshot's head holds. */
-export function recordsOf(head: SnapshotHead): Map<string, Uint8Array> {
+export function* recordsOf(head: SnapshotHead): Steps<Map<string, Uint8Array>> {
   const records = new Map<string, Uint8Array>([
     [VERSIONS_KEY, versionsRecord(head.versions ?? initialVersions)],
     [CLOCK_KEY, clockRecord(head)],
@@ -73,9 +74,13 @@ export function recordsOf(head: SnapshotHead): Map<string, Uint8Array> {
       const name = resultKey(result.index);
       records.set(name, resultRecord(name, session.id.index, result));
     }
+    yield;
   }
   for (const [table, rows] of head.tables ?? [])
-    for (const [key, bytes] of rows) records.set(rowKey(table, key), rowRecord(rowKey(table, key), bytes));
+    for (const [key, bytes] of rows) {
+      records.set(rowKey(table, key), rowRecord(rowKey(table, key), bytes));
+      yield;
+    }
   return records;
 }
 
@@ -86,7 +91,10 @@ export function recordsOf(head: SnapshotHead): Map<string, Uint8Array> {
  * @returns null if the records have the layout of a later release.
  * @throws StateDamaged
  */
-export function headOf(records: ReadonlyMap<string, Uint8Array>, appliedIndex: Index): SnapshotHead | null {
+export function* headOf(
+  records: ReadonlyMap<string, Uint8Array>,
+  appliedIndex: Index,
+): Steps<SnapshotHead | null> {
   const read = (key: string, count: number): Fields => fieldsOf(key, records.get(key), count);
   if (read(VERSIONS_KEY, 1).numbers[0] !== LAYOUT) return null;
   const [, format = 0, stateMachine = 0, index = 0] = read(VERSIONS_KEY, 4).numbers;
@@ -105,12 +113,14 @@ export function headOf(records: ReadonlyMap<string, Uint8Array>, appliedIndex: I
     } else if (number > appliedIndex) throw damaged(key, `is ahead of the stored position, ${appliedIndex}`);
     else if (kind === 's.') sessions.set(number, parseSession(number, read(key, 5)));
     else results.push(parseResult(number, read(key, 3)));
+    yield;
   }
-  for (const { session: openedAt, ...result } of results.sort((a, b) => a.index - b.index)) {
+  for (const { session: openedAt, ...result } of yield* sortInSteps(results, (a, b) => a.index - b.index)) {
     const session = sessions.get(openedAt)?.session;
     if (session === undefined || result.sequence < session.lowestUnanswered)
       throw damaged(resultKey(result.index), 'should have been deleted, or its session is missing');
     session.results.push(result);
+    yield;
   }
   return {
     timeMs,

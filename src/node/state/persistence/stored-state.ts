@@ -1,4 +1,5 @@
 import { StateDamaged, StateMachineFailed } from '../../../common/errors.ts';
+import type { Slices } from '../../../platform/slices.ts';
 import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
 import type { ClusterId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
@@ -24,18 +25,20 @@ export type RebuildCause = Omit<StateRebuilt, 'quarantinedIn'>;
  * @throws StateMachineFailed if the records are of a later release. Rethrows the errors of `open`, except
  *   `StateDamaged`.
  */
-export async function readStoredState(persistence: Persistence): Promise<FoundState> {
+export async function readStoredState(persistence: Persistence, slices: Slices): Promise<FoundState> {
   try {
     const stored = await persistence.open();
     if (stored === null) return { kind: 'empty' };
     const records = new Map<string, Uint8Array>();
     // The bytes are copied, because the state machine may reuse its buffer.
-    for await (const [key, bytes] of stored.records)
+    for await (const [key, bytes] of stored.records) {
       records.set(key, isInstance(bytes, Uint8Array) ? Buffer.from(bytes) : bytes);
+      if (slices.isOver()) await slices.next();
+    }
     const { index, term, cluster } = stored.position;
     if (![index, term].every((n) => Number.isSafeInteger(n) && n > 0) || typeof cluster !== 'string')
       throw new StateDamaged(`the position ${index}/${term} of cluster ${cluster} is invalid`);
-    const head = headOf(records, index);
+    const head = await slices.complete(headOf(records, index));
     if (head !== null) return { kind: 'intact', position: { index, term, cluster }, head };
   } catch (error) {
     if (isInstance(error, StateDamaged)) return { kind: 'damaged', why: messageOf(error) };

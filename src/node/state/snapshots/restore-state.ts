@@ -1,5 +1,6 @@
 import { ChunkReader } from '../../../common/chunk-reader.ts';
 import { messageOf, StateMachineFailed } from '../../../common/errors.ts';
+import type { Slices } from '../../../platform/slices.ts';
 import { isInstance } from '../../../platform/thrown-value.ts';
 import type { Position } from '../../../raft/log/entry.ts';
 import { StorageRefused } from '../../../storage/errors.ts';
@@ -14,6 +15,7 @@ export interface RestoreTarget {
   readonly stateMachine: Pick<StateMachine<never, unknown, never, unknown>, 'restore'>;
   readonly versions: AppliedVersions;
   readonly persistent: PersistentState | null;
+  readonly slices: Slices;
 }
 
 /**
@@ -24,12 +26,12 @@ export interface RestoreTarget {
  * @throws StateMachineFailed, or the storage's error if the snapshot cannot be read.
  */
 export async function restoreState(
-  { stateMachine, versions, persistent }: RestoreTarget,
+  { stateMachine, versions, persistent, slices }: RestoreTarget,
   at: Position,
   content: SnapshotContent,
 ): Promise<SnapshotHead | StateMachineFailed> {
   try {
-    const reader = new ChunkReader(content.chunks());
+    const reader = new ChunkReader(content.chunks(), slices);
     const head = await verifiedHead(reader, content);
     const active = head.versions ?? initialVersions;
     const refusal = versions.refusalOf('the snapshot of entry', at.index, active);
@@ -38,7 +40,7 @@ export async function restoreState(
       stateMachine.restore?.(reader.rest(), ...meta);
     await (persistent === null
       ? restore(...versions.restoreArguments(active))
-      : persistent.restore(at, head, restore));
+      : persistent.restore(at, head, restore, slices));
     return head;
   } catch (cause) {
     if (content.failure !== null) throw content.failure.error;

@@ -1,4 +1,5 @@
 import { sha256 } from '../../../platform/digest.ts';
+import type { Slices } from '../../../platform/slices.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
 import type { SnapshotStorage } from '../../../storage/contract.ts';
 import { StorageRefused } from '../../../storage/errors.ts';
@@ -44,9 +45,12 @@ export class SnapshotContent {
    * Reads the chunks that the state machine did not consume, and verifies the digest over the complete
    * snapshot.
    */
-  async finish(): Promise<void> {
+  async finish(slices?: Slices): Promise<void> {
     if (this.#failure !== null) throw this.#failure.error;
-    while (this.#offset < this.#meta.size) await this.#next();
+    while (this.#offset < this.#meta.size) {
+      await this.#next();
+      if (slices?.isOver() === true) await slices.next();
+    }
     this.#check();
   }
 

@@ -1,3 +1,4 @@
+import type { Slices } from '../../../platform/slices.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 
 /**
@@ -90,5 +91,20 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
   #fail(error: unknown): unknown {
     this.#failure ??= { error };
     return error;
+  }
+}
+
+/**
+ * Lets the event loop run between the chunks of a snapshot, which neither a synchronous iterator nor a storage in
+ * memory does. Empty chunks only mark steps, and are left out.
+ */
+export async function* inSlices(
+  chunks: AsyncIterable<Uint8Array>,
+  slices: Slices,
+): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) {
+    // Anything that is not a Uint8Array is passed on, so that `SnapshotSource` reports it.
+    if (!(chunk instanceof Uint8Array) || chunk.length > 0) yield chunk;
+    if (slices.isOver()) await slices.next();
   }
 }

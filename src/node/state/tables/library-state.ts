@@ -1,3 +1,4 @@
+import type { Steps } from '../../../platform/steps.ts';
 import { initialVersions } from '../../../storage/library-format.ts';
 import type { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import type { AppliedVersions } from '../applied-versions.ts';
@@ -20,19 +21,19 @@ export class LibraryState {
     this.tables = tables;
   }
 
-  /** Returns a copy that later entries do not affect. */
-  freeze(): SnapshotHead {
+  /** Returns a copy that later entries do not affect. No entry may be applied until the last step. */
+  *freeze(): Steps<SnapshotHead> {
     return {
-      ...this.sessions.table.content(),
+      ...(yield* this.sessions.table.content()),
       versions: this.versions.active,
       tables: new Map(this.tables.map((table) => [table.number, table.freeze()])),
     };
   }
 
   /** Replaces the state, once the state machine holds the state of the same index and `head` is verified. */
-  load(head: SnapshotHead): void {
-    this.sessions.restore(head);
+  *load(head: SnapshotHead): Steps {
+    yield* this.sessions.restore(head);
+    for (const table of this.tables) yield* table.load(head.tables?.get(table.number) ?? []);
     this.versions.adopt(head.versions ?? initialVersions);
-    for (const table of this.tables) table.load(new Map(head.tables?.get(table.number)));
   }
 }

@@ -1,3 +1,5 @@
+import type { Steps } from '../../../platform/steps.ts';
+
 /** One row of a library table. The key is printable ASCII of at most 1,000 characters. The bytes are never modified. */
 export type Row = readonly [key: string, bytes: Uint8Array];
 
@@ -19,8 +21,11 @@ export interface LibraryTable {
    * The result is iterated once, after later entries may have been applied, and must not reflect them.
    */
   freeze(): Iterable<Row>;
-  /** Replaces the content with rows that come in any order, and have been verified. This is not reported as a change. */
-  load(rows: ReadonlyMap<string, Uint8Array>): void;
+  /**
+   * Replaces the content with rows that come in any order, and have been verified. The old content stays until the
+   * last step. This is not reported as a change.
+   */
+  load(rows: Iterable<Row>): Steps;
   /** Starts reporting every change of a row. It is called only for a persistent state machine, before any entry. */
   track(onChanged: RowListener): void;
 }

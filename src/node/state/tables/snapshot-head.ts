@@ -37,15 +37,18 @@ const TABLE_BYTES = 32;
 const SESSION_BYTES = 56;
 const RESULT_BYTES = 24;
 const PIECE_BYTES = 64 * 1024;
+const STEPS_PER_PAUSE = 32;
+const NO_BYTES = new Uint8Array(0);
 
 /**
- * Yields the snapshot header, encoded lazily in chunks, followed by the user's chunks.
+ * Yields the snapshot header, encoded lazily in chunks, followed by the user's chunks. While the header is being
+ * prepared, it yields empty chunks, so that the consumer can let the event loop run.
  *
  * @param chunks - The result of the user's `snapshot()`. Untyped code may return undefined, which fails the
  *   snapshot rather than producing an empty one.
  */
 export function withSnapshotHead(
-  content: SnapshotHead,
+  content: SnapshotHead | Promise<SnapshotHead>,
   chunks: Chunks | Promise<Chunks> | undefined,
 ): AsyncGenerator<Uint8Array> {
   // If `chunks` rejects, the consumer gets the error only after it has read the header. Attach a handler now,
@@ -55,11 +58,12 @@ export function withSnapshotHead(
 }
 
 async function* headAndChunks(
-  content: SnapshotHead,
+  frozen: SnapshotHead | Promise<SnapshotHead>,
   chunks: Chunks | Promise<Chunks> | undefined,
 ): AsyncGenerator<Uint8Array> {
   let isAbandoned = true;
   try {
+    const content = isPromiseLike(frozen) ? await frozen : frozen;
     yield* inPieces(encodeHead(content));
     isAbandoned = false;
   } finally {
@@ -103,7 +107,7 @@ export async function verifiedHead(
   try {
     return await readSnapshotHead(reader, content.bytes);
   } catch (error) {
-    await content.finish();
+    await content.finish(reader.slices);
     throw error;
   }
 }
@@ -154,14 +158,22 @@ async function readSessionTable(
   return new TableReader(reader, length, version).table();
 }
 
-function* encodeHead(content: SnapshotHead): Generator<Uint8Array> {
+function* encodeHead(content: SnapshotHead): Generator<Uint8Array | undefined, void, void> {
   const { timeMs, timeStepMaxMs, resultBytesMax, sessions, versions, tables } = content;
   if (versions !== undefined && versions.index > 0) yield* encodePrefix(versions, tables);
   const head = Buffer.alloc(HEAD_BYTES);
   head.write(SNAPSHOT_MAGIC, 'latin1');
-  const hasRefusals = sessions.some(({ results }) => results.some(({ isRefusal }) => isRefusal));
+  let [hasRefusals, tableBytes] = [false, TABLE_BYTES];
+  for (const { results } of sessions) {
+    tableBytes += SESSION_BYTES;
+    for (const { bytes, isRefusal } of results) {
+      tableBytes += RESULT_BYTES + (bytes?.length ?? 0);
+      hasRefusals ||= isRefusal;
+    }
+    yield;
+  }
   head.writeUInt8(hasRefusals ? 2 : 1, 4);
-  head.writeDoubleLE(tableLength(sessions), 5);
+  head.writeDoubleLE(tableBytes, 5);
   yield head;
   yield numbers(timeMs, timeStepMaxMs, resultBytesMax, sessions.length);
   for (const { id, timeoutMs, window, lastActiveMs, lowestUnanswered, results } of sessions) {
@@ -176,19 +188,16 @@ function* encodeHead(content: SnapshotHead): Generator<Uint8Array> {
   }
 }
 
-function tableLength(sessions: readonly SessionContent[]): number {
-  let length = TABLE_BYTES;
-  for (const { results } of sessions) {
-    length += SESSION_BYTES;
-    for (const { bytes } of results) length += RESULT_BYTES + (bytes?.length ?? 0);
-  }
-  return length;
-}
-
-function* inPieces(parts: Iterable<Uint8Array>): Generator<Uint8Array> {
+function* inPieces(parts: Iterable<Uint8Array | undefined>): Generator<Uint8Array> {
   let gathered: Uint8Array[] = [];
   let length = 0;
+  let steps = 0;
   for (const part of parts) {
+    if (part === undefined) {
+      steps += 1;
+      if (steps % STEPS_PER_PAUSE === 0) yield NO_BYTES;
+      continue;
+    }
     gathered.push(part);
     length += part.length;
     if (length < PIECE_BYTES) continue;

@@ -1,5 +1,6 @@
 import type { ChunkReader } from '../../../common/chunk-reader.ts';
 import { readIntegerLE } from '../../../platform/read-integer.ts';
+import { sortInSteps } from '../../../platform/steps.ts';
 import { StorageRefused } from '../../../storage/errors.ts';
 import {
   type ActiveVersions,
@@ -18,20 +19,23 @@ const ROW_HEAD_BYTES = 6;
 
 /**
  * Encodes the prefix of a snapshot (see `storage/library-format.ts`). Tables and rows are sorted, and empty tables
- * are left out, so that equal states give equal bytes.
+ * are left out, so that equal states give equal bytes. It yields undefined after a step that produces none.
  */
 export function* encodePrefix(
   versions: ActiveVersions,
   tables: TableRows = new Map(),
-): Generator<Uint8Array> {
-  const filled = [...tables]
-    .map(([number, frozen]) => {
-      const rows = [...frozen].sort((a, b) => (a[0] < b[0] ? -1 : 1));
-      const length = rows.reduce((sum, row) => sum + ROW_HEAD_BYTES + row[0].length + row[1].length, 0);
-      return { number, rows, length };
-    })
-    .filter(({ length }) => length > 0)
-    .sort((a, b) => a.number - b.number);
+): Generator<Uint8Array | undefined, void, void> {
+  const filled: { number: number; rows: Row[]; length: number }[] = [];
+  for (const [number, frozen] of [...tables].sort(([a], [b]) => a - b)) {
+    const rows: Row[] = [];
+    let length = 0;
+    for (const row of frozen) {
+      rows.push(row);
+      length += ROW_HEAD_BYTES + row[0].length + row[1].length;
+      yield;
+    }
+    if (length > 0) filled.push({ number, rows: yield* sortInSteps(rows, byKey), length });
+  }
   yield encodeTablesPrefix(
     versions,
     filled.reduce((sum, { length }) => sum + TABLE_HEAD_BYTES + length, 0),
@@ -100,6 +104,10 @@ export async function readPrefix(
     previous = number;
   }
   return { versions, tables, bytes };
+}
+
+function byKey(a: Row, b: Row): number {
+  return a[0] < b[0] ? -1 : 1;
 }
 
 function damaged(detail: string): StorageRefused {

@@ -29,6 +29,9 @@ export interface TimeAdvanced {
   readonly isRefused?: true;
 }
 
+/** Called between two timers. Returns a promise if the next one must wait for the event loop. */
+export type Pause = () => Promise<void> | undefined;
+
 const TIME_ADVANCED: TimeAdvanced = Object.freeze({ kind: 'time-advanced' });
 const TIMER_REFUSED: TimeAdvanced = Object.freeze({ kind: 'time-advanced', isRefused: true });
 const NO_KEYS: readonly string[] = [];
@@ -116,11 +119,15 @@ export class TimedState {
   }
 
   /**
-   * Advances the time, and calls the hooks that are due. Returns a promise only if one of them does.
+   * Advances the time, and calls the hooks that are due. Returns a promise only if one of them or `pause` does.
    *
    * @throws StateMachineFailed, synchronously or as a rejection.
    */
-  applyRecord(position: Position, { elapsedMs, settings }: TimeRecord): TimeAdvanced | Promise<TimeAdvanced> {
+  applyRecord(
+    position: Position,
+    { elapsedMs, settings }: TimeRecord,
+    pause?: Pause,
+  ): TimeAdvanced | Promise<TimeAdvanced> {
     const before = this.timers.cluster;
     this.#advanced = TIME_ADVANCED;
     this.timers.advance(elapsedMs, settings?.cluster ?? before);
@@ -130,12 +137,12 @@ export class TimedState {
         ? undefined
         : this.#runHook('clusterChanged()', position, (meta) => this.#hooks.clusterChanged?.(meta));
     return changed === undefined
-      ? this.#fireDue(position, FIRINGS_MAX)
-      : changed.then(() => this.#fireDue(position, FIRINGS_MAX));
+      ? this.#fireDue(position, FIRINGS_MAX, pause)
+      : changed.then(() => this.#fireDue(position, FIRINGS_MAX, pause));
   }
 
   /** Takes the timers one by one, because each call of `fire` may cancel or replace the others. */
-  #fireDue(position: Position, countMax: number): TimeAdvanced | Promise<TimeAdvanced> {
+  #fireDue(position: Position, countMax: number, pause?: Pause): TimeAdvanced | Promise<TimeAdvanced> {
     for (let left = countMax; left > 0; left -= 1) {
       const timer = this.timers.takeDue();
       if (timer === undefined) break;
@@ -150,7 +157,10 @@ export class TimedState {
           this.refused.push({ name, dueAt, index: position.index, error });
         },
       );
-      if (fired !== undefined) return fired.then(() => this.#fireDue(position, left - 1));
+      const pauseIfMore = (): Promise<void> | undefined =>
+        left > 1 && this.timers.untilNextMs === 0 ? pause?.() : undefined;
+      const waiting = fired?.then(pauseIfMore) ?? pauseIfMore();
+      if (waiting !== undefined) return waiting.then(() => this.#fireDue(position, left - 1, pause));
     }
     return this.#advanced;
   }

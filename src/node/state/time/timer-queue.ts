@@ -6,8 +6,7 @@ export interface PendingTimer extends Timer {
   readonly ordinal: number;
 }
 
-interface HeapNode {
-  readonly timer: PendingTimer;
+interface HeapNode extends PendingTimer {
   position: number;
 }
 
@@ -22,17 +21,17 @@ export class TimerQueue {
 
   /** The timer that fires next. */
   get first(): PendingTimer | undefined {
-    return this.#heap[0]?.timer;
+    return this.#heap[0];
   }
 
   list(): PendingTimer[] {
-    return this.#heap.map(({ timer }) => timer);
+    return this.#heap.slice();
   }
 
   /** Adds a timer whose name is not in the queue. */
-  add(timer: PendingTimer): void {
-    const node = { timer, position: this.#heap.length };
-    this.#byName.set(timer.name, node);
+  add({ name, dueAt, ordinal }: PendingTimer): void {
+    const node = { name, dueAt, ordinal, position: this.#heap.length };
+    this.#byName.set(name, node);
     this.#heap.push(node);
     this.#settle(node);
   }
@@ -47,7 +46,7 @@ export class TimerQueue {
       this.#heap[last.position] = last;
       this.#settle(last);
     }
-    return node.timer;
+    return node;
   }
 
   /** Moves a node up or down until the heap is ordered. */
@@ -72,6 +71,6 @@ export class TimerQueue {
   }
 }
 
-function precedes({ timer: one }: HeapNode, { timer: other }: HeapNode): boolean {
+function precedes(one: HeapNode, other: HeapNode): boolean {
   return (one.dueAt - other.dueAt || one.ordinal - other.ordinal) < 0;
 }

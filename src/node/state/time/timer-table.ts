@@ -1,5 +1,6 @@
 import { bufferOf } from '../../../platform/buffer-of.ts';
 import { readIntegerLE } from '../../../platform/read-integer.ts';
+import type { Steps } from '../../../platform/steps.ts';
 import type { ClusterId } from '../../../raft/identity.ts';
 import { TIME_STEP_MS, TIMER_TABLE } from '../../../storage/time-record.ts';
 import type { LibraryTable, Row, RowListener } from '../tables/library-table.ts';
@@ -75,17 +76,21 @@ export class TimerTable implements LibraryTable {
     return this.#cluster === null ? [] : rowsOf(this.#clockRow(), this.#queue.list());
   }
 
-  load(rows: ReadonlyMap<string, Uint8Array>): void {
-    const clock = rows.get(CLOCK_KEY);
+  *load(rows: Iterable<Row>): Steps {
+    let clock: Uint8Array | undefined;
+    const queue = new TimerQueue();
+    for (const [key, bytes] of rows) {
+      if (key === CLOCK_KEY) clock = bytes;
+      else {
+        const name = bufferOf(bytes).toString('utf8', 8);
+        queue.add({ name, dueAt: readIntegerLE(bytes, 0), ordinal: Number(key) });
+      }
+      yield;
+    }
     this.#timeMs = clock === undefined ? 0 : readIntegerLE(clock, 0);
     this.#lastOrdinal = clock === undefined ? 0 : readIntegerLE(clock, 8);
     this.#cluster = clock === undefined ? null : bufferOf(clock).toString('utf8', 16);
-    this.#queue = new TimerQueue();
-    for (const [key, bytes] of rows) {
-      if (key === CLOCK_KEY) continue;
-      const name = bufferOf(bytes).toString('utf8', 8);
-      this.#queue.add({ name, dueAt: readIntegerLE(bytes, 0), ordinal: Number(key) });
-    }
+    this.#queue = queue;
   }
 
   track(onChanged: RowListener): void {
