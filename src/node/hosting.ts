@@ -11,6 +11,7 @@ export interface Hosting {
    * the host always supplies a platform.
    */
   readonly hasCustomPlatform: boolean;
+  readonly zone: string | undefined;
   /** The host's admin API, or null if it serves none. */
   readonly admin: AdminService | null;
   /** Called each time the program closes the node. A leader then still has to transfer its leadership. */

@@ -387,7 +387,8 @@ export class RaftNode<Command, Result, Query, Answer>
 
   /** Returns this replica's current status: its role, term, log indexes, and its view of the cluster. */
   status(): NodeStatus {
-    return statusOf(this.#parts);
+    const zone = hostingOf(this.#options)?.zone;
+    return zone === undefined ? statusOf(this.#parts) : { ...statusOf(this.#parts), zone };
   }
 
   /**

@@ -99,7 +99,10 @@ function invalidateTimeProofs(state: RaftState): void {
  */
 function skipQuiescentTime(state: RaftState, quiescentMs: number): void {
   extendTimeouts(state, quiescentMs);
-  for (const progress of state.progress) if (progress.contactAt !== null) progress.contactAt += quiescentMs;
+  // The hosts have confirmed only the peers that were in contact. The others go on being absent.
+  const since = state.now - state.options.electionTimeoutMinMs;
+  for (const progress of state.progress)
+    if (progress.contactAt !== null && progress.contactAt > since) progress.contactAt += quiescentMs;
 }
 
 function ageTimeProofs(state: RaftState, byMs: number): void {

@@ -3,6 +3,7 @@ import { cacheBytes } from '../../raft/log/log.ts';
 import { uncommittedBytes } from '../../raft/log/proposals.ts';
 import { isJoint } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
+import { isInContact } from '../../raft/replication/presence.ts';
 import type { Progress } from '../../raft/replication/progress.ts';
 import type { CertificateStatus } from '../../transport/contract.ts';
 import type { EventName } from '../base/events.ts';
@@ -145,8 +146,10 @@ export function metricsOf(
     raft_peer_inflight_messages: perPeer(progress, ({ inflight }) => inflight.length),
     raft_peer_inflight_bytes: perPeer(progress, ({ inflightBytes }) => inflightBytes),
     raft_peer_mode: progress.map((peer) => ({ labels: { ...labelsOf(peer), mode: peer.mode }, value: 1 })),
-    raft_peer_contact_age_seconds: perPeer(progress, ({ contactAt }) =>
-      contactAt === null ? null : secondsBetween(contactAt, state.rests ? state.now : now),
+    raft_peer_contact_age_seconds: perPeer(progress, ({ contactAt, member }) =>
+      contactAt === null
+        ? null
+        : secondsBetween(contactAt, state.rests && isInContact(state, member) ? state.now : now),
     ),
     raft_peer_snapshot_acknowledged_bytes: perPeer(progress, ({ transfer }) =>
       transfer === null ? null : (transfer.acknowledgedOffset ?? 0),

@@ -121,6 +121,7 @@ function whyNotReady(
   if (isReplacing) return 'the replica has not yet replaced its previous incarnation, whose disk was wiped';
   if (running.repair.damage !== null) return 'the log is being repaired';
   if (whyUnreadable !== null) return whyUnreadable;
+  if (state.stall.storageStalled) return 'the storage has stalled, so the replica acknowledges no entries';
   // An idle group that has paused its heartbeats (quiesced), or has just resumed them, has no staleness
   // bound. It still counts as ready, because the other replicas confirmed moments ago that there are no new
   // entries.
