@@ -114,6 +114,8 @@ export async function runProgram(
   add(hosts.hostsList, async () => (await import('./operate/hosts/hosts.ts')).listCommand);
   add(hosts.hostsBalance, async () => (await import('./operate/hosts/hosts.ts')).balanceCommand);
   add(hosts.hostsDrain, async () => (await import('./operate/hosts/hosts.ts')).drainCommand);
+  add(hosts.hostsRelease, async () => (await import('./operate/hosts/hosts.ts')).releaseCommand);
+  add(hosts.hostsReplicas, async () => (await import('./operate/hosts/hosts.ts')).replicasCommand);
   add(hosts.hostsReplace, async () => (await import('./operate/hosts/hosts.ts')).replaceCommand);
   add(hosts.hostsRebalance, async () => (await import('./operate/hosts/hosts.ts')).rebalanceCommand);
   const kv = () => import('./operate/coordination/kv.ts');

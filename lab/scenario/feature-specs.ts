@@ -119,5 +119,7 @@ export interface TcpSpec {
 
 /** The settings under `workload.placement`. See docs/placement-scenarios.md. */
 export interface PlacementSpec {
+  readonly zones?: number | undefined;
+  readonly replicas?: number | undefined;
   readonly operators: number;
 }

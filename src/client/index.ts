@@ -53,10 +53,16 @@ export type { AdminOptions } from './admin/admin-options.ts';
 export type { ClusterStatus, MemberStatus } from './admin/cluster-status.ts';
 export { type Client, connect } from './client.ts';
 export type { ClusterPin, PinOptions } from './cluster-identity.ts';
-export type { DrainOptions, HostListOptions, Hosts, PlacementOptions } from './hosts/hosts.ts';
+export type {
+  DrainOptions,
+  HostListOptions,
+  Hosts,
+  PlacementOptions,
+  ReplicaCountOptions,
+} from './hosts/hosts.ts';
 export type { PlacementProblem } from './hosts/layout.ts';
 export { PlacementIncomplete, type PlacementProgress, type PlacementResult } from './hosts/placement-run.ts';
 export type { PlacementStep } from './hosts/plan.ts';
-export type { GroupSummary, HostSummary, Placement } from './hosts/summary.ts';
+export type { GroupSummary, HostSummary, Placement, PlacementNote } from './hosts/summary.ts';
 export type { ClientOptions, ConnectOptions } from './options.ts';
 export { connectRouter, type Router, type RouterOptions } from './router.ts';

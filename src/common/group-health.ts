@@ -51,10 +51,21 @@ export class GroupHealth {
    * Whether the voters that have no problem form a quorum. Only then is the group sure to commit entries and to
    * replace its leader, so this is the test for any step that takes a voter away.
    *
-   * @param without - A member that is about to be stopped.
+   * @param without - The members that are about to be stopped.
    */
-  hasHealthyQuorum(without: NodeId | null = null): boolean {
-    return isQuorum(this.#configuration, (one) => one.id !== without && this.#problemOf(one) === null);
+  hasHealthyQuorum(...without: readonly NodeId[]): boolean {
+    return isQuorum(this.#configuration, (one) => !without.includes(one.id) && this.#problemOf(one) === null);
+  }
+
+  /** Whether the group has a healthy quorum, and would lose it with a single voter. */
+  get toleratesNoFailure(): boolean {
+    return this.hasHealthyQuorum() && this.#configuration.voters.some(({ id }) => !this.hasHealthyQuorum(id));
+  }
+
+  /** Returns the zones without which the voters form no quorum. */
+  criticalZones(zoneOf: (id: NodeId) => string | undefined): string[] {
+    const zones = new Set(this.#configuration.voters.flatMap(({ id }) => zoneOf(id) ?? []));
+    return [...zones].filter((zone) => !isQuorum(this.#configuration, ({ id }) => zoneOf(id) !== zone));
   }
 
   canVote(member: MemberId): boolean {

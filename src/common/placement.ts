@@ -5,11 +5,13 @@ import type { MembershipChange } from '../raft/membership/membership-change.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import type { ReplicaProblem } from './group-health.ts';
 
-/** The admin operations of a `RaftHost`. All but `hosts.list` concern the group that the call names. */
+/** The admin operations of a `RaftHost`. All but `hosts.list` and `hosts.mark` concern the group that the call names. */
 export interface HostOperations {
   /** Sends the host's copies as data, in lists of `CopyStatus`. */
-  'hosts.list': { args: Record<string, never>; result: { id: NodeId; acceptsGroups: boolean } };
-  /** Opens the group as a joiner. The result is null if the host's factory declines the group. */
+  'hosts.list': { args: Record<string, never>; result: HostReport };
+  /** Changes the host's drain marks. */
+  'hosts.mark': { args: DrainChange; result: null };
+  /** Opens the group as a joiner. The result is null if the host's factory declines the group, or the host is drained. */
   'hosts.place': { args: { seeds: readonly BootstrapMember[]; address: string }; result: Member | null };
   /** Changes the membership on the leader. The result is a committed configuration. */
   'hosts.change': { args: { change: MembershipChange; expected: ConfigurationId }; result: Configuration };
@@ -17,6 +19,26 @@ export interface HostOperations {
   'hosts.delete': { args: Omit<CopyDeletion, 'group' | 'clusterId'>; result: string | null };
   /** The ordinary operation on a group. */
   transferLeadership: { args: { to: NodeId | null }; result: { id: NodeId } };
+}
+
+/** A host's report on itself. Earlier releases send none of the optional fields. */
+export interface HostReport {
+  readonly id: NodeId;
+  /** Whether the host has a `groups` factory. */
+  readonly acceptsGroups: boolean;
+  readonly zone?: string;
+  /** `stops` has a token for each plain drain since the host started. `isRetiring` survives a restart. */
+  readonly marks?: { readonly stops: readonly string[]; readonly isRetiring: boolean };
+  /** The voters of the groups that have moved away since the host last started or received a group. */
+  readonly successors?: readonly NodeId[];
+}
+
+export const drainActions = ['stop', 'withdraw', 'retire', 'release'] as const;
+
+/** `stop` adds a token and `withdraw` removes it. `retire` sets the durable mark, and `release` removes all marks. */
+export interface DrainChange {
+  readonly action: (typeof drainActions)[number];
+  readonly token?: string;
 }
 
 /** A host's report on its copy of a group. A copy is a replica's data, whether or not it is a member. */
@@ -37,6 +59,8 @@ export interface CopyStatus {
     readonly isChanging: boolean;
     /** Absent if the replica has no problem, or its host runs a release that does not report problems. */
     readonly problem?: ReplicaProblem;
+    /** The peers that have answered this leader within the last few seconds. */
+    readonly inContact?: readonly NodeId[];
   } | null;
 }
 

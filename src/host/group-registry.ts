@@ -142,6 +142,10 @@ export class GroupRegistry {
     return this.#records.hasRetired;
   }
 
+  recordOf(log: GroupId): LogRecord | null {
+    return this.#records.of(log);
+  }
+
   /** Whether the registry has a record of a current or former log with this name. */
   isTaken(name: GroupId): boolean {
     return this.#records.of(name) !== null;

@@ -1,7 +1,7 @@
 import { AdminRefused } from '../common/admin/errors.ts';
 import { InvalidOptions, OutcomeUnknown } from '../common/errors.ts';
-import { validateMembers } from '../common/option-checks.ts';
-import { type HostOperations, indexOfConfiguration } from '../common/placement.ts';
+import { isId, validateMembers } from '../common/option-checks.ts';
+import { drainActions, type HostOperations, indexOfConfiguration } from '../common/placement.ts';
 import type { AdminCall, AdminOperations } from '../node/serving/admin/admin-call.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
@@ -15,7 +15,7 @@ const STARTED_CHANGE_TIMEOUT_MS = 7 * 24 * 3_600_000;
 
 /** The admin operations with which `admin.hosts` places groups. They are described in `HostOperations`. */
 export function hostOperations(
-  { id, groups }: RaftHostOptions,
+  { id, groups, zone }: RaftHostOptions,
   placed: PlacedGroups,
   nodes: PlacementHost['nodes'],
 ): AdminOperations {
@@ -24,10 +24,28 @@ export function hostOperations(
       isAudited: false,
       parameters: [],
       run: async (call) => {
-        const copies = await placed.list();
+        const { copies, ...report } = await placed.list();
         for (let at = 0; at < copies.length; at += COPIES_PER_MESSAGE)
           await call.send(copies.slice(at, at + COPIES_PER_MESSAGE));
-        return { id, acceptsGroups: groups !== undefined };
+        return {
+          id,
+          acceptsGroups: groups !== undefined,
+          ...(zone === undefined ? {} : { zone }),
+          ...report,
+        };
+      },
+    },
+    'hosts.mark': {
+      isAudited: true,
+      parameters: ['action', 'token'],
+      run: async ({ arguments: { action: given, token = 'none' } }) => {
+        const action = drainActions.find((one) => one === given);
+        if (action === undefined || !isId(token))
+          throw new InvalidOptions([
+            `expected { action, token }, with one of ${drainActions.join(', ')} as action`,
+          ]);
+        await placed.marks.change({ action, token: String(token) });
+        return null;
       },
     },
     'hosts.place': {

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import { InvalidOptions } from '../common/errors.ts';
-import { assertOptions, isId, validateMembers } from '../common/option-checks.ts';
+import { anId, assertOptions, isId, validateMembers } from '../common/option-checks.ts';
 import { type RaftNodeOptions, serverOptions } from '../node/options.ts';
 import type { RaftNode } from '../node/raft-node.ts';
 import type { ServeAdmin } from '../node/serving/admin/admin-option.ts';
@@ -19,6 +19,8 @@ export interface RaftHostOptions {
   readonly id: NodeId;
   readonly storage: Storage;
   readonly transport: Transport;
+  /** The rack or data center of this host, named like an id. `admin.hosts` spreads each group's voters over zones. */
+  readonly zone?: string | undefined;
   /**
    * Returns the options for a group, with a fresh state machine, or null if this host does not run that group.
    * With this factory, the host reopens its stored groups when it starts, and opens the groups that an operator
@@ -28,7 +30,7 @@ export interface RaftHostOptions {
   /**
    * The groups to create, each with its bootstrap list. Needs `groups`. All hosts can be given the same value at
    * every start: a host skips the groups that do not list it, and those that it has removed. A host that has lost its
-   * disk no longer knows the latter, so leave out the groups that exist before you move them (see docs/groups.md).
+   * disk learns of the latter from the hosts that hold them, if those have the same value (see docs/groups.md).
    */
   readonly initialGroups?:
     | readonly { readonly name: GroupId; readonly members: readonly BootstrapMember[] }[]
@@ -65,6 +67,7 @@ type Any = any;
 const hostOptions: OptionTable<RaftHostOptions> = {
   ...serverOptions,
   initialGroups: validateInitialGroups,
+  zone: anId,
   groups: aFunction,
   onGroupOpened: aFunction,
   onGroupRemoved: aFunction,

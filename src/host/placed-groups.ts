@@ -1,10 +1,19 @@
 import { InvalidOptions } from '../common/errors.ts';
 import { replicaProblemOf } from '../common/group-health.ts';
-import { type CopyDeletion, type CopyStatus, indexOfConfiguration } from '../common/placement.ts';
+import {
+  type CopyDeletion,
+  type CopyStatus,
+  type HostReport,
+  indexOfConfiguration,
+} from '../common/placement.ts';
+import type { PeerStatus } from '../common/status/node-status.ts';
 import type { RaftNode } from '../node/raft-node.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { type Member, membersWithId } from '../raft/membership/configuration.ts';
 import type { BootstrapMember } from '../raft/message.ts';
+import { defaultRaftOptions } from '../raft/options.ts';
+import { DrainMarks } from './drain-marks.ts';
+import type { GroupAnnouncer } from './group-announcer.ts';
 import type { AnyGroupOptions, RaftHostOptions } from './host-options.ts';
 import type { SharedInstance } from './shared-instance.ts';
 
@@ -14,6 +23,7 @@ type Startup = Pick<AnyGroupOptions, 'bootstrap' | 'join'>;
 /** The parts of a `RaftHost` that `PlacedGroups` uses. */
 export interface PlacementHost {
   readonly nodes: ReadonlyMap<GroupId, Node>;
+  readonly announcer: GroupAnnouncer;
   storage(): Promise<SharedInstance>;
   /** Opens a group while no other call can open or remove it. Resolves with null if `options` does. */
   open(group: GroupId, options: () => Promise<AnyGroupOptions | null>): Promise<Node | null>;
@@ -25,6 +35,8 @@ export interface PlacementHost {
 
 /** Opens and deletes the groups that are placed on a host, with the options from the host's `groups` factory. */
 export class PlacedGroups {
+  readonly marks: DrainMarks;
+  readonly #successors = new Set<NodeId>();
   readonly #options: RaftHostOptions;
   readonly #host: PlacementHost;
   readonly #initial: ReadonlyMap<GroupId, readonly BootstrapMember[]>;
@@ -34,15 +46,13 @@ export class PlacedGroups {
   constructor(options: RaftHostOptions, host: PlacementHost) {
     this.#options = options;
     this.#host = host;
-    const own = (options.initialGroups ?? []).filter(({ members }) =>
-      members.some(({ id }) => id === options.id),
-    );
-    this.#initial = new Map(own.map(({ name, members }) => [name, members]));
+    this.marks = new DrainMarks(host.storage);
+    this.#initial = new Map(options.initialGroups?.map(({ name, members }) => [name, members]));
   }
 
   /** Whether this host is one of the group's initial members. */
   isInitial(group: GroupId): boolean {
-    return this.#initial.has(group);
+    return this.#initial.get(group)?.some(({ id }) => id === this.#options.id) === true;
   }
 
   /**
@@ -59,7 +69,8 @@ export class PlacedGroups {
     const startups = new Map<GroupId, Startup>();
     for (const { group, clusterId } of instance.copies()) if (clusterId !== null) startups.set(group, {});
     for (const [group, members] of this.#initial)
-      if (!instance.registry.wasRetired(group)) startups.set(group, { bootstrap: { members } });
+      if (this.isInitial(group) && !instance.registry.wasRetired(group))
+        startups.set(group, { bootstrap: { members } });
     const opening = [...startups].map(([group, startup]) =>
       this.#open(group, startup).catch((error: unknown) => {
         if (error instanceof InvalidOptions)
@@ -72,26 +83,33 @@ export class PlacedGroups {
   }
 
   /** Lists the open and the stored copies. Quiescent groups are not woken. */
-  async list(): Promise<CopyStatus[]> {
+  async list(): Promise<{ copies: CopyStatus[] } & Pick<HostReport, 'marks' | 'successors'>> {
+    const instance = await this.#host.storage();
     const copies = new Map<GroupId, CopyStatus>();
-    for (const copy of (await this.#host.storage()).copies())
-      copies.set(copy.group, { ...copy, replica: null });
+    for (const copy of instance.copies()) copies.set(copy.group, { ...copy, replica: null });
     for (const [group, node] of this.#host.nodes) copies.set(group, statusOfCopy(node));
-    return [...copies.values()];
+    return {
+      copies: [...copies.values()],
+      marks: this.marks.in(instance),
+      successors: [...this.#successors],
+    };
   }
 
   /**
    * Opens a group as a joiner, which never bootstraps a cluster, unless it is open already.
    *
    * @param address - The address to advertise if neither the factory nor the transport knows one.
-   * @returns The replica's entry for a configuration, or null if the factory declines the group.
+   * @returns The replica's entry for a configuration, or null if the factory declines the group or the host is
+   *   drained.
    */
   async place(group: GroupId, seeds: readonly BootstrapMember[], address: string): Promise<Member | null> {
     const { id, transport } = this.#options;
     const own = { id, address: transport.listensEverywhere === true ? address : transport.address };
     const join = { seeds: [...seeds.filter((seed) => seed.id !== id), own] };
+    if (await this.#isDrained()) return null;
     const node = this.#host.nodes.get(group) ?? (await this.#open(group, { join }));
-    if (node === null) return null;
+    // A drain that began meanwhile may have surveyed the host before this copy existed.
+    if (node === null || (await this.#isDrained())) return null;
     const details = this.#details.get(node);
     const { incarnation } = node.status();
     return { id, incarnation, address: details?.address ?? own.address, metadata: details?.metadata ?? {} };
@@ -128,21 +146,38 @@ export class PlacedGroups {
     }
     const copy = node === null ? stored && { ...stored, replica: null } : statusOfCopy(node);
     const obstacle = copy && obstacleToDeletion(this.#options.id, copy, deletion);
-    if (obstacle === null) await this.#host.remove(group, deletion.clusterId);
-    return obstacle;
+    if (obstacle !== null) return obstacle;
+    await this.#host.remove(group, deletion.clusterId);
+    for (const { id } of deletion.committed.voters) this.#successors.add(id);
+    return null;
+  }
+
+  async #isDrained(): Promise<boolean> {
+    const { stops, isRetiring } = this.marks.in(await this.#host.storage());
+    return isRetiring || stops.length > 0;
   }
 
   async #open(group: GroupId, startup: Startup): Promise<Node | null> {
     const { groups, onGroupOpened } = this.#options;
     let details = {};
+    let { electionTimeoutMinMs } = defaultRaftOptions;
     const node = await this.#host.open(group, async () => {
       const options = (await groups?.(group)) ?? null;
       if (options === null) return null;
       details = { address: options.address, metadata: options.metadata };
+      electionTimeoutMinMs = options.raft?.electionTimeoutMinMs ?? electionTimeoutMinMs;
       return { ...options, bootstrap: undefined, join: undefined, ...startup };
     });
     if (node === null) return null;
     this.#details.set(node, details);
+    if (startup.join !== undefined) this.#successors.clear();
+    const initial = this.#initial.get(group);
+    if (initial !== undefined) {
+      const update = (): void =>
+        this.#host.announcer.update(group, initial, () => node.status(), electionTimeoutMinMs);
+      node.on('configuration-changed', update);
+      if (this.#host.nodes.has(group)) update();
+    }
     try {
       onGroupOpened?.(node);
     } catch (error) {
@@ -153,11 +188,14 @@ export class PlacedGroups {
   }
 }
 
+const CONTACT_WITHIN_MS = 5000;
+
 function statusOfCopy(node: Node): CopyStatus {
   const status = node.status();
-  const { incarnation, clusterId, term, role, configuration, commitIndex, change } = status;
+  const { incarnation, clusterId, term, role, configuration, commitIndex, change, peers } = status;
   const problem = replicaProblemOf(status);
   const isCommitted = indexOfConfiguration(configuration) <= commitIndex;
+  const isRecent = ({ contactMsAgo }: PeerStatus): boolean => (contactMsAgo ?? Infinity) < CONTACT_WITHIN_MS;
   const replica = {
     term,
     isLeader: role === 'leader',
@@ -165,6 +203,7 @@ function statusOfCopy(node: Node): CopyStatus {
     isCommitted,
     isChanging: change !== null,
     ...(problem === null ? {} : { problem }),
+    ...(role === 'leader' && { inContact: peers.filter(isRecent).map(({ id }) => id) }),
   };
   return { group: node.group, incarnation, clusterId, replica };
 }

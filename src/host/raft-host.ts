@@ -126,12 +126,13 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       sharesTransport: false,
     });
     this.#platform = { clock: sharedTurns(clock), random };
-    this.#endpoint = new SharedEndpoint(options.transport, clock);
+    this.#endpoint = new SharedEndpoint(options.id, options.transport, clock);
     this.#storage = new SharedStorage(options.storage, options.id, clock, (identity) =>
       this.#endpoint.setIdentity(identity),
     );
     this.#placed = new PlacedGroups(options, {
       nodes: this.#running,
+      announcer: this.#endpoint.announcer,
       storage: () => this.#storage.open(),
       open: (group, optionsOf) =>
         this.#exclusively(this.#opening, group, async () => {
@@ -263,6 +264,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     const transport = this.#endpoint.forGroup(group, onClosing);
     const hosting: Hosting = {
       hasCustomPlatform: this.#hasCustomPlatform,
+      zone: this.#options.zone,
       admin: this.#admin,
       onClosing,
       onStopped: ({ error, leftBehind }) => {

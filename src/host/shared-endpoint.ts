@@ -7,6 +7,7 @@ import type { Envelope, HostWord } from '../raft/message.ts';
 import { REGISTRY } from '../storage/log-records.ts';
 import type { LocalEndpoint, Transport, TransportEvent, TransportIdentity } from '../transport/contract.ts';
 import { TransportFailed } from '../transport/errors.ts';
+import { GroupAnnouncer } from './group-announcer.ts';
 import { GroupClients } from './group-clients.ts';
 import { QuiescenceCoordinator } from './quiescence-coordinator.ts';
 import { SharedPeers } from './shared-peers.ts';
@@ -17,6 +18,7 @@ import { SharedPeers } from './shared-peers.ts';
  * use the storage's identity.
  */
 export class SharedEndpoint {
+  readonly announcer: GroupAnnouncer;
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #groups = new Map<GroupId, LocalEndpoint>();
@@ -27,7 +29,12 @@ export class SharedEndpoint {
   #openedAt = 0;
   #acceptsGroups = true;
 
-  constructor(transport: Transport, clock: Clock) {
+  constructor(id: NodeId, transport: Transport, clock: Clock) {
+    this.announcer = new GroupAnnouncer(id, bindClockToAsyncContext(clock), {
+      send: (to, body) => this.#sendHeartbeat(to, { kind: 'HostWord', sequence: 0, body }),
+      peersChanged: () => this.#updatePeers(),
+      deliver: (envelope) => this.#groups.get(envelope.group)?.receive(envelope),
+    });
     this.#transport = transport;
     this.#clock = clock;
     this.#notices = new NoticeSender(clock, {
@@ -71,6 +78,7 @@ export class SharedEndpoint {
 
   async close(): Promise<void> {
     this.#quiescence.stop();
+    this.announcer.stop();
     this.#notices.stop();
     await this.#transport.close();
   }
@@ -138,6 +146,7 @@ export class SharedEndpoint {
         onClosed();
         this.#groups.delete(group);
         this.#quiescence.unwatch(group);
+        this.announcer.forget(group);
         shared.stopServingClients?.(group);
         clients.close();
         if (this.#peers.set(group, [])) this.#updatePeers();
@@ -158,7 +167,8 @@ export class SharedEndpoint {
 
   #receive(envelope: Envelope): void {
     const { from, message } = envelope;
-    if (message.kind === 'HostWord') this.#quiescence.onHeartbeat(from, message);
+    if (message.kind === 'HostWord' && !this.announcer.receive(from, message.body))
+      this.#quiescence.onHeartbeat(from, message);
     const { group } = envelope;
     const local = this.#groups.get(group);
     if (local !== undefined) local.receive(envelope);
@@ -183,6 +193,9 @@ export class SharedEndpoint {
 
   #updatePeers(): void {
     const peers = this.#peers.all();
-    this.#transport.setPeers([...peers, ...this.#notices.requestersBesides(peers)]);
+    peers.push(...this.#notices.requestersBesides(peers));
+    // An initial address may be outdated, so it must not compete with any other.
+    const others = this.announcer.peers.filter((peer) => !peers.some(({ id }) => id === peer.id));
+    this.#transport.setPeers([...peers, ...others]);
   }
 }

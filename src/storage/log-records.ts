@@ -44,6 +44,8 @@ export interface LogRecord {
    * and why it was set aside.
    */
   readonly putAside?: { readonly log: GroupId; readonly why: string };
+  /** Present only in the record that says whether the host has been drained (host/drain-marks.ts). */
+  readonly isDrained?: boolean;
 }
 
 /**

@@ -106,3 +106,67 @@ it(`three hosts with ${GROUPS} groups grow to four under load, and no write fail
   for (const { client, acknowledged } of groups)
     expect((await client.read()).sort()).toEqual(acknowledged.sort());
 });
+
+it('one host with 50 groups grows to six hosts in three zones under load, and survives the loss of a zone', async () => {
+  const directory = temporaryFolder();
+  const ids = ['a1', 'a2', 'b1', 'b2', 'c1', 'c2'];
+  const members = (await freePorts(6)).map((port, at) => `${ids[at]}=127.0.0.1:${port}`);
+  const children: ChildProcess[] = [];
+  onTestFinished(async () => void (await Promise.all(children.map(kill))));
+  const start = async (id: string): Promise<void> => {
+    const parameters = [id, id.charAt(0), join(directory, id), '50', ...members];
+    const child = fork(pathOf('zoned-host.mjs'), parameters, { execArgv: [] });
+    children.push(child);
+    expect(await Promise.race([once(child, 'message'), once(child, 'exit')])).toContain('open');
+  };
+  const kontiki = async (...command: string[]): Promise<Placement> => {
+    const parameters = ['hosts', ...command, '--json', '--endpoints', members.join()];
+    const running = promisify(execFile)(process.execPath, [pathOf('../../dist/cli/main.js'), ...parameters]);
+    children.push(running.child);
+    return JSON.parse((await running).stdout);
+  };
+
+  await start('a1');
+  const groups = Array.from({ length: 50 }, (_, at) => ({
+    client: connect<number, void, void, number[]>({ members, group: `g${at}`, requestTimeoutMs: 30_000 }),
+    acknowledged: [] as number[],
+  }));
+  onTestFinished(async () => void (await Promise.all(groups.map(({ client }) => client.close()))));
+  await Promise.all(groups.map(({ client }) => client.read()));
+  const failures: unknown[] = [];
+  let [writes, slowestMs, isWriting] = [0, 0, true];
+  const writers = groups.map(async ({ client, acknowledged }) => {
+    for (; isWriting; await sleep(250)) {
+      const [value, startedAt] = [writes++, performance.now()];
+      await client.propose(value).then(
+        () => acknowledged.push(value),
+        (error) => failures.push(error),
+      );
+      slowestMs = Math.max(slowestMs, Math.round(performance.now() - startedAt));
+    }
+  });
+  onTestFinished(() => {
+    isWriting = false;
+  });
+
+  await Promise.all(ids.slice(1).map(start));
+  const startedAt = performance.now();
+  await kontiki('replicas', '3');
+  const placement = await kontiki('rebalance');
+  const growth = { seconds: Math.round((performance.now() - startedAt) / 1000), writes, slowestMs };
+  expect(placement.hosts.map(({ replicas }) => replicas)).toEqual([25, 25, 25, 25, 25, 25]);
+  for (const { voters } of placement.groups)
+    expect(voters.map((id) => id.charAt(0)).sort()).toEqual(['a', 'b', 'c']);
+
+  await Promise.all(children.slice(0, 2).map(kill));
+  slowestMs = 0;
+  const before = groups.map(({ acknowledged }) => acknowledged.length);
+  const hasServed = () =>
+    groups.every(({ acknowledged }, at) => acknowledged.length >= (before[at] ?? 0) + 10);
+  await expect.poll(hasServed, { timeout: 60_000 }).toBe(true);
+  isWriting = false;
+  await Promise.all(writers);
+  console.log({ growth, writes, failed: failures.length, slowestAfterKillMs: slowestMs });
+  expect(failures).toEqual([]);
+  for (const { client, acknowledged } of groups) expect(await client.read()).toEqual(acknowledged);
+});

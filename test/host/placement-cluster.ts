@@ -28,7 +28,13 @@ export class PlacementCluster {
   readonly #raft: Partial<RaftOptions>;
   #lastValue = 0;
 
-  constructor(seed: number, ids: readonly NodeId[], groupCount: number, raft: Partial<RaftOptions> = {}) {
+  constructor(
+    seed: number,
+    ids: readonly NodeId[],
+    groupCount: number,
+    raft: Partial<RaftOptions> = {},
+    readonly zones: Record<NodeId, string> = {},
+  ) {
     this.#raft = raft;
     this.world = new SimulatedHosts(seed);
     this.ids = ids;
@@ -54,6 +60,7 @@ export class PlacementCluster {
     this.#starts.set(id, start);
     const initialMembers = this.ids.slice(0, VOTERS).map((one) => ({ id: one, address: one }));
     const opening = this.world.machine(id).open({
+      zone: this.zones[id],
       serveAdmin: { insecure: true },
       groups: (group) =>
         this.declines(id, group)

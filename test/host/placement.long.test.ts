@@ -36,13 +36,13 @@ describe('rebalance', () => {
     expect([result.steps.move, movingMax, cluster.writes.failed]).toEqual([6, 2, 0]);
     expect(cluster.writes.acknowledged).toBeGreaterThan(16);
     expect(await cluster.violations()).toEqual([]);
-    expect(Object.values((await world.settle(hosts.rebalance())).steps)).toEqual([0, 0, 0, 0, 0, 0]);
+    expect(Object.values((await world.settle(hosts.rebalance())).steps)).toEqual([0, 0, 0, 0, 0, 0, 0, 0]);
   });
 
   it('finishes a move that was interrupted after any of its calls', async () => {
     const { cluster, world, hosts } = await started('abcd', 1);
-    // A move of a follower makes four calls: it places, adds, replaces and deletes.
-    for (let calls = 1; calls <= 4; calls += 1) {
+    // A move of a follower makes five calls: it places, adds, places again, replaces and deletes.
+    for (let calls = 1; calls <= 5; calls += 1) {
       const [from, to] = calls % 2 === 1 ? ['c', 'd'] : ['d', 'c'];
       const abort = new AbortController();
       let left = calls;
@@ -90,7 +90,7 @@ describe('rebalance', () => {
     await world.settle(
       connectAdmin({ members: tunnels, platform: { ...platform, dial } }).hosts.replace('a', 'd'),
     );
-    expect(offered).toEqual(['d']);
+    expect(offered).toEqual(['d', 'd']);
   });
 
   it('finishes a move whose learner lost its disk and was readmitted', async () => {
@@ -153,6 +153,7 @@ describe('drain', () => {
     const { world, hosts } = await started('abc', 3);
     await world.advance(3000);
     expect(countsOf(await world.settle(hosts.drain('a')))).toEqual(['a 3/0/0', 'b 3/2/0', 'c 3/1/0']);
+    await world.settle(hosts.release('a'));
     expect(countsOf(await world.settle(hosts.balanceLeaders()))).toEqual(['a 3/1/0', 'b 3/1/0', 'c 3/1/0']);
     await expect(world.settle(hosts.drain('x'))).rejects.toMatchObject({ reason: 'unknown-member' });
     await expect(hosts.drain('a b', { concurrency: 0 })).rejects.toThrow(

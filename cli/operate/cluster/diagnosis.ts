@@ -227,6 +227,18 @@ function notesOf(view: ClusterView, reference: NodeStatus, members: readonly Mem
     const message = `A cluster of ${voters} voters tolerates no more failures than a cluster of ${voters - 1}.`;
     notes.push(finding('even-voters', null, message, 'Add or remove a voter.'));
   }
+  const health = healthOf(reference, members);
+  if (health.toleratesNoFailure) {
+    const advice =
+      'A cluster needs three healthy voters to survive one. On hosts, run `kontiki hosts replicas 3`.';
+    notes.push(finding('no-fault-tolerance', null, 'The cluster tolerates no failure.', advice));
+  }
+  for (const zone of health.criticalZones((id) => members.find((one) => one.id === id)?.status?.zone)) {
+    const message = `Zone ${zone} holds so many voters that there is no quorum without it.`;
+    notes.push(
+      finding('zone-majority', null, message, 'Use hosts in three zones, and run `kontiki hosts rebalance`.'),
+    );
+  }
   const common = Math.min(...members.map(({ status }) => status?.versions.supported.stateMachine.max ?? 0));
   if (common > versions.active.stateMachine) {
     const message = `Every member supports version ${common}, but version ${versions.active.stateMachine} is active.`;

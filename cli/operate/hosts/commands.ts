@@ -51,7 +51,30 @@ export const hostsDrain = {
     ...operationParameters,
   },
   help: `
-After the maintenance, run \`kontiki hosts balance\` to give it leaders again.
+Other drains count the host as stopped until it restarts or is released. Then
+run \`kontiki hosts balance\` to give it leaders again. With --replicas, it gets
+no replicas until you run \`kontiki hosts release\`.
+${operationHelp}`,
+} as const satisfies CommandDefinition;
+
+export const hostsRelease = {
+  name: 'hosts release',
+  description: 'Let a drained host have replicas and leaders again.',
+  parameters: { '<host>': 'id of the host', ...operationParameters },
+  help: operationHelp,
+} as const satisfies CommandDefinition;
+
+export const hostsReplicas = {
+  name: 'hosts replicas',
+  description: 'Set the number of replicas of every group.',
+  parameters: {
+    '<count>': 'how many voters each group should have',
+    '--shrink': 'allow deleting replicas of the groups that have more',
+    ...operationParameters,
+  },
+  help: `
+Start the new hosts first, and include them in --endpoints. Existing replicas
+stay where they are, so run \`kontiki hosts rebalance\` afterwards.
 ${operationHelp}`,
 } as const satisfies CommandDefinition;
 

@@ -1,7 +1,7 @@
 import {
   connectAdmin,
-  type HostSummary,
   type Hosts,
+  type Placement,
   PlacementIncomplete,
   type PlacementOptions,
   type PlacementResult,
@@ -13,7 +13,14 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { clusterCommand } from '../cluster/cluster-command.ts';
 import { InvalidInput } from '../cluster/failures.ts';
 import { table } from '../cluster/output.ts';
-import type { hostsBalance, hostsDrain, hostsList, hostsReplace } from './commands.ts';
+import type {
+  hostsBalance,
+  hostsDrain,
+  hostsList,
+  hostsRelease,
+  hostsReplace,
+  hostsReplicas,
+} from './commands.ts';
 
 type OperationArguments = ArgumentsOf<typeof hostsBalance>;
 
@@ -34,7 +41,7 @@ export function listCommand(args: ArgumentsOf<typeof hostsList>, env: CliEnviron
       problem ?? '',
     ]);
     const heading = ['GROUP', 'LEADER', 'VOTERS', 'LEARNERS', 'LEFTOVERS', 'PROBLEM'];
-    output.result(placement, [...table([heading, ...rows]), '', ...hostTable(hosts)]);
+    output.result(placement, [...table([heading, ...rows]), '', ...hostTable(placement)]);
     const isHealthy =
       hosts.every(({ error }) => error === null) && groups.every(({ problem }) => problem === null);
     return isHealthy ? exitCode.ok : exitCode.degraded;
@@ -48,6 +55,24 @@ export function balanceCommand(args: OperationArguments, env: CliEnvironment): P
 export function drainCommand(args: ArgumentsOf<typeof hostsDrain>, env: CliEnvironment): Promise<ExitCode> {
   const { host, replicas } = args;
   return operate('hosts drain', args, env, (hosts, options) => hosts.drain(host, { ...options, replicas }));
+}
+
+export function releaseCommand(
+  args: ArgumentsOf<typeof hostsRelease>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
+  return operate('hosts release', args, env, (hosts, options) => hosts.release(args.host, options));
+}
+
+export function replicasCommand(
+  args: ArgumentsOf<typeof hostsReplicas>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
+  const { count, shrink } = args;
+  return operate('hosts replicas', args, env, (hosts, options) => {
+    if (!/^\d+$/.test(count)) throw new InvalidInput(`count: expected a positive integer, found ${count}`);
+    return hosts.setReplicas(Number(count), { ...options, shrink });
+  });
 }
 
 export function replaceCommand(
@@ -82,7 +107,7 @@ function operate(
               `${done} of ${done + remaining} steps: ${describeStep(step)}${error === null ? '' : ` failed: ${error}`}`,
           ),
       });
-      output.result(result, [...hostTable(result.hosts), '', describeCounts(result)]);
+      output.result(result, [...hostTable(result), '', describeCounts(result, name)]);
       return exitCode.ok;
     } catch (error) {
       if (signal.aborted) output.note('Run the command again to finish the operation.');
@@ -105,16 +130,28 @@ function operate(
   });
 }
 
-function hostTable(hosts: readonly HostSummary[]): string[] {
-  const rows = hosts.map(({ id, address, replicas, leaders, leftovers, error }) => [
+function hostTable({ hosts, notes }: Placement): string[] {
+  const hasZones = hosts.some(({ zone }) => zone !== null);
+  const rows = hosts.map(({ id, address, zone, drained, replicas, leaders, leftovers, error }) => [
     id || '?',
     address,
+    ...(hasZones ? [zone ?? '-'] : []),
     replicas,
     leaders,
     error === null ? leftovers : '?',
-    error === null ? 'up' : `no answer: ${error.message}`,
+    error === null ? `up${drained === null ? '' : `, drained of ${drained}`}` : `no answer: ${error.message}`,
   ]);
-  return table([['HOST', 'ADDRESS', 'REPLICAS', 'LEADERS', 'LEFTOVERS', 'STATE'], ...rows]);
+  const heading = [
+    'HOST',
+    'ADDRESS',
+    ...(hasZones ? ['ZONE'] : []),
+    'REPLICAS',
+    'LEADERS',
+    'LEFTOVERS',
+    'STATE',
+  ];
+  const noted = notes.length === 0 ? [] : ['', 'Notes:', ...notes.map(({ message }) => `- ${message}`)];
+  return [...table([heading, ...rows]), ...noted];
 }
 
 function describeStep(step: PlacementStep): string {
@@ -124,6 +161,8 @@ function describeStep(step: PlacementStep): string {
 }
 
 const COUNTED: Readonly<Record<PlacementStep['kind'], string>> = {
+  add: 'replicas added',
+  remove: 'replicas removed',
   move: 'replicas moved',
   transfer: 'leaders transferred',
   open: 'replicas opened',
@@ -132,10 +171,15 @@ const COUNTED: Readonly<Record<PlacementStep['kind'], string>> = {
   delete: 'leftover copies deleted',
 };
 
-function describeCounts({ steps }: PlacementResult): string {
+function describeCounts({ steps }: PlacementResult, command: string): string {
   const counts = Object.entries(COUNTED)
     .map(([kind, text]) => ({ text, count: steps[kind as PlacementStep['kind']] }))
     .filter(({ count }) => count > 0)
     .map(({ text, count }) => `${text}: ${count}`);
-  return counts.length === 0 ? 'There was nothing to do.' : `Done (${counts.join(', ')}).`;
+  const isMarking = command === 'hosts drain' || command === 'hosts release';
+  return counts.length === 0
+    ? isMarking
+      ? 'Done.'
+      : 'There was nothing to do.'
+    : `Done (${counts.join(', ')}).`;
 }

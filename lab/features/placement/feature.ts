@@ -2,11 +2,16 @@ import type { Contradiction, PartialScenario } from '../../scenario/checks/parti
 import type { Fault } from '../../scenario/scenario.ts';
 import { integer, section } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
+import { generatePlacement } from './generate.ts';
 import { PlacedHosts } from './placed-hosts.ts';
 import { PlacementChecker } from './placement-checker.ts';
 
 const placement = section({
   operators: integer(1, 10).default(2).describe('The number of operators, who work at the same time.'),
+  zones: integer(1, 10).optional().describe('The number of zones, which the hosts declare in turn.'),
+  replicas: integer(1, 9)
+    .optional()
+    .describe('Operators switch the number of voters between this one and `cluster.replicas`.'),
 })
   .optional()
   .describe(
@@ -18,10 +23,13 @@ export const placementFeature: Feature = {
   name: 'placement',
   settings: { workload: { placement } },
   findConflicts,
+  // Most other features conflict with placement, so it takes over a whole scenario.
+  generateLast: (random, document) =>
+    random.chance(20) ? { ...generatePlacement(random), name: document.name } : document,
   properties: ({ workload }) => ({
     [PlacementChecker.checker]:
       workload.placement !== undefined &&
-      'Moves keep the number of voters and delete no copy that is needed, and one rebalance finishes what was interrupted (docs/groups.md).',
+      'Groups have the requested number of voters, no needed copy is deleted, drained hosts stay safe to stop, and one rebalance finishes what was interrupted (docs/groups.md).',
   }),
   notOnProcesses: ({ workload }) => ({
     '`workload.placement`: no group is moved': workload.placement !== undefined,

@@ -7,7 +7,7 @@ const DURATION_S = 8;
 
 /**
  * Generates a scenario in which two operators move three groups between four to six hosts, with at most two faults at
- * a time. The fuzzer's own scenarios mostly have faults and features that conflict with placement, so it has none.
+ * a time. Half of the scenarios have zones, and half change the number of replicas.
  */
 export function generatePlacement(random: SimulatedRandom): ScenarioDocument {
   const spares = random.integer(1, 4);
@@ -18,12 +18,17 @@ export function generatePlacement(random: SimulatedRandom): ScenarioDocument {
   const timeline = series.flatMap((targets) => generateFaults(random, targets, hosts));
   // A second lost disk could take a group's majority with it.
   const wipe = timeline.find(({ fault }) => 'wipe' in fault);
+  const placement = {
+    ...(random.chance(500) ? { zones: random.integer(2, 3) } : {}),
+    // A group with fewer than three voters would not survive the lost disk.
+    ...(random.chance(500) ? { replicas: pick(random, [wipe ? 4 : 2, Math.min(5, hosts.length)]) } : {}),
+  };
   return {
     name: 'placement',
     cluster: { replicas: 3, spares, groups: 3, snapshots: { entries: 12, 'keep-entries': 3 } },
     network: { latency: '0ms..1ms' },
     disk: { latency: '0ms..1ms' },
-    workload: { clients: 2, 'operations-per-second': 4, keys: 1, outside: 'half', placement: {} },
+    workload: { clients: 2, 'operations-per-second': 4, keys: 1, outside: 'half', placement },
     duration: DURATION_S,
     timeline: timeline.filter((step) => step === wipe || !('wipe' in step.fault)),
     expect: { 'recovery-within': '30s' },

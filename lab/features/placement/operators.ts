@@ -8,6 +8,7 @@ import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { simulatedDial } from '../../world/simulated/network/dial.ts';
+import type { PlacementChecker } from './placement-checker.ts';
 
 interface Operator {
   readonly process: SimulatedProcess;
@@ -21,13 +22,17 @@ export class Operators {
   /** When a step of an operation ended. A step may have changed the leader of its group. */
   readonly steppedAtMs: number[] = [];
   readonly #run: SimulatedRun;
+  readonly #checker: PlacementChecker;
+  readonly #replicas: number | undefined;
   readonly #random: SimulatedRandom;
   readonly #operators: readonly Operator[];
   /** Ends the current fault of an operator's links. */
   #healLinks: (() => void) | null = null;
   #isStopped = false;
 
-  constructor(run: SimulatedRun, { operators }: PlacementSpec) {
+  constructor(run: SimulatedRun, { operators, replicas }: PlacementSpec, checker: PlacementChecker) {
+    this.#checker = checker;
+    this.#replicas = replicas;
     this.#run = run;
     this.#random = run.simulation.random.stream('operators');
     this.#operators = Array.from({ length: operators }, (_, at) => this.connect(`operator ${at + 1}`));
@@ -101,13 +106,36 @@ export class Operators {
       onProgress: () => void this.steppedAtMs.push(cluster.nowMs),
     };
     const [host, other] = [pick(random, cluster.machineIds), pick(random, cluster.machineIds)];
-    const operation = pick(random, [
+    const { drains, counts } = this.#checker;
+    const drain = async (replicas: boolean): Promise<void> => {
+      const onSuccess = drains.onDrain(host, replicas);
+      const { notes } = await hosts.drain(host, { ...options, replicas });
+      if (!notes.some(({ kind }) => kind === 'drain-not-recorded')) onSuccess();
+    };
+    const release = async (): Promise<void> => {
+      const drained = (await hosts.list({ signal: options.signal })).hosts.filter((one) => one.drained);
+      if (drained.length === 0) return;
+      const { id } = pick(random, drained);
+      const onSuccess = drains.onRelease(id);
+      await hosts.release(id, options);
+      onSuccess();
+    };
+    const resize = (replicas: number) => (): Promise<unknown> => {
+      const count = random.chance(600) ? replicas : cluster.bootstrapIds.length;
+      counts.push(count);
+      return hosts.setReplicas(count, { ...options, shrink: true });
+    };
+    const operation = pick<() => Promise<unknown>>(random, [
+      ...(this.#replicas === undefined ? [] : [resize(this.#replicas), resize(this.#replicas)]),
+      release,
+      release,
       () => hosts.rebalance(options),
       () => hosts.rebalance(options),
       () => hosts.replace(host, other, options),
       () => hosts.replace(host, other, options),
-      () => hosts.drain(host, { ...options, replicas: true }),
-      () => hosts.drain(host, options),
+      () => drain(true),
+      () => drain(false),
+      () => drain(false),
       () => hosts.balanceLeaders(options),
     ]);
     operation()

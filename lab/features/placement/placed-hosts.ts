@@ -19,6 +19,7 @@ const REBALANCE_WITHIN_MS = 60_000;
 /** Makes every host open its groups through a `groups` factory, so that operators can move them. */
 export class PlacedHosts implements Extension {
   readonly #run: SimulatedRun;
+  readonly #spec: PlacementSpec;
   readonly #checker: PlacementChecker;
   readonly #operators: Operators;
   readonly #groups: GroupId[] = [];
@@ -28,10 +29,11 @@ export class PlacedHosts implements Extension {
   constructor(run: SimulatedRun, spec: PlacementSpec) {
     const { simulation, cluster, report } = run;
     this.#run = run;
+    this.#spec = spec;
     this.#checker = new PlacementChecker(cluster.bootstrapIds.length, (message) =>
       report(PlacementChecker.checker, message),
     );
-    this.#operators = new Operators(run, spec);
+    this.#operators = new Operators(run, spec, this.#checker);
     simulation.schedule(0, 'the spare hosts start', () => {
       for (const id of cluster.machineIds) cluster.restart(id);
     });
@@ -52,7 +54,10 @@ export class PlacedHosts implements Extension {
 
   onProcessStart({ machine, groups }: StartingProcess): Partial<RaftHostOptions> {
     const members = this.#run.cluster.bootstrapIds.map((id) => ({ id, address: id }));
+    const hasWipes = this.#run.scenario.timeline.some(({ fault }) => fault.kind === 'wipe');
+    this.#checker.drains.onRestart(machine, hasWipes);
     return {
+      zone: this.#zoneOf(machine),
       serveAdmin: { insecure: true },
       initialGroups: this.#groups.map((name) => ({ name, members })),
       groups: (group) => {
@@ -88,12 +93,26 @@ export class PlacedHosts implements Extension {
     if (isOver()) return;
     const hosts = new Map(cluster.machineIds.map((id) => [id, cluster.machine(id).hostUsage.groups]));
     report(PlacementChecker.checker, problem === undefined ? 'the last rebalance did not end' : problem);
-    this.#checker.checkLayout(this.#groups, hosts);
+    this.#checker.checkLayout(this.#groups, hosts, cluster.machineIds, (id) => this.#zoneOf(id));
+  }
+
+  #zoneOf(machine: NodeId): string | undefined {
+    const { zones } = this.#spec;
+    return zones === undefined ? undefined : `z${this.#run.cluster.machineIds.indexOf(machine) % zones}`;
   }
 
   async #rebalance(): Promise<string | null> {
     const { admin } = this.#operators.connect('last operator');
     try {
+      for (const { id, drained } of (await admin.hosts.list()).hosts) {
+        this.#checker.drains.onRelease(id);
+        if (drained !== null) await admin.hosts.release(id);
+      }
+      const { replicas } = this.#spec;
+      if (replicas !== undefined) {
+        this.#checker.counts.push(replicas);
+        await admin.hosts.setReplicas(replicas, { shrink: true });
+      }
       const { hosts } = await admin.hosts.rebalance();
       return hosts.some(({ leftovers }) => leftovers > 0) ? 'the last rebalance left copies behind' : null;
     } catch (error) {

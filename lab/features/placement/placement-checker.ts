@@ -9,6 +9,7 @@ import {
 } from '../../../src/raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../src/raft/membership/membership.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
+import { DrainChecker } from './drain-checker.ts';
 
 interface GroupRecord {
   readonly clusterId: ClusterId;
@@ -21,21 +22,24 @@ interface GroupRecord {
  * Watches the replicas of hosts whose groups are being moved, and checks these properties:
  *
  * - A group is bootstrapped only once.
- * - Every committed configuration has the same number of voters.
+ * - Every committed configuration has a number of voters within the requested range.
  * - No voter's copy is deleted, and no deleted copy becomes a voter.
  * - No learner's copy is deleted once it has received the configuration that lists it.
  */
 export class PlacementChecker {
   static readonly checker = 'placement';
   readonly #report: (message: string) => void;
-  readonly #voters: number;
+  readonly drains: DrainChecker;
+  /** The numbers of voters that the groups began with, or that an operator has asked for. */
+  readonly counts: number[];
   readonly #groups = new Map<GroupId, GroupRecord>();
   /** For each copy that has stopped, its identity and whether its group needed it at that moment. */
   readonly #stopped = new Map<string, { readonly self: MemberId; readonly wasNeeded: boolean }>();
 
   constructor(voters: number, report: (message: string) => void) {
     this.#report = report;
-    this.#voters = voters;
+    this.counts = [voters];
+    this.drains = new DrainChecker(report);
   }
 
   committedConfiguration(group: GroupId): Configuration {
@@ -86,11 +90,17 @@ export class PlacementChecker {
     groups: readonly GroupId[],
     hosts: ReadonlyMap<NodeId, readonly GroupId[]>,
     sharing: readonly NodeId[] = [...hosts.keys()],
+    zoneOf: (id: NodeId) => string | undefined = () => undefined,
   ): void {
     const replicas = new Map(sharing.map((id) => [id, 0]));
     for (const group of groups) {
       const { voters, outgoing, learners } = this.committedConfiguration(group);
       if (outgoing.length + learners.length > 0) this.#report(`a move of ${group} is unfinished`);
+      if (voters.length !== this.counts.at(-1)) this.#report(`${group} ends with ${voters.length} voters`);
+      const inZone = (id: NodeId): number => voters.filter((one) => zoneOf(one.id) === zoneOf(id)).length;
+      const fullest = Math.max(...voters.map(({ id }) => inZone(id)));
+      if (sharing.some((id) => !voters.some((one) => one.id === id) && inZone(id) + 2 <= fullest))
+        this.#report(`the voters of ${group} are not spread over the zones`);
       for (const [id, open] of hosts) {
         const voter = voters.find((one) => one.id === id);
         if (voter === undefined) {
@@ -103,9 +113,11 @@ export class PlacementChecker {
           this.#report(`${id} has the wrong metadata in ${group}`);
       }
     }
-    const counts = [...replicas.values()];
-    if (Math.max(...counts) - Math.min(...counts) > 1)
-      this.#report(`the hosts have ${counts.join(', ')} replicas`);
+    for (const zone of new Set(sharing.map(zoneOf))) {
+      const counts = [...replicas].filter(([id]) => zoneOf(id) === zone).map(([, count]) => count);
+      if (Math.max(...counts) - Math.min(...counts) > 1)
+        this.#report(`the hosts have ${counts.join(', ')} replicas`);
+    }
   }
 
   #onCommitted(name: GroupId, clusterId: ClusterId, configuration: Configuration): void {
@@ -118,7 +130,9 @@ export class PlacementChecker {
     if (indexOfConfiguration(configuration) <= indexOfConfiguration(group.committed)) return;
     group.committed = configuration;
     const { length } = configuration.voters;
-    if (length !== this.#voters) this.#report(`${name} has ${length} voters instead of ${this.#voters}`);
+    if (length < Math.min(...this.counts) || length > Math.max(...this.counts))
+      this.#report(`${name} has ${length} voters instead of ${[...new Set(this.counts)].join(' to ')}`);
+    this.drains.onCommitted(name, configuration);
     for (const copy of group.deleted) {
       if (isVoter(configuration, copy))
         this.#report(`${copy.id} became a voter of ${name} with a copy that it had deleted`);

@@ -2,7 +2,7 @@ import type { Mutant } from '../mutant.ts';
 
 const common = { source: 'docs/groups.md', testOnly: true } as const;
 
-/** Bugs in moving groups between hosts. The scenarios of `generatePlacement` detect them, and those of the fuzzer do not. */
+/** Bugs in moving groups between hosts. The scenarios of `generatePlacement` detect them, which are too small a share of the fuzzer's for `kontiki zoo`. */
 export const placementMutants: readonly Mutant[] = [
   {
     ...common,
@@ -32,7 +32,7 @@ export const placementMutants: readonly Mutant[] = [
     ...common,
     name: 'interrupted-move-leaves-its-learner',
     description: 'An operation mistakes the learner of an interrupted move for one that is meant to stay.',
-    file: 'src/client/hosts/member-plan.js',
+    file: 'src/client/hosts/layout.js',
     edits: [{ find: 'return metadata?.[REPLACES] !== undefined;', plant: 'return false;' }],
   },
   {
@@ -51,5 +51,26 @@ export const placementMutants: readonly Mutant[] = [
       'The steps of an operation change a group without checking that it is still as they planned.',
     file: 'src/host/host-operations.js',
     edits: [{ find: '        expected,\n', plant: '' }],
+  },
+  {
+    ...common,
+    name: 'drain-ignores-other-drains',
+    description: 'A drain counts a voter whose host another operator has been told to stop.',
+    file: 'src/client/hosts/leader-plan.js',
+    edits: [{ find: 'health.hasHealthyQuorum(host, ...stopping)', plant: 'health.hasHealthyQuorum(host)' }],
+  },
+  {
+    ...common,
+    name: 'drained-host-is-refilled',
+    description: 'A drain of the replicas leaves no mark on its host, which then gets new ones.',
+    file: 'src/client/hosts/drain.js',
+    edits: [{ find: 'marks !== undefined && !isBlocked', plant: 'false' }],
+  },
+  {
+    ...common,
+    name: 'placement-ignores-zones',
+    description: 'Placement leaves several voters of a group in one zone although another zone has none.',
+    file: 'src/client/hosts/member-plan.js',
+    edits: [{ find: 'this.#layout.up.get(host)?.zone', plant: 'undefined' }],
   },
 ];

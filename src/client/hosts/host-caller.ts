@@ -84,12 +84,10 @@ export class HostCaller {
   async #ask(host: DialledReplica): Promise<HostAnswer> {
     const copies: CopyStatus[] = [];
     const request = { operation: 'hosts.list', group: this.#servers.settings.group };
-    const { id, acceptsGroups } = await this.call<HostOperations['hosts.list']['result']>(
-      host,
-      request,
-      (page) => copies.push(...(page as CopyStatus[])),
+    const report = await this.call<HostOperations['hosts.list']['result']>(host, request, (page) =>
+      copies.push(...(page as CopyStatus[])),
     );
-    return { id, address: host.address, error: null, acceptsGroups, copies };
+    return { ...report, address: host.address, error: null, copies };
   }
 }
 

@@ -2,19 +2,23 @@ import { AdminFailed, AdminRefused } from '../../common/admin/errors.ts';
 import { InvalidOptions } from '../../common/errors.ts';
 import { assertOptions, isId, requestOptions } from '../../common/option-checks.ts';
 import type { NodeId } from '../../raft/identity.ts';
+import { membersWithId } from '../../raft/membership/configuration.ts';
 import {
   aBoolean,
   aFunction,
   anInteger,
   expecting,
   type OptionTable,
+  required,
   validateOptions,
 } from '../../raft/option-validation.ts';
 import type { CallScope } from '../admin/call-scope.ts';
 import type { GroupCaller } from '../admin/group-caller.ts';
+import { releasePhase, retirePhase, stopPhases } from './drain.ts';
 import { HostCaller } from './host-caller.ts';
-import { planLeaderBalance, planLeaderDrain } from './leader-plan.ts';
-import { planEvacuation, planRebalance } from './member-plan.ts';
+import type { Layout } from './layout.ts';
+import { planLeaderBalance } from './leader-plan.ts';
+import { planEvacuation, planRebalance, planResize } from './member-plan.ts';
 import {
   type Phase,
   PlacementIncomplete,
@@ -22,6 +26,7 @@ import {
   type PlacementResult,
   PlacementRun,
 } from './placement-run.ts';
+import { Plan } from './plan.ts';
 import { type Placement, summaryOf } from './summary.ts';
 
 export interface HostListOptions {
@@ -41,6 +46,11 @@ export interface PlacementOptions extends HostListOptions {
 export interface DrainOptions extends PlacementOptions {
   /** Also moves the host's replicas to the other hosts, so that it can be retired. Default: false. */
   readonly replicas?: boolean | undefined;
+}
+
+export interface ReplicaCountOptions extends PlacementOptions {
+  /** Allows removing voters, and deleting their copies, in groups that have more. Default: false. */
+  readonly shrink?: boolean | undefined;
 }
 
 /** Half of the calls that a host runs at a time, which leaves room for a second operator. */
@@ -75,37 +85,84 @@ export class Hosts {
   /** Transfers leaderships until the hosts that are up lead equally many groups, as far as their members allow. */
   async balanceLeaders(options: PlacementOptions = {}): Promise<PlacementResult> {
     assertOptions(options, placementOptions);
-    return this.#run(options, [planLeaderBalance]);
+    return this.#run(options, [planLeaderBalance], requireGroups);
   }
 
   /**
-   * Transfers a host's leaderships to the other hosts, and checks that every group has a quorum without it. A later
-   * election can make it a leader again, so stop it soon.
+   * Transfers a host's leaderships to the other hosts, and checks that every group has a quorum without it. Other
+   * drains then count the host as stopped, and it gets no replicas, until it restarts or is released. With `replicas`,
+   * that mark outlasts restarts. An election can still make the host a leader, so stop it soon.
    *
    * @throws AdminRefused (`unknown-member`) if the host neither answers nor is a member of any group.
    */
   async drain(host: NodeId, options: DrainOptions = {}): Promise<PlacementResult> {
     assertArguments({ host }, options, { ...placementOptions, replicas: aBoolean });
-    let isKnown = false;
-    const phase: Phase = (layout, declines) => {
-      // A misspelled id must not be reported as a host that is safe to stop.
-      isKnown ||= layout.hosts.some(({ id }) => id === host);
-      if (!isKnown) {
-        const ids = layout.hosts.map(({ id, address }) => id || address).join(', ');
-        throw new AdminRefused(`no group lists ${host}; the hosts are ${ids}`, { reason: 'unknown-member' });
-      }
-      return options.replicas ? planEvacuation(layout, declines, host, null) : planLeaderDrain(layout, host);
+    const phases = options.replicas
+      ? [retirePhase(host)]
+      : stopPhases(host, this.#caller.servers.settings.random);
+    let isRecorded = false;
+    const watch: Phase = (layout) => {
+      isRecorded = layout.up.get(host)?.marks !== undefined;
+      return new Plan();
     };
-    return this.#run(options, [phase]);
+    const result = await this.#run(options, [...phases, watch], (layout) => requireHost(layout, host));
+    if (isRecorded) return result;
+    const message = `${host} is down or runs an earlier release, so it has not recorded the drain. Other operations cannot see that it is drained.`;
+    return { ...result, notes: [{ kind: 'drain-not-recorded', groups: [], message }, ...result.notes] };
+  }
+
+  /** Ends the drains of a host, so that it gets replicas and leaders again. It moves nothing. */
+  async release(host: NodeId, options: PlacementOptions = {}): Promise<PlacementResult> {
+    assertArguments({ host }, options, placementOptions);
+    return this.#run(options, [releasePhase(host)], (layout) => requireHost(layout, host));
+  }
+
+  /**
+   * Gives every group `count` voters, spread over the zones, and then balances the leaders. It moves no replica.
+   *
+   * @throws InvalidOptions if there are fewer hosts, or a group has more voters and `shrink` is not set.
+   */
+  async setReplicas(count: number, options: ReplicaCountOptions = {}): Promise<PlacementResult> {
+    assertOptions({ count }, { count: required(anInteger(1, 63)) });
+    assertOptions(options, { ...placementOptions, shrink: aBoolean });
+    const { shrink = false } = options;
+    const resize: Phase = (layout, declines) => planResize(layout, declines, count, shrink);
+    return this.#run(options, [resize, planLeaderBalance], (layout) => {
+      requireGroups(layout);
+      if (count > layout.hosts.length)
+        throw new InvalidOptions([
+          `count: ${count} replicas need as many hosts, but ${describeHosts(layout)}`,
+        ]);
+      const larger = layout.groups.find(({ configuration }) => configuration.voters.length > count);
+      if (larger !== undefined && !shrink)
+        throw new InvalidOptions([
+          `count: group ${larger.name} has more than ${count} voters; use the option shrink to delete replicas`,
+        ]);
+    });
   }
 
   /**
    * Moves every replica of `host`, which may be down, to the host `by`. Where `by` is a member already, another host
    * takes the replica. Without `by`, the host has lost its data and gets its own replicas back.
+   *
+   * @throws AdminRefused (`unknown-member`) if either id is unknown, or `host` has nothing to replace.
    */
   async replace(host: NodeId, by: NodeId = host, options: PlacementOptions = {}): Promise<PlacementResult> {
     assertArguments({ host, by }, options, placementOptions);
-    return this.#run(options, [(layout, declines) => planEvacuation(layout, declines, host, by)]);
+    return this.#run(
+      options,
+      [(layout, declines) => planEvacuation(layout, declines, host, by)],
+      (layout) => {
+        requireHost(layout, host);
+        // The new host may still be starting, and its endpoint need not have an id.
+        if (!layout.hosts.some(({ id }) => id === by || id === '')) requireHost(layout, by);
+        const answer = layout.up.get(host);
+        const isRepeated = host !== by && answer?.successors?.includes(by) === true;
+        if (answer === undefined || isRepeated || answer.copies.length > 0 || isListed(layout, host)) return;
+        const message = `${host} has no replicas to replace; name the old host first, and the new one second`;
+        throw new AdminRefused(message, { reason: 'unknown-member' });
+      },
+    );
   }
 
   /**
@@ -114,16 +171,21 @@ export class Hosts {
    */
   async rebalance(options: PlacementOptions = {}): Promise<PlacementResult> {
     assertOptions(options, placementOptions);
-    return this.#run(options, [planRebalance, planLeaderBalance]);
+    return this.#run(options, [planRebalance, planLeaderBalance], requireGroups);
   }
 
-  #run(options: PlacementOptions, phases: readonly Phase[]): Promise<PlacementResult> {
+  /** @param validate - Throws if the first survey shows that the operation cannot be what the operator meant. */
+  #run(
+    options: PlacementOptions,
+    phases: readonly Phase[],
+    validate: (layout: Layout) => void,
+  ): Promise<PlacementResult> {
     const { concurrency = 4, onProgress = () => {} } = options;
     return this.#within(options, async (scope) => {
       const conflict = await this.#caller.conflictOfHosts(scope);
       if (conflict !== null) throw conflict;
       return new PlacementRun(this.#caller.servers, scope, concurrency, onProgress)
-        .run(phases)
+        .run(phases, validate)
         .catch((error: unknown) => {
           // `AdminFailed` would claim that nothing has changed.
           if (error !== scope.failure || !(error instanceof AdminFailed)) throw error;
@@ -148,6 +210,27 @@ export class Hosts {
       scope.end();
     }
   }
+}
+
+const isListed = ({ groups }: Layout, host: NodeId): boolean =>
+  groups.some(({ configuration }) => membersWithId(configuration, host).length > 0);
+
+const describeHosts = ({ hosts }: Layout): string =>
+  `the hosts are ${hosts.map(({ id, address }) => id || address).join(', ')}`;
+
+/** Refuses a misspelled id, even if an endpoint has it too. Other hosts that are down may hide the host's groups. */
+function requireHost(layout: Layout, host: NodeId): void {
+  const down = layout.hosts.filter(({ error }) => error !== null);
+  const mayBeHidden = down.length > 1 && down.some(({ id }) => id === host);
+  if (layout.up.has(host) || isListed(layout, host) || mayBeHidden) return;
+  const message = `no group lists ${host}, and no host answers with that id; ${describeHosts(layout)}`;
+  throw new AdminRefused(message, { reason: 'unknown-member' });
+}
+
+function requireGroups(layout: Layout): void {
+  if (layout.groups.length > 0 || layout.up.size < layout.hosts.length) return;
+  const message = `no host has a group, so add one that has to the endpoints; ${describeHosts(layout)}`;
+  throw new AdminRefused(message, { reason: 'unknown-group' });
 }
 
 const aHost = expecting('the id of a host', isId);

@@ -1,22 +1,22 @@
 import { GroupHealth, memberProblemOf } from '../../common/group-health.ts';
-import { type CopyStatus, indexOfConfiguration } from '../../common/placement.ts';
+import { type CopyStatus, type HostReport, indexOfConfiguration } from '../../common/placement.ts';
 import type { ClusterId, GroupId, NodeId } from '../../raft/identity.ts';
 import {
   type Configuration,
   emptyConfiguration,
   isJoint,
+  type Member,
   members,
+  REPLACES,
 } from '../../raft/membership/configuration.ts';
 
 /** One host's answer to a survey. */
-export interface HostAnswer {
+export interface HostAnswer extends HostReport {
   /** Empty if the host did not answer, and only its address is known. */
   readonly id: NodeId;
   readonly address: string;
   /** Why the host did not answer, or null if it did. */
   readonly error: { readonly code: string; readonly message: string } | null;
-  /** Whether the host has a `groups` factory. */
-  readonly acceptsGroups: boolean;
   readonly copies: readonly CopyStatus[];
 }
 
@@ -81,6 +81,23 @@ export function whyUnavailable({ clusterIds, leader, isSettled }: GroupLayout): 
   if (leader === null) return 'none of the hosts that answer is its leader';
   return isSettled ? null : 'a membership change is in progress';
 }
+
+/** Whether a plain drain has reported, or is about to report, that the host can stop. */
+export const isStopping = (host?: HostAnswer): boolean => (host?.marks?.stops.length ?? 0) > 0;
+
+/** Whether the host has a mark of either kind, and so gets no replicas. */
+export const isDrained = (host?: HostAnswer): boolean => isStopping(host) || host?.marks?.isRetiring === true;
+
+/** The value of `REPLACES` for a learner that becomes an additional voter. It is not a valid id. */
+export const NO_MEMBER = '+';
+/** The metadata key that marks a voter whose removal has begun. */
+export const LEAVING = 'kontiki.leaving';
+
+export function isMoveTarget({ metadata }: Member): boolean {
+  return metadata?.[REPLACES] !== undefined;
+}
+
+export const isLeaving = ({ metadata }: Member): boolean => metadata?.[LEAVING] !== undefined;
 
 /** Judges a group by its hosts' reports. A copy that is only stored counts as absent. */
 export function healthOf({ configuration, clusterIds, copies }: GroupLayout): GroupHealth {

@@ -1,7 +1,17 @@
 import { describeProblems } from '../../common/group-health.ts';
+import { indexOfConfiguration } from '../../common/placement.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import { isVoter, members } from '../../raft/membership/configuration.ts';
-import { type GroupLayout, healthOf, type Layout, whyUnavailable } from './layout.ts';
+import {
+  type GroupLayout,
+  healthOf,
+  isDrained,
+  isLeaving,
+  isMoveTarget,
+  isStopping,
+  type Layout,
+  whyUnavailable,
+} from './layout.ts';
 import { Plan } from './plan.ts';
 
 /** A group with the host that the plan has chosen as its leader so far. */
@@ -27,7 +37,8 @@ export function planLeaderBalance(layout: Layout): Plan {
     const why = whyUnavailable(group);
     if (why !== null) plan.addProblem(group, why);
     if (group.leader === null) continue;
-    const candidates = why === null ? possibleLeaders(group) : [];
+    const candidates =
+      why === null ? possibleLeaders(group).filter((id) => !isDrained(layout.up.get(id))) : [];
     const assignment = { group, candidates, leader: group.leader };
     assignments.push(assignment);
     graph.add(assignment);
@@ -43,10 +54,11 @@ export function planLeaderBalance(layout: Layout): Plan {
   return plan;
 }
 
-/** Plans transfers that leave a host without leaders. A group that has no quorum without it is a problem. */
+/** Plans transfers that leave a host without leaders. A group that has no quorum without it and the other stopping hosts is a problem. */
 export function planLeaderDrain(layout: Layout, host: NodeId): Plan {
   const plan = new Plan();
   plan.requireGroupsOf(host, layout);
+  const stopping = layout.hosts.filter((one) => one.id !== host && isStopping(one)).map(({ id }) => id);
   const loads = new Map<NodeId | null, number>();
   const load = (id: NodeId | null): number => loads.get(id) ?? 0;
   for (const { leader } of layout.groups) loads.set(leader, load(leader) + 1);
@@ -58,19 +70,44 @@ export function planLeaderDrain(layout: Layout, host: NodeId): Plan {
       plan.addProblem(group, why);
       continue;
     }
+    if (isOutdated(group)) plan.addProblem(group, 'its leader has an outdated configuration');
+    if (!layout.up.has(host) && group.copies.get(leader ?? '')?.replica?.inContact?.includes(host))
+      plan.addProblem(
+        group,
+        `${host} is running, but does not answer this client, and so cannot record the drain`,
+      );
+    // These unfinished changes could make the group depend on the host after it has stopped.
+    const unfinished = [
+      ...configuration.learners.filter((one) => one.id === host && isMoveTarget(one)),
+      ...configuration.voters.filter(isLeaving),
+    ];
+    for (const { id } of unfinished) plan.add(group, { kind: 'cancel', group: name, host: id });
     const health = healthOf(group);
-    if (!health.hasHealthyQuorum(host)) {
-      const causes = describeProblems(health.problems, 'it is not running on');
+    if (!health.hasHealthyQuorum(host, ...stopping)) {
+      const drained = configuration.voters
+        .filter(({ id }) => stopping.includes(id))
+        .map(({ id }) => `${id} is drained until it restarts or is released`);
+      const causes = [describeProblems(health.problems, 'it is not running on') || [], drained]
+        .flat()
+        .join(', and ');
       const message = `without ${host}, too few of its voters are healthy to form a quorum`;
       plan.addProblem(group, causes === '' ? message : `${message}: ${causes}`);
     }
-    const others = possibleLeaders(group).filter((id) => id !== host);
+    const others = possibleLeaders(group).filter((id) => id !== host && !stopping.includes(id));
     const [to] = others.sort((a, b) => load(a) - load(b));
     if (leader !== host || to === undefined) continue;
     loads.set(to, load(to) + 1);
     plan.add(group, { kind: 'transfer', group: name, from: host, to });
   }
   return plan;
+}
+
+/** A deposed leader may still answer. A later committed configuration then shows on some voter of every quorum. */
+function isOutdated({ configuration, copies }: GroupLayout): boolean {
+  const index = indexOfConfiguration(configuration);
+  return [...copies.values()].some(
+    ({ replica }) => replica && indexOfConfiguration(replica.configuration) > index,
+  );
 }
 
 function possibleLeaders(group: GroupLayout): NodeId[] {

@@ -6,14 +6,24 @@ import {
   membersWithId,
   REPLACES,
 } from '../../raft/membership/configuration.ts';
-import { type GroupLayout, type Layout, whyUnavailable } from './layout.ts';
+import {
+  type GroupLayout,
+  healthOf,
+  isDrained,
+  isLeaving,
+  isMoveTarget,
+  type Layout,
+  NO_MEMBER,
+  whyUnavailable,
+} from './layout.ts';
 import { Plan } from './plan.ts';
 
 /** Whether a host's factory has declined a group. */
 export type Declines = (host: NodeId, group: GroupId) => boolean;
 
 /**
- * Plans moves that give all hosts the same number of replicas, give or take one, and the steps that finish
+ * Plans moves that spread each group's voters over the zones, then moves that give all hosts the same number of
+ * replicas, give or take one, as far as the zones allow, and the steps that finish
  * earlier operations. It moves as few replicas as possible, and takes time linear in the number of groups.
  *
  * No new move is planned while a host is down. Its share is unknown, so the moves might have to be undone.
@@ -27,6 +37,20 @@ export function planRebalance(layout: Layout, declines: Declines): Plan {
   return plan;
 }
 
+/** Plans the steps that give every group `count` voters. A group that cannot get all of them stays as it is. */
+export function planResize(layout: Layout, declines: Declines, count: number, mayShrink: boolean): Plan {
+  const planner = new MemberPlanner(layout, declines, null, count);
+  for (const group of layout.groups) {
+    if (!planner.tidy(group)) continue;
+    if (group.configuration.voters.length <= count) planner.grow(group);
+    else if (mayShrink) planner.shrink(group);
+    else planner.plan.addProblem(group, `it has more than ${count} voters`);
+  }
+  // A host that is down may have groups of which no other host knows.
+  planner.plan.requireAnswers(layout.hosts);
+  return planner.plan;
+}
+
 /**
  * Plans moves that leave the host `from` without replicas. They go to `to`, or to the least loaded host if `to`
  * is null or is a member already. If both are the same host, it gets back the replicas that it has lost.
@@ -36,6 +60,10 @@ export function planEvacuation(layout: Layout, declines: Declines, from: NodeId,
   if (to !== null && layout.up.get(to)?.acceptsGroups !== true) {
     const why = layout.up.has(to) ? 'has no `groups` factory' : 'is not among the hosts that answer';
     planner.plan.problems.push({ group: null, message: `${to} ${why}` });
+    return planner.plan;
+  }
+  if (to !== null && isDrained(layout.up.get(to))) {
+    planner.plan.problems.push({ group: null, message: `${to} is drained; release it first` });
     return planner.plan;
   }
   planner.plan.requireGroupsOf(from, layout);
@@ -48,27 +76,34 @@ export function planEvacuation(layout: Layout, declines: Declines, from: NodeId,
 
 class MemberPlanner {
   readonly plan = new Plan();
+  readonly #layout: Layout;
   readonly #declines: Declines;
+  /** The number of voters that each group should have, or 0 if it should keep its number. */
+  readonly #size: number;
   /** The host that is being emptied, if any. */
   readonly #leaving: NodeId | null;
   /** The hosts that can receive replicas. */
   readonly #targets: readonly NodeId[];
   /** The hosts of each group, and the number of replicas of each host, once the planned moves are done. */
   readonly #hostsOf = new Map<GroupLayout, Set<NodeId>>();
+  readonly #votersOf = new Map<GroupLayout, Set<NodeId>>();
   readonly #loads = new Map<NodeId, number>();
   /** The groups whose members may be moved. */
   readonly #movable: GroupLayout[] = [];
 
-  constructor(layout: Layout, declines: Declines, leaving: NodeId | null) {
+  constructor(layout: Layout, declines: Declines, leaving: NodeId | null, size = 0) {
+    this.#layout = layout;
+    this.#size = size;
     this.#declines = declines;
     this.#leaving = leaving;
     this.#targets = [...layout.up.values()]
-      .filter(({ id, acceptsGroups }) => acceptsGroups && id !== leaving)
+      .filter((host) => host.acceptsGroups && host.id !== leaving && !isDrained(host))
       .map(({ id }) => id);
     for (const group of layout.groups) {
       const { voters, learners } = group.configuration;
       const hosts = new Set([...voters, ...learners.filter((one) => !isMoveTarget(one))].map(({ id }) => id));
       this.#hostsOf.set(group, hosts);
+      this.#votersOf.set(group, new Set(voters.map(({ id }) => id)));
       for (const id of hosts) this.#loads.set(id, this.#load(id) + 1);
     }
   }
@@ -93,9 +128,12 @@ class MemberPlanner {
       if (membersWithId(group.configuration, host).length === 0)
         this.plan.add(group, { kind: 'delete', group: group.name, host });
     }
+    for (const { id } of group.configuration.voters.filter(isLeaving))
+      this.plan.add(group, { kind: 'cancel', group: group.name, host: id });
     for (const learner of pending) {
       const from = this.#resume(group, learner);
       if (from === null) this.plan.add(group, { kind: 'cancel', group: group.name, host: learner.id });
+      else if (from === NO_MEMBER) this.plan.add(group, { kind: 'add', group: group.name, host: learner.id });
       else this.plan.add(group, { kind: 'move', group: group.name, from, to: learner.id });
     }
     this.#movable.push(group);
@@ -104,17 +142,61 @@ class MemberPlanner {
 
   evacuate(group: GroupLayout, from: NodeId, preferred: NodeId | null): void {
     if (!this.#hosts(group).has(from)) return;
-    const fitting = this.#targets.filter((id) => this.#fits(group, id));
-    const [to] = fitting.sort(
-      (a, b) => Number(b === preferred) - Number(a === preferred) || this.#load(a) - this.#load(b),
-    );
+    const fitting = this.#candidates(group, from);
+    const to = fitting.find((id) => id === preferred) ?? fitting[0];
     if (to === undefined)
       this.plan.addProblem(group, `no other host can take the replica of ${from}; add a host`);
     else this.#move(group, from, to);
   }
 
-  /** Repeatedly moves a replica from the fullest host to the emptiest one that can take one. */
+  grow(group: GroupLayout): void {
+    const missing = this.#size - this.#voters(group).size;
+    const { length } = this.#candidates(group);
+    if (length < missing) {
+      this.plan.addProblem(
+        group,
+        `it needs ${missing} more voters, but ${length} hosts can take one; add a host`,
+      );
+      return;
+    }
+    for (let added = 0; added < missing; added += 1) {
+      const [host = ''] = this.#candidates(group);
+      this.#count(group, NO_MEMBER, host);
+      this.plan.add(group, { kind: 'add', group: group.name, host });
+    }
+  }
+
+  /** Removes unreliable voters first, so that no configuration on the way is worse than the last. */
+  shrink(group: GroupLayout): void {
+    const voters = this.#voters(group);
+    const unhealthy = healthOf(group).problems.map(({ member }) => member.id);
+    const isUnreliable = (id: NodeId): boolean =>
+      unhealthy.includes(id) || isDrained(this.#layout.up.get(id));
+    if ([...voters].filter((id) => !isUnreliable(id)).length <= this.#size / 2) {
+      this.plan.addProblem(group, 'too few of the remaining voters would be healthy and not drained');
+      return;
+    }
+    while (voters.size > this.#size) {
+      const [host = ''] = [...voters].sort(
+        (a, b) =>
+          Number(isUnreliable(b)) - Number(isUnreliable(a)) ||
+          this.#votersInZone(group, b) - this.#votersInZone(group, a) ||
+          this.#load(b) - this.#load(a),
+      );
+      voters.delete(host);
+      this.#loads.set(host, this.#load(host) - 1);
+      this.plan.add(group, { kind: 'remove', group: group.name, host });
+    }
+  }
+
+  /** Spreads the voters over the zones, and then moves replicas from the fullest host to the emptiest one that fits. */
   spread(): void {
+    for (const group of this.#movable)
+      for (const from of [...this.#voters(group)].sort((a, b) => this.#load(b) - this.#load(a))) {
+        const others = this.#votersInZone(group, from, from);
+        const [to] = others === 0 ? [] : this.#candidates(group, from);
+        if (to !== undefined && this.#votersInZone(group, to, from) < others) this.#move(group, from, to);
+      }
     const replicas = new Map(this.#targets.map((id): [NodeId, GroupLayout[]] => [id, []]));
     // Followers come first, because moving a leader takes an additional leadership transfer.
     for (const isLeader of [false, true])
@@ -128,8 +210,7 @@ class MemberPlanner {
       const pair = `${from} ${to}`;
       let at = cursors.get(pair) ?? 0;
       let group = groups[at];
-      while (group !== undefined && !(this.#hosts(group).has(from) && this.#fits(group, to)))
-        group = groups[++at];
+      while (group !== undefined && !this.#mayMove(group, from, to)) group = groups[++at];
       cursors.set(pair, at);
       if (group !== undefined) this.#move(group, from, to);
       return group !== undefined;
@@ -168,7 +249,9 @@ class MemberPlanner {
     const isIntact = group.copies.get(to)?.incarnation === incarnation;
     // The move must not take the last free host from a group that has to leave another one.
     const isInTheWay = this.#leaving !== null && from !== this.#leaving;
-    const isPossible = this.#hosts(group).has(from) && this.#targets.includes(to) && this.#fits(group, to);
+    const isWanted =
+      from === NO_MEMBER ? this.#voters(group).size < this.#size : this.#hosts(group).has(from);
+    const isPossible = isWanted && this.#targets.includes(to) && this.#fits(group, to);
     if (!isIntact || isInTheWay || !isPossible) return null;
     this.#count(group, from, to);
     return from;
@@ -181,7 +264,36 @@ class MemberPlanner {
 
   #count(group: GroupLayout, from: NodeId, to: NodeId): void {
     this.#hosts(group).add(to).delete(from);
+    if (this.#voters(group).delete(from) || from === NO_MEMBER) this.#voters(group).add(to);
     this.#loads.set(from, this.#load(from) - 1).set(to, this.#load(to) + 1);
+  }
+
+  /** Returns the hosts that can take a replica. Those in the zones with the fewest other voters come first. */
+  #candidates(group: GroupLayout, without?: NodeId): NodeId[] {
+    const inZone = (id: NodeId): number => this.#votersInZone(group, id, without);
+    const fitting = this.#targets.filter((id) => this.#fits(group, id));
+    return fitting.sort((a, b) => inZone(a) - inZone(b) || this.#load(a) - this.#load(b));
+  }
+
+  /** Whether the move is possible, and leaves the voters at least as well spread over the zones. */
+  #mayMove(group: GroupLayout, from: NodeId, to: NodeId): boolean {
+    if (!this.#hosts(group).has(from) || !this.#fits(group, to)) return false;
+    const isVoter = this.#voters(group).has(from);
+    return !isVoter || this.#votersInZone(group, to, from) <= this.#votersInZone(group, from, from);
+  }
+
+  #votersInZone(group: GroupLayout, host: NodeId, without?: NodeId): number {
+    const zone = this.#zone(host);
+    return [...this.#voters(group)].filter((id) => id !== without && this.#zone(id) === zone).length;
+  }
+
+  /** A host that declares no zone, or does not answer, counts as a zone of its own. */
+  #zone(host: NodeId): string {
+    return this.#layout.up.get(host)?.zone ?? ` ${host}`;
+  }
+
+  #voters(group: GroupLayout): Set<NodeId> {
+    return this.#votersOf.get(group) ?? new Set();
   }
 
   #fits(group: GroupLayout, host: NodeId): boolean {
@@ -195,8 +307,4 @@ class MemberPlanner {
   #load(host: NodeId): number {
     return this.#loads.get(host) ?? 0;
   }
-}
-
-function isMoveTarget({ metadata }: Member): boolean {
-  return metadata?.[REPLACES] !== undefined;
 }

@@ -68,7 +68,7 @@ export class PlacementRun {
   readonly #caller: HostCaller;
   readonly #concurrency: number;
   readonly #onProgress: (progress: PlacementProgress) => void;
-  readonly #steps = { transfer: 0, move: 0, open: 0, readmit: 0, cancel: 0, delete: 0 };
+  readonly #steps = { transfer: 0, move: 0, open: 0, readmit: 0, cancel: 0, delete: 0, add: 0, remove: 0 };
   readonly #declined = new Set<string>();
   #done = 0;
 
@@ -85,14 +85,16 @@ export class PlacementRun {
     this.#onProgress = onProgress;
   }
 
-  async run(phases: readonly Phase[]): Promise<PlacementResult> {
+  async run(phases: readonly Phase[], validate: (first: Layout) => void): Promise<PlacementResult> {
     const declines = (host: NodeId, group: GroupId): boolean => this.#declined.has(`${host} ${group}`);
     // Progress is a plan that is smaller than ever before. Successful steps are not enough, because two operators
     // with opposite goals could undo each other's steps for ever. Only plans of the same phase and for the same
     // running hosts are comparable, since a plan leaves out the moves that need a host that is down.
     const smallest = new Map<string, number>();
     const stalledRounds = new Map<string, number>();
-    for (let layout = await this.#caller.survey(); ; layout = await this.#surveyAgain()) {
+    const first = await this.#caller.survey();
+    validate(first);
+    for (let layout = first; ; layout = await this.#surveyAgain()) {
       const surveyed = layout;
       const plans = phases.map((phase) => phase(surveyed, declines));
       const plan = plans.find(({ stepCount }) => stepCount > 0) ?? plans.find(({ size }) => size > 0);
@@ -151,7 +153,7 @@ export class PlacementRun {
 
   /** Runs the steps of at most `concurrency` groups at a time, and returns the failures. */
   async #runSteps(layout: Layout, plan: Plan): Promise<PlacementProblem[]> {
-    const failures: PlacementProblem[] = [];
+    const failures = await this.#mark(layout, plan);
     const silent = new Set<NodeId>();
     const queue = plan.steps.entries();
     let remaining = plan.stepCount;
@@ -171,6 +173,22 @@ export class PlacementRun {
     };
     await Promise.all(Array.from({ length: Math.min(this.#concurrency, plan.steps.size) }, work));
     return failures;
+  }
+
+  /** A failure does not hold up the steps, because a host with a failing disk must still be emptied. */
+  async #mark({ up }: Layout, { marking }: Plan): Promise<PlacementProblem[]> {
+    const host = marking && up.get(marking.host);
+    if (!marking || !host) return [];
+    const { group } = this.#servers.settings;
+    try {
+      marking.onStart?.();
+      await this.#caller.call(host, { operation: 'hosts.mark', arguments: marking.change, group });
+      marking.onDone?.();
+      return [];
+    } catch (error) {
+      if (this.#scope.failure !== null) throw this.#scope.failure;
+      return [{ group: null, message: `${host.id} did not change its drain mark: ${messageOf(error)}` }];
+    }
   }
 
   /** Returns why the step failed, or null if it succeeded. */

@@ -1,3 +1,4 @@
+import type { DrainChange } from '../../common/placement.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
 import type { GroupLayout, HostAnswer, Layout, PlacementProblem } from './layout.ts';
 
@@ -7,14 +8,27 @@ export type PlacementStep =
   | { readonly kind: 'transfer'; readonly group: GroupId; readonly from: NodeId; readonly to: NodeId }
   /** Replaces a member by a new replica on another host, and deletes the old copy if its host is up. */
   | { readonly kind: 'move'; readonly group: GroupId; readonly from: NodeId; readonly to: NodeId }
+  /** Makes a new replica on the host an additional voter. */
+  | { readonly kind: 'add'; readonly group: GroupId; readonly host: NodeId }
+  /** Removes a voter without a replacement, and deletes its copy if its host is up. */
+  | { readonly kind: 'remove'; readonly group: GroupId; readonly host: NodeId }
   /** Opens the replica of a member whose copy is closed or lost. */
   | { readonly kind: 'open'; readonly group: GroupId; readonly host: NodeId }
   /** Makes the new replica of a host that lost its data a member in place of the old one. */
   | { readonly kind: 'readmit'; readonly group: GroupId; readonly host: NodeId }
-  /** Removes the learner that an interrupted move has left, if that move is no longer wanted. */
+  /** Removes the learner that an interrupted move has left, if that move is no longer wanted, or ends an unfinished removal. */
   | { readonly kind: 'cancel'; readonly group: GroupId; readonly host: NodeId }
   /** Deletes the copy on a host that is not a member. */
   | { readonly kind: 'delete'; readonly group: GroupId; readonly host: NodeId };
+
+/** A change of a host's drain marks. */
+export interface Marking {
+  readonly host: NodeId;
+  readonly change: DrainChange;
+  onStart?(): void;
+  /** Called once the host has acknowledged the change. */
+  onDone?(): void;
+}
 
 /** The remaining work. An operation has finished when its plan has no steps and no problems. */
 export class Plan {
@@ -24,9 +38,11 @@ export class Plan {
   /** Whether the plan waits for a membership change, which its leader either completes or aborts. */
   isWaitingForChange = false;
   stepCount = 0;
+  /** This change is made before the steps. */
+  marking: Marking | null = null;
 
   get size(): number {
-    return this.stepCount + this.problems.length;
+    return this.stepCount + this.problems.length + Number(this.marking !== null);
   }
 
   add(group: GroupLayout, step: PlacementStep): void {

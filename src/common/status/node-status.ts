@@ -75,6 +75,8 @@ export interface NodeStatus {
    * The reasons why bootstrap is blocked. Present only while the replica is waiting to bootstrap a cluster.
    */
   readonly bootstrap?: BootstrapWaiting;
+  /** The `zone` of the replica's `RaftHost`. Absent if it has declared none. */
+  readonly zone?: string;
   /** The TLS certificates that the transport uses for new connections. Absent without TLS. */
   readonly certificates?: readonly CertificateStatus[];
 }
