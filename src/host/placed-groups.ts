@@ -147,8 +147,8 @@ export class PlacedGroups {
     const copy = node === null ? stored && { ...stored, replica: null } : statusOfCopy(node);
     const obstacle = copy && obstacleToDeletion(this.#options.id, copy, deletion);
     if (obstacle !== null) return obstacle;
-    await this.#host.remove(group, deletion.clusterId);
     for (const { id } of deletion.committed.voters) this.#successors.add(id);
+    await this.#host.remove(group, deletion.clusterId);
     return null;
   }
 
