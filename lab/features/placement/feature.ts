@@ -25,7 +25,7 @@ export const placementFeature: Feature = {
   findConflicts,
   // Most other features conflict with placement, so it takes over a whole scenario.
   generateLast: (random, document) =>
-    random.chance(20) ? { ...generatePlacement(random), name: document.name } : document,
+    random.chance(10) ? { ...generatePlacement(random), name: document.name } : document,
   properties: ({ workload }) => ({
     [PlacementChecker.checker]:
       workload.placement !== undefined &&

@@ -1,0 +1,141 @@
+import { readFileSync } from 'node:fs';
+import { Registry } from 'prom-client';
+import { expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { collectMetrics, type MetricsSources } from '../../src/adapters/prom-client.ts';
+import { hooks, type RaftHost } from '../../src/index.ts';
+import { ServedCluster } from '../client/served-cluster.ts';
+import { SimulatedHosts } from '../support/simulated-hosts.ts';
+import { certificateOf } from '../transport/certificates.ts';
+import { evaluate, type Scrape, type Series, secondsOf } from './promql.ts';
+
+const rules: { alert: string; expr: string; for?: string }[] = parse(
+  readFileSync(new URL('../../monitoring/alerts.yaml', import.meta.url), 'utf8'),
+).groups[0].rules;
+
+async function seriesOf(nodes: MetricsSources): Promise<Series[]> {
+  const registry = new Registry();
+  collectMetrics({ registry, nodes });
+  return [...(await registry.metrics()).matchAll(/^(\w+)\{(.*)\} (.*)$/gm)].map(
+    ([, name = '', text = '', value]) => ({
+      name,
+      labels: Object.fromEntries([...text.matchAll(/(\w+)="([^"]*)"/g)].map(([, ...pair]) => pair)),
+      value: Number(value),
+    }),
+  );
+}
+
+const raft = { heartbeatIntervalMs: 2000, electionTimeoutMinMs: 5000, electionTimeoutMaxMs: 8000 };
+
+/** Starts one group on three hosts, led by `a`. The commands `throw` and `diverge` misbehave on `c`. */
+async function monitored() {
+  const world = new SimulatedHosts();
+  const members = [...'abc'].map((id) => ({ id, address: id }));
+  const hosts = new Map<string, RaftHost>();
+  const start = async (id: string) => {
+    let total = 0;
+    const stateMachine = {
+      apply(command: string) {
+        if (id === 'c' && command === 'throw') throw new Error('a bug');
+        total += id === 'c' && command === 'diverge' ? 2 : 1;
+      },
+      query: () => total,
+      [hooks]: { digest: () => String(total) },
+    };
+    const options = { groups: () => ({ stateMachine, raft }), initialGroups: [{ name: 'g', members }] };
+    hosts.set(
+      id,
+      await world.host(id, { ...options, onGroupOpened: (node) => node.on('stopped', () => {}) }),
+    );
+  };
+  for (const { id } of members) await start(id);
+  const node = (id: string) =>
+    hosts.get(id)?.nodes.get('g') as NonNullable<ReturnType<RaftHost['nodes']['get']>>;
+  await world.until(() => members.every(({ id }) => node(id).status().notReady === null));
+  const write = (command: string) => world.settle(node('a').propose(command as never));
+  const kill = (id: string) => {
+    world.machine(id).kill();
+    hosts.delete(id);
+  };
+  const scrapes: Scrape[] = [];
+  const scrape = async () => {
+    const series = await Promise.all([...hosts.values()].map((host) => seriesOf(() => host.nodes.values())));
+    scrapes.push({ atS: world.nowMs / 1000, series: series.flat() });
+    return scrapes;
+  };
+  await world.advance(60_000);
+  return { world, node, start, write, kill, scrape };
+}
+
+type Monitored = Awaited<ReturnType<typeof monitored>>;
+
+const causes: Record<string, (cluster: Monitored) => unknown> = {
+  KontikiNoLeader: ({ kill }) => [...'ab'].map(kill),
+  KontikiReplicaStopped: ({ write }) => write('throw'),
+  KontikiMemberUnreachable: ({ kill }) => kill('c'),
+  async KontikiFrequentElections({ world, node }) {
+    for (const [from = '', to = ''] of ['ab', 'ba', 'ab', 'ba', 'ab', 'ba']) {
+      await world.settle(node(from).transferLeadership(to));
+      await world.advance(5000);
+    }
+  },
+  async KontikiLogIncomplete({ world, write, kill, start }) {
+    for (const command of ['damaged', 'later', 'last']) await write(command);
+    await world.advance(10_000);
+    for (const id of 'abc') kill(id);
+    const [{ disk }, path] = [world.machine('c'), '/data/shard-0/000000000001.blocks'];
+    disk.damage(path, Buffer.from(disk.inspect(path)).indexOf('damaged'), 0xff);
+    await start('c');
+  },
+  async KontikiDiskNearlyFull({ world, write }) {
+    const { device } = world.machine('b');
+    device.registerUsage(() => 1e9);
+    device.fill(1e7);
+    await write('any');
+  },
+  async KontikiReplicasDiverged({ world, write, node }) {
+    await write('diverge');
+    await world.settle(node('a').checkConsistency());
+  },
+  async KontikiConsistencyUnknown({ world, write, kill, node }) {
+    kill('c');
+    await write('any');
+    await world.settle(node('a').checkConsistency());
+  },
+};
+
+const ruleOf = (name: string) => rules.find(({ alert }) => alert === name) as (typeof rules)[number];
+
+it.each(Object.entries(causes))(
+  '%s is silent on healthy hosts, and fires on its condition',
+  async (name, cause) => {
+    const { expr, for: duration = '0s' } = ruleOf(name);
+    const cluster = await monitored();
+    expect(evaluate(expr, await cluster.scrape())).toEqual([]);
+    await cause(cluster);
+    await cluster.world.advance(60_000);
+    for (let third = 0; third <= 3; third += 1) {
+      if (third > 0) await cluster.world.advance((secondsOf(duration) * 1000) / 3);
+      expect(evaluate(expr, await cluster.scrape())).not.toEqual([]);
+    }
+  },
+);
+
+it('KontikiCertificateExpiring fires 14 days before the certificate expires', async () => {
+  const served = new ServedCluster();
+  try {
+    const { node } = await served.openAlone('n1', { tls: certificateOf('n1') });
+    const series = await seriesOf([node]);
+    const expiryS = Math.min(...(node.status().certificates ?? []).map(({ validToMs }) => validToMs / 1000));
+    const fires = (days: number) =>
+      evaluate(ruleOf('KontikiCertificateExpiring').expr, [{ atS: expiryS - days * 86_400, series }]).length >
+      0;
+    expect([fires(15), fires(13)]).toEqual([false, true]);
+  } finally {
+    await served.close();
+  }
+});
+
+it('every shipped alert is tested', () => {
+  expect([...Object.keys(causes), 'KontikiCertificateExpiring']).toEqual(rules.map(({ alert }) => alert));
+});
