@@ -5,6 +5,7 @@ import { Closed, NotLeader, ReadFailed } from '../common/errors.ts';
 import { BufferedSubscription, type EventSource } from '../common/subscriptions/buffered-subscription.ts';
 import { Compacted } from '../common/subscriptions/cursor-errors.ts';
 import { EventDecoder } from '../common/subscriptions/event-decoder.ts';
+import { ReaderTurns } from '../common/subscriptions/reader-turns.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
 import { Timer } from '../platform/timer.ts';
 import type { Dispatcher } from './dispatcher.ts';
@@ -17,19 +18,25 @@ import type { Outcome, ReplicaLink, ResponseHandler } from './replica-link.ts';
 export class RemoteSubscriptions {
   readonly #dispatcher: Dispatcher;
   readonly #decoder = new EventDecoder(untrustedMsgpackCodec());
+  readonly #turns: ReaderTurns;
   readonly #open = new Set<RemoteSubscription>();
   readonly #timer: Timer;
 
   constructor(dispatcher: Dispatcher) {
     this.#dispatcher = dispatcher;
     this.#timer = new Timer(dispatcher.clock);
+    this.#turns = new ReaderTurns(dispatcher.clock);
     dispatcher.onClusterChange = () => {
       for (const remote of this.#open) remote.route();
     };
   }
 
   subscribe<Event>(stream: string, options: SubscribeOptions): Subscription<Event> {
-    const subscription = new BufferedSubscription<unknown>(this.#dispatcher.clock, this.#decoder);
+    const subscription = new BufferedSubscription<unknown>(
+      this.#dispatcher.clock,
+      this.#decoder,
+      this.#turns,
+    );
     const remote = new RemoteSubscription(this.#dispatcher, subscription, () => this.#remove(remote));
     if (this.#dispatcher.isClosing) subscription.fail(new Closed(null, 'client'));
     else if (subscription.open(stream, options, remote)) {

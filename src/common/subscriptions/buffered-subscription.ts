@@ -7,7 +7,8 @@ import { AwaitingCaller } from '../requests/caller.ts';
 import { type GiveUp, refusalOf } from '../requests/request.ts';
 import { CREDIT_MAX, costOf, type EncodedEvent } from './credit.ts';
 import { ForeignCursor } from './cursor-errors.ts';
-import type { EventDecoder } from './event-decoder.ts';
+import { type EventDecoder, sharesEvents } from './event-decoder.ts';
+import type { ReaderTurns } from './reader-turns.ts';
 import { validateSubscription } from './subscribe-options.ts';
 import type { Cursor, Delivery, KeyRange, SubscribeOptions, Subscription } from './subscription.ts';
 
@@ -37,6 +38,9 @@ type Next<Event> = IteratorResult<Delivery<Event>, undefined>;
  */
 export class BufferedSubscription<Event> implements Subscription<Event> {
   readonly #decoder: EventDecoder;
+  readonly #turns: ReaderTurns;
+  #isWaitingForTurn = false;
+  #sharesEvents = false;
   #source: EventSource | null = null;
   #stream = '';
   #keys: KeyRange | null = null;
@@ -51,7 +55,7 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
   #bufferedCost = 0;
   /** The credit that was granted to the current replica, less the cost of the events received from it. */
   #credit = 0;
-  /** The pending calls of `next`. There are none unless the buffer is empty. */
+  /** The pending calls of `next`. There are none unless the buffer is empty, or they wait for their turn. */
   readonly #readers: AwaitingCaller<Next<Event>>[] = [];
   #isEnded = false;
   #failure: { readonly error: unknown } | null = null;
@@ -60,7 +64,8 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
   readonly #timer: Timer;
   #stopListening: (() => void) | null = null;
 
-  constructor(clock: Clock, decoder: EventDecoder) {
+  constructor(clock: Clock, decoder: EventDecoder, turns: ReaderTurns) {
+    this.#turns = turns;
     this.#timer = new Timer(clock);
     this.#decoder = decoder;
   }
@@ -120,6 +125,7 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
     const { after, keys, signal, timeoutMs } = options;
     this.#source = source;
     this.#stream = stream;
+    this.#sharesEvents = sharesEvents in options;
     this.#keys = keys === undefined ? null : { from: keys.from, to: keys.to };
     this.#cluster = typeof after === 'object' ? after.cluster : null;
     this.#received = typeof after === 'object' ? after.sequence : (after ?? null);
@@ -208,16 +214,33 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
   }
 
   #answerReaders(): void {
-    while (this.#buffer.first !== null || this.#isEnded) {
-      const reader = this.#readers.shift();
-      if (reader === undefined) return;
-      try {
-        reader.resolve(this.#take());
-      } catch (error) {
-        // An event that cannot be decoded must not become a gap, so it ends the subscription too.
-        reader.reject(error);
-        this.close();
+    while (this.#readers.length > 0 && (this.#buffer.first !== null || this.#isEnded)) {
+      if (this.#buffer.first !== null && (this.#isWaitingForTurn || !this.#turns.admit())) {
+        this.#waitForTurn();
+        return;
       }
+      this.#answerOne();
+    }
+  }
+
+  #waitForTurn(): void {
+    if (this.#isWaitingForTurn) return;
+    this.#isWaitingForTurn = true;
+    this.#turns.wait(() => {
+      this.#isWaitingForTurn = false;
+      this.#answerOne();
+      this.#answerReaders();
+    });
+  }
+
+  #answerOne(): void {
+    const reader = this.#readers.shift();
+    try {
+      reader?.resolve(this.#take());
+    } catch (error) {
+      // An event that cannot be decoded must not become a gap, so it ends the subscription too.
+      reader?.reject(error);
+      this.close();
     }
   }
 
@@ -228,7 +251,9 @@ export class BufferedSubscription<Event> implements Subscription<Event> {
       return { done: true, value: undefined };
     }
     const { sequence, bytes } = node.value;
-    const event = this.#decoder.decode(bytes) as Event;
+    const event = (
+      this.#sharesEvents ? this.#decoder.decodeShared(bytes) : this.#decoder.decode(bytes)
+    ) as Event;
     this.#bufferedCost -= costOf(node.value);
     this.#buffer.remove(node);
     this.#consumed = this.#buffer.first === null ? (this.#received ?? sequence) : sequence;

@@ -3,7 +3,15 @@ import type { CommandCodec } from '../codec/command-codec.ts';
 
 /** Larger events are not remembered, which bounds the memory that an idle decoder keeps alive. */
 const REMEMBERED_BYTES_MAX = 16 * 1024;
+/** A smaller event is copied or decoded about as fast as it is found in a `WeakMap`. */
+const SHARED_BYTES_MIN = 1024;
 const NOT_PLAIN = Symbol('not plain');
+
+/**
+ * The key of an option with which a reader inside Kontiki promises not to modify its events, which are objects. Such
+ * readers get one value for a large event, so its cost does not grow with their number.
+ */
+export const sharesEvents: unique symbol = Symbol('kontiki.sharesEvents');
 
 /**
  * Decodes the events of several subscriptions. Each gets a value of its own, because a reader may modify it. The
@@ -16,8 +24,20 @@ export class EventDecoder {
   /** The value of `#bytes`, which no reader has seen. Null until the bytes are decoded a second time. */
   #original: { readonly value: unknown } | typeof NOT_PLAIN | null = null;
 
+  readonly #shared = new WeakMap<Uint8Array, WeakRef<object>>();
+
   constructor(codec: Pick<CommandCodec<unknown>, 'decode'>) {
     this.#codec = codec;
+  }
+
+  decodeShared(bytes: Uint8Array): unknown {
+    if (bytes.length < SHARED_BYTES_MIN) return this.decode(bytes);
+    let value = this.#shared.get(bytes)?.deref();
+    if (value === undefined) {
+      value = this.#codec.decode(bytes) as object;
+      this.#shared.set(bytes, new WeakRef(value));
+    }
+    return value;
   }
 
   decode(bytes: Uint8Array): unknown {

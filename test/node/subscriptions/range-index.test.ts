@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { RangeIndex, sortedRange, sortKeyOf } from '../../../src/node/serving/subscriptions/range-index.ts';
+import { RangeIndex, sortedRange } from '../../../src/node/serving/subscriptions/range-index.ts';
 
 const key = fc.string({
   unit: fc.constantFrom('\0', 'a', 'b', '\ud7ff', '\ue000', '\uffff', '😀'),
@@ -8,20 +8,27 @@ const key = fc.string({
 });
 const compare = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
-it('the index finds exactly the ranges that contain a key in UTF-8 order, also after deletions', () => {
+it('the index finds exactly the ranges that contain any of the keys in UTF-8 order, also after deletions', () => {
   const range = fc.record({ from: key, to: fc.option(key, { nil: undefined }), isDeleted: fc.boolean() });
   fc.assert(
-    fc.property(fc.array(range, { maxLength: 40, size: 'max' }), key, (ranges, sought) => {
-      const index = new RangeIndex<number>();
-      const entries = ranges.map((one, at) => index.add(sortedRange(one), at));
-      for (const entry of entries) if (ranges[entry.value]?.isDeleted) index.delete(entry);
-      const found: number[] = [];
-      index.forEachContaining(sortKeyOf(sought), (at) => found.push(at));
-      const expected = ranges.flatMap(({ from, to, isDeleted }, at) =>
-        !isDeleted && compare(from, sought) <= 0 && (to === undefined || compare(sought, to) < 0) ? [at] : [],
-      );
-      expect(found.sort((a, b) => a - b)).toEqual(expected);
-    }),
+    fc.property(
+      fc.array(range, { maxLength: 40, size: 'max' }),
+      fc.array(key, { maxLength: 5 }),
+      (ranges, sought) => {
+        const index = new RangeIndex<number>();
+        const entries = ranges.map((one, at) => index.add(sortedRange(one), at));
+        for (const entry of entries) if (ranges[entry.value]?.isDeleted) index.delete(entry);
+        const found: number[] = [];
+        index.forEachContaining(sought, (at) => found.push(at));
+        const expected = ranges.flatMap(({ from, to, isDeleted }, at) =>
+          !isDeleted &&
+          sought.some((one) => compare(from, one) <= 0 && (to === undefined || compare(one, to) < 0))
+            ? [at]
+            : [],
+        );
+        expect(found.sort((a, b) => a - b)).toEqual(expected);
+      },
+    ),
     { seed: 1, numRuns: 200 },
   );
 });

@@ -140,13 +140,13 @@ export class ServedSubscriptions implements Outlet {
     );
   }
 
-  /** Fills one message. An event that exceeds `MESSAGE_BYTES` is sent when it is the first of a message. */
+  /** Fills one message. Its first event does not count, so one copy of a large event serves thousands of subscribers. */
   #takeShipments(): AddressedShipment[] {
     const { messageBytesMax = defaultFrameBytesMax } = this.#channel;
     const hub = this.#node.subscriptions;
     const shipments: AddressedShipment[] = [];
     const included = new Set<StoredEvent>();
-    const bytesMax = Math.min(MESSAGE_BYTES, messageBytesMax);
+    let bytesMax = Math.min(MESSAGE_BYTES, messageBytesMax);
     let bytes = eventMessageBytes.head;
     const fits = (event: StoredEvent): boolean => {
       const added =
@@ -154,6 +154,7 @@ export class ServedSubscriptions implements Outlet {
         (included.has(event) ? 0 : eventMessageBytes.event + event.bytes.length);
       if (bytes + added > (shipments.length === 0 && included.size === 0 ? messageBytesMax : bytesMax))
         return false;
+      if (included.size === 0) bytesMax = Math.min(bytesMax + added, messageBytesMax);
       bytes += added;
       included.add(event);
       return true;

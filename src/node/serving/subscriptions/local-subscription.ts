@@ -19,7 +19,7 @@ export function subscribeLocally<Event>(
   options: SubscribeOptions,
 ): Subscription<Event> {
   const { clock, replica } = hub.parts;
-  const subscription = new BufferedSubscription<Event>(clock, decoder);
+  const subscription = new BufferedSubscription<Event>(clock, decoder, hub.turns);
   let subscriber: Subscriber | null = null;
   let stopListening = (): void => {};
   let isStarted = false;

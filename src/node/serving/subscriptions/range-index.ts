@@ -1,3 +1,4 @@
+import { firstWhere } from '../../../common/collections/binary-search.ts';
 import type { KeyRange } from '../../../common/subscriptions/subscription.ts';
 
 /** A key range whose bounds are sort keys (see `sortKeyOf`). `to` is null if there is no upper bound. */
@@ -20,10 +21,6 @@ export function sortKeyOf(key: string): string {
 
 export function sortedRange({ from, to }: KeyRange): SortedRange {
   return { from: sortKeyOf(from), to: to === undefined ? null : sortKeyOf(to) };
-}
-
-export function rangeHas({ from, to }: SortedRange, sortKey: string): boolean {
-  return from <= sortKey && (to === null || sortKey < to);
 }
 
 export interface RangeEntry<Value> extends SortedRange {
@@ -57,21 +54,31 @@ export class RangeIndex<Value> {
     this.#root = remove(this.#root, entry);
   }
 
-  /** Calls `visit` for each range that contains the key. It must not change the index. */
-  forEachContaining(sortKey: string, visit: (value: Value) => void): void {
-    search(this.#root, sortKey, visit);
+  /** Calls `visit` once for each range that contains any of the keys. It must not change the index. */
+  forEachContaining(keys: readonly string[], visit: (value: Value) => void): void {
+    if (this.#root !== null) search(this.#root, keys.map(sortKeyOf).sort(), 0, visit);
   }
 }
 
 type Tree<Value> = RangeEntry<Value> | null;
 
-function search<Value>(tree: Tree<Value>, key: string, visit: (value: Value) => void): void {
-  for (let entry = tree; entry !== null && (entry.end === null || key < entry.end); entry = entry.right) {
-    search(entry.left, key, visit);
-    if (key < entry.from) return;
-    if (entry.to === null || key < entry.to) visit(entry.value);
+/** @param first - The position of the first key that a range in this tree can contain. */
+function search<Value>(
+  tree: Tree<Value>,
+  keys: readonly string[],
+  first: number,
+  visit: (value: Value) => void,
+): void {
+  for (let entry = tree, at = first; entry !== null && isBelow(keys[at], entry.end); entry = entry.right) {
+    search(entry.left, keys, at, visit);
+    const { from } = entry;
+    at = firstWhere(at, keys.length, (middle) => (keys[middle] as string) >= from);
+    if (isBelow(keys[at], entry.to)) visit(entry.value);
   }
 }
+
+const isBelow = (key: string | undefined, end: string | null): boolean =>
+  key !== undefined && (end === null || key < end);
 
 function insert<Value>(tree: Tree<Value>, entry: RangeEntry<Value>): RangeEntry<Value> {
   if (tree === null) return entry;

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { EventHistory } from '../../state/events/event-history.ts';
-import { type RangeEntry, RangeIndex, type SortedRange, sortKeyOf } from './range-index.ts';
+import { type RangeEntry, RangeIndex, type SortedRange } from './range-index.ts';
 import type { Subscriber } from './subscriber.ts';
 
 export interface FeedOwner {
@@ -77,11 +77,9 @@ export class StreamFeed {
         if (subscriber.offer(event, previous)) this.#owner.onPending(subscriber);
     };
     offer(this.#unfiltered);
+    this.#index.forEachContaining(event.keys, offer);
     let bytes = event.bytes.length;
-    for (const key of event.keys) {
-      this.#index.forEachContaining(sortKeyOf(key), offer);
-      bytes += key.length;
-    }
+    for (const key of event.keys) bytes += key.length;
     this.#planProgress(bytes);
   }
 

@@ -1,8 +1,7 @@
 import type { SubscriptionRequest } from '../../../common/subscriptions/buffered-subscription.ts';
 import { CREDIT_MAX, costOf } from '../../../common/subscriptions/credit.ts';
-import { Compacted } from '../../../common/subscriptions/cursor-errors.ts';
 import type { EventHistory, StoredEvent } from '../../state/events/event-history.ts';
-import { rangeHas, type SortedRange, sortedRange, sortKeyOf } from './range-index.ts';
+import { type SortedRange, sortedRange } from './range-index.ts';
 
 /** The way to a subscriber's reader: a client's connection, or a subscription in this process. */
 export interface Outlet {
@@ -22,7 +21,7 @@ export interface Shipment {
  * The replica's end of a subscription: a cursor into one stream's history, and the reader's credit.
  *
  * A subscriber that is *current* is offered each matching event as it is appended, and other events cost it nothing.
- * It falls *behind* when it has no credit for an event, and later catches up by scanning the history.
+ * It falls *behind* when it has no credit for an event, and later catches up from the history.
  *
  * Progress is reported only by `take`, together with the events, so it can never overtake one.
  */
@@ -52,6 +51,10 @@ export class Subscriber {
     this.#credit = Math.min(credit, CREDIT_MAX);
   }
 
+  get cursor(): number {
+    return this.#cursor;
+  }
+
   get isBehind(): boolean {
     return this.#isBehind;
   }
@@ -69,12 +72,9 @@ export class Subscriber {
     return this.#start === null ? this.#pending[0] : undefined;
   }
 
-  /** The error that ends the subscription if the history no longer reaches back to its cursor. */
-  get compacted(): Compacted | null {
-    const { compactedSequence } = this.history;
-    return this.#isBehind && this.#cursor < compactedSequence
-      ? new Compacted(this.#cursor, compactedSequence)
-      : null;
+  /** Whether the history no longer reaches back to the cursor. */
+  get isCompacted(): boolean {
+    return this.#isBehind && this.#cursor < this.history.compactedSequence;
   }
 
   start(after: number): void {
@@ -89,7 +89,7 @@ export class Subscriber {
 
   /**
    * Offers a matching event that was just appended, and returns whether it is now pending. The cursor hides an event
-   * that matches by several keys, that precedes a starting position in the future, or that is being replayed.
+   * that precedes a starting position in the future, or that is being replayed.
    *
    * @param previous - The sequence of the event before it.
    */
@@ -110,19 +110,23 @@ export class Subscriber {
     this.#cursor = Math.max(this.#cursor, offered);
   }
 
-  /** Scans up to `countMax` events of the history, and returns their number. Check `compacted` first. */
-  catchUp(countMax: number): number {
-    if (!this.canCatchUp) return 0;
-    const { range } = this;
-    const events = this.history.after(this.#cursor, countMax) ?? [];
-    for (const event of events) {
-      if (range === null || event.keys.some((key) => rangeHas(range, sortKeyOf(key)))) {
-        if (this.#credit <= 0) break;
-        this.#add(event);
-      } else this.#cursor = event.sequence;
-    }
+  /**
+   * Offers a matching event of the history to a subscriber that is behind. Returns false if it has no credit for it.
+   *
+   * @param previous - The sequence up to which every matching event has been offered.
+   */
+  replay(event: StoredEvent, previous: number): boolean {
+    if (event.sequence <= this.#cursor) return true;
+    const hasCredit = this.#credit > 0;
+    if (hasCredit) this.#add(event);
+    else this.#cursor = Math.max(this.#cursor, previous);
+    return hasCredit;
+  }
+
+  /** Ends a replay that has offered every matching event up to `sequence`. */
+  skipTo(sequence: number): void {
+    this.#cursor = Math.max(this.#cursor, sequence);
     this.#isBehind = this.#cursor < this.history.lastSequence;
-    return events.length;
   }
 
   /**

@@ -1,9 +1,13 @@
 import { Closed, InvalidOptions, Overloaded, ReadFailed } from '../../../common/errors.ts';
 import type { SubscriptionRequest } from '../../../common/subscriptions/buffered-subscription.ts';
+import { Compacted } from '../../../common/subscriptions/cursor-errors.ts';
+import { ReaderTurns } from '../../../common/subscriptions/reader-turns.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import { SLICE_MS, Slices } from '../../../platform/slices.ts';
 import type { ReadQueue } from '../../requests/read-queue.ts';
 import type { Replica } from '../../runtime/replica.ts';
 import type { EventHistory } from '../../state/events/event-history.ts';
+import { catchUp } from './catch-up.ts';
 import { type FeedOwner, StreamFeed } from './stream-feed.ts';
 import { type Outlet, Subscriber } from './subscriber.ts';
 
@@ -20,11 +24,12 @@ export interface HubParts {
 
 /**
  * All subscriptions that a node serves, to its own process and to clients. Events reach the outlets once per
- * event-loop turn, after the responses of that turn. Work that can wait, which is catching up and reporting progress,
- * is spread over several turns.
+ * event-loop turn, after the responses of that turn. Catching up, reporting progress and delivering run in slices.
  */
 export class SubscriptionHub {
   readonly parts: HubParts;
+  /** Paces the readers in this process. */
+  readonly turns: ReaderTurns;
   /** The number of events that were handed to readers, counted once per subscription. */
   delivered = 0;
   /** The number of subscriptions that failed with `Compacted`. */
@@ -34,7 +39,10 @@ export class SubscriptionHub {
   readonly #subscribers = new Map<Subscriber, AbortController | null>();
   readonly #feeds = new Map<EventHistory, StreamFeed>();
   readonly #toVisit = new Set<Subscriber>();
-  #toDeliver = new Map<Outlet, Subscriber[]>();
+  /** The round of visits in progress. */
+  #visits: Generator<void> | null = null;
+  readonly #slices: Slices;
+  readonly #toDeliver = new Map<Outlet, Subscriber[]>();
   readonly #listeners = new Set<() => void>();
   #hasLeader = false;
   #clusterId: string | null = null;
@@ -42,6 +50,8 @@ export class SubscriptionHub {
 
   constructor(parts: HubParts, subscriptionsMax = SUBSCRIPTIONS_MAX) {
     this.parts = parts;
+    this.turns = new ReaderTurns(parts.clock);
+    this.#slices = new Slices(parts.clock);
     this.#subscriptionsMax = subscriptionsMax;
   }
 
@@ -165,10 +175,9 @@ export class SubscriptionHub {
   }
 
   #failIfCompacted(subscriber: Subscriber): boolean {
-    const { compacted } = subscriber;
-    if (compacted === null) return false;
+    if (!subscriber.isCompacted) return false;
     this.compactions += 1;
-    this.fail(subscriber, compacted);
+    this.fail(subscriber, new Compacted(subscriber.cursor, subscriber.history.compactedSequence));
     return true;
   }
 
@@ -192,34 +201,44 @@ export class SubscriptionHub {
     this.parts.clock.endOfTurn(this.#flush);
   }
 
+  /** Visits and deliveries each get half a slice, so that neither can starve the other. */
   readonly #flush = (): void => {
-    this.#visitSome();
-    this.#isFlushDue = false;
-    const toDeliver = this.#toDeliver;
-    this.#toDeliver = new Map();
-    for (const [outlet, listed] of toDeliver) {
+    const slices = this.#slices;
+    if (this.#toVisit.size > 0) this.#visits ??= this.#visitAll();
+    slices.begin(SLICE_MS / 2);
+    while (this.#visits !== null) {
+      if (this.#visits.next().done === true) this.#visits = null;
+      else if (slices.isOver()) break;
+    }
+    slices.begin(SLICE_MS / 2);
+    for (const [outlet, listed] of this.#toDeliver) {
+      this.#toDeliver.delete(outlet);
       for (const subscriber of listed) subscriber.isListed = false;
       outlet.deliver(listed.filter((subscriber) => this.#subscribers.has(subscriber)));
+      if (slices.isOver()) break;
     }
-    if (this.#toVisit.size > 0) this.#flushLater();
+    this.#isFlushDue = this.#visits !== null || this.#toVisit.size > 0 || this.#toDeliver.size > 0;
+    if (this.#isFlushDue) slices.later(this.#flush);
   };
 
-  /** Visits subscribers in turn. One that is still behind goes to the end of the queue. */
-  #visitSome(): void {
-    let work = 0;
+  /** Visits the subscribers that are waiting now. One that is still behind afterwards waits for the next round. */
+  *#visitAll(): Generator<void> {
+    const byHistory = new Map<EventHistory, Subscriber[]>();
     for (const subscriber of this.#toVisit) {
-      if (work >= TURN_WORK_MAX) return;
-      this.#toVisit.delete(subscriber);
-      work += VISIT_WORK;
-      if (this.#failIfCompacted(subscriber)) continue;
-      work += subscriber.catchUp(VISIT_EVENTS_MAX);
-      if (subscriber.hasShipment) this.#list(subscriber);
-      if (subscriber.canCatchUp) this.#toVisit.add(subscriber);
+      if (!byHistory.get(subscriber.history)?.push(subscriber))
+        byHistory.set(subscriber.history, [subscriber]);
+    }
+    this.#toVisit.clear();
+    const list = (subscriber: Subscriber): void => this.#list(subscriber);
+    for (const [history, subscribers] of byHistory) {
+      const behind = subscribers.filter((subscriber) => subscriber.canCatchUp && !subscriber.isCompacted);
+      if (behind.length > 0) yield* catchUp(history, behind, list);
+      for (const subscriber of subscribers) {
+        if (!this.#subscribers.has(subscriber) || this.#failIfCompacted(subscriber)) continue;
+        if (subscriber.hasShipment) list(subscriber);
+        if (subscriber.canCatchUp) this.#toVisit.add(subscriber);
+        yield;
+      }
     }
   }
 }
-
-/** Work is counted in scanned events. A visit also costs a fixed amount, because it can lead to a message. */
-const TURN_WORK_MAX = 8192;
-const VISIT_WORK = 128;
-const VISIT_EVENTS_MAX = 1024;
