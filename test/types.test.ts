@@ -91,6 +91,7 @@ it('an option set to undefined is treated as omitted', async () => {
     signal: undefined,
     forward: undefined,
     whenNoLeader: undefined,
+    priority: undefined,
   };
   fileStorage({ directory: 'not-opened', ...undefinedStorageOptions });
   snapshotPolicy({ entries: undefined, bytes: undefined, keepEntries: undefined });

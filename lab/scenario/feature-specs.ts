@@ -83,6 +83,7 @@ export interface CoordinationSpec {
   readonly driftPerMille: number;
   readonly historyRevisions: number;
   readonly watchersMax: number;
+  readonly entryWorkMax?: number;
   readonly valueBytes: number;
   readonly bulkWriters: number;
 }

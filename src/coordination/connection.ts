@@ -1,3 +1,4 @@
+import { ReaderTurns } from '../common/subscriptions/reader-turns.ts';
 import {
   Closed,
   CommandRefused,
@@ -18,6 +19,7 @@ import type { Clock } from '../platform/clock.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { sleep } from '../platform/timer.ts';
 import { invalid, type OriginOptions } from './arguments.ts';
+import { ClusterVersion } from './cluster-version.ts';
 import { type CoordinationRefusal, CoordinationRefused } from './errors.ts';
 import { ASSUMED, type OriginOf, Origins } from './origins.ts';
 import { PendingWrites } from './pending-writes.ts';
@@ -59,6 +61,8 @@ export const RETRY_MS = 25;
 export class Connection {
   readonly cluster: CoordinationCluster;
   readonly clock: Clock;
+  /** The label of this coordinator's lock requests. */
+  readonly owner: string;
   /** The numbers that this coordinator has seen in answers. */
   readonly origins = new Origins();
   /**
@@ -68,8 +72,14 @@ export class Connection {
   readonly grants = new Origins();
   /** Must be given every write in the turn of its call, or a release could overtake it. */
   readonly writes: PendingWrites;
+  /** A replica knows the version from its latest command, so check it after a command of this coordinator. */
+  readonly version: ClusterVersion;
+  /** Paces the iterations of all watches. */
+  readonly turns: ReaderTurns;
   /** Called with the id of a cluster that the node or client no longer reaches. */
   onClusterGone = (_clusterId: string): void => {};
+  /** Called before each command is sent. */
+  beforeCommand = (): void => {};
   #clusterId: string | null = null;
   /** The latest value of `cluster.clusterId`. A wrapper may have copied it once, so only a change is news. */
   #reportedId: string | null = null;
@@ -78,10 +88,17 @@ export class Connection {
   readonly #watchersMax: number;
   #isClosed = false;
 
-  constructor(cluster: CoordinationCluster, clock: Clock, watchersMax: number) {
+  constructor(cluster: CoordinationCluster, clock: Clock, watchersMax: number, owner: string) {
+    this.owner = owner;
     this.cluster = cluster;
     this.clock = clock;
     this.writes = new PendingWrites(clock);
+    this.version = new ClusterVersion(clock, async () => {
+      const pin = unpinned();
+      const [, , version = 1] = await this.read(['revision'], { consistency: 'local' }, pin);
+      return { clusterId: pin.clusterId, version };
+    });
+    this.turns = new ReaderTurns(clock);
     this.#watchersMax = watchersMax;
   }
 
@@ -154,6 +171,7 @@ export class Connection {
     { timeoutMs, signal }: RequestOptions = {},
     pin: Pin = unpinned(),
   ): Promise<ReturnType<Commands[Name]>> {
+    this.beforeCommand();
     const [name] = command;
     // Only a renewal may overtake other commands, because its effect does not depend on their order.
     const priority = name === 'renew' ? 'high' : 'normal';

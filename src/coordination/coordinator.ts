@@ -1,7 +1,9 @@
+import { Buffer } from 'node:buffer';
 import type { ReadOptions, RequestOptions } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
-import { checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
+import { processName } from '../platform/process-name.ts';
+import { checkedText, checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
 import { Connection, type CoordinationCluster, unpinned } from './connection.ts';
 import { Elections } from './elections.ts';
 import { KeyValueStore } from './key-value.ts';
@@ -21,6 +23,11 @@ export interface CoordinatorOptions {
   readonly clockDriftMaxRatio?: number | undefined;
   /** The maximum number of open watches and election observers. Default: 10,000. */
   readonly watchersMax?: number | undefined;
+  /**
+   * Names this process in `locks.query` and `kontiki locks`, in at most 256 bytes. Default: the host name and the process
+   * id, as in `web-1:4711`. With a `platform`, the default is empty, so that a simulation does not depend on its machine.
+   */
+  readonly owner?: string | undefined;
   /** Replaces the clock, for example in a simulation. A coordinator needs no randomness, and ignores other members. */
   readonly platform?: { readonly clock?: Clock | undefined } | undefined;
 }
@@ -46,7 +53,7 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
   constructor(cluster: CoordinationCluster, options: CoordinatorOptions = {}) {
     if (typeof cluster?.subscribe !== 'function')
       invalid('expected a RaftNode or a client as the first argument');
-    checkOptions(options, ['ttlMs', 'clockDriftMaxRatio', 'watchersMax', 'platform']);
+    checkOptions(options, ['ttlMs', 'clockDriftMaxRatio', 'watchersMax', 'owner', 'platform']);
     const { ttlMs = 10_000, clockDriftMaxRatio = 0.05, watchersMax = 10_000, platform } = options;
     if (!Number.isInteger(ttlMs) || ttlMs < LIMITS.ttlMinMs || ttlMs > LIMITS.ttlMaxMs)
       invalid(`ttlMs: expected an integer from ${LIMITS.ttlMinMs} to ${LIMITS.ttlMaxMs}`);
@@ -54,7 +61,10 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
       invalid('clockDriftMaxRatio: expected a number from 0 to 0.25');
     if (!Number.isInteger(watchersMax) || watchersMax < 1)
       invalid('watchersMax: expected a positive integer');
-    this.#connection = new Connection(cluster, platform?.clock ?? nodeClock(), watchersMax);
+    const { owner = platform === undefined ? processName() : '' } = options;
+    if (Buffer.byteLength(checkedText('owner', owner)) > LIMITS.ownerBytes)
+      invalid(`owner: expected at most ${LIMITS.ownerBytes} bytes`);
+    this.#connection = new Connection(cluster, platform?.clock ?? nodeClock(), watchersMax, owner);
     this.#keeper = new LeaseKeeper(this.#connection, clockDriftMaxRatio);
     const runner = new LockRunner(this.#keeper, ttlMs);
     this.kv = new KeyValueStore(this.#keeper, runner.holds);

@@ -12,7 +12,6 @@ export { type CoordinationRefusal, CoordinationRefused, LeaseLost } from './erro
 export type {
   GetOptions,
   KeyValueStore,
-  Listing,
   Page,
   PutOptions,
   RangeOptions,
@@ -21,7 +20,7 @@ export type {
 export type { Lease } from './lease-keeper.ts';
 export type { GrantOptions, Leases } from './leases.ts';
 export type { HoldOptions, Lock } from './lock-runner.ts';
-export type { LockOptions, LockQueue, Locks } from './locks.ts';
+export type { LockOptions, LockOwner, LockQueue, Locks } from './locks.ts';
 export {
   CoordinationMachine,
   type CoordinationOptions,
@@ -42,5 +41,7 @@ export type {
   Transaction,
   TransactionResult,
 } from './transactions.ts';
-export type { Entry } from './values.ts';
-export type { Change, Watch, WatchedRevision, WatchOptions } from './watch.ts';
+export type { Entry, Listing } from './values.ts';
+export type { WatchedRevision } from './watches/initial-listing.ts';
+export type { Change } from './watches/key-events.ts';
+export type { Watch, WatchOptions } from './watches/watch.ts';

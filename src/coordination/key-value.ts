@@ -17,6 +17,7 @@ import { successor } from './key-order.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 import { ASSUMED, foreignRevision, identifiers } from './origins.ts';
 import { type Condition, LIMITS, type Row, type Step } from './protocol.ts';
+import { PutBatcher } from './put-batcher.ts';
 import {
   type Comparison,
   conditionOf,
@@ -30,8 +31,8 @@ import {
   type Transaction,
   type TransactionResult,
 } from './transactions.ts';
-import { type Entry, entryOf } from './values.ts';
-import { Watch, type WatchOptions } from './watch.ts';
+import { type Entry, entryOf, type Listing } from './values.ts';
+import { Watch, type WatchOptions } from './watches/watch.ts';
 
 export interface GetOptions extends ReadOptions, OriginOptions {
   /** Reads the store as it was at this revision, which must still be in the history. Default: the current one. */
@@ -41,12 +42,6 @@ export interface GetOptions extends ReadOptions, OriginOptions {
 export interface RangeOptions extends KeySelector, GetOptions {
   /** The most entries to return, from 0 to 10,000 (the default). A page also ends at 4 MiB. */
   readonly limit?: number | undefined;
-}
-
-export interface Listing<Value> {
-  readonly entries: readonly Entry<Value>[];
-  /** The revision that the entries reflect. To follow their changes, watch from the next one. */
-  readonly revision: number;
 }
 
 export interface Page<Value> extends Listing<Value> {
@@ -78,16 +73,20 @@ const TRANSACTION_OPTIONS = [...REQUEST_OPTIONS, 'clusterId'];
 const WRITE_OPTIONS = [...TRANSACTION_OPTIONS, 'ifRevision', 'ifLock', 'previous'];
 const PUT_OPTIONS = [...WRITE_OPTIONS, 'lease'];
 
+const LIST_ATTEMPTS = 3;
+
 /** An ordered key-value store with etcd's data model. Every write that changes a key makes one new revision. */
 export class KeyValueStore<Value> {
   readonly #connection: Connection;
   readonly #keeper: LeaseKeeper;
   readonly #holds: HeldLocks;
+  readonly #puts: PutBatcher;
 
   constructor(keeper: LeaseKeeper, holds: HeldLocks) {
     this.#connection = keeper.connection;
     this.#keeper = keeper;
     this.#holds = holds;
+    this.#puts = new PutBatcher(keeper.connection);
   }
 
   /** Resolves with the key's entry, or with null if it does not exist. */
@@ -111,9 +110,9 @@ export class KeyValueStore<Value> {
   }
 
   /**
-   * Reads all pages of a range at one revision.
+   * Reads all pages of a range at one revision, which the replica keeps readable meanwhile.
    *
-   * @throws Compacted if that revision leaves the history, or the cluster changes, before the last page is read.
+   * @throws Compacted if `revision` is no longer in the history, or the cluster changes before the last page is read.
    */
   async list(options: KeySelector & GetOptions = {}): Promise<Listing<Value>> {
     checkOptions(options, LIST_OPTIONS);
@@ -137,7 +136,7 @@ export class KeyValueStore<Value> {
     this.#connection.refuseWhenClosed();
     const pin = { clusterId: originOfLease(lease, this.#connection.originsIn(options)) };
     try {
-      const revision = await this.#connection.propose(['put', key, stored, leaseId], options, pin);
+      const revision = await this.#puts.put(['put', key, stored, leaseId], options, pin);
       this.#noteWrite(revision, [operation], pin);
       return { revision, previous: null };
     } catch (error) {
@@ -215,13 +214,22 @@ export class KeyValueStore<Value> {
   }
 
   async #list(options: KeySelector & GetOptions, pin: Pin): Promise<Listing<Value>> {
-    let page = await this.#range(options, pin);
-    const entries = [...page.entries];
-    while (page.next !== null) {
-      page = await this.#range(page.next, pin);
-      entries.push(...page.entries);
+    for (let attempt = 1; ; attempt += 1) {
+      let page = await this.#range(options, pin);
+      const entries = [...page.entries];
+      try {
+        while (page.next !== null) {
+          page = await this.#range(page.next, pin);
+          entries.push(...page.entries);
+        }
+        return { entries, revision: page.revision };
+      } catch (error) {
+        // Only the replica that served the first page has kept the revision, and a client may have moved to another.
+        const isSameCluster = pin.clusterId === this.#connection.currentCluster();
+        if (!(error instanceof Compacted) || options.revision || !isSameCluster || attempt === LIST_ATTEMPTS)
+          throw error;
+      }
     }
-    return { entries, revision: page.revision };
   }
 
   async #write(

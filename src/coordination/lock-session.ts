@@ -71,10 +71,15 @@ export class LockSession {
   async #acquire(id: number, request: LockRequest): Promise<number | 'waiting' | 'unavailable' | null> {
     const { name, isShared, ifAvailable, value } = request;
     const { lease } = this;
+    const { version, owner, clock } = this.#connection;
+    const checking = version.refresh(lease.clusterId);
+    if (checking !== null) await checking;
     while (this.#waiters.has(id) && !lease.signal.aborted) {
       try {
-        const command = ['acquire', lease.id, this.#epoch, id, name, isShared, ifAvailable, value] as const;
-        const answer = await this.#connection.propose(command, {}, lease.pin);
+        const fields = [lease.id, this.#epoch, id, name, isShared, ifAvailable, value] as const;
+        const answer = await (version.isUpgraded(lease.clusterId)
+          ? this.#connection.propose(['request', owner, Math.round(clock.wall()), ...fields], {}, lease.pin)
+          : this.#connection.propose(['acquire', ...fields], {}, lease.pin));
         if (answer !== 'stale-epoch') return answer;
       } catch (error) {
         this.#epoch += 1;

@@ -22,10 +22,18 @@ export interface LockOptions extends HoldOptions {
   readonly ifAvailable?: boolean | undefined;
 }
 
+/** Says who made a request. Both fields are absent until the coordinator uses version 2 of the state machine. */
+export interface LockOwner {
+  /** The `owner` option of the coordinator that made the request. */
+  readonly owner?: string;
+  /** When the request was granted or, while it waits, made: milliseconds since 1970 on the owner's clock. */
+  readonly since?: number;
+}
+
 /** The requests for one lock, in the order of their arrival. */
 export interface LockQueue {
-  readonly held: readonly Pick<Lock, 'mode' | 'token' | 'lease'>[];
-  readonly pending: readonly Pick<Lock, 'mode' | 'lease'>[];
+  readonly held: readonly (Pick<Lock, 'mode' | 'token' | 'lease'> & LockOwner)[];
+  readonly pending: readonly (Pick<Lock, 'mode' | 'lease'> & LockOwner)[];
 }
 
 type Callback<Argument, Result> = (lock: Argument) => Result | PromiseLike<Result>;
@@ -90,7 +98,7 @@ export class Locks {
 
   /**
    * Lists the selected locks and elections that have requests, in the order of their names. A list with more than
-   * 4 MiB of names takes several reads, so its parts can reflect different moments.
+   * 10,000 requests or 4 MiB of names takes several reads, so its parts can reflect different moments.
    */
   async list(options: KeySelector & ReadOptions = {}): Promise<(LockQueue & { readonly name: string })[]> {
     checkOptions(options, [...SELECTOR_OPTIONS, ...READ_OPTIONS]);
@@ -131,11 +139,14 @@ export class Locks {
 }
 
 function queueOf(rows: readonly QueueRow[]): LockQueue {
-  const all = rows.map(([lease, isShared, token]) => ({ mode: modeOf(isShared), token, lease }));
-  return {
-    held: all.filter(({ token }) => token !== 0),
-    pending: all.filter(({ token }) => token === 0).map(({ mode, lease }) => ({ mode, lease })),
-  };
+  const held: LockQueue['held'][number][] = [];
+  const pending: LockQueue['pending'][number][] = [];
+  for (const [lease, isShared, token, owner, since = 0] of rows) {
+    const mode = modeOf(isShared);
+    if (token === 0) pending.push(owner === undefined ? { mode, lease } : { mode, lease, owner, since });
+    else held.push(owner === undefined ? { mode, token, lease } : { mode, token, lease, owner, since });
+  }
+  return { held, pending };
 }
 
 const modeOf = (isShared: boolean): Lock['mode'] => (isShared ? 'shared' : 'exclusive');

@@ -3,12 +3,16 @@
  * logs and snapshots, so their meaning must never change. They are tuples, which encode faster than objects.
  */
 
+import type { CoordinationRefusal } from './errors.ts';
+
 /**
  * The version of the commands, which is the state machine's version. Commands do not carry it, because the log
  * records its activation, and a replica that lacks it stops there. A command that gains an argument needs a new name
  * as well as a new version: an older cluster refuses an unknown name, but would ignore the argument.
+ *
+ * Version 2 adds `puts` and `request`, and bounds the work of an entry (`EntryBudget`, `LIMITS.answerKeys`).
  */
-export const VERSION = 1;
+export const VERSION = 2;
 
 /** A string or a finite number as it is, or any other value encoded with the default codec. */
 export type Stored = string | number | Uint8Array;
@@ -40,6 +44,9 @@ export type Step =
 
 export type StepResult = readonly [count: number, rows: readonly Row[]];
 
+/** The new revision, or the refusal. */
+export type PutResult = number | readonly [reason: CoordinationRefusal, message: string];
+
 /** The arguments and the result of each command. */
 export interface Commands {
   transaction(
@@ -49,6 +56,8 @@ export interface Commands {
   ): readonly [revision: number, succeeded: boolean, results: readonly StepResult[]];
   /** The short form of a transaction with one put, which is much cheaper to encode. Returns the new revision. */
   put(key: string, value: Stored, lease: number): number;
+  /** Since version 2. Several independent puts, as one flat list of their arguments. */
+  puts(fields: readonly Stored[]): readonly PutResult[];
   /** Returns the new lease's id. */
   grant(ttlMs: number): number;
   /** Returns the leases that could not be renewed. */
@@ -64,6 +73,12 @@ export interface Commands {
     ifAvailable: boolean,
     value: Stored | null,
   ): number | 'waiting' | 'unavailable' | 'stale-epoch';
+  /** Since version 2. An `acquire` that says who asks, and what that process's wall clock shows. */
+  request(
+    owner: string,
+    wallMs: number,
+    ...acquire: Parameters<Commands['acquire']>
+  ): ReturnType<Commands['acquire']>;
   release(lease: number, epoch: number, id: number): null;
   configure(changes: Partial<CoordinationSettings>): null;
   /** Returns the new revision. */
@@ -80,7 +95,8 @@ export interface Queries {
     limit: number,
     at: number,
   ): readonly [revision: number, oldestRevision: number, result: StepResult | null];
-  revision(): readonly [revision: number, jumpedTo: number];
+  /** Has the `version` of the latest command once that is above 1. */
+  revision(): readonly [revision: number, jumpedTo: number, version?: number];
   lease(id: number): readonly [ttlMs: number, keys: readonly string[]] | null;
   /** Lists the locks that a lease holds. Null if the lease does not exist. */
   grants(lease: number): readonly [sequence: number, grants: readonly Grant[]] | null;
@@ -117,8 +133,14 @@ export type KeyEvent = readonly [jumpedTo: number, ...changes: (Stored | null)[]
 export const LOCK_STREAM = 'coordination.locks';
 export type LockEvent = readonly [grants: readonly Grant[], leader: LeaderRow | null];
 export type Grant = readonly [lease: number, id: number, token: number];
-/** A request for a lock. `token` is 0 while it waits. */
-export type QueueRow = readonly [lease: number, isShared: boolean, token: number];
+/** A request for a lock. `token` is 0 while it waits. Only the command `request` gives it the last two fields. */
+export type QueueRow = readonly [
+  lease: number,
+  isShared: boolean,
+  token: number,
+  owner?: string,
+  sinceMs?: number,
+];
 export type LeaderRow = readonly [value: Stored, token: number];
 
 /** The keys by which subscribers filter `LOCK_STREAM`. */
@@ -139,6 +161,11 @@ export interface CoordinationSettings {
   readonly lockRequestsMax: number;
   /** How far `restore` and `recover` raise revisions, tokens and lease ids. Default: 10^12. */
   readonly restoreJump: number;
+  /**
+   * The number of keys and lock requests after which one log entry leaves further leases and grants to the next.
+   * It needs version 2 of the state machine. Default: 2,000.
+   */
+  readonly entryWorkMax?: number;
 }
 
 export interface CoordinationStatus {
@@ -165,12 +192,17 @@ export const DEFAULT_SETTINGS: CoordinationSettings = {
 export const LIMITS = {
   keyBytes: 1024,
   candidateBytes: 4096,
+  ownerBytes: 256,
   /** For the conditions of a transaction, and for each of its branches. */
   steps: 128,
   /** For one page, the changes of one revision, and the keys of one lease. */
   keys: 10_000,
   /** For the values that a transaction writes, and for the entries in one answer. */
   bytes: 4 * 1024 * 1024,
+  /** For the entries that a transaction returns, since version 2. */
+  answerKeys: 20_000,
+  /** The default of `entryWorkMax`. It is not in `DEFAULT_SETTINGS`, which the digests of version 1 include. */
+  entryWork: 2000,
   leasesPerCommand: 1000,
   ttlMinMs: 100,
   ttlMaxMs: 30 * 24 * 3_600_000,

@@ -15,6 +15,12 @@ export interface Entry<Value> {
   readonly lease: number | null;
 }
 
+export interface Listing<Value> {
+  readonly entries: readonly Entry<Value>[];
+  /** The revision that the entries reflect. To follow their changes, watch from the next one. */
+  readonly revision: number;
+}
+
 const codec = untrustedMsgpackCodec<unknown>();
 
 /** @throws ValueRefused if the default codec cannot encode the value. */

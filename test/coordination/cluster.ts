@@ -12,7 +12,7 @@ import type {
 } from '../../src/coordination/index.ts';
 import { Coordinator, coordination } from '../../src/coordination/index.ts';
 import { adoptGroup } from '../../src/host/adopt-group.ts';
-import type { RaftHost } from '../../src/index.ts';
+import { hooks, type RaftHost, type StateMachineHooks } from '../../src/index.ts';
 import { bytesOf } from '../support/chunks.ts';
 import { rejectionOf } from '../support/failures.ts';
 import { clientProcess, HostedCluster } from '../support/hosted-cluster.ts';
@@ -49,6 +49,9 @@ export class Cluster extends HostedCluster<CoordinationCommand, unknown, Coordin
   /** The commands that the latest replica has applied since it was opened. */
   applied: CoordinationCommand[] = [];
 
+  /** Replaces hooks of the state machines that are created from now on. */
+  stateMachineHooks: StateMachineHooks = {};
+
   constructor(ids: readonly string[], options: CoordinationOptions = {}) {
     super('coordination', () => this.#recording(coordination(options).stateMachine));
     this.ids = ids;
@@ -60,6 +63,7 @@ export class Cluster extends HostedCluster<CoordinationCommand, unknown, Coordin
   }
 
   #recording(stateMachine: ReturnType<typeof coordination>['stateMachine']): typeof stateMachine {
+    Object.assign(stateMachine[hooks], this.stateMachineHooks);
     const apply = stateMachine.apply.bind(stateMachine);
     const applied: CoordinationCommand[] = [];
     this.applied = applied;

@@ -67,11 +67,11 @@ describe('version 1 of the commands', () => {
     const world = new HostWorld();
     const bootstrap = { members: [{ id: 'a', address: 'a' }] };
     const later = coordination();
-    Object.assign(later.stateMachine[hooks], { versions: { min: 1, max: 2 } });
+    Object.assign(later.stateMachine[hooks], { versions: { min: 1, max: 3 } });
     const host = await world.host('a');
     const first = await world.settle(host.open('group', { ...later, bootstrap }));
     await world.settle(first.ready());
-    await world.settle(first.activateVersion(2));
+    await world.settle(first.activateVersion(3));
     await world.settle(host.close());
 
     const restarted = await world.host('a');
@@ -80,6 +80,40 @@ describe('version 1 of the commands', () => {
       (error) => error,
     );
     expect(await world.settle(reading)).toMatchObject({ reason: 'unsupported-version' });
+  });
+});
+
+describe('version 2 of the commands', () => {
+  const added: readonly CoordinationCommand[] = [
+    ['configure', { entryWorkMax: 1 }],
+    ['grant', 1000],
+    ['grant', 1000],
+    ['grant', 1000],
+    ['puts', ['a', 'text', 1, '', 'refused', 0, 'b', 2, 2, 'c', 3, 9]],
+    ['request', 'web-1:7', 1_800_000_000_000, 1, 0, 1, 'lock', false, false, null],
+    ['request', 'web-2:8', 1_800_000_000_500, 3, 0, 1, 'lock', false, false, null],
+    ['revoke', [1, 2]],
+  ];
+
+  it('gives the results, events, snapshot and digest of the golden files', async () => {
+    const m = new Machine({}, 2);
+    const outcomes = run(m, added).map(hexOf).join('\n');
+    expect(outcomes).toBe(String(await goldenFile('coordination/commands-2.hex', () => outcomes)));
+    const golden = await goldenFile('coordination/snapshot-1-version-2', () => bytesOf(m));
+    const digest = String(await goldenFile('coordination/digest-2.txt', () => String(m.digest)));
+    const restored = await m.restored([golden]);
+    expect([bytesOf(m), m.digest, bytesOf(restored), restored.digest]).toEqual([
+      golden,
+      digest,
+      golden,
+      digest,
+    ]);
+  });
+
+  it('is refused under version 1', () => {
+    const m = new Machine();
+    const reasons = [0, 4, 5].map((at) => m.refusal(() => run(m, added.slice(at, at + 1))));
+    expect(reasons).toEqual(['invalid', 'invalid', 'invalid']);
   });
 });
 

@@ -28,7 +28,7 @@ describe('a lock', () => {
       expect(await cluster.settle(holding.ended)).toBeNull();
     }
     const names = users[1]?.proposed.map(([name]) => name).filter((name) => name !== 'renew');
-    expect(names).toEqual(['grant', 'acquire', 'release']);
+    expect(names).toEqual(['grant', 'request', 'release']);
     await expect(
       cluster.settle(locks.request('job', () => Promise.reject(new Error('failed')))),
     ).rejects.toThrow('failed');
@@ -131,7 +131,7 @@ describe('a lock', () => {
     const late = cluster.user('d', { platform: { clock: { ...real, now: () => real.now() + skippedMs } } });
     late.intercept = async ([name], send) => {
       const result = await send();
-      if (name === 'acquire') skippedMs = 3000;
+      if (name === 'request') skippedMs = 3000;
       return result;
     };
     const holding = await cluster.hold(late, {
@@ -195,7 +195,7 @@ describe('a lock', () => {
     for (const isApplied of [true, false]) {
       let sendLate = (): Promise<unknown> => Promise.resolve();
       user.intercept = (command, send) => {
-        if (command[0] !== 'acquire') return send();
+        if (command[0] !== 'request') return send();
         if (isApplied) send();
         else sendLate = send;
         return new Promise(() => {});
@@ -220,8 +220,8 @@ describe('a lock', () => {
       throw new OutcomeUnknown('lost', { reason: 'leader-lost' });
     };
     expect(await cluster.settle(user.coordinator.locks.request('job', ({ token }) => token))).toBe(1);
-    expect([...lost.keys()]).toEqual(['grant', 'acquire', 'release']);
-    await cluster.settle(lost.get('acquire')?.() as Promise<unknown>);
+    expect([...lost.keys()]).toEqual(['grant', 'request', 'release']);
+    await cluster.settle(lost.get('request')?.() as Promise<unknown>);
     expect(await cluster.settle(user.coordinator.locks.query('job'))).toEqual({ held: [], pending: [] });
   });
 

@@ -16,13 +16,21 @@ export class Machine {
   readonly timers = new Map<string, number>();
   readonly events = { [KEY_STREAM]: [] as unknown[], [LOCK_STREAM]: [] as unknown[] };
 
-  constructor(options?: CoordinationOptions) {
+  #index = 0;
+
+  constructor(
+    options?: CoordinationOptions,
+    readonly version = 1,
+  ) {
     this.machine = new CoordinationMachine(options);
   }
 
+  /** The `meta` of a new entry. */
   get meta(): TimedMeta {
+    this.#index += 1;
     return {
-      index: 1,
+      index: this.#index,
+      version: this.version,
       term: 1,
       time: this.time,
       timers: {
@@ -78,9 +86,9 @@ export class Machine {
 
   advanceTo(time: number): void {
     this.time = time;
+    const { meta } = this;
     for (const [name, dueAt] of this.timers) {
-      if (dueAt <= time && this.timers.delete(name))
-        this.machine[hooks].timers?.fire({ name, dueAt }, this.meta);
+      if (dueAt <= time && this.timers.delete(name)) this.machine[hooks].timers?.fire({ name, dueAt }, meta);
     }
   }
 
@@ -102,7 +110,7 @@ export class Machine {
   /** Returns a machine restored from these chunks, which it receives with other boundaries. */
   async restored(chunks = this.machine.snapshot()): Promise<Machine> {
     const bytes = Buffer.concat([...chunks]);
-    const copy = new Machine();
+    const copy = new Machine({}, this.version);
     await copy.machine.restore(
       (async function* () {
         for (let at = 0; at < bytes.length; at += 1021) yield bytes.subarray(at, at + 1021);

@@ -1,8 +1,9 @@
 import { CoordinationMachine } from '../../../src/coordination/index.ts';
-import type { CoordinationCommand, Queries } from '../../../src/coordination/protocol.ts';
+import { type CoordinationCommand, KEY_STREAM, type Queries } from '../../../src/coordination/protocol.ts';
 import {
   type ApplyMeta,
   hooks,
+  type RestoreMeta,
   type StateMachineHooks,
   type TimedMeta,
 } from '../../../src/node/base/state-machine.ts';
@@ -40,8 +41,9 @@ export class CoordinatedKv extends KvStateMachine {
       digest: () => [this.digest, this.content, inner.digest?.()].join(),
       timers: {
         fire: (timer, meta) => {
-          void inner.timers?.fire(timer, meta);
-          this.#recordTransition(meta, { expired: Number(timer.name) });
+          const postponed: string[] = [];
+          void inner.timers?.fire(timer, noting(postponed, meta));
+          this.#recordTransition(meta, { fired: timer.name }, postponed);
         },
       },
     };
@@ -50,13 +52,22 @@ export class CoordinatedKv extends KvStateMachine {
   override apply(command: KvCommand | SentCommand, meta: ApplyMeta): KvResult {
     if (!isCoordinationCommand(command)) return super.apply(command, meta);
     let result: unknown = null;
+    const { coordination, sentAtMs } = command;
+    const postponed: string[] = [];
+    const timed = noting(postponed, meta as TimedMeta);
+    // A batch of puts makes several revisions, and the checkers need the contents at each.
+    const emit: TimedMeta['emit'] = (stream, event, options) => {
+      if (stream === KEY_STREAM && coordination[0] === 'puts')
+        this.#recordTransition(meta, { command: coordination, sentAtMs, result }, []);
+      return timed.emit(stream, event, options);
+    };
     try {
-      result = this.#machine.apply(command.coordination, meta as TimedMeta);
+      result = this.#machine.apply(coordination, { ...timed, emit });
       return result as KvResult;
     } finally {
       // A compare-and-set that fails changes only the chained digest, which then covers the coordination state.
       super.apply({ kind: 'cas', key: String(this.#machine[hooks].digest?.()), expected: 0, value: 0 }, meta);
-      this.#recordTransition(meta, { command: command.coordination, sentAtMs: command.sentAtMs, result });
+      this.#recordTransition(meta, { command: coordination, sentAtMs, result }, postponed);
     }
   }
 
@@ -70,16 +81,20 @@ export class CoordinatedKv extends KvStateMachine {
     return [Buffer.from(`${JSON.stringify({ ...parseHeader(header), coordination })}\n`), ...rest];
   }
 
-  override async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  override async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
     const read: Uint8Array[] = [];
     for await (const chunk of chunks) read.push(Buffer.from(chunk));
     const bytes = Buffer.concat(read);
     await super.restore(streamOf(bytes));
-    await this.#machine.restore(streamOf(Buffer.from(parseHeader(bytes).coordination, 'base64')));
+    await this.#machine.restore(streamOf(Buffer.from(parseHeader(bytes).coordination, 'base64')), meta);
   }
 
   /** Reads the state through queries, so that the record does not depend on the events that watches receive. */
-  #recordTransition({ index, term }: ApplyMeta, cause: Transition['cause']): void {
+  #recordTransition(
+    { index, term }: ApplyMeta,
+    cause: Transition['cause'],
+    postponed: readonly string[],
+  ): void {
     const [revision, , page] = this.#machine.query(['range', '', null, 1000, 0]) as ReturnType<
       Queries['range']
     >;
@@ -92,8 +107,17 @@ export class CoordinatedKv extends KvStateMachine {
     const queues = Object.fromEntries(
       LOCKS.map((name) => [name, this.#machine.query(['lock', name]) as ReturnType<Queries['lock']>]),
     );
-    this.#record({ kind: 'transition', index, term, cause, revision, entries, queues });
+    this.#record({ kind: 'transition', index, term, cause, postponed, revision, entries, queues });
   }
+}
+
+/** Returns a `meta` that notes the timers to which the state machine leaves work. Only those have a delay of 1 ms. */
+function noting(postponed: string[], meta: TimedMeta): TimedMeta {
+  const set = (name: string, delayMs: number): void => {
+    if (delayMs === 1) postponed.push(name);
+    meta.timers.set(name, delayMs);
+  };
+  return { ...meta, timers: { ...meta.timers, set } };
 }
 
 function parseHeader(bytes: Uint8Array): { readonly coordination: string } {

@@ -23,6 +23,7 @@ export function withCoordination(random: SimulatedRandom, document: ScenarioDocu
     ...(random.chance(600) ? { 'history-revisions': pick(random, [1, 3, 8, 20]) } : {}),
     ...(hasRoom && random.chance(500) ? { 'value-size': '64KiB' } : {}),
     ...(random.chance(200) ? { 'watchers-max': random.integer(1, 3) } : {}),
+    ...(random.chance(400) ? { 'entry-work-max': random.integer(1, 3) } : {}),
   };
   const hasSmallLimits = /"(uncommitted|pending-requests|pendingRequestsMax|sessionWindow)"/.test(
     JSON.stringify(document),

@@ -27,7 +27,9 @@ export interface Transition {
   readonly term: Term;
   readonly cause:
     | { readonly command: CoordinationCommand; readonly sentAtMs: number; readonly result: unknown }
-    | { readonly expired: number };
+    | { readonly fired: string };
+  /** The timers that continue the call's work in a later entry. Each is named after a lease or a lock. */
+  readonly postponed: readonly string[];
   readonly revision: number;
   /** Each key, with the text that `describeEntry` returns for it. */
   readonly entries: Readonly<Record<string, string>>;
@@ -73,6 +75,7 @@ export type WatchRecord = { readonly by: string } & (
       /** Each changed key, with the text that `describeEntry` returns for it, or null if it was deleted. */
       readonly changes: readonly (readonly [key: string, entry: string | null])[];
     }
+  | { readonly kind: 'put-answered'; readonly key: string; readonly entry: string; readonly revision: number }
   | { readonly kind: 'leader-observed'; readonly token: number }
 );
 

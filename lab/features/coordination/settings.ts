@@ -16,6 +16,11 @@ const settings = section({
   'watchers-max': integer(1, 1_000_000)
     .default(10_000)
     .describe('The option `watchersMax`. A participant tries to keep three watchers open.'),
+  'entry-work-max': integer(1, 1_000_000)
+    .optional()
+    .describe(
+      'The setting `entryWorkMax`. With a small one, timers finish the removal of leases and the grants of locks.',
+    ),
   'value-size': size()
     .prefault('0B')
     .describe('The padding of the written values. With large values, a slow watcher runs out of credit.'),
@@ -31,6 +36,7 @@ const settings = section({
   watchersMax: given['watchers-max'],
   valueBytes: given['value-size'],
   bulkWriters: given['bulk-writers'],
+  ...(given['entry-work-max'] === undefined ? {} : { entryWorkMax: given['entry-work-max'] }),
 }));
 
 /** The schema of `workload.coordination`. */

@@ -9,6 +9,9 @@ const PREFIXES = ['', 'a/', 'b/'];
 /** Writes, watches and observes the election until the participant leaves. */
 export async function useStore(participant: Participant): Promise<void> {
   const watchers = new Watchers(participant);
+  const { coordinator, spec } = participant;
+  const { entryWorkMax } = spec;
+  if (entryWorkMax !== undefined) void participant.attempt(() => coordinator.configure({ entryWorkMax }));
   await Promise.all([
     participant.repeat(700, () => write(participant)),
     participant.repeat(100, () => watchers.watch()),
@@ -23,7 +26,7 @@ async function write(participant: Participant): Promise<void> {
   const value = `${participant.newId()} `.padEnd(participant.spec.valueBytes, '.');
   const { revision } = await participant.pick([
     () => kv.put(key, value),
-    () => kv.put(key, value),
+    () => putTogether(participant),
     () => kv.delete(key),
     () => kv.delete({ prefix: 'a/' }),
     () => kv.transaction({ success: [{ put: 'a/1', value }, { delete: 'b/1' }] }),
@@ -31,6 +34,20 @@ async function write(participant: Participant): Promise<void> {
     async () => kv.put(key, value, { lease: await leases.grant({ keepAlive: false }) }),
   ])();
   participant.revision = Math.max(participant.revision, revision);
+}
+
+/** Makes several puts in one go, which the coordinator sends as a batch. The store refuses the empty key. */
+async function putTogether(participant: Participant): Promise<{ readonly revision: number }> {
+  const { coordinator, record, name: by } = participant;
+  const puts = Array.from({ length: participant.integer(3, 6) }, () =>
+    participant.attempt(async () => {
+      const [key, value] = [participant.pick([...KEYS, '']), participant.newId()];
+      const { revision } = await coordinator.kv.put(key, value);
+      record({ kind: 'put-answered', by, key, entry: describeEntry(value, revision, null), revision });
+      return revision;
+    }),
+  );
+  return { revision: Math.max(...(await Promise.all(puts)).map((revision) => revision ?? 0)) };
 }
 
 /** The watches and observers of one participant. */

@@ -1,14 +1,18 @@
 import {
   hooks,
   InvalidOptions,
+  type RestoreMeta,
   type SnapshotPolicy,
   type StateMachine,
   type StateMachineHooks,
   scalingSnapshotPolicy,
   type TimedMeta,
 } from '../../index.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { nodeClock } from '../../platform/node-clock.ts';
 import { checkOptions } from '../arguments.ts';
 import {
+  type Bounds,
   type Commands,
   type CoordinationCommand,
   type CoordinationQuery,
@@ -17,20 +21,25 @@ import {
   KEY_STREAM,
   LIMITS,
   LOCK_STREAM,
+  type Queries,
   VERSION,
 } from '../protocol.ts';
-import { check, checkInteger, checkKey, checkList, checkValue, refuse } from './checks.ts';
+import { check, checkInteger, checkKey, checkList, checkValue, refuse, sizeOf } from './checks.ts';
 import { answerOf } from './item.ts';
 import type { HistoryLimits } from './key-store.ts';
+import { GRANT_TIMER, type Label } from './lock-table.ts';
 import { State } from './state.ts';
-import { putAlone, transact } from './transaction.ts';
+import { putAlone, putEach, transact } from './transaction.ts';
+import { runSteps, type Steps } from './work.ts';
 
-/** The limits of the history that serves watches and reads at earlier revisions. */
+/** The history serves watches, and reads at earlier revisions. */
 export interface CoordinationOptions {
   /** The most revisions to keep. Default: 10,000. */
   readonly historyRevisions?: number | undefined;
   /** The most bytes of changed keys and values to keep. Default: 16 MiB. */
   readonly historyBytes?: number | undefined;
+  /** Replaces the clock that divides work on thousands of keys or leases into slices, for example in a simulation. */
+  readonly platform?: { readonly clock?: Clock | undefined } | undefined;
 }
 
 /**
@@ -55,11 +64,15 @@ export class CoordinationMachine
 {
   readonly [hooks]: StateMachineHooks;
   readonly #history: HistoryLimits;
+  readonly #clock: Clock;
   #state: State;
+  /** The version of the latest command or snapshot. Only queries use it, so it may lag behind an activation. */
+  #version = 1;
 
   /** @throws InvalidOptions */
   constructor(options: CoordinationOptions = {}) {
-    checkOptions(options, ['historyRevisions', 'historyBytes']);
+    checkOptions(options, ['historyRevisions', 'historyBytes', 'platform']);
+    this.#clock = options.platform?.clock ?? nodeClock();
     const { historyRevisions = 10_000, historyBytes = 16 * 1024 * 1024 } = options;
     const problems = Object.entries({ historyRevisions, historyBytes })
       .filter(([, value]) => !Number.isSafeInteger(value) || value < 1)
@@ -69,28 +82,41 @@ export class CoordinationMachine
     this.#state = new State(this.#history);
     this[hooks] = {
       versions: { min: 1, max: VERSION },
-      digest: () => this.#state.digest(),
+      startsAtHighestVersion: true,
+      digest: () => runSteps(this.#clock, this.#state.digest()),
+      digestIsConcurrent: true,
       events: { [KEY_STREAM]: this.#history, [LOCK_STREAM]: { historyEvents: 1000 } },
-      timers: { fire: ({ name }, meta) => void this.#endLease(Number(name), meta) },
-      clusterChanged: (meta) => {
-        const { leases, locks, settings } = this.#state;
-        this.#jump(settings.restoreJump);
-        locks.clear(meta);
-        for (const [id] of leases.rows()) this.#endLease(id, meta);
+      timers: {
+        fire: ({ name }, meta) => {
+          this.#enter(meta);
+          if (name.startsWith(GRANT_TIMER)) this.#state.locks.grant(name.slice(GRANT_TIMER.length), meta);
+          else this.#endLease(Number(name), meta);
+        },
       },
+      clusterChanged: (meta) => runSteps(this.#clock, this.#onClusterChanged(meta)),
     };
   }
 
   apply(command: CoordinationCommand, meta: TimedMeta): unknown {
     check(Array.isArray(command), 'a command of a Coordinator');
+    this.#enter(meta);
+    if (this.#version < 2 && (command[0] === 'puts' || command[0] === 'request')) this.#refuseUnknown();
     const { keys, leases, settings } = this.#state;
     switch (command[0]) {
       case 'put':
         return putAlone(this.#state, meta, command[1], command[2], command[3]);
+      case 'puts':
+        return putEach(this.#state, meta, command[1]);
       case 'transaction':
         return transact(this.#state, meta, command[1], command[2], command[3]);
       case 'acquire':
-        return this.#acquire(command, meta);
+        return this.#acquire(command, [], meta);
+      case 'request': {
+        const [, owner, wallMs, ...acquire] = command;
+        check(typeof owner === 'string' && sizeOf(owner) <= LIMITS.ownerBytes, 'the owner of a lock request');
+        check(Number.isSafeInteger(wallMs), 'the time of a lock request');
+        return this.#acquire(['acquire', ...acquire], [owner, wallMs - meta.time, meta.time], meta);
+      }
       case 'release':
         return this.#release(command, meta);
       case 'grant':
@@ -100,22 +126,17 @@ export class CoordinationMachine
         return leases.grant(command[1], meta);
       case 'renew':
         return checkedLeases(command[1]).filter((id) => !leases.renew(id, meta));
-      case 'revoke': {
-        const revoked = checkedLeases(command[1]).filter((id) => this.#endLease(id, meta));
-        return [keys.revision, revoked.length];
-      }
+      case 'revoke':
+        return runSteps(this.#clock, this.#revoke(checkedLeases(command[1]), meta));
       case 'configure':
-        this.#state.settings = changedSettings(settings, command[1]);
+        this.#state.settings = changedSettings(settings, command[1], this.#version);
         return null;
       case 'jump':
         // Half of the safe integers stay available for writes and restores.
         checkInteger('jump', command[1], 1, Math.min(LIMITS.jump, 2 ** 52 - keys.revision));
         return this.#jump(command[1]);
       default:
-        return refuse(
-          'invalid',
-          `version ${VERSION} of kontiki/coordination has no such command: upgrade the replicas before their clients`,
-        );
+        return this.#refuseUnknown();
     }
   }
 
@@ -126,15 +147,10 @@ export class CoordinationMachine
         const item = keys.get(query[1]);
         return item === undefined ? null : answerOf(item);
       }
-      case 'range': {
-        const [, from, to, limit] = query;
-        const at = query[4] || keys.revision;
-        const isReadable = at >= keys.oldestRevision && at <= keys.revision;
-        const page = isReadable ? keys.range(from, to, Math.min(limit, LIMITS.keys), LIMITS.bytes, at) : null;
-        return [keys.revision, keys.oldestRevision, page && [page[0], page[1].map(answerOf)]];
-      }
+      case 'range':
+        return runSteps(this.#clock, this.#range([query[1], query[2]], query[3], query[4]));
       case 'revision':
-        return [keys.revision, keys.jumpedTo];
+        return [keys.revision, keys.jumpedTo, ...(this.#version < 2 ? [] : [this.#version])];
       case 'lease': {
         const lease = leases.get(query[1]);
         return lease === undefined ? null : [lease.ttlMs, keys.keysOfLease(lease.id)];
@@ -144,7 +160,7 @@ export class CoordinationMachine
       case 'lock':
         return locks.queueOf(query[1]);
       case 'locks':
-        return locks.page([query[1], query[2]], LIMITS.bytes);
+        return locks.page([query[1], query[2]]);
       case 'leader':
         return [locks.sequence, locks.leaderOf(query[1])];
       case 'status': {
@@ -165,13 +181,34 @@ export class CoordinationMachine
     return this.#state.snapshot();
   }
 
-  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
     const state = new State(this.#history);
     await state.load(chunks);
     this.#state = state;
+    this.#version = meta?.version ?? 1;
   }
 
-  #acquire(command: CommandOf<'acquire'>, meta: TimedMeta): ReturnType<Commands['acquire']> {
+  #enter(meta: TimedMeta): void {
+    const { budget, settings } = this.#state;
+    this.#version = meta.version ?? 1;
+    budget.enter(meta, settings.entryWorkMax ?? LIMITS.entryWork);
+  }
+
+  #refuseUnknown(): never {
+    refuse(
+      'invalid',
+      `version ${this.#version} of kontiki/coordination has no such command: upgrade the replicas before their clients`,
+    );
+  }
+
+  *#range(bounds: Bounds, limit: number, at: number): Steps<ReturnType<Queries['range']>> {
+    const { keys } = this.#state;
+    const { revision, oldestRevision } = keys;
+    const page = yield* keys.page(bounds, Math.min(limit, LIMITS.keys), at);
+    return [revision, oldestRevision, page && [page[0], page[1].map(answerOf)]];
+  }
+
+  #acquire(command: CommandOf<'acquire'>, label: Label, meta: TimedMeta): ReturnType<Commands['acquire']> {
     const [, leaseId, epoch, id, name, isShared, ifAvailable, value] = command;
     const { leases, locks, settings } = this.#state;
     for (const number of [leaseId, epoch, id]) checkInteger('lock request', number);
@@ -185,7 +222,7 @@ export class CoordinationMachine
     if (ifAvailable && !locks.isAvailable(name, isShared)) return 'unavailable';
     if (locks.size >= settings.lockRequestsMax)
       refuse('too-many-lock-requests', `there are already ${locks.size} lock requests (lockRequestsMax)`);
-    return locks.add([leaseId, id, name, isShared, value, 0], meta) || 'waiting';
+    return locks.add([leaseId, id, name, isShared, value, 0, ...label], meta) || 'waiting';
   }
 
   #release([, leaseId, epoch, id]: CommandOf<'release'>, meta: TimedMeta): null {
@@ -196,14 +233,49 @@ export class CoordinationMachine
     return null;
   }
 
-  /** Removes a lease with its keys, its locks and its waiting requests. Returns whether it existed. */
-  #endLease(id: number, meta: TimedMeta): boolean {
-    const { keys, leases, locks } = this.#state;
-    if (!leases.delete(id, meta)) return false;
-    for (const key of keys.keysOfLease(id)) keys.delete(key);
-    keys.commit(meta);
-    locks.releaseLease(id, meta);
-    return true;
+  *#revoke(ids: readonly number[], meta: TimedMeta): Steps<ReturnType<Commands['revoke']>> {
+    const { keys, leases } = this.#state;
+    let revoked = 0;
+    let work = 0;
+    for (const id of new Set(ids)) {
+      if (leases.get(id) === undefined) continue;
+      yield work;
+      work = 1 + keys.countOfLease(id);
+      this.#endLease(id, meta);
+      revoked += 1;
+    }
+    return [keys.revision, revoked];
+  }
+
+  /**
+   * Removes a lease with its keys, its locks and its waiting requests. What exceeds the entry's budget is left to the
+   * lease's timer. That is safe: until then nothing can use or renew the lease, and its locks only stay taken for longer.
+   */
+  #endLease(id: number, meta: TimedMeta): void {
+    const { keys, leases, locks, budget } = this.#state;
+    const { left } = budget;
+    if (left === 0) leases.expire(id, meta);
+    else {
+      const attached = leases.delete(id, meta) ? keys.keysOfLease(id) : [];
+      for (const key of attached) keys.delete(key);
+      keys.commit(meta);
+      const isReleased = locks.releaseLease(id, left, meta);
+      budget.spend(attached.length);
+      if (isReleased) return;
+    }
+    budget.postpone(String(id), meta);
+  }
+
+  /** No new command may see a lease of the former cluster, and no renewal is waiting, so this postpones nothing. */
+  *#onClusterChanged(meta: TimedMeta): Steps {
+    const { leases, locks, settings, budget } = this.#state;
+    budget.lift(meta);
+    this.#jump(settings.restoreJump);
+    yield* locks.clear(meta);
+    yield* this.#revoke(
+      leases.rows().map(([id]) => id),
+      meta,
+    );
   }
 
   /** Skips the numbers that a cluster may have issued after the backup from which this one was created. */
@@ -227,11 +299,13 @@ function checkedLeases(ids: readonly number[]): readonly number[] {
 function changedSettings(
   settings: CoordinationSettings,
   changes: Partial<CoordinationSettings>,
+  version: number,
 ): CoordinationSettings {
   check(typeof changes === 'object' && changes !== null, 'an object of settings');
   const given = Object.entries(changes).filter(([, value]) => value !== undefined);
+  const names = [...Object.keys(DEFAULT_SETTINGS), ...(version < 2 ? [] : ['entryWorkMax'])];
   for (const [name, value] of given) {
-    check(Object.hasOwn(DEFAULT_SETTINGS, name), `one of ${Object.keys(DEFAULT_SETTINGS).join(', ')}`);
+    check(names.includes(name), `one of ${names.join(', ')}`);
     checkInteger(name, value, 1, name === 'valueBytesMax' ? LIMITS.bytes : LIMITS.jump);
   }
   return { ...settings, ...Object.fromEntries(given) };

@@ -1,8 +1,11 @@
-import { EmptyBTree } from 'sorted-btree';
+import { firstWhere } from '../../common/collections/binary-search.ts';
 import type { TimedMeta } from '../../index.ts';
 import { contains, sortKey } from '../key-order.ts';
-import { KEY_STREAM, type KeyEvent, type Row, type Stored } from '../protocol.ts';
+import { type Bounds, KEY_STREAM, type KeyEvent, LIMITS, type Row, type Stored } from '../protocol.ts';
+import { compareKeys, countBelow, type SortedMap, sortedMap } from '../sorted-map.ts';
 import { type Item, itemOf, rowOf } from './item.ts';
+import { KeptViews } from './kept-views.ts';
+import type { Steps } from './work.ts';
 
 /** The limits of the history that serves watches and reads at earlier revisions. */
 export interface HistoryLimits {
@@ -10,23 +13,7 @@ export interface HistoryLimits {
   readonly historyBytes: number;
 }
 
-/** The part of sorted-btree's class that the store uses. */
-interface Tree {
-  readonly size: number;
-  get(key: string): Item | undefined;
-  set(key: string, item: Item): boolean;
-  delete(key: string): boolean;
-  maxKey(): string | undefined;
-  values(firstKey?: string): IterableIterator<Item>;
-  /** Without a callback, counts the keys a leaf at a time. */
-  forRange(low: string, high: string, includeHigh: boolean): number;
-  /** Takes constant time: the two trees share their nodes, and copy one before they change it. */
-  clone(): Tree;
-}
-
-// The class is the default export of a CommonJS module, which Node.js and bundlers import differently.
-const BTree = EmptyBTree.constructor as new (entries: undefined, compare: typeof compareKeys) => Tree;
-const compareKeys = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1);
+type Page = [count: number, items: Item[]];
 
 interface Change {
   readonly revision: number;
@@ -49,7 +36,8 @@ export class KeyStore {
   bytes = 0;
   /** The sum of the items' hashes. */
   hash = 0;
-  readonly #tree = new BTree(undefined, compareKeys);
+  readonly #tree = sortedMap<Item>();
+  #views = new KeptViews();
   readonly #keysByLease = new Map<number, Set<string>>();
   readonly #limits: HistoryLimits;
   #uncommitted: Change[] = [];
@@ -73,7 +61,7 @@ export class KeyStore {
     return this.#uncommitted.length;
   }
 
-  /** The oldest revision that `range` can read. */
+  /** The oldest revision that the history can restore. */
   get oldestRevision(): number {
     const oldest = this.#undo[this.#undoStart];
     return oldest === undefined ? this.revision : oldest.revision - 1;
@@ -83,27 +71,27 @@ export class KeyStore {
     return this.#tree.get(sortKey(key));
   }
 
-  /** Returns the number of keys in the range, and the first `limit` items. Stops early after `bytesMax`. */
-  range(
-    from: string,
-    to: string | null,
-    limit: number,
-    bytesMax: number,
-    at = this.revision,
-  ): [count: number, items: Item[]] {
-    const tree = at === this.revision ? this.#tree : this.#rewound(from, to, at);
-    const low = sortKey(from);
-    const high = to === null ? (tree.maxKey() ?? '') : sortKey(to);
-    const count = low > high ? 0 : tree.forRange(low, high, to === null);
-    const items: Item[] = [];
-    let bytes = 0;
-    for (const item of tree.values(low)) {
-      if (items.length >= Math.min(count, limit)) break;
-      bytes += item.bytes;
-      if (bytes > bytesMax && items.length > 0) break;
-      items.push(item);
-    }
-    return [count, items];
+  /** Returns the number of keys in the range, and the first `limit` items. */
+  range(from: string, to: string | null, limit: number): Page {
+    return pageOf(this.#tree, [from, to], limit, Number.POSITIVE_INFINITY);
+  }
+
+  /**
+   * Reads one page at a revision, or returns null if this replica cannot. Only queries may call it. If a listing will
+   * need more pages, the revision is kept for them. A first page with a small limit is usually all that its caller wants.
+   *
+   * @param given - The revision, or 0 for the current one.
+   */
+  *page(bounds: Bounds, limit: number, given: number): Steps<Page | null> {
+    const at = given || this.revision;
+    const views = this.#views;
+    const tree =
+      at === this.revision ? this.#tree : (views.find(at, bounds) ?? (yield* this.#rewound(bounds, at)));
+    if (tree === null) return null;
+    const page = pageOf(tree, bounds, limit, LIMITS.bytes);
+    if (page[1].length < page[0] && limit > 0 && (given !== 0 || limit >= LIMITS.keys))
+      views.keep(at, bounds, tree, this.bytes);
+    return page;
   }
 
   countOfLease(lease: number): number {
@@ -112,7 +100,8 @@ export class KeyStore {
 
   /** Returns the keys that are attached to a lease, in order. */
   keysOfLease(lease: number): string[] {
-    return [...(this.#keysByLease.get(lease) ?? [])].sort((a, b) => compareKeys(sortKey(a), sortKey(b)));
+    const keys = Array.from(this.#keysByLease.get(lease) ?? [], (key) => [sortKey(key), key] as const);
+    return keys.sort((a, b) => compareKeys(a[0], b[0])).map(([, key]) => key);
   }
 
   /** Returns the previous item. */
@@ -148,7 +137,9 @@ export class KeyStore {
     for (const change of changes) {
       this.#undo.push(change);
       this.#undoBytes += change.bytes;
+      if (change.before !== undefined) this.#views.onReplaced(change.before);
     }
+    this.#views.trim(meta.time);
     const { historyEvents, historyBytes } = this.#limits;
     while (this.revision - this.oldestRevision > historyEvents || this.#undoBytes > historyBytes)
       this.#forget(this.oldestRevision + 1);
@@ -162,6 +153,7 @@ export class KeyStore {
   jump(by: number): void {
     this.revision += by;
     this.jumpedTo = this.revision;
+    this.#views = new KeptViews();
     this.#undo = [];
     this.#undoStart = 0;
     this.#undoBytes = 0;
@@ -191,13 +183,18 @@ export class KeyStore {
     this.#undoStart = 0;
   }
 
-  /** Returns a tree in which the given range is as it was at revision `at`. */
-  #rewound(from: string, to: string | null, at: number): Tree {
+  /** Returns a tree in which the range is as it was at revision `at`. The store may change between the steps. */
+  *#rewound(bounds: Bounds, at: number): Steps<SortedMap<Item> | null> {
+    if (at < this.oldestRevision || at > this.revision) return null;
     const tree = this.#tree.clone();
-    for (let index = this.#undo.length - 1; index >= this.#undoStart; index -= 1) {
-      const { revision, key, before } = this.#undo[index] as Change;
-      if (revision <= at) break;
-      if (!contains([from, to], key)) continue;
+    const first = firstWhere(
+      this.#undoStart,
+      this.#undo.length,
+      (index) => (this.#undo[index] as Change).revision > at,
+    );
+    for (const { key, before } of (this.#undo.slice(first) as Change[]).reverse()) {
+      yield 1;
+      if (!contains(bounds, key)) continue;
       if (before === undefined) tree.delete(sortKey(key));
       else tree.set(sortKey(key), before);
     }
@@ -223,4 +220,22 @@ export class KeyStore {
     if (newLease !== 0)
       this.#keysByLease.set(newLease, (this.#keysByLease.get(newLease) ?? new Set()).add(key));
   }
+}
+
+/** Stops early after `bytesMax`. */
+function pageOf(tree: SortedMap<Item>, [from, to]: Bounds, limit: number, bytesMax: number): Page {
+  const low = sortKey(from);
+  const count = Math.max(
+    0,
+    (to === null ? tree.size : countBelow(tree, sortKey(to))) - countBelow(tree, low),
+  );
+  const items: Item[] = [];
+  let bytes = 0;
+  for (const item of tree.values(low)) {
+    if (items.length >= Math.min(count, limit)) break;
+    bytes += item.bytes;
+    if (bytes > bytesMax && items.length > 0) break;
+    items.push(item);
+  }
+  return [count, items];
 }

@@ -50,6 +50,12 @@ export class LeaseTable {
     return true;
   }
 
+  /** Makes a lease unusable before its removal. */
+  expire(id: number, { time }: TimedMeta): void {
+    const lease = this.#leases.get(id);
+    if (lease !== undefined) lease.expiresAt = Math.min(lease.expiresAt, time);
+  }
+
   delete(id: number, meta: TimedMeta): boolean {
     if (!this.#leases.delete(id)) return false;
     meta.timers.cancel(String(id));

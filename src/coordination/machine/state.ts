@@ -5,6 +5,7 @@ import { type HistoryLimits, KeyStore } from './key-store.ts';
 import { type LeaseRow, LeaseTable } from './lease-table.ts';
 import { LockTable, type RequestRow } from './lock-table.ts';
 import { hashRow } from './row-hash.ts';
+import { EntryBudget, type Steps } from './work.ts';
 
 type Counters = readonly [revision: number, jumpedTo: number, lease: number, token: number, sequence: number];
 
@@ -15,6 +16,7 @@ type Frame =
   | readonly ['requests', readonly RequestRow[]]
   | readonly ['keys', readonly Row[]];
 
+/** Under version 2 of the state machine, the format has longer rows for requests with an owner. */
 const FORMAT = 1;
 const FRAME_BYTES = 64 * 1024;
 const codec = msgpackCodec<Frame>();
@@ -24,7 +26,8 @@ export class State {
   settings = DEFAULT_SETTINGS;
   readonly keys: KeyStore;
   readonly leases = new LeaseTable();
-  readonly locks = new LockTable(this.leases);
+  readonly budget = new EntryBudget();
+  readonly locks = new LockTable(this.leases, this.budget);
 
   constructor(history: HistoryLimits) {
     this.keys = new KeyStore(history);
@@ -63,18 +66,19 @@ export class State {
       throw new Error('the snapshot is not a complete coordination snapshot');
   }
 
-  /** Takes time in proportion to the leases and lock requests, but not to the keys. */
-  digest(): string {
+  /** Captures the state in its first step. Takes time in proportion to the leases and lock requests, but not to the keys. */
+  *digest(): Steps<string> {
+    const { settings, keys, leases, locks } = this;
+    const fields = [settings, this.#counters, keys.size, keys.bytes, keys.hash];
     let hash = 0;
-    for (const row of [...this.leases.rows(), ...this.locks.rows()]) hash = hashRow([hash, hashRow(row)]);
-    return JSON.stringify([
-      this.settings,
-      this.#counters,
-      this.keys.size,
-      this.keys.bytes,
-      this.keys.hash,
-      hash,
-    ]);
+    for (const rows of [leases.rows(), locks.rows()]) {
+      for (const row of rows) {
+        hash = hashRow([hash, hashRow(row)]);
+        // The name and the value of a request can have several kilobytes.
+        yield row.length > 4 ? 4 : 1;
+      }
+    }
+    return JSON.stringify([...fields, hash]);
   }
 
   get #counters(): Counters {

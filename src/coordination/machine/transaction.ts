@@ -1,10 +1,12 @@
 import { Buffer } from 'node:buffer';
-import type { TimedMeta } from '../../index.ts';
+import { CommandRefused, type TimedMeta } from '../../index.ts';
+import type { CoordinationRefusal } from '../errors.ts';
 import { contains, sortKey } from '../key-order.ts';
 import {
   type Commands,
   type Condition,
   LIMITS,
+  type PutResult,
   type Step,
   type StepResult,
   type Stored,
@@ -32,11 +34,15 @@ export function transact(
   const results: StepResult[] = [];
   try {
     let answerBytes = 0;
+    let answerKeys = 0;
     for (const step of succeeded ? success : failure) {
       const [count, items] = run(state, meta, step);
       for (const item of items) answerBytes += item.bytes;
       // The margin admits one value of the maximum size with its key.
       if (answerBytes > LIMITS.bytes + LIMITS.keyBytes) tooLarge(`returns more than ${LIMITS.bytes} bytes`);
+      answerKeys += items.length;
+      if (answerKeys > LIMITS.answerKeys && (meta.version ?? 1) >= 2)
+        tooLarge(`returns more than ${LIMITS.answerKeys} entries`);
       results.push([count, items.map(answerOf)]);
     }
     checkGrowth(state, size, bytes);
@@ -64,6 +70,23 @@ export function putAlone(state: State, meta: TimedMeta, key: string, value: Stor
   return keys.revision;
 }
 
+/** Applies each put as if it were a command of its own. One that is refused does not affect the others. */
+export function putEach(state: State, meta: TimedMeta, fields: readonly Stored[]): PutResult[] {
+  checkList('fields', fields, 3 * LIMITS.steps);
+  const results: PutResult[] = [];
+  for (let at = 0; at < fields.length; at += 3) {
+    try {
+      results.push(
+        putAlone(state, meta, fields[at] as string, fields[at + 1] as Stored, fields[at + 2] as number),
+      );
+    } catch (error) {
+      if (!(error instanceof CommandRefused)) throw error;
+      results.push([(error.details as { coordination: CoordinationRefusal }).coordination, error.message]);
+    }
+  }
+  return results;
+}
+
 /** A store that is above a lowered limit still accepts the transactions that do not make it grow. */
 function checkGrowth({ keys, settings }: State, sizeBefore: number, bytesBefore: number): void {
   if (keys.size > Math.max(sizeBefore, settings.keysMax))
@@ -75,10 +98,10 @@ function checkGrowth({ keys, settings }: State, sizeBefore: number, bytesBefore:
 function run(state: State, meta: TimedMeta, step: Step): [count: number, items: readonly Item[]] {
   const { keys } = state;
   // A result has no next page, so the range is not cut short. `transact` refuses one that is too large.
-  if (step[0] === 'get') return keys.range(step[1], step[2], step[3], Number.POSITIVE_INFINITY);
+  if (step[0] === 'get') return keys.range(step[1], step[2], step[3]);
   const room = LIMITS.keys - keys.uncommittedChanges;
   if (step[0] === 'delete') {
-    const [count, items] = keys.range(step[1], step[2], room, Number.POSITIVE_INFINITY);
+    const [count, items] = keys.range(step[1], step[2], room);
     if (count > room) tooLarge(`changes more than ${LIMITS.keys} keys`);
     for (const { key } of items) keys.delete(key);
     return [count, step[3] ? items : []];

@@ -58,6 +58,12 @@ export interface StateMachineHooks extends TimedHooks<TimedMeta> {
    */
   readonly versions?: VersionRange;
   /**
+   * If true, a new cluster starts at the highest version that all its members support, instead of the lowest. Only for a
+   * state machine that has used timers or events in every version, because such a cluster has always needed an
+   * activation before its first command. Default: false.
+   */
+  readonly startsAtHighestVersion?: boolean;
+  /**
    * Converts the state when the cluster activates a new version. It is called once per step, so `to` is
    * always `from + 1`. Like `apply`, it runs at the same log index on every replica and must be deterministic.
    * Any error stops the replica.

@@ -65,6 +65,11 @@ export class AppliedVersions {
     return this.versionsFor(stateMachine).format >= TIME_FORMAT;
   }
 
+  /** Whether the cluster has applied no command yet, and the state machine wants its highest version from the start. */
+  get wantsHighest(): boolean {
+    return this.#hooks.startsAtHighestVersion === true && this.lacksTime(this.#active);
+  }
+
   /** Describes the wait for such an activation, for the status. Null if the active version is supported. */
   get whyWaiting(): string | null {
     const why = this.#isSupported ? null : whyUnsupported(this.support, this.#active);

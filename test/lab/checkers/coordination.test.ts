@@ -15,9 +15,18 @@ function parse(rest: string) {
 /** Returns the checkers that reject the history. A transition keeps the state that it does not mention. */
 function rejecting(steps: readonly Step[], timeline = ''): string[] {
   const history = new CoordinationHistory();
-  let state = { kind: 'transition', index: 0, term: 1, revision: 1, entries: {}, queues: {} } as Transition;
+  let state = {
+    kind: 'transition',
+    index: 0,
+    term: 1,
+    revision: 1,
+    entries: {},
+    queues: {},
+    postponed: [] as string[],
+  } as unknown as Transition;
   for (const [atMs, record] of steps) {
-    if (record.kind === undefined) state = { ...state, index: state.index + 1, ...record } as Transition;
+    if (record.kind === undefined)
+      state = { ...state, index: state.index + 1, postponed: [], ...record } as Transition;
     history.add(record.kind === undefined ? state : (record as CoordinationRecord), atMs);
   }
   const checkers = new CheckerSet(coordinationCheckers(parse(`timeline: [${timeline}]`), history));
@@ -35,7 +44,7 @@ const command = (atMs: number, state: Partial<Transition> = {}): Step => [
 ];
 const expiry = (atMs: number, state: Partial<Transition> = {}): Step => [
   atMs,
-  { cause: { expired: 1 }, ...state },
+  { cause: { fired: '1' }, ...state },
 ];
 const heldBy = (lease: number, token: number): Partial<Transition> => ({
   queues: { job: [[lease, false, token]] },

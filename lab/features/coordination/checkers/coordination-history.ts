@@ -9,7 +9,7 @@ export class CoordinationHistory {
 
   add(record: CoordinationRecord, atMs: number): void {
     if (record.kind === 'transition') {
-      const key = `${record.index} ${'expired' in record.cause ? record.cause.expired : ''}`;
+      const key = `${record.index} ${'fired' in record.cause ? record.cause.fired : record.revision}`;
       if (this.#seen.has(key)) return;
       this.#seen.add(key);
     }

@@ -1,3 +1,4 @@
+import { GRANT_TIMER } from '../../../../src/coordination/machine/lock-table.ts';
 import type { Checker, Finding } from '../../../checkers/checker.ts';
 import type { LockUse, Timed, Transition } from '../records.ts';
 import type { CoordinationHistory } from './coordination-history.ts';
@@ -6,7 +7,8 @@ import { LeaseLedger } from './lease-ledger.ts';
 /**
  * Checks locks at two fenced resources, and in the log. The first resource is outside the cluster, and accepts a use
  * unless it has accepted a higher token for that lock. The second is the store, which fences writes with `ifLock`.
- * In the log, holders never conflict, tokens only grow, and every request belongs to a lease that exists.
+ * In the log, holders never conflict, tokens only grow, and every request belongs to a lease that exists. A
+ * removal or a grant may be late only while the timer to which an entry has left it is pending.
  *
  * Does not check: that locks are granted in the order of their requests.
  */
@@ -21,6 +23,7 @@ export class FencedLocks implements Checker {
   readonly #granted = new Map<number, string>();
   /** For each lock, the last use that the outside resource accepted. */
   readonly #accepted = new Map<string, LockUse>();
+  readonly #postponed = new Set<string>();
   #queues: Transition['queues'] = {};
   #highestToken = 0;
 
@@ -60,7 +63,9 @@ export class FencedLocks implements Checker {
   }
 
   #checkQueues(transition: Timed<Transition>): string | null {
-    const { queues, index } = transition;
+    const { queues, index, cause } = transition;
+    if ('fired' in cause) this.#postponed.delete(cause.fired);
+    for (const timer of transition.postponed) this.#postponed.add(timer);
     const [before, highestBefore] = [this.#queues, this.#highestToken];
     this.#queues = queues;
     this.#ledger.apply(transition);
@@ -68,12 +73,14 @@ export class FencedLocks implements Checker {
       const holders = queue.filter(([, , token]) => token !== 0);
       if (holders.length > 1 && holders.some(([, isShared]) => !isShared))
         return `after entry ${index}, ${name} has an exclusive holder and another one`;
-      if (holders.length === 0 && queue.length > 0)
+      if (holders.length === 0 && queue.length > 0 && !this.#postponed.has(GRANT_TIMER + name))
         return `after entry ${index}, ${name} has waiting requests but no holder`;
       for (const [lease, , token] of queue) {
-        if (!this.#ledger.leases.has(lease))
+        if (!this.#ledger.leases.has(lease) && !this.#postponed.has(String(lease)))
           return `after entry ${index}, lease ${lease} ${token === 0 ? 'waits for' : 'holds'} ${name}, although it has ended`;
         if (token === 0 || before[name]?.some((held) => held[0] === lease && held[2] === token)) continue;
+        if (!this.#ledger.leases.has(lease))
+          return `entry ${index} granted ${name} to lease ${lease}, which has ended`;
         if (token <= highestBefore || this.#granted.has(token))
           return `entry ${index} granted ${name} with token ${token}, but tokens had reached ${this.#highestToken}`;
         this.#granted.set(token, name);

@@ -54,8 +54,8 @@ export class LeaseExpiry implements Checker {
     return this.#history.findViolation(this.name, (record) => {
       if (record.kind !== 'transition') return null;
       const { cause, term, index, atMs } = record;
-      if ('expired' in cause) {
-        const lease = ledger.leases.get(cause.expired);
+      if ('fired' in cause) {
+        const lease = ledger.leases.get(Number(cause.fired));
         ledger.apply(record);
         return lease === undefined || atMs - lease.sentAtMs >= lease.ttlMs / this.#clocks.fastest
           ? null

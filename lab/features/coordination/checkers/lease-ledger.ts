@@ -13,8 +13,8 @@ export class LeaseLedger {
   readonly leases = new Map<number, LedgerLease>();
 
   apply({ cause, atMs: appliedAtMs }: Timed<Transition>): void {
-    if ('expired' in cause) {
-      this.leases.delete(cause.expired);
+    if ('fired' in cause) {
+      this.leases.delete(Number(cause.fired));
       return;
     }
     const { command, sentAtMs, result } = cause;

@@ -15,7 +15,8 @@ interface OpenWatch {
 /**
  * Checks that each watch delivers exactly the changes of its keys, in order, from where it started. The changes come
  * from comparing the store's contents after successive log entries, not from the events that the store emits. A watch
- * may fail with `Compacted` only if it is behind the history. An observer sees leaders only in the order of the log.
+ * may fail with `Compacted` only if it is behind the history. An observer sees leaders only in the order of the log,
+ * and a put is answered with the revision that has its value.
  *
  * Does not check: that a watch is current. Each participant waits for a write of its own before it closes one.
  */
@@ -63,6 +64,13 @@ export class WatchesEqualLog implements Checker {
       return record.token > last && this.#leaderTokens.has(record.token)
         ? null
         : `the observer ${by} reported the leader with token ${record.token} after that with token ${last}`;
+    }
+    if (record.kind === 'put-answered') {
+      const { key, entry, revision } = record;
+      const stored = this.#contents.get(revision)?.[key];
+      return stored === entry
+        ? null
+        : `${by} was told that revision ${revision} put ${key} = ${entry}, but the log has ${stored}`;
     }
     if (record.kind === 'watch-opened') {
       const { prefix, fromRevision, initial } = record;

@@ -229,7 +229,7 @@ export class VersionAgreement implements BootService {
     const { min, max } = versions.support.stateMachine;
     const reports = this.#members().flatMap((member) => this.#negotiation.reportOf(member) ?? []);
     const supports = reports.map(({ features }) => supportIn(features));
-    const limit = this.#isAutomatic ? max : min;
+    const limit = this.#isAutomatic || (versions.wantsHighest && versions.failedTrial === 0) ? max : min;
     const { active } = versions;
     const highest = Math.min(limit, ...supports.map(({ stateMachine }) => stateMachine.max));
     const version = Math.max(highest, active.stateMachine);

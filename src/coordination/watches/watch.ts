@@ -1,5 +1,7 @@
-import { Compacted, type Delivery, type ReadOptions, type Subscription } from '../index.ts';
-import { onAbort } from '../platform/on-abort.ts';
+import { sharesEvents } from '../../common/subscriptions/event-decoder.ts';
+import { Compacted, type Delivery, ReadFailed, type ReadOptions, type Subscription } from '../../index.ts';
+import { onAbort } from '../../platform/on-abort.ts';
+import { Slices } from '../../platform/slices.ts';
 import {
   boundsOf,
   checkOptions,
@@ -7,12 +9,13 @@ import {
   type KeySelector,
   type OriginOptions,
   SELECTOR_OPTIONS,
-} from './arguments.ts';
-import { type Connection, cursorOf, isTransient, type Pin, unpinned, wasForeign } from './connection.ts';
-import { contains } from './key-order.ts';
-import { foreignRevision } from './origins.ts';
-import { type Bounds, KEY_STREAM, type KeyEvent, type Stored } from './protocol.ts';
-import { decodeValue, type Entry } from './values.ts';
+} from '../arguments.ts';
+import { type Connection, cursorOf, isTransient, type Pin, unpinned, wasForeign } from '../connection.ts';
+import { foreignRevision } from '../origins.ts';
+import { type Bounds, KEY_STREAM, type KeyEvent } from '../protocol.ts';
+import type { Listing } from '../values.ts';
+import { InitialListing, type WatchedRevision } from './initial-listing.ts';
+import { type Change, changesIn } from './key-events.ts';
 import { WatchIterator } from './watch-iterator.ts';
 
 export interface WatchOptions extends KeySelector, OriginOptions {
@@ -22,23 +25,15 @@ export interface WatchOptions extends KeySelector, OriginOptions {
   readonly initial?: boolean | undefined;
   /** Ends the watch. The iteration then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
+  /**
+   * Ends the watch with `ReadFailed`, whose reason is `timed-out`, once it has been without a replica that knows a leader
+   * for this many milliseconds. Default: it waits for as long as it takes, and meanwhile its reader has old values.
+   */
+  readonly timeoutMs?: number | undefined;
 }
 
-/** A put or a deletion. `revision` is the revision that made it or, for an `initial` entry, that of the listing. */
-export type Change<Value> =
-  | ({ readonly type: 'put'; readonly revision: number } & Entry<Value>)
-  | { readonly type: 'delete'; readonly revision: number; readonly key: string };
-
-/** All changes of the watched keys in one revision. */
-export interface WatchedRevision<Value> {
-  readonly revision: number;
-  readonly changes: readonly Change<Value>[];
-}
-
-type List<Value> = (
-  options: KeySelector & ReadOptions,
-  pin: Pin,
-) => Promise<{ readonly entries: readonly Entry<Value>[]; readonly revision: number }>;
+type List<Value> = (options: KeySelector & ReadOptions, pin: Pin) => Promise<Listing<Value>>;
+type NextEvent = IteratorResult<Delivery<KeyEvent>, unknown>;
 
 /**
  * The changes of a range of keys. Consume it once, with `for await`. It starts when it is created, and holds resources
@@ -51,6 +46,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
   readonly #connection: Connection;
   readonly #bounds: Bounds;
   readonly #signal: AbortSignal | undefined;
+  readonly #timeoutMs: number | undefined;
   readonly #open: AbortController;
   readonly #started: Promise<Subscription<KeyEvent>>;
   /** Set once the iteration has passed the start and the listing. */
@@ -62,15 +58,26 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
   /** The cluster that `#after` is from. */
   #pin = unpinned();
   #listing: WatchedRevision<Value> | null = null;
+  #listedRevision = 0;
+  /** The event that was requested during the listing, and is not part of it. */
+  #pendingEvent: Promise<NextEvent> | null = null;
 
   constructor(connection: Connection, options: WatchOptions, list: List<Value>) {
-    checkOptions(options, [...SELECTOR_OPTIONS, 'fromRevision', 'initial', 'signal', 'clusterId']);
-    const { fromRevision, initial, signal, clusterId, ...selector } = options;
+    checkOptions(options, [
+      ...SELECTOR_OPTIONS,
+      'fromRevision',
+      'initial',
+      'signal',
+      'timeoutMs',
+      'clusterId',
+    ]);
+    const { fromRevision, initial, signal, timeoutMs, clusterId, ...selector } = options;
     if (fromRevision !== undefined && (!Number.isSafeInteger(fromRevision) || fromRevision < 1 || initial))
       invalid('fromRevision: expected a positive integer, and not together with `initial`');
     this.#connection = connection;
     this.#bounds = boundsOf(selector);
     this.#signal = signal;
+    this.#timeoutMs = timeoutMs;
     this.#after = fromRevision === undefined ? undefined : fromRevision - 1;
     // Every cluster starts empty at revision 1. A watch starts at a revision that the program was given, or after one.
     if (fromRevision !== undefined && fromRevision > 2)
@@ -110,9 +117,14 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
 
   #iterate<Item>(itemsOf: (revision: WatchedRevision<Value>) => readonly Item[]): AsyncGenerator<Item, void> {
     return new WatchIterator<Delivery<KeyEvent> | WatchedRevision<Value>, Item>({
+      turns: this.#connection.turns,
       isClosed: () => this.#isClosed,
       next: () => this.#subscription?.next() ?? this.#first(),
-      itemsOf: (next) => itemsOf('event' in next ? this.#revisionOf(next) : next),
+      itemsOf: (next) => {
+        if (!('event' in next)) return itemsOf(next);
+        // The subscription began before the listing, which may already reflect the event.
+        return next.cursor.sequence <= this.#listedRevision ? [] : itemsOf(this.#revisionOf(next));
+      },
       close: () => this.close(),
       throwIfFailed: (failure) => {
         const { aborted, reason } = this.#open.signal;
@@ -123,48 +135,77 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
   }
 
   async #first(): Promise<IteratorResult<Delivery<KeyEvent> | WatchedRevision<Value>, unknown>> {
-    this.#subscription = await this.#started;
-    const listing = this.#listing;
+    const subscription = await this.#started;
+    const [listing, pending] = [this.#listing, this.#pendingEvent];
     this.#listing = null;
-    return listing === null ? this.#subscription.next() : { done: false, value: listing };
+    if (listing !== null) return { done: false, value: listing };
+    this.#subscription = subscription;
+    this.#pendingEvent = null;
+    return pending !== null && !this.#isClosed ? pending : subscription.next();
   }
 
   async #start(list: List<Value> | null): Promise<Subscription<KeyEvent>> {
     const { signal } = this.#open;
-    const options = { signal, consistency: 'linearizable' } as const;
-    if (list !== null) {
-      const { entries, revision } = await this.#throughOutages(() => {
-        this.#pin = unpinned();
-        return list(options, this.#pin);
-      });
-      this.#listing = { revision, changes: entries.map((entry) => ({ type: 'put', revision, ...entry })) };
-      this.#after = revision;
-    } else if (this.#after !== undefined) {
-      const after = this.#after;
-      await this.#throughOutages(() => this.#checkStart(after, options));
-    }
+    const timeoutMs = this.#timeoutMs;
+    const options = { signal, consistency: 'linearizable', timeoutMs } as const;
+    const after = this.#after;
+    if (after !== undefined) await this.#throughOutages(() => this.#checkStart(after, options), timeoutMs);
     const [from, to] = this.#bounds;
-    const keys = { from, to: to ?? undefined };
-    const subscription = this.#connection.cluster.subscribe<KeyEvent>(KEY_STREAM, {
-      after: this.#after === undefined ? undefined : cursorOf(this.#pin, this.#after),
-      keys,
+    const subscribeOptions = {
+      after: after === undefined ? undefined : cursorOf(this.#pin, after),
+      keys: { from, to: to ?? undefined },
       signal,
-    });
-    await subscription.ready();
+      timeoutMs,
+      [sharesEvents]: true,
+    };
+    const subscription = this.#connection.cluster.subscribe<KeyEvent>(KEY_STREAM, subscribeOptions);
+    const { cluster } = await subscription.ready();
+    if (list === null) return subscription;
+    this.#pin = { clusterId: cluster };
+    const listing = this.#throughOutages(() => list({ signal, consistency: 'linearizable' }, this.#pin));
+    this.#listing = await this.#merge(listing, subscription);
+    this.#after = this.#listedRevision = this.#listing.revision;
     return subscription;
   }
 
+  /** Consumes the subscription until the listing is complete, and leaves its next event to the iteration. */
+  async #merge(
+    listing: Promise<Listing<Value>>,
+    subscription: Subscription<KeyEvent>,
+  ): Promise<WatchedRevision<Value>> {
+    const { clock, turns } = this.#connection;
+    const initial = new InitialListing<Value>();
+    let isListed = false;
+    const collect = async (): Promise<never> => {
+      for (;;) {
+        this.#pendingEvent = subscription.next();
+        const next = await this.#pendingEvent;
+        if (!turns.admit()) await new Promise<void>((resume) => turns.wait(resume));
+        if (isListed || next.done === true) return new Promise(() => {});
+        initial.add(this.#revisionOf(next.value));
+      }
+    };
+    const listed = await Promise.race([listing, collect()]);
+    isListed = true;
+    return new Slices(clock).run(initial.merge(listed));
+  }
+
   /** Repeats a step of the start until the cluster answers. An established subscription waits in the same way. */
-  async #throughOutages<Result>(step: () => Promise<Result>): Promise<Result> {
+  async #throughOutages<Result>(
+    step: () => Promise<Result>,
+    timeoutMs = Number.POSITIVE_INFINITY,
+  ): Promise<Result> {
     const { signal } = this.#open;
-    for (;;) {
+    const { clock } = this.#connection;
+    for (const deadline = clock.now() + timeoutMs; ; await this.#connection.pause(signal)) {
       try {
         return await step();
-      } catch (error) {
-        if (wasForeign(error)) throw foreignRevision(this.#after ?? 0, this.#pin.clusterId);
-        if (signal.aborted || error instanceof Compacted || !isTransient(error)) throw error;
+      } catch (cause) {
+        if (wasForeign(cause)) throw foreignRevision(this.#after ?? 0, this.#pin.clusterId);
+        if (signal.aborted || cause instanceof Compacted || !isTransient(cause)) throw cause;
+        const why = `the watch could not start within ${timeoutMs} ms: ${(cause as Error).message}`;
+        if (clock.now() >= deadline) throw new ReadFailed(why, { reason: 'timed-out', cause });
       }
-      await this.#connection.pause(signal);
     }
   }
 
@@ -185,12 +226,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
   #revisionOf({ event, cursor }: Delivery<KeyEvent>): WatchedRevision<Value> {
     this.#refuseIfBefore(event[0]);
     const revision = cursor.sequence;
-    const changes: Change<Value>[] = [];
-    // The replica sends an event only if one of its keys is watched.
-    const isSingle = event.length === 1 + widthAt(event, 1);
-    for (let at = 1; at < event.length; at += widthAt(event, at))
-      if (isSingle || contains(this.#bounds, event[at] as string))
-        changes.push(changeAt(event, at, revision));
+    const changes = changesIn<Value>(event, this.#bounds, revision);
     const { origins } = this.#connection;
     for (const change of changes) {
       if (change.type === 'put') origins.noteEntry(change, cursor.cluster);
@@ -198,22 +234,4 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     }
     return { revision, changes };
   }
-}
-
-/** Returns the number of fields of the change that starts at `at`. */
-const widthAt = (event: KeyEvent, at: number): number => (event[at + 1] === null ? 2 : 6);
-
-function changeAt<Value>(event: KeyEvent, at: number, revision: number): Change<Value> {
-  const key = event[at] as string;
-  if (event[at + 1] === null) return { type: 'delete', revision, key };
-  return {
-    type: 'put',
-    revision,
-    key,
-    value: decodeValue(event[at + 1] as Stored),
-    createRevision: event[at + 2] as number,
-    modRevision: event[at + 3] as number,
-    version: event[at + 4] as number,
-    lease: (event[at + 5] as number) || null,
-  };
 }

@@ -1,7 +1,10 @@
+import type { ReaderTurns } from '../../common/subscriptions/reader-turns.ts';
+
 type Next<Item> = IteratorResult<Item, void>;
 
 /** The events that a `WatchIterator` turns into items. */
 export interface WatchSource<Event, Item> {
+  readonly turns: ReaderTurns;
   /** Whether items that were not returned yet must be discarded. */
   isClosed(): boolean;
   next(): Promise<IteratorResult<Event, unknown>>;
@@ -63,6 +66,11 @@ export class WatchIterator<Event, Item> implements AsyncGenerator<Item, void> {
     if (this.#isDone) return this.#finish(null);
     if (this.#position === this.#items.length || this.#source.isClosed())
       return this.#source.next().then(this.#onEvent, this.#onError);
+    return this.#source.turns.admit() ? this.#takeItem() : this.#inLaterTurn(this.#takeItem);
+  };
+
+  readonly #takeItem = (): Next<Item> | Promise<Next<Item>> => {
+    if (this.#isDone || this.#source.isClosed()) return this.#step();
     const value = this.#items[this.#position++] as Item;
     if (this.#position === this.#items.length) this.#setItems(NONE);
     this.#calls -= 1;
@@ -71,13 +79,32 @@ export class WatchIterator<Event, Item> implements AsyncGenerator<Item, void> {
 
   readonly #onEvent = (next: IteratorResult<Event, unknown>): Next<Item> | Promise<Next<Item>> => {
     if (next.done === true) return this.#finish(null);
+    return this.#source.turns.admit()
+      ? this.#unpack(next.value)
+      : this.#inLaterTurn(() => this.#unpack(next.value));
+  };
+
+  #unpack(event: Event): Next<Item> | Promise<Next<Item>> {
     try {
-      this.#setItems(this.#source.itemsOf(next.value));
+      this.#setItems(this.#source.itemsOf(event));
     } catch (error) {
       return this.#finish({ error });
     }
-    return this.#step();
-  };
+    return this.#items.length === 0 ? this.#step() : this.#takeItem();
+  }
+
+  /** Takes the step inside the slice, and not in a microtask after it, so that its time counts. */
+  #inLaterTurn(step: () => Next<Item> | Promise<Next<Item>>): Promise<Next<Item>> {
+    return new Promise((resolve, reject) => {
+      this.#source.turns.wait(() => {
+        try {
+          resolve(step());
+        } catch (error) {
+          reject(error);
+        }
+      });
+    });
+  }
 
   readonly #onError = (error: unknown): Next<Item> => this.#finish({ error });
 

@@ -1,0 +1,116 @@
+import { ProposalDropped, type RequestOptions } from '../index.ts';
+import { type Connection, type Pin, wasForeign } from './connection.ts';
+import { CoordinationRefused } from './errors.ts';
+import type { PutResult, Stored } from './protocol.ts';
+
+interface Put {
+  readonly command: readonly ['put', key: string, value: Stored, lease: number];
+  readonly pin: Pin;
+  readonly resolve: (revision: number | Promise<number>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** A small batch lets the next one be on its way while this one is applied. */
+const PUTS_MAX = 32;
+/** The limit for the lengths of the keys and values in one batch. */
+const LENGTH_MAX = 16 * 1024;
+
+/**
+ * Sends the puts that a program makes in one go as one command. Each keeps its own revision and refusal. Most of the cost
+ * of a put is that of a command, so this raises the throughput, and a batch waits only for the running code to return.
+ *
+ * The waiting puts are sent before any other command, so commands keep their order.
+ */
+export class PutBatcher {
+  readonly #connection: Connection;
+  #waiting: Put[] = [];
+  #length = 0;
+  #clusterId: string | null = null;
+  /** Whether a put has been sent since the last microtask. The first one does not wait for others. */
+  #isOpen = false;
+  /** Set if the cluster's limits do not admit a batch. */
+  #isTooLarge = false;
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+    connection.beforeCommand = () => this.#flush();
+  }
+
+  /** Does the same as `Connection.propose`. */
+  put(command: Put['command'], options: RequestOptions, pin: Pin): Promise<number> {
+    const connection = this.#connection;
+    const clusterId = connection.currentCluster();
+    const [, key, value] = command;
+    const length = key.length + (typeof value === 'number' ? 8 : value.length);
+    const hasOwnLimits = options.signal !== undefined || options.timeoutMs !== undefined;
+    const isElsewhere = pin.clusterId !== null && pin.clusterId !== clusterId;
+    if (!this.#isOpen || hasOwnLimits || isElsewhere || length > LENGTH_MAX / 2 || this.#isTooLarge) {
+      if (!this.#isOpen) void RESOLVED.then(this.#close);
+      this.#isOpen = true;
+      return connection.propose(command, options, pin);
+    }
+    if (!connection.version.isUpgraded(clusterId)) {
+      return connection.propose(command, options, pin).then((revision) => {
+        void connection.version.refresh(pin.clusterId);
+        return revision;
+      });
+    }
+    if (
+      this.#waiting.length === PUTS_MAX ||
+      this.#length + length > LENGTH_MAX ||
+      clusterId !== this.#clusterId
+    )
+      this.#flush();
+    this.#clusterId = clusterId;
+    this.#length += length;
+    const revision = new Promise<number>((resolve, reject) =>
+      this.#waiting.push({ command, pin, resolve, reject }),
+    );
+    connection.writes.add(revision);
+    return revision;
+  }
+
+  #flush(): void {
+    const puts = this.#waiting;
+    if (puts.length === 0) return;
+    this.#waiting = [];
+    this.#length = 0;
+    if (puts.length === 1) this.#sendEach(puts);
+    else this.#sendTogether(puts);
+  }
+
+  #sendTogether(puts: readonly Put[]): void {
+    const fields: Stored[] = [];
+    for (const { command } of puts) fields.push(command[1], command[2], command[3]);
+    const clusterId = this.#clusterId;
+    this.#connection.propose(['puts', fields], {}, { clusterId }).then(
+      (results) => {
+        for (const [at, put] of puts.entries()) settle(put, results[at] as PutResult, clusterId);
+      },
+      (error: unknown) => {
+        // The batch had no effect, and each put alone might succeed, or have another error.
+        const isTooLarge = error instanceof ProposalDropped && error.reason === 'too-large';
+        this.#isTooLarge ||= isTooLarge;
+        if (isTooLarge || wasForeign(error)) this.#sendEach(puts);
+        else for (const { reject } of puts) reject(error);
+      },
+    );
+  }
+
+  #sendEach(puts: readonly Put[]): void {
+    for (const { command, pin, resolve } of puts) resolve(this.#connection.propose(command, {}, pin));
+  }
+
+  readonly #close = (): void => {
+    this.#isOpen = false;
+    this.#flush();
+  };
+}
+
+const RESOLVED = Promise.resolve();
+
+function settle({ pin, resolve, reject }: Put, result: PutResult, clusterId: string | null): void {
+  pin.clusterId = clusterId;
+  if (typeof result === 'number') resolve(result);
+  else reject(new CoordinationRefused(...result));
+}
