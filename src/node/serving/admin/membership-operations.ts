@@ -7,6 +7,7 @@ import { isInstance } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { MembershipProgress } from '../../../raft/event.ts';
 import { type MemberId, type RequestId, sameMember } from '../../../raft/identity.ts';
+import type { Index } from '../../../raft/log/entry.ts';
 import { progressOfChange } from '../../../raft/membership/active-change.ts';
 import {
   type Configuration,
@@ -131,8 +132,9 @@ async function refuseLossOfQuorum(
   const { electionTimeoutMinMs, heartbeatIntervalMs } = settings.raft;
   // A new leader has had no contact yet, even with healthy members.
   const refuseAt = clock.now() + electionTimeoutMinMs;
+  const { commitIndex } = leaderState(target);
   for (;;) {
-    const why = whyQuorumWouldBeLost(leaderState(target), change);
+    const why = whyQuorumWouldBeLost(leaderState(target), change, commitIndex);
     if (why === null) return;
     if (clock.now() >= refuseAt || call.remainingMs <= heartbeatIntervalMs)
       throw new MembershipRefused('would-lose-quorum', why);
@@ -140,12 +142,13 @@ async function refuseLossOfQuorum(
   }
 }
 
-function whyQuorumWouldBeLost(state: RaftState, change: RequestedChange): string | null {
+/** @param committed - The commit index when the call began, which every healthy voter soon stores. */
+function whyQuorumWouldBeLost(state: RaftState, change: RequestedChange, committed: Index): string | null {
   const current = currentConfiguration(state);
   const voters = votersAfter(change, current);
   // A server that is not a member yet counts as healthy, because it becomes a voter only once it has caught up.
   const problemOf = (one: MemberId): MemberProblem | null =>
-    isMember(current, one) ? problemSeenByLeader(state, one) : null;
+    isMember(current, one) ? problemSeenByLeader(state, one, committed) : null;
   const after = new GroupHealth({ ...emptyConfiguration, voters }, problemOf);
   if (voters.length === 0 || after.hasHealthyQuorum()) return null;
   // If most disks are full already, changing the members may be the only way out (raft/replication/disk-space.ts).
@@ -156,12 +159,14 @@ function whyQuorumWouldBeLost(state: RaftState, change: RequestedChange): string
   return `only ${voters.length - problems.length} of the ${voters.length} voters after the change are up, because ${causes}; bring them back or remove them first, or force the change`;
 }
 
-function problemSeenByLeader(state: RaftState, member: MemberId): MemberProblem | null {
+function problemSeenByLeader(state: RaftState, member: MemberId, committed: Index): MemberProblem | null {
   if (!isInContact(state, member)) return 'absent';
   const { diskNearlyFull, isolatedMembers } = state.stall;
   const isFull = sameMember(member, state.self) ? diskNearlyFull : progressOf(state, member)?.nearlyFull;
   if (isFull) return 'disk-nearly-full';
-  return isolatedMembers.includes(member.id) ? 'isolated' : null;
+  if (isolatedMembers.includes(member.id)) return 'isolated';
+  // A member whose disk hangs still answers heartbeats, but acknowledges no entries.
+  return (progressOf(state, member)?.matchIndex ?? committed) < committed ? 'not-ready' : null;
 }
 
 /**
