@@ -63,6 +63,18 @@ describe('drain marks', () => {
   });
 });
 
+it('neither a drain nor a removal counts a voter whose disk hangs', async () => {
+  const { cluster, world, hosts } = await started('abc', 1);
+  world.machine('b').device.stall();
+  cluster.write('g0');
+  await world.advance(4000);
+  await expect(world.settle(hosts.drain('c'))).rejects.toThrow(/b is not ready/);
+  const admin = connectAdmin({ ...cluster.connection('operator'), group: 'g0' });
+  await expect(world.settle(admin.changeMembership({ remove: ['c'] }))).rejects.toMatchObject({
+    reason: 'would-lose-quorum',
+  });
+});
+
 it('an operation refuses ids with which it would do nothing', async () => {
   const { cluster, world, hosts } = await started('abcd', 1);
   const connection = cluster.connection('careless operator');
