@@ -8,6 +8,7 @@ import {
 } from '../common/placement.ts';
 import type { PeerStatus } from '../common/status/node-status.ts';
 import type { RaftNode } from '../node/raft-node.ts';
+import { type SliceClock, settleInSlices } from '../platform/slices.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { type Member, membersWithId } from '../raft/membership/configuration.ts';
 import type { BootstrapMember } from '../raft/message.ts';
@@ -22,6 +23,7 @@ type Startup = Pick<AnyGroupOptions, 'bootstrap' | 'join'>;
 
 /** The parts of a `RaftHost` that `PlacedGroups` uses. */
 export interface PlacementHost {
+  readonly clock: SliceClock;
   readonly nodes: ReadonlyMap<GroupId, Node>;
   readonly announcer: GroupAnnouncer;
   storage(): Promise<SharedInstance>;
@@ -71,15 +73,14 @@ export class PlacedGroups {
     for (const [group, members] of this.#initial)
       if (this.isInitial(group) && !instance.registry.wasRetired(group))
         startups.set(group, { bootstrap: { members } });
-    const opening = [...startups].map(([group, startup]) =>
+    const opening = settleInSlices(this.#host.clock, [...startups], ([group, startup]) =>
       this.#open(group, startup).catch((error: unknown) => {
         if (error instanceof InvalidOptions)
           throw new InvalidOptions(error.problems.map((problem) => `group ${group}: ${problem}`));
         this.#host.reportFailure(group, error);
       }),
     );
-    for (const result of await Promise.allSettled(opening))
-      if (result.status === 'rejected') throw result.reason;
+    for (const result of await opening) if (result.status === 'rejected') throw result.reason;
   }
 
   /** Lists the open and the stored copies. Quiescent groups are not woken. */

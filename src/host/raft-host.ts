@@ -13,6 +13,7 @@ import { AdminService } from '../node/serving/admin/admin-service.ts';
 import { EventReporter } from '../node/status/event-reporter.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { nodeRandom } from '../platform/node-random.ts';
+import { settleInSlices } from '../platform/slices.ts';
 import { asError } from '../platform/thrown-value.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { platformKey } from '../raft/option-validation.ts';
@@ -131,6 +132,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       this.#endpoint.setIdentity(identity),
     );
     this.#placed = new PlacedGroups(options, {
+      clock,
       nodes: this.#running,
       announcer: this.#endpoint.announcer,
       storage: () => this.#storage.open(),
@@ -303,7 +305,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
 
   async #close(): Promise<void> {
     this.#endpoint.refuseNewGroups();
-    await Promise.all([...this.#nodes.values()].map((node) => node.close()));
+    await settleInSlices(this.#platform.clock, [...this.#nodes.values()], (node) => node.close());
     // If closing the nodes already timed out on the shared storage or transport, that component is unlikely
     // to respond now either, so wait only briefly for it to close.
     const withinMs = this.#isResponsive ? CLOSE_WITHIN_MS : CLOSE_UNRESPONSIVE_WITHIN_MS;

@@ -104,6 +104,23 @@ export class Slices {
 }
 
 /**
+ * Starts an asynchronous task for each item, a few per turn, and resolves once all have settled. The tasks are counted
+ * instead of timed, because most of their work happens after `start` has returned.
+ */
+export async function settleInSlices<Item>(
+  clock: SliceClock,
+  items: readonly Item[],
+  start: (item: Item) => Promise<unknown>,
+): Promise<PromiseSettledResult<unknown>[]> {
+  const batches: Promise<PromiseSettledResult<unknown>[]>[] = [];
+  for (let from = 0; from < items.length; from += TASKS_PER_TURN) {
+    if (from > 0) await new Slices(clock).next();
+    batches.push(Promise.allSettled(items.slice(from, from + TASKS_PER_TURN).map((item) => start(item))));
+  }
+  return (await Promise.all(batches)).flat();
+}
+
+/**
  * Returns a scheduler under which all waiting jobs share one slice per turn, in round-robin order. Without it, a
  * thousand groups that each take a snapshot would run a thousand slices in every turn.
  */
@@ -123,6 +140,7 @@ export function sharedSlices(endOfTurn: Clock['endOfTurn']): SliceScheduler {
 }
 
 const BACKGROUND_START_MS = 0.1;
+const TASKS_PER_TURN = 32;
 const JOBS_PER_TURN_MAX = 10;
 /** A small integer, which V8 stores without allocating. No slice has this many steps. */
 const STEPS_UNLIMITED = 2 ** 30 - 1;
