@@ -7,7 +7,13 @@ import { rangeWithin, refuseLongerContent, refuseOtherContent } from './snapshot
 
 interface KeptSnapshot {
   readonly meta: SnapshotMeta;
-  readonly content: Uint8Array;
+  /** The chunks as they were written, because joining a large snapshot would block the event loop. */
+  readonly parts: readonly Part[];
+}
+
+interface Part {
+  readonly offset: number;
+  readonly bytes: Uint8Array;
 }
 
 /** The snapshots of one group in a memory storage. They outlive the storage instance that wrote them. */
@@ -45,7 +51,7 @@ export class MemorySnapshots {
         const kept = this.#kept.find((one) => sameSnapshot(one.meta, meta));
         if (kept === undefined)
           throw new SnapshotMismatch(`the snapshot with digest ${meta.digest} is no longer retained`);
-        return kept.content.slice(offset, offset + length);
+        return readParts(kept.parts, offset, Math.min(offset + length, kept.meta.size));
       },
       hold: async (meta) => {
         throwIfFailed();
@@ -61,19 +67,19 @@ export class MemorySnapshots {
       write: async ({ index, term, configuration }, chunks, expected) => {
         throwIfFailed();
         const digest = sha256();
-        const parts: Uint8Array[] = [];
+        const parts: Part[] = [];
         let size = 0;
         for await (const chunk of chunks) {
           throwIfFailed();
           size += chunk.length;
           refuseLongerContent(size, expected);
           digest.update(chunk);
-          parts.push(chunk.slice());
+          parts.push({ offset: size - chunk.length, bytes: Buffer.from(chunk) });
         }
         throwIfFailed();
         const meta: SnapshotMeta = { index, term, configuration, size, digest: digest.finish() };
         refuseOtherContent(meta, expected);
-        this.#add({ meta, content: Buffer.concat(parts) });
+        this.#add({ meta, parts });
         return meta;
       },
     };
@@ -107,4 +113,22 @@ export class MemorySnapshots {
       return one.meta.index >= this.#floor && lastRead !== null && sameSnapshot(one.meta, lastRead);
     });
   }
+}
+
+/** Copies the bytes from offset `from` up to, but not including, `to`. */
+function readParts(parts: readonly Part[], from: number, to: number): Buffer {
+  let [first, high] = [0, parts.length];
+  while (high - first > 1) {
+    const middle = (first + high) >>> 1;
+    if ((parts[middle] as Part).offset <= from) first = middle;
+    else high = middle;
+  }
+  const read = Buffer.alloc(Math.max(0, to - from));
+  for (let at = from, position = first; at < to; position += 1) {
+    const { offset, bytes } = parts[position] as Part;
+    const piece = bytes.subarray(at - offset, to - offset);
+    read.set(piece, at - from);
+    at += piece.length;
+  }
+  return read;
 }
