@@ -11,6 +11,7 @@ import { hostsFeature } from './hosts/feature.ts';
 import { longQueriesFeature } from './long-queries/feature.ts';
 import { persistenceFeature } from './persistence/feature.ts';
 import { placementFeature } from './placement/feature.ts';
+import { slicesFeature } from './slices/feature.ts';
 import { tcpFeature } from './tcp/feature.ts';
 import { telemetryFeature } from './telemetry/feature.ts';
 import { upgradesFeature } from './upgrades/feature.ts';
@@ -36,4 +37,5 @@ export const features: readonly Feature[] = [
   longQueriesFeature,
   telemetryFeature,
   placementFeature,
+  slicesFeature,
 ];

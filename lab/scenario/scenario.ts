@@ -68,6 +68,7 @@ export interface ClusterSpec {
   readonly sessions: SessionSpec;
   readonly limits: LimitSpec;
   readonly failover?: FailoverSpec | undefined;
+  readonly slices?: { readonly steps: number } | undefined;
   readonly hooks?: HooksSpec | undefined;
   readonly persistence?: PersistenceSpec | undefined;
   /** Further limits and timeouts, by the API that takes them and their name in that API. */

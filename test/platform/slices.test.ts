@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Slices, sharedSlices } from '../../src/platform/slices.ts';
+import { runAtOnce, sortInSteps } from '../../src/platform/steps.ts';
 
 /** An event loop whose time advances only through `spend`. */
 function eventLoop(scheduler?) {
@@ -63,4 +64,10 @@ describe('Slices', () => {
     expect(await short).toBeLessThanOrEqual(60);
     expect(Math.max(...(await Promise.all(long)))).toBe(29 * 20 + 1);
   });
+});
+
+it.each([0, 1, 2, 3, 127, 128, 1000])('sortInSteps sorts %i items as a stable sort does', (length) => {
+  const items = Array.from({ length }, (_, n) => ({ key: (n * 7919) % 31, n }));
+  const compare = (a, b) => a.key - b.key;
+  expect(runAtOnce(sortInSteps([...items], compare))).toEqual(items.toSorted(compare));
 });

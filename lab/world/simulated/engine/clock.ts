@@ -1,4 +1,5 @@
 import type { Clock, TimerHandle } from '../../../../src/platform/clock.ts';
+import { SLICE_MS } from '../../../../src/platform/slices.ts';
 import { Holds } from '../../holds.ts';
 import type { ScheduledEvent } from './event-queue.ts';
 import type { SimulatedProcess } from './process.ts';
@@ -39,6 +40,8 @@ export class SimulatedClock {
   });
   readonly #timers = new Map<number, Timer>();
   #lastTimer = 0;
+  /** If set, long work yields after this many steps. It applies to the processes that start afterwards. */
+  sliceStepsMax: number | undefined;
 
   constructor(options: SimulatedClockOptions) {
     this.#simulation = options.simulation;
@@ -142,14 +145,20 @@ export class SimulatedClock {
     const timerLabel = `${process.name} timer`;
     const endOfTurnLabel = `${process.name} end of turn`;
     process.onKill(() => this.#dropTimers(process));
+    const endOfTurn = (callback: () => void): void => {
+      if (process.alive) process.schedule(0, endOfTurnLabel, 'input', callback);
+    };
+    const stepsMax = this.sliceStepsMax;
     return {
       now: () => this.localUs / 1000,
       wall: () => this.#epochMs + (this.localUs - this.#originUs + this.#wallOffsetUs) / 1000,
       setTimer: (delayMs, callback) => this.#setTimer(process, timerLabel, delayMs, callback),
       clearTimer: (handle) => this.#clearTimer(handle),
-      endOfTurn: (callback) => {
-        if (process.alive) process.schedule(0, endOfTurnLabel, 'input', callback);
-      },
+      endOfTurn,
+      slices:
+        stepsMax === undefined
+          ? undefined
+          : { stepsMax, schedule: (resume) => endOfTurn(() => resume(SLICE_MS)) },
     };
   }
 
