@@ -106,6 +106,7 @@ export {
   type Migration,
   type QueryContext,
   type RestoreMeta,
+  type StampHooks,
   type StateMachine,
   type StateMachineHooks,
   type TimedMeta,
@@ -148,5 +149,5 @@ export type { JoinOutcome } from './raft/message.ts';
 export { defaultRaftOptions, type RaftOptions } from './raft/options.ts';
 export { InvariantViolation } from './raft/raft.ts';
 export { StorageFailed, StorageRefused } from './storage/errors.ts';
-export type { ActiveVersions } from './storage/library-format.ts';
+export type { ActiveVersions, Stamp } from './storage/library-format.ts';
 export { TransportFailed } from './transport/errors.ts';

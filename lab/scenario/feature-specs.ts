@@ -50,6 +50,8 @@ export interface HooksSpec {
   readonly migration?: MigrationSpec | undefined;
   /** If set, the state machine has timers, and refuses this share of them. */
   readonly refusedTimersPerMille?: number | undefined;
+  /** If true, the state machine has the hook `stamps`. */
+  readonly stamps?: boolean | undefined;
 }
 
 /** How a migration and its trial behave. */

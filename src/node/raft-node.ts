@@ -305,9 +305,9 @@ export class RaftNode<Command, Result, Query, Answer>
     const { replica } = this.#parts;
     replica.refuseWhenStopped();
     const problems = validateVersion('version', version);
-    const { dryRun = false } = options;
-    if (typeof dryRun !== 'boolean')
-      problems.push(`dryRun: expected true or false, found ${formatValue(dryRun)}`);
+    for (const name of ['dryRun', 'stamps'] as const)
+      if (options[name] !== undefined && typeof options[name] !== 'boolean')
+        problems.push(`${name}: expected true or false, found ${formatValue(options[name])}`);
     if (problems.length > 0) throw new InvalidOptions(problems);
     if (replica.running === null) throw new NotLeader(null);
     return replica.running.agreement.activate(version, this.#limitsOf(options));

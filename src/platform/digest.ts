@@ -16,3 +16,8 @@ export function sha256(): Digest {
     finish: () => hash.digest('hex'),
   };
 }
+
+/** Expands a text to any number of pseudorandom bytes. */
+export function shake256(text: string, length: number): Buffer {
+  return createHash('shake256', { outputLength: length }).update(text).digest();
+}

@@ -29,7 +29,27 @@ export interface SqlConnection {
   exec(sql: string): void;
 }
 
+export interface SqlColumn {
+  readonly name: string;
+  /** The declared type of a table's column, or null for an expression. */
+  readonly type: string | null;
+}
+
+/** The form in which a statement returns its rows. */
+export interface RowShape {
+  isRaw: boolean;
+  hasBigInts: boolean;
+}
+
 export interface SqlStatement {
+  /** Whether the statement returns rows. */
+  readonly reader: boolean;
+  /** Describes the columns of the rows. `node:sqlite` supports this from Node 22.16. */
+  columns(): SqlColumn[];
+  /** Makes `get` and `all` return each row as an array, which keeps columns that have the same name. */
+  raw(enabled?: boolean): this;
+  /** Makes `get` and `all` return every integer as a bigint. */
+  safeIntegers(enabled?: boolean): this;
   run(...parameters: SqlParameters): RunResult;
   /** Returns the first row, or undefined if there is none. */
   get<Row = SqlRow>(...parameters: SqlParameters): Row | undefined;
@@ -39,10 +59,12 @@ export interface SqlStatement {
 
 /** The methods of `SqlRunner` behind a connection. */
 interface Runner {
-  check(sql: string): void;
+  /** Compiles the statement, and returns whether it has rows. */
+  check(sql: string): boolean;
+  columns(sql: string): SqlColumn[];
   exec(sql: string): void;
   run(sql: string, parameters: SqlParameters): RunResult;
-  rows(sql: string, parameters: SqlParameters, isFirstEnough: boolean): SqlRow[];
+  rows(sql: string, parameters: SqlParameters, isFirstEnough: boolean, shape: RowShape): unknown[];
 }
 
 /** Returns a connection that looks up its runner for every call, so its statements stay valid after a restore. */
@@ -50,12 +72,22 @@ export function connectionOf(runner: () => Runner): SqlConnection {
   return {
     exec: (sql) => runner().exec(sql),
     prepare(sql) {
-      runner().check(sql);
+      const shape: RowShape = { isRaw: false, hasBigInts: false };
       return {
+        reader: runner().check(sql),
+        columns: () => runner().columns(sql),
+        raw(enabled = true) {
+          shape.isRaw = enabled;
+          return this;
+        },
+        safeIntegers(enabled = true) {
+          shape.hasBigInts = enabled;
+          return this;
+        },
         run: (...parameters) => runner().run(sql, parameters),
         get: <Row>(...parameters: SqlParameters) =>
-          runner().rows(sql, parameters, true)[0] as Row | undefined,
-        all: <Row>(...parameters: SqlParameters) => runner().rows(sql, parameters, false) as Row[],
+          runner().rows(sql, parameters, true, shape)[0] as Row | undefined,
+        all: <Row>(...parameters: SqlParameters) => runner().rows(sql, parameters, false, shape) as Row[],
       };
     },
   };

@@ -1,5 +1,7 @@
 import { CommandRefused } from '../common/errors.ts';
+import type { Stamp } from '../node/base/state-machine.ts';
 import { bufferOf } from '../platform/buffer-of.ts';
+import { shake256 } from '../platform/digest.ts';
 import {
   type DriverConnection,
   type DriverStatement,
@@ -20,17 +22,40 @@ export class Determinism {
   readonly #connection: DriverConnection;
   readonly #resets: readonly DriverStatement[];
   #guardCount = 0;
+  #stamp: Stamp | undefined;
+  #statements = 0;
+  #draws = 0;
+  /** The date functions that an index depends on. With the current time, its entries could not be found again. */
+  indexed: ReadonlySet<string> = new Set();
 
   /** @param unchanged - Another connection, which still has the built-in date functions. */
   constructor(connection: DriverConnection, unchanged: DriverConnection) {
     this.#connection = connection;
     // An override also applies in column defaults, triggers and views. It must take as many arguments as the
     // built-in function, or a command could store a schema that every other connection rejects as corrupt.
+    const stamped: Record<string, (length: DriverValue) => DriverValue> = {
+      random: () => {
+        const value = this.#draw(8).readBigInt64LE();
+        // SQLite never returns the least integer, whose `abs()` overflows.
+        return value === -(2n ** 63n) ? 0n : value;
+      },
+      randomblob: (length) => this.#draw(Math.max(1, Math.trunc(Number(length)) || 1)),
+      current_date: () => this.#now().slice(0, 10),
+      current_time: () => this.#now().slice(11, 19),
+      current_timestamp: () => this.#now().slice(0, 19),
+    };
     for (const [name, arity] of Object.entries(REFUSED_FUNCTIONS))
-      defineFunction(connection, name, { deterministic: false, arity }, () => refuse(`${name}()`));
+      defineFunction(connection, name, { deterministic: false, arity }, (value = null) =>
+        this.#stamp === undefined ? refuse(`${name}()`) : (stamped[name]?.(value) ?? refuse(`${name}()`)),
+      );
     for (const name of DATE_FUNCTIONS) {
       const arity = name === 'timediff' ? 2 : null;
-      defineFunction(connection, name, { deterministic: true, arity }, dateFunction(unchanged, name));
+      defineFunction(
+        connection,
+        name,
+        { deterministic: true, arity },
+        dateFunction(unchanged, name, () => this.#nowFor(name)),
+      );
     }
     connection.exec('CREATE TEMP TABLE kontiki_reset (unused)');
     this.#resets = [
@@ -38,6 +63,36 @@ export class Determinism {
       prepare(connection, 'DELETE FROM temp.kontiki_reset WHERE 0'),
     ];
     this.guardRowids();
+  }
+
+  /** Sets the time and the seed of the following statements. Without a stamp, their functions are refused. */
+  useStamp(stamp: Stamp | undefined): void {
+    this.#stamp = stamp;
+    this.#statements = 0;
+  }
+
+  /** Gives a statement its own random numbers, so that they do not depend on how much of an earlier one was read. */
+  beginStatement(): void {
+    this.#statements += 1;
+    this.#draws = 0;
+  }
+
+  #draw(bytes: number): Buffer {
+    if (bytes > RANDOM_BYTES_MAX) throw new CommandRefused('string or blob too big');
+    this.#draws += 1;
+    return shake256(`${this.#stamp?.seed} ${this.#statements} ${this.#draws}`, bytes);
+  }
+
+  #now(): string {
+    return new Date(this.#stamp?.time ?? 0).toISOString().slice(0, -1).replace('T', ' ');
+  }
+
+  #nowFor(name: string): string | null {
+    if (this.#stamp === undefined) return null;
+    if (!this.indexed.has(name)) return this.#now();
+    throw new CommandRefused(
+      `${name}('now') is not allowed, because an index or a generated column uses ${name}(): write ${name}(CURRENT_TIMESTAMP)`,
+    );
   }
 
   /** Sets `last_insert_rowid()` and `changes()` to 0. Their old values would not survive a restart. */
@@ -51,13 +106,15 @@ export class Determinism {
    */
   guardRowids(): void {
     const connection = this.#connection;
-    if (prepare(connection, HIDDEN_ROWID).get() !== undefined)
+    if (SCHEMAS.some((schema) => prepare(connection, hiddenRowid(schema)).get() !== undefined))
       throw new CommandRefused('a column may not be named _rowid_');
-    for (const { name } of prepare(connection, UNGUARDED_TABLES).all()) {
+    for (const { schema, name } of SCHEMAS.flatMap((one) =>
+      prepare(connection, unguardedTables(one)).all(),
+    )) {
       for (const [event, condition] of GUARDED_EVENTS) {
         this.#guardCount += 1;
         connection.exec(
-          `CREATE TEMP TRIGGER kontiki_guard_${this.#guardCount} BEFORE ${event} ON main.${quoteName(name)}
+          `CREATE TEMP TRIGGER kontiki_guard_${schema}_${this.#guardCount} BEFORE ${event} ON ${schema}.${quoteName(name)}
            WHEN new._rowid_ > ${ROWID_MAX} ${condition}
            BEGIN SELECT RAISE(ABORT, 'a rowid above ${ROWID_MAX} is not allowed'); END`,
         );
@@ -71,18 +128,21 @@ const GUARDED_EVENTS = [
   ['UPDATE', 'AND new._rowid_ <> old._rowid_'],
 ] as const;
 
-const UNGUARDED_TABLES = `
-  SELECT name FROM main.sqlite_schema AS own
-  WHERE type = 'table' AND name NOT GLOB 'sqlite_*'
-    AND name NOT IN (SELECT tbl_name FROM temp.sqlite_schema)
-    AND (SELECT NOT wr FROM pragma_table_list(own.name) WHERE schema = 'main')`;
+const SCHEMAS = ['main', 'temp'];
+const RANDOM_BYTES_MAX = 256 * 1024 * 1024;
 
-const HIDDEN_ROWID = `
-  SELECT 1 FROM main.sqlite_schema AS own
+const unguardedTables = (schema: string): string => `
+  SELECT '${schema}' AS schema, name FROM ${schema}.sqlite_schema AS own
+  WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND ('${schema}' = 'main' OR name NOT GLOB 'kontiki_*')
+    AND name NOT IN (SELECT tbl_name FROM temp.sqlite_schema WHERE name GLOB 'kontiki_guard_${schema}_*')
+    AND (SELECT NOT wr AND type = 'table' FROM pragma_table_list(own.name) WHERE schema = '${schema}')`;
+
+const hiddenRowid = (schema: string): string => `
+  SELECT 1 FROM ${schema}.sqlite_schema AS own
   WHERE type = 'table' AND instr(lower(sql), '_rowid_')
-    AND EXISTS (SELECT 1 FROM pragma_table_xinfo(own.name) WHERE lower(name) = '_rowid_')`;
+    AND EXISTS (SELECT 1 FROM pragma_table_xinfo(own.name, '${schema}') WHERE lower(name) = '_rowid_')`;
 
-/** The number of arguments of each function that a command may not call. */
+/** The number of arguments of each function that a command may not call without a stamp. */
 const REFUSED_FUNCTIONS = {
   random: 0,
   randomblob: 1,
@@ -92,16 +152,24 @@ const REFUSED_FUNCTIONS = {
   total_changes: 0,
 };
 
-const DATE_FUNCTIONS = ['date', 'time', 'datetime', 'julianday', 'unixepoch', 'strftime', 'timediff'];
+export const DATE_FUNCTIONS = ['date', 'time', 'datetime', 'julianday', 'unixepoch', 'strftime', 'timediff'];
 
-/** Returns a date function that refuses the current time and the time zone, which can also arrive as data. */
-function dateFunction(unchanged: DriverConnection, name: string): (...values: DriverValue[]) => DriverValue {
+/** Returns a date function that takes the current time from `now`, and refuses the time zone. Both can arrive as data. */
+function dateFunction(
+  unchanged: DriverConnection,
+  name: string,
+  now: () => string | null,
+): (...values: DriverValue[]) => DriverValue {
   const byArity = new Map<number, DriverStatement>();
   return (...values) => {
-    const [time, ...modifiers] = values.slice(name === 'strftime' ? 1 : 0).map(keywordOf);
-    if (time === undefined) refuse(`${name}() without a time`);
-    for (const word of name === 'timediff' ? [time, ...modifiers] : [time])
-      if (/^(now|subsec|subsecond)$/.test(word)) refuse(`${name}('${word}')`);
+    const first = name === 'strftime' ? 1 : 0;
+    const [time, ...modifiers] = values.slice(first).map(keywordOf);
+    if (time === undefined) values.push(now() ?? refuse(`${name}() without a time`));
+    for (const [at, word = ''] of (name === 'timediff' ? [time, ...modifiers] : [time]).entries()) {
+      if (!/^(now|subsec|subsecond)$/.test(word)) continue;
+      values[first + at] = now() ?? refuse(`${name}('${word}')`);
+      if (word !== 'now' && name !== 'timediff') values.push('subsec');
+    }
     for (const word of modifiers)
       if (word === 'localtime' || word === 'utc') refuse(`${name}(..., '${word}')`);
     let statement = byArity.get(values.length);

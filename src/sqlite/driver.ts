@@ -23,12 +23,12 @@ export interface DriverStatement {
   /** In `better-sqlite3`, false if the statement returns no rows, in which case only `run` is allowed. */
   readonly reader?: boolean;
   /** `node:sqlite` has it from Node 22.16. */
-  columns?(): readonly { readonly name: string }[];
+  columns?(): readonly { readonly name: string; readonly type?: string | null }[];
+  setReturnArrays?(enabled: boolean): unknown;
+  raw?(enabled: boolean): unknown;
   setReadBigInts?(enabled: boolean): unknown;
   safeIntegers?(enabled: boolean): unknown;
 }
-
-export type RunnableStatement = Pick<DriverStatement, 'run' | 'get' | 'all'>;
 
 /** Prepares a statement that returns every integer as a bigint. */
 export function prepare(connection: DriverConnection, sql: string): DriverStatement {
@@ -63,11 +63,36 @@ export function quoteName(name: DriverValue | undefined): string {
 export function classifyError(error: unknown): 'statement' | 'damage' | 'local' {
   // `node:sqlite` throws this for a large integer that it must pass to a function without `useBigIntArguments`.
   if (codeOf(error) === 'ERR_OUT_OF_RANGE' && messageOf(error).startsWith(UNSAFE_INTEGER)) return 'statement';
+  // FTS5 reports mistakes such as deleting a row that it never indexed in this way. The file is intact.
+  if (extendedCodeOf(error)?.code === 'SQLITE_CORRUPT_VTAB') return 'statement';
   const name = resultCodeOf(error);
   if (name === 'CORRUPT' || name === 'NOTADB') return 'damage';
   if (name === 'ERROR') return /^unsupported file format$/.test(messageOf(error)) ? 'damage' : 'statement';
   return name === 'TOOBIG' || name === 'CONSTRAINT' || name === 'MISMATCH' ? 'statement' : 'local';
 }
+
+/** Returns the extended result code of a `statement` error, as a name and a number, whichever the driver reports. */
+export function extendedCodeOf(
+  error: unknown,
+): { readonly code: string; readonly rawCode: number } | undefined {
+  const { errcode } = Object(error) as { errcode?: unknown };
+  const found = EXTENDED_CODES.find(
+    ([name, number]) => errcode === number || codeOf(error) === `SQLITE_${name}`,
+  );
+  return found && { code: `SQLITE_${found[0]}`, rawCode: found[1] };
+}
+
+/** Whether the driver has left out the result code, as `@photostructure/sqlite` does in `all`. */
+export function lacksCode(error: unknown): boolean {
+  return codeOf(error) === 'ERR_SQLITE_ERROR' && Object(error).errcode === undefined;
+}
+
+const CONSTRAINTS =
+  'CHECK COMMITHOOK FOREIGNKEY FUNCTION NOTNULL PRIMARYKEY TRIGGER UNIQUE VTAB ROWID PINNED DATATYPE';
+const EXTENDED_CODES: readonly (readonly [name: string, number: number])[] = [
+  ...Object.entries({ ERROR: 1, TOOBIG: 18, CONSTRAINT: 19, MISMATCH: 20, CORRUPT_VTAB: 267 }),
+  ...CONSTRAINTS.split(' ').map((name, at) => [`CONSTRAINT_${name}`, 19 + 256 * (at + 1)] as const),
+];
 
 function resultCodeOf(error: unknown): string | undefined {
   const { errcode } = Object(error) as { errcode?: unknown };

@@ -1,15 +1,51 @@
+import type { SqlColumn } from './connection.ts';
 import {
   type DriverConnection,
-  type DriverRow,
   type DriverStatement,
   type DriverValue,
   prepare,
-  type RunnableStatement,
+  quoteName,
 } from './driver.ts';
-import { isWord, type ParsedStatement, type Placeholder, statementsOf } from './sql-text.ts';
+import { isWord, type ParsedStatement, type Placeholder, statementsOf, visitTokens } from './sql-text.ts';
+import type { StatementKind } from './statement-rules.ts';
+
+/** A statement whose rows are arrays, in the order of `columns`. */
+export interface ArrayStatement {
+  run(values: DriverValue[]): ReturnType<DriverStatement['run']>;
+  rows(values: DriverValue[], isFirstEnough: boolean): DriverValue[][];
+  /** With a driver that cannot describe a statement, these are the columns of the latest row. */
+  columns(): readonly SqlColumn[];
+}
+
+/** Prepares a statement that leaves the faults of the driver as they are. */
+export function plainStatement(
+  connection: DriverConnection,
+  sql: string,
+  returnsRows: boolean,
+): ArrayStatement {
+  const statement = prepare(connection, sql);
+  const setArrays = returnsRows ? (statement.setReturnArrays ?? statement.raw) : undefined;
+  setArrays?.call(statement, true);
+  let columns: SqlColumn[] = ((returnsRows && statement.columns?.()) || []).map(({ name, type = null }) => ({
+    name,
+    type,
+  }));
+  return {
+    run: (values) => statement.run(...values),
+    columns: () => columns,
+    rows(values, isFirstEnough) {
+      const rows = isFirstEnough
+        ? [statement.get(...values)].filter((row) => row !== undefined)
+        : statement.all(...values);
+      if (setArrays !== undefined) return rows as unknown as DriverValue[][];
+      columns = Object.keys(rows[0] ?? {}).map((name) => ({ name, type: null }));
+      return rows.map((row) => Object.values(row));
+    },
+  };
+}
 
 /**
- * Prepares `SELECT` and `VALUES` statements so that their rows are those that SQLite computes for the user's text:
+ * Prepares statements so that their effects and rows are those that SQLite computes for the user's text:
  *
  * - SQLite names a column without an alias after its text, which includes comments. Each `?` that replaces another
  *   form of parameter therefore gets a comment, from which the name is restored.
@@ -29,70 +65,57 @@ export class ExactQueries {
     this.#cutsParameters = probe?.bound !== '00';
   }
 
-  prepare({ text, tokens }: ParsedStatement): RunnableStatement {
-    const sql = rewrite(text, labelled);
-    const plain = prepare(this.#connection, sql);
-    const names = this.#cutsColumns ? plain.columns?.().map(({ name }) => unlabelled(name)) : undefined;
-    const unwrapped = sql.includes(LABEL) ? converting(() => plain, withoutLabels) : plain;
-    if (names === undefined) return unwrapped;
-    const encoding = (inner: string): DriverStatement =>
-      prepare(this.#connection, encodingText(inner, names));
-    const usual = encoding(sql);
-    const statementFor = (values: DriverValue[]): DriverStatement => {
-      if (!this.#cutsParameters || !values.some(hasZero)) return usual;
-      // The concatenation removes the affinity that a cast has and a parameter lacks.
-      const statement = encoding(
-        rewrite(text, (written, at) =>
-          hasZero(values[at]) ? `(CAST(? AS TEXT) || '')` : labelled(written, at),
-        ),
-      );
-      for (const [at, value] of values.entries()) if (hasZero(value)) values[at] = Buffer.from(value);
-      return statement;
+  prepare(
+    { text, tokens, parameters }: ParsedStatement,
+    kind: StatementKind,
+    returnsRows: boolean,
+  ): ArrayStatement {
+    const sql = parameters.length === 0 ? text : rewrite(text, labelled);
+    const plain = plainStatement(this.#connection, sql, returnsRows);
+    const names = plain.columns().map(({ name }) => name);
+    const encodes = this.#cutsColumns && names.length > 0;
+    const compile = (inner: string): ArrayStatement => {
+      const outer = !encodes
+        ? inner
+        : kind === 'read'
+          ? encodingText(inner, names)
+          : encodingReturning(inner, names);
+      return plainStatement(this.#connection, outer, returnsRows);
     };
-    const wrapped = converting(statementFor, (row) =>
-      Object.fromEntries(names.map((name, at) => [name, decodeText(row[`c${at}`] ?? null)])),
-    );
-    return tokens.some((token) => isWord(token, 'union')) ? unlessRounded(wrapped, unwrapped) : wrapped;
+    const usual = encodes ? compile(sql) : plain;
+    const bound = (values: DriverValue[]): [ArrayStatement, DriverValue[]] => {
+      if (!this.#cutsParameters || !values.some(hasZero)) return [usual, values];
+      // The concatenation removes the affinity that a cast has and a parameter lacks.
+      const cast: Placeholder = (written, at) =>
+        hasZero(values[at]) ? `(CAST(? AS TEXT) || '')` : labelled(written, at);
+      return [
+        compile(rewrite(text, cast)),
+        values.map((value) => (hasZero(value) ? Buffer.from(value) : value)),
+      ];
+    };
+    const isUnion = kind === 'read' && tokens.some((token) => isWord(token, 'union'));
+    const withoutLabels = (): SqlColumn[] =>
+      plain.columns().map(({ name, type }) => ({ name: unlabelled(name), type }));
+    return {
+      columns: sql.includes(LABEL) ? withoutLabels : plain.columns,
+      run(given) {
+        const [statement, values] = bound(given);
+        return statement.run(values);
+      },
+      rows(given, isFirstEnough) {
+        const [statement, values] = bound(given);
+        const rows = statement.rows(values, isFirstEnough);
+        if (!encodes) return rows;
+        // Inside another statement, a union's column that is REAL in one part converts the integers of the others.
+        // If that may have rounded one, the query is run again as it was written.
+        if (isUnion && rows.some((row) => row.some(isLarge))) return plain.rows(given, isFirstEnough);
+        return rows.map((row) => row.map(decodeText));
+      },
+    };
   }
 }
 
-/** Returns a statement whose rows pass through `convert`. `statementFor` may replace values before they are bound. */
-function converting(
-  statementFor: (values: DriverValue[]) => DriverStatement,
-  convert: (row: DriverRow) => DriverRow,
-): RunnableStatement {
-  return {
-    run: (...values) => statementFor(values).run(...values),
-    all: (...values) =>
-      statementFor(values)
-        .all(...values)
-        .map(convert),
-    get(...values) {
-      const row = statementFor(values).get(...values);
-      return row && convert(row);
-    },
-  };
-}
-
-/**
- * Inside another statement, a union's column that is REAL in one part converts the integers of the others. If that may
- * have rounded one, the query is run again as it was written.
- */
-function unlessRounded(wrapped: RunnableStatement, plain: RunnableStatement): RunnableStatement {
-  const isLarge = (value: DriverValue): boolean => typeof value === 'number' && Math.abs(value) >= 2 ** 53;
-  const mayBeRounded = (row: DriverRow = {}): boolean => Object.values(row).some(isLarge);
-  return {
-    run: wrapped.run,
-    all(...values) {
-      const rows = wrapped.all(...values);
-      return rows.some((row) => mayBeRounded(row)) ? plain.all(...values) : rows;
-    },
-    get(...values) {
-      const row = wrapped.get(...values);
-      return mayBeRounded(row) ? plain.get(...values) : row;
-    },
-  };
-}
+const isLarge = (value: DriverValue): boolean => typeof value === 'number' && Math.abs(value) >= 2 ** 53;
 
 function rewrite(text: string, placeholder: Placeholder): string {
   const [statement] = statementsOf(text, placeholder);
@@ -106,11 +129,6 @@ function unlabelled(name: string): string {
   return name.includes(LABEL) ? name.replaceAll(/\?\/\*kontiki ([^*]+)\*\//g, '$1') : name;
 }
 
-function withoutLabels(row: DriverRow): DriverRow {
-  if (!Object.keys(row).some((name) => name.includes(LABEL))) return row;
-  return Object.fromEntries(Object.entries(row).map(([name, value]) => [unlabelled(name), value]));
-}
-
 function hasZero(value: DriverValue | undefined): value is string {
   return typeof value === 'string' && value.includes('\0');
 }
@@ -122,12 +140,38 @@ function hasZero(value: DriverValue | undefined): value is string {
  */
 function encodingText(sql: string, names: readonly string[]): string {
   const columns = names.map((_, at) => `c${at}`);
-  const encoded = columns.map(
-    (c) =>
-      `CASE WHEN typeof(${c}) <> 'text' THEN ${c} WHEN instr(${c}, char(0)) THEN 'x' || hex(${c}) ELSE 't' || ${c} END AS ${c}`,
-  );
   return `WITH kontiki_rows (${columns.join()}) AS (SELECT * FROM (${sql}\n/**/) LIMIT -1 OFFSET 0)
-    SELECT ${encoded.join()} FROM kontiki_rows`;
+    SELECT ${columns.map(encoding).join()} FROM kontiki_rows`;
+}
+
+/** Like `encodingText`, for the `RETURNING` clause of a write, which cannot be a subquery. */
+function encodingReturning(sql: string, names: readonly string[]): string {
+  const starts: number[] = [];
+  const stars = new Set<number>();
+  let depth = 0;
+  let previous = '';
+  visitTokens(sql, (source, at) => {
+    depth += source === '(' ? 1 : source === ')' ? -1 : 0;
+    const word = depth === 0 ? source.toLowerCase() : '';
+    if (word === '*' && /^(returning|,)$/.test(previous)) stars.add(starts.length - 1);
+    if (word === 'returning' || (word === ',' && starts.length > 0)) starts.push(at + source.length);
+    previous = word;
+  });
+  const starWidth = (names.length - starts.length) / stars.size + 1;
+  const items: string[] = [];
+  for (const [at, start] of starts.entries()) {
+    if (stars.has(at)) items.push(...names.slice(items.length, items.length + starWidth).map(quoteName));
+    else items.push(sql.slice(start, (starts[at + 1] ?? sql.length + 1) - 1));
+  }
+  const encoded = items.map(
+    (item) =>
+      `(WITH kontiki_value (kontiki_c) AS MATERIALIZED (SELECT ${item}\n/**/) SELECT ${encoding('kontiki_c')} FROM kontiki_value)`,
+  );
+  return `${sql.slice(0, starts[0])} ${encoded.join()}`;
+}
+
+function encoding(c: string): string {
+  return `CASE WHEN typeof(${c}) <> 'text' THEN ${c} WHEN instr(${c}, char(0)) THEN 'x' || hex(${c}) ELSE 't' || ${c} END`;
 }
 
 function decodeText(value: DriverValue): DriverValue {

@@ -6,6 +6,7 @@
  */
 export type {
   RunResult,
+  SqlColumn,
   SqlConnection,
   SqlParameters,
   SqlRow,
@@ -13,5 +14,6 @@ export type {
   SqlValue,
 } from './connection.ts';
 export type { Connect, DriverConnection } from './driver.ts';
+export { readMigrations } from './migration-folder.ts';
 export type { SqliteOptions, SqlMigration } from './options.ts';
 export { type SqliteStateMachine, sqliteStateMachine } from './state-machine.ts';

@@ -5,11 +5,17 @@ import { crc32 } from '../platform/checksum.ts';
 import { type DriverConnection, type DriverStatement, prepare } from './driver.ts';
 import { EMPTY_BLOB } from './sql-runner.ts';
 
-/** The version of the layout of these tables. `PRAGMA user_version` is taken: it counts the user's migrations. */
-const FORMAT = 1;
+/**
+ * The version of the database's format. `PRAGMA user_version` is taken: it counts the user's migrations. A
+ * `provisional` database has applied no command. Its initial steps need the second rules, and run again once the log
+ * has a stamp for them.
+ */
+export const FORMATS = { firstRules: 1, secondRules: 2, provisional: 3 } as const;
+export type Format = (typeof FORMATS)[keyof typeof FORMATS];
 
 /** The tables that hold Kontiki's position and records beside the user's data. */
 export class LibraryState {
+  #format: Format;
   readonly #connection: DriverConnection;
   readonly #setPosition: DriverStatement;
   readonly #put: DriverStatement;
@@ -17,7 +23,7 @@ export class LibraryState {
 
   constructor(connection: DriverConnection) {
     this.#connection = connection;
-    checkFormat(connection);
+    this.#format = checkFormat(connection);
     connection.exec(`
       CREATE TABLE IF NOT EXISTS kontiki_position (
         id INTEGER PRIMARY KEY, log_index INTEGER NOT NULL, term INTEGER NOT NULL, cluster TEXT NOT NULL,
@@ -26,6 +32,16 @@ export class LibraryState {
     this.#setPosition = prepare(connection, 'REPLACE INTO kontiki_position VALUES (1, ?, ?, ?, ?)');
     this.#put = prepare(connection, 'REPLACE INTO kontiki_records VALUES (?, ?)');
     this.#delete = prepare(connection, 'DELETE FROM kontiki_records WHERE key = ?');
+  }
+
+  get format(): Format {
+    return this.#format;
+  }
+
+  /** Must be called inside a transaction that is never rolled back. */
+  setFormat(format: Format): void {
+    this.#connection.exec(`UPDATE kontiki_format SET version = ${format}`);
+    this.#format = format;
   }
 
   /** Reads the records at once, so that damage to them is found while the database is being opened. */
@@ -67,13 +83,15 @@ export class LibraryState {
   }
 }
 
-/** Marks a new database with `FORMAT`, and refuses another format before any of its other tables is touched. */
-function checkFormat(connection: DriverConnection): void {
-  connection.exec(`CREATE TABLE IF NOT EXISTS kontiki_format AS SELECT ${FORMAT} AS version`);
+/** Marks a new database with the first format, and refuses an unknown one before any of its other tables is touched. */
+function checkFormat(connection: DriverConnection): Format {
+  connection.exec(`CREATE TABLE IF NOT EXISTS kontiki_format AS SELECT ${FORMATS.firstRules} AS version`);
   const found = prepare(connection, 'SELECT version FROM kontiki_format').get()?.version;
   if (typeof found !== 'bigint' || found < 1n)
     throw new StateDamaged('the SQLite database has lost the version of its format');
-  if (found > FORMAT) throw unsupportedFormat('the SQLite database', { found, supported: FORMAT });
+  const supported = FORMATS.provisional;
+  if (found > supported) throw unsupportedFormat('the SQLite database', { found, supported });
+  return Number(found) as Format;
 }
 
 /** SQLite has no checksums of its own, and a flipped bit in the index would skip or repeat commands. */

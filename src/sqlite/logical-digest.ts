@@ -17,18 +17,19 @@ const HASHED_LENGTH = 64 * 1024;
 const PAUSE_MS = 2;
 const BACKLOG_BYTES = 16 * 1024 * 1024;
 const SLICE_GROWTH_MAX = 8;
+const COLUMNS_MAX = 2000;
 const OWN_TABLES = `'kontiki_format', 'kontiki_position', 'kontiki_records'`;
 
 /**
  * Hashes the schema, every row with its rowid, and the number of entries in each index. The result does not depend on
  * the layout of the pages, on Kontiki's own tables, or on the version of SQLite.
  */
-export async function logicalDigest(view: ReadView, clock: Clock): Promise<string> {
+export async function logicalDigest(view: ReadView, clock: Clock, hasSecondRules: boolean): Promise<string> {
   const hash = sha256();
   let text = '';
   const slices = new Slices(clock);
   slices.begin(DIGEST_SLICE_MS);
-  for (const row of rowsOf(view.reader)) {
+  for (const row of rowsOf(view.reader, hasSecondRules)) {
     for (const name in row) {
       const value = row[name];
       text += typeof value === 'number' ? `r${value},` : `${value},`;
@@ -59,7 +60,7 @@ export function hasRows(connection: DriverConnection): boolean {
 /** Keeps statements alive. With some drivers, an iterator whose statement is garbage-collected crashes the process. */
 const iterated = new Set<DriverStatement>();
 
-function* rowsOf(reader: DriverConnection): Generator<DriverRow> {
+function* rowsOf(reader: DriverConnection, hasSecondRules: boolean): Generator<DriverRow> {
   const objects = prepare(
     reader,
     `SELECT type, name, tbl_name, hex(sql) AS sql FROM sqlite_schema
@@ -68,7 +69,10 @@ function* rowsOf(reader: DriverConnection): Generator<DriverRow> {
   for (const { type, name, tbl_name: table, sql = null } of objects) {
     yield { sql };
     let scan: string | null = null;
-    if (type === 'table') scan = selectAll(reader, String(name));
+    // VACUUM renumbers the rows of this table.
+    if (hasSecondRules && name === 'sqlite_sequence')
+      scan = 'SELECT hex(name), quote(seq) FROM sqlite_sequence ORDER BY 1, 2';
+    else if (type === 'table') scan = selectAll(reader, String(name));
     else if (type === 'index') scan = walkIndex(reader, String(table), String(name));
     if (scan === null) continue;
     const statement = prepare(reader, scan);
@@ -92,12 +96,15 @@ function walkIndex(reader: DriverConnection, table: string, index: string): stri
 }
 
 /** Returns a statement that reads a table in its stored order, which needs no sorting. */
-function selectAll(reader: DriverConnection, table: string): string {
+function selectAll(reader: DriverConnection, table: string): string | null {
+  const { wr, type } = prepare(reader, 'SELECT wr, type FROM pragma_table_list(?)').get(table) ?? {};
+  // The layout of a full-text index depends on the version of SQLite, so only its content and sizes are hashed.
+  if (type === 'virtual' || (type === 'shadow' && /_(data|idx)$/.test(table))) return null;
   const names = prepare(reader, 'SELECT name FROM pragma_table_xinfo(?) WHERE NOT hidden ORDER BY cid').all(
     table,
   );
   const columns = names.map(({ name }) => `own.${quoteName(name)}`);
-  const hasRowid = prepare(reader, 'SELECT wr FROM pragma_table_list(?)').get(table)?.wr === 0n;
+  const hasRowid = wr === 0n;
   const order = hasRowid
     ? ['own._rowid_']
     : prepare(reader, 'SELECT * FROM pragma_index_xinfo(?) WHERE key ORDER BY seqno')
@@ -111,5 +118,8 @@ function selectAll(reader: DriverConnection, table: string): string {
       `CASE typeof(${column}) WHEN 'text' THEN 't' || hex(${column}) WHEN 'blob' THEN 'b' || hex(${column})
        ELSE ${column} END AS c${position}`,
   );
+  // A table can have as many columns as a result, which leaves none for the rowid.
+  if (values.length > COLUMNS_MAX)
+    values.splice(0, 2, `own._rowid_ || ' ' || quote(${values[1]?.replace(/ AS c1$/, '')}) AS c0`);
   return `SELECT ${values.join()} FROM ${quoteName(table)} AS own ORDER BY ${order.join()}`;
 }

@@ -4,7 +4,7 @@ import type { SqlConnection } from './connection.ts';
 import { type Connect, type DriverConnection, quoteName } from './driver.ts';
 import type { SqlMigration } from './options.ts';
 import { statementsOf } from './sql-text.ts';
-import { whyNotInCommand } from './statement-rules.ts';
+import { kindOf, whyNotInCommand, whyNotUnderSecondRules } from './statement-rules.ts';
 
 const SYNTAX_ERROR = /syntax error$|^unrecognized token|^incomplete input/;
 const QUOTED_LENGTH_MAX = 200;
@@ -15,14 +15,23 @@ const QUOTED_LENGTH_MAX = 200;
  *
  * @throws StateMachineFailed
  */
-export function checkSteps(steps: readonly SqlMigration[], version: number, connect: Connect): void {
+export function checkSteps(
+  steps: readonly SqlMigration[],
+  version: number,
+  connect: Connect,
+  hasSecondRules: boolean,
+): void {
   if (version >= steps.length) return;
   const empty = connect(':memory:');
   try {
     for (const [at, step] of steps.entries()) {
       if (at < version || typeof step !== 'string') continue;
       for (const { sql, tokens } of statementsOf(step)) {
-        const why = whyNotInCommand(tokens) ?? syntaxErrorOf(sql, empty);
+        // Pragmas and the like are left to the trial, because merely compiling one can apply it.
+        if (hasSecondRules && (kindOf(tokens) === null || /^sqlite_stat\d$/.test(tokens[2]?.text ?? '')))
+          continue;
+        const refusal = hasSecondRules ? whyNotUnderSecondRules(tokens, new Set()) : whyNotInCommand(tokens);
+        const why = refusal ?? syntaxErrorOf(sql, empty);
         if (why !== null) throw stepFailed(at + 1, sql, new CommandRefused(why));
       }
     }

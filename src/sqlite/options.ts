@@ -31,6 +31,13 @@ export interface SqliteOptions<Command, Result, Query, Answer>
   readonly migrations?: readonly SqlMigration[] | undefined;
   /** The oldest version that `apply` and `query` support, at which a new cluster starts. Default: 1. */
   readonly versionMin?: number | undefined;
+  /** If true, a new cluster starts with all the migrations that every member has. Default: false. */
+  readonly startAtLatest?: boolean | undefined;
+  /**
+   * The rules for the SQL of commands. With 1, this replica supports only the first. With 2, commands wait until every
+   * member supports the second. By default, a new cluster starts with the second rules if all its members support them.
+   */
+  readonly rules?: 1 | 2 | undefined;
   /**
    * Applies one command atomically. It must be synchronous and deterministic. If it throws `CommandRefused`, as
    * `db` does for a violated constraint, its changes are undone. Any other error stops the replica.
@@ -58,6 +65,8 @@ export const sqliteOptions: OptionTable<SqliteOptions<never, unknown, never, unk
   migrations: expecting('one or more SQL strings or functions in an array', areMigrations),
   versionMin: (name, version, { migrations = [''] }) =>
     areMigrations(migrations) ? anInteger(1, migrations.length)(name, version, null) : [],
+  rules: anInteger(1, 2),
+  startAtLatest: expecting('true or false', (value) => typeof value === 'boolean'),
   // The node validates these hooks.
   events: unchecked,
   timedSince: unchecked,

@@ -1,6 +1,8 @@
 // A snapshot is a header, the database file, and the committed part of the write-ahead log (WAL). SQLite recovers
 // these two files as it does after a crash. The header has a tag of 8 bytes and the two lengths, 8 bytes each.
+// The WAL holds earlier versions of pages, with deleted rows, so it is now merged into the database and left empty.
 import { unsupportedFormat } from '../node/state/persistence/unsupported-format.ts';
+import { bufferOf } from '../platform/buffer-of.ts';
 import type { DiskFile } from '../platform/disk.ts';
 
 /** A file that is part of a snapshot, up to `length`. */
@@ -14,20 +16,50 @@ const TAG = `ksqlite${FORMAT}`;
 const HEADER_BYTES = 24;
 const CHUNK_BYTES = 256 * 1024;
 
-export async function* encodeSnapshot(database: SnapshotPart, wal: SnapshotPart): AsyncGenerator<Uint8Array> {
+/** @param database - Its length is that of the committed state, which can differ from that of the file. */
+export async function* encodeSnapshot(
+  database: SnapshotPart,
+  wal: SnapshotPart,
+  pageBytes: number,
+): AsyncGenerator<Uint8Array> {
   const header = Buffer.alloc(HEADER_BYTES);
   header.write(TAG, 'latin1');
   header.writeBigUInt64BE(BigInt(database.length), 8);
-  header.writeBigUInt64BE(BigInt(wal.length), 16);
   yield header;
-  for (const { file, length } of [database, wal]) {
-    for (let offset = 0; offset < length; offset += CHUNK_BYTES) {
-      const wanted = Math.min(CHUNK_BYTES, length - offset);
-      const chunk = await file.read(offset, wanted);
-      if (chunk.length < wanted) throw new Error('a file of the SQLite database shrank during a snapshot');
-      yield chunk;
+  const latest = await latestPagesOf(wal, pageBytes);
+  for (let offset = 0; offset < database.length; offset += CHUNK_BYTES) {
+    const chunk = Buffer.alloc(Math.min(CHUNK_BYTES, database.length - offset));
+    const stored = await database.file.read(offset, chunk.length);
+    chunk.set(stored);
+    const reads: Promise<void>[] = [];
+    for (let at = 0; at < chunk.length; at += pageBytes) {
+      const inWal = latest.get(offset + at);
+      if (inWal !== undefined)
+        reads.push(readFully(wal, inWal, pageBytes).then((page) => chunk.set(page, at)));
     }
+    await Promise.all(reads);
+    yield chunk;
   }
+}
+
+/** Maps the offset of each page in the database to that of its latest version in the WAL. */
+async function latestPagesOf(wal: SnapshotPart, pageBytes: number): Promise<Map<number, number>> {
+  // The WAL has a header of 32 bytes. Each frame has one of 24 bytes, which begins with the page's number.
+  const frameBytes = 24 + pageBytes;
+  const stepBytes = 64 * frameBytes;
+  const latest = new Map<number, number>();
+  for (let offset = 32; offset < wal.length; offset += stepBytes) {
+    const frames = await readFully(wal, offset, Math.min(stepBytes, wal.length - offset));
+    for (let at = 0; at < frames.length; at += frameBytes)
+      latest.set((frames.readUInt32BE(at) - 1) * pageBytes, offset + at + 24);
+  }
+  return latest;
+}
+
+async function readFully({ file }: SnapshotPart, offset: number, length: number): Promise<Buffer> {
+  const bytes = await file.read(offset, length);
+  if (bytes.length < length) throw new Error('a file of the SQLite database shrank during a snapshot');
+  return bufferOf(bytes);
 }
 
 /**

@@ -2,39 +2,63 @@ import { CommandRefused } from '../common/errors.ts';
 import { bufferOf } from '../platform/buffer-of.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { formatValue } from '../raft/option-validation.ts';
-import type { RunResult, SqlParameters, SqlRow, SqlValue } from './connection.ts';
+import type { RowShape, RunResult, SqlColumn, SqlParameters, SqlValue } from './connection.ts';
 import {
   classifyError,
   type DriverConnection,
-  type DriverRow,
   type DriverValue,
-  prepare,
-  type RunnableStatement,
+  extendedCodeOf,
+  lacksCode,
 } from './driver.ts';
-import { ExactQueries } from './exact-queries.ts';
-import { type ParsedStatement, statementsOf, type Token } from './sql-text.ts';
-import { kindOf, outerWordsOf, type StatementKind } from './statement-rules.ts';
+import { type ArrayStatement, ExactQueries, plainStatement } from './exact-queries.ts';
+import { type ParsedStatement, statementsOf } from './sql-text.ts';
+import {
+  introspectionOf,
+  kindOf,
+  outerWordsOf,
+  type StatementKind,
+  whyNotInQuery,
+} from './statement-rules.ts';
 
-/** The differences between the runner of commands and the runner of queries. */
+/** The differences between the runners of queries, and of commands under the first and the second rules. */
 export interface RunnerRole {
-  /** Returns the reason why a statement is refused, or null. */
-  whyNot(tokens: readonly Token[]): string | null;
-  /** Runs a statement that changes the schema. */
-  changeSchema?(change: () => void): void;
+  /**
+   * Returns the statement to run, or a function that carries it out.
+   *
+   * @throws CommandRefused
+   */
+  admit(statement: ParsedStatement): ParsedStatement | (() => void);
+  /** Called before the statements of `exec`. */
+  beforeScript?(sql: string): void;
+  /** Runs a statement that the driver has compiled. */
+  around?<T>(statement: ParsedStatement, kind: StatementKind | null, run: () => T): T;
   /** Called with an error that other replicas need not get, before it is thrown. */
   failed(error: unknown): void;
-  /** Whether to use `ExactQueries`. Commands may not, because their old entries must replay as they first did. */
-  readonly isExact?: boolean;
+  /** False under the first rules, whose entries must replay without `ExactQueries` and without result codes. */
+  readonly isExact: boolean;
 }
 
-interface Compiled extends Pick<ParsedStatement, 'parameters'> {
-  readonly statement: RunnableStatement;
+interface Compiled {
+  readonly parsed: ParsedStatement;
+  readonly statement: ArrayStatement | (() => void);
   readonly kind: StatementKind | null;
   readonly returnsRows: boolean;
 }
 
 const CACHED_STATEMENTS_MAX = 200;
 const CACHED_SQL_LENGTH_MAX = 10_000;
+
+/** Returns a runner that applies the rules of queries. */
+export function queryRunner(connection: DriverConnection, failed: (error: unknown) => void): SqlRunner {
+  const admit = (statement: ParsedStatement): ParsedStatement =>
+    introspectionOf(statement) ?? unlessRefused(statement, whyNotInQuery(statement.tokens));
+  return new SqlRunner(connection, { admit, failed, isExact: true });
+}
+
+export function unlessRefused<T>(value: T, why: string | null): T {
+  if (why !== null) throw new CommandRefused(why);
+  return value;
+}
 
 /**
  * Runs the user's SQL on one connection, with the same values and errors on every driver. An error that every
@@ -45,11 +69,12 @@ export class SqlRunner {
   readonly #role: RunnerRole;
   readonly #exact: ExactQueries | null;
   readonly #cache = new Map<string, Compiled>();
+  #counts: ArrayStatement | null = null;
 
   constructor(connection: DriverConnection, role: RunnerRole) {
     this.#connection = connection;
     this.#role = role;
-    this.#exact = role.isExact === true ? new ExactQueries(connection) : null;
+    this.#exact = role.isExact ? new ExactQueries(connection) : null;
   }
 
   /** Forgets the prepared statements, which a driver may not describe correctly after a change of the schema. */
@@ -57,50 +82,117 @@ export class SqlRunner {
     this.#cache.clear();
   }
 
-  check(sql: string): void {
-    this.#guarded(() => this.#compiled(sql));
+  /** Compiles the statement, and returns whether it has rows. */
+  check(sql: string): boolean {
+    return this.guarded(() => this.#compiled(sql).returnsRows);
+  }
+
+  columns(sql: string): SqlColumn[] {
+    const { statement } = this.guarded(() => this.#compiled(sql));
+    return typeof statement === 'function' ? [] : statement.columns().map((column) => ({ ...column }));
   }
 
   exec(sql: string): void {
-    this.#guarded(() => {
-      for (const parsed of parse(sql)) this.#run(this.#compile(parsed), []);
+    this.guarded(() => {
+      const statements = parse(sql);
+      this.#role.beforeScript?.(sql);
+      for (const parsed of statements) this.#run(this.#compile(parsed), []);
     });
   }
 
   run(sql: string, parameters: SqlParameters): RunResult {
-    return this.#guarded(() => this.#run(this.#compiled(sql), parameters));
+    return this.guarded(() => this.#run(this.#compiled(sql), parameters));
   }
 
   /** Returns the statement's rows. With `isFirstEnough`, it may leave out those after the first. */
-  rows(sql: string, parameters: SqlParameters, isFirstEnough: boolean): SqlRow[] {
-    return this.#guarded(() => {
+  rows(sql: string, parameters: SqlParameters, isFirstEnough: boolean, shape: RowShape): unknown[] {
+    return this.guarded(() => {
       const compiled = this.#compiled(sql);
-      if (!compiled.returnsRows) {
+      const { statement, kind, returnsRows } = compiled;
+      if (!returnsRows || typeof statement === 'function') {
         this.#run(compiled, parameters);
         return [];
       }
-      const values = bind(compiled, parameters);
       // A write always runs to its end, because SQLite reports a violated foreign key only there.
-      if (!isFirstEnough || compiled.kind === 'write') return compiled.statement.all(...values).map(rowOf);
-      const row = compiled.statement.get(...values);
-      return row === undefined ? [] : [rowOf(row)];
+      const rows = this.#rows(
+        compiled,
+        statement,
+        bind(compiled.parsed, parameters),
+        isFirstEnough && kind !== 'write',
+      );
+      const read = (value: DriverValue = null): SqlValue =>
+        shape.hasBigInts && typeof value === 'bigint' ? value : readValue(value);
+      if (shape.isRaw) return rows.map((row) => row.map(read));
+      const columns = statement.columns();
+      return rows.map((row) => Object.fromEntries(columns.map(({ name }, at) => [name, read(row[at])])));
     });
+  }
+
+  /** Runs `body`, and turns an error that every replica gets into `CommandRefused`. */
+  guarded<T>(body: () => T): T {
+    try {
+      return body();
+    } catch (error) {
+      if (error instanceof CommandRefused) throw error;
+      if (classifyError(error) === 'statement')
+        throw new CommandRefused(messageOf(error), this.#role.isExact ? extendedCodeOf(error) : undefined);
+      this.#role.failed(error);
+      throw error;
+    }
   }
 
   #run(compiled: Compiled, parameters: SqlParameters): RunResult {
     const { statement, kind, returnsRows } = compiled;
-    const values = bind(compiled, parameters);
-    let counts: { changes?: DriverValue; lastInsertRowid?: DriverValue };
-    if (kind === 'write' && !returnsRows) counts = statement.run(...values);
-    else {
-      if (returnsRows) statement.all(...values);
-      else this.#role.changeSchema?.(() => statement.run(...values));
-      counts = this.#compiled(COUNTS).statement.get() ?? {};
+    const values = bind(compiled.parsed, parameters);
+    let counts: ReturnType<ArrayStatement['run']> | undefined;
+    if (typeof statement === 'function') statement();
+    else if (returnsRows) this.#rows(compiled, statement, values, false);
+    else counts = this.#around(compiled, () => statement.run(values));
+    if (kind !== 'write' || counts === undefined) {
+      this.#counts ??= plainStatement(this.#connection, COUNTS, true);
+      const [changes = 0n, lastInsertRowid = 0n] = this.#counts.rows([], true)[0] as bigint[];
+      counts = { changes, lastInsertRowid };
     }
     return {
       changes: kind === 'write' ? Number(counts.changes) : 0,
-      lastInsertRowid: readValue(counts.lastInsertRowid ?? 0) as number | bigint,
+      lastInsertRowid: readValue(counts.lastInsertRowid) as number | bigint,
     };
+  }
+
+  #rows(
+    compiled: Compiled,
+    statement: ArrayStatement,
+    values: DriverValue[],
+    isFirstEnough: boolean,
+  ): DriverValue[][] {
+    const rows = (): DriverValue[][] => statement.rows(values, isFirstEnough);
+    if (!this.#role.isExact) return rows();
+    return this.#around(compiled, () => {
+      try {
+        return rows();
+      } catch (error) {
+        // A failed write is undone unless its conflict resolution is FAIL, so `run` fails alike, but with the code.
+        if (lacksCode(error) && compiled.kind === 'write') this.#explain(statement, values, error);
+        throw error;
+      }
+    });
+  }
+
+  /** Repeats a failed write inside a savepoint, and throws its error if that has the same message. */
+  #explain(statement: ArrayStatement, values: DriverValue[], error: unknown): void {
+    if (classifyError(error) === 'local') return;
+    this.#connection.exec('SAVEPOINT kontiki_repeat');
+    try {
+      statement.run(values);
+    } catch (again) {
+      if (messageOf(again) === messageOf(error) || classifyError(again) !== 'statement') throw again;
+    } finally {
+      this.#connection.exec('ROLLBACK TO kontiki_repeat; RELEASE kontiki_repeat');
+    }
+  }
+
+  #around<T>({ parsed, kind }: Compiled, run: () => T): T {
+    return this.#role.around === undefined ? run() : this.#role.around(parsed, kind, run);
   }
 
   #compiled(sql: string): Compiled {
@@ -115,26 +207,18 @@ export class SqlRunner {
     return compiled;
   }
 
-  #compile(parsed: ParsedStatement): Compiled {
-    const { sql, tokens, parameters } = parsed;
-    const why = this.#role.whyNot(tokens);
-    if (why !== null) throw new CommandRefused(why);
-    const kind = kindOf(tokens);
-    const returnsRows = kind === 'write' ? outerWordsOf(tokens).includes('returning') : kind !== 'schema';
+  #compile(written: ParsedStatement): Compiled {
+    const parsed = this.#role.admit(written);
+    if (typeof parsed === 'function')
+      return { parsed: written, statement: parsed, kind: null, returnsRows: false };
+    const kind = kindOf(parsed.tokens);
+    const returnsRows =
+      kind === 'write' ? outerWordsOf(parsed.tokens).includes('returning') : kind !== 'schema';
     const statement =
-      kind === 'read' && this.#exact !== null ? this.#exact.prepare(parsed) : prepare(this.#connection, sql);
-    return { statement, kind, returnsRows, parameters };
-  }
-
-  #guarded<T>(body: () => T): T {
-    try {
-      return body();
-    } catch (error) {
-      if (error instanceof CommandRefused) throw error;
-      if (classifyError(error) === 'statement') throw new CommandRefused(messageOf(error));
-      this.#role.failed(error);
-      throw error;
-    }
+      (kind === 'read' || kind === 'write') && this.#exact !== null
+        ? this.#exact.prepare(parsed, kind, returnsRows)
+        : plainStatement(this.#connection, parsed.sql, returnsRows);
+    return { parsed, statement, kind, returnsRows };
   }
 }
 
@@ -146,7 +230,7 @@ function parse(sql: unknown): Iterable<ParsedStatement> {
   return statementsOf(sql);
 }
 
-function bind({ parameters }: Compiled, given: SqlParameters): DriverValue[] {
+function bind({ parameters }: ParsedStatement, given: SqlParameters): DriverValue[] {
   const [first] = given;
   const named = typeof first === 'object' && first !== null && !(first instanceof Uint8Array) ? first : null;
   let positions = 0;
@@ -177,12 +261,6 @@ function writeValue(value: unknown, parameter: string | number): DriverValue {
 
 /** `node:sqlite` binds an empty array that has no memory as NULL. */
 export const EMPTY_BLOB: Uint8Array = Buffer.from(new ArrayBuffer(1), 0, 0);
-
-function rowOf(row: DriverRow): SqlRow {
-  const plain = { ...row };
-  for (const name in plain) plain[name] = readValue(plain[name] ?? null);
-  return plain;
-}
 
 function readValue(value: DriverValue): SqlValue {
   if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : value;

@@ -71,6 +71,17 @@ export function* statementsOf(
   }
 }
 
+/** Calls `visit` for each token of one statement, in order, with its source text and position. */
+export function visitTokens(text: string, visit: (source: string, at: number) => void): void {
+  for (let at = 0; at < text.length; ) {
+    TOKEN.lastIndex = at;
+    const { 0: match, groups = {} } = TOKEN.exec(text) as RegExpExecArray;
+    const source = groups.quote === undefined ? match : text.slice(at, endOfQuote(text, at));
+    if (groups.space === undefined) visit(source, at);
+    at += source.length;
+  }
+}
+
 /** Returns true if the token is the given keyword, which must be in lower case. */
 export function isWord(token: Token | undefined, word: string): boolean {
   return token?.kind === 'word' && token.text === word;
@@ -102,6 +113,7 @@ function tokenOf(text: string, groups: Record<string, string | undefined>): Toke
 
 /** The body of a trigger contains semicolons, and ends with `; END`. */
 function isInsideTrigger(tokens: readonly Token[]): boolean {
-  if (!isWord(tokens[0], 'create') || !isWord(tokens[1], 'trigger')) return false;
+  const isTemporary = isWord(tokens[1], 'temp') || isWord(tokens[1], 'temporary');
+  if (!isWord(tokens[0], 'create') || !isWord(tokens[isTemporary ? 2 : 1], 'trigger')) return false;
   return !(isWord(tokens.at(-1), 'end') && isSymbol(tokens.at(-2), ';'));
 }

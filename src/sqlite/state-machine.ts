@@ -1,25 +1,30 @@
 import { resolve } from 'node:path';
-import { StateDamaged } from '../common/errors.ts';
+import { CommandRefused, StateDamaged } from '../common/errors.ts';
 import { assertOptions } from '../common/option-checks.ts';
 import type { StoredState } from '../node/base/persistence.ts';
 import {
   type ApplyMeta,
   hooks,
+  type Migration,
   type QueryContext,
   type RestoreMeta,
+  type Stamp,
+  type StampHooks,
   type StateMachine,
   type StateMachineHooks,
 } from '../node/base/state-machine.ts';
+import { deriveStamp } from '../node/state/time/stamp-table.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { connectionOf, type SqlConnection } from './connection.ts';
 import { classifyError, prepare } from './driver.ts';
-import { LibraryState } from './library-state.ts';
+import { type DriverProbe, probeDriver } from './driver-probe.ts';
+import { FORMATS, LibraryState } from './library-state.ts';
 import { hasRows, logicalDigest } from './logical-digest.ts';
 import { checkSteps, runStep } from './migrations.ts';
-import { OpenState } from './open-state.ts';
+import { OpenState, PROVISIONAL_STAMP, type Speculation } from './open-state.ts';
 import { type SqliteOptions, type SqlMigration, sqliteOptions } from './options.ts';
 import { StateDirectory } from './state-directory.ts';
 import { WalDatabase } from './wal-database.ts';
@@ -44,7 +49,9 @@ export function sqliteStateMachine<Command, Result, Query, Answer>(
   return new Sqlite(options);
 }
 
-class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Command, Result, Query, Answer> {
+export class Sqlite<Command, Result, Query, Answer>
+  implements SqliteStateMachine<Command, Result, Query, Answer>
+{
   readonly [hooks]: StateMachineHooks;
   readonly #options: SqliteOptions<Command, Result, Query, Answer>;
   readonly #migrations: readonly SqlMigration[];
@@ -59,16 +66,29 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
   /** Resolves when all digests that have begun have ended. */
   #digests: Promise<void> = Promise.resolve();
   #isClosed = false;
+  #generation = 0;
+  #probe: DriverProbe | null = null;
+  /** The stamps of the steps that were activated while the active version was below `versionMin`. */
+  readonly #waitingSteps = new Map<number, Stamp>();
 
   constructor(options: SqliteOptions<Command, Result, Query, Answer>) {
     this.#options = options;
     this.#migrations = options.migrations ?? [''];
     this.#directory = new StateDirectory(this.#disk, resolve(options.directory));
     const { timers, events, timedSince } = options;
+    const stampMode = (): StampHooks['mode'] => this.#stampMode();
     this[hooks] = {
       versions: { min: options.versionMin ?? 1, max: this.#migrations.length },
-      migrate: ({ to }) => this.#migrateTo(to),
-      tryMigrate: ({ to }) => this.#state.attempt(() => this.#migrateTo(to)),
+      migrate: ({ to, stamp }) => this.#migrateTo(to, stamp),
+      tryMigrate: ({ to, stamp }) => this.#state.attempt(() => this.#migrateTo(to, stamp)),
+      startsAtHighestVersion: options.startAtLatest === true,
+      stamps: {
+        get mode() {
+          return stampMode();
+        },
+        activated: (activation) => this.#onActivated(activation),
+      },
+      environment: () => this.#probe?.environment ?? 'an unopened database',
       digest: () => {
         const digest = this.#digest();
         this.#digests = Promise.allSettled([this.#digests, digest]).then(() => {});
@@ -80,16 +100,17 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
       persistence: {
         open: () => this.#inTurn(() => this.#open()),
         commit: (commit) => this.#state.commit(commit),
+        stage: (commit) => this.#state.stage(commit),
         sync: () => this.#inTurn(() => this.#state.database.sync()),
         discard: () => this.#inTurn(() => this.#createEmpty()),
         quarantine: () => this.#inTurn(() => this.#quarantine()),
         close: () => this.#close(),
       },
       ...(timers && {
-        timers: { fire: (timer, meta) => this.#change(meta, (db) => timers.fire(db, timer, meta)) },
+        timers: { fire: (timer, meta) => this.#change(meta, (db) => timers.fire(db, timer, meta), 'hook') },
       }),
       ...(options.clusterChanged && {
-        clusterChanged: (meta) => this.#change(meta, (db) => options.clusterChanged?.(db, meta)),
+        clusterChanged: (meta) => this.#change(meta, (db) => options.clusterChanged?.(db, meta), 'hook'),
       }),
       ...(events && { events }),
       ...(timedSince !== undefined && { timedSince }),
@@ -98,6 +119,30 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
 
   get sqliteVersion(): string | null {
     return this.#sqliteVersion;
+  }
+
+  /** The path of the database file. */
+  get path(): string {
+    return this.#directory.currentPath;
+  }
+
+  /** Grows whenever the database file may have been replaced. */
+  get generation(): number {
+    return this.#generation;
+  }
+
+  get state(): OpenState {
+    return this.#state;
+  }
+
+  /** See `OpenState.useStamp`. */
+  useStamp(stamp: Stamp): void {
+    this.#state.useStamp(stamp);
+  }
+
+  /** Call it only synchronously inside `query`, when no commit or checkpoint is in progress. */
+  speculate(): Speculation {
+    return this.#state.speculate();
   }
 
   apply(command: Command, meta: ApplyMeta): Result {
@@ -150,14 +195,57 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
     return this.#current;
   }
 
-  #change<T>({ version = 1 }: ApplyMeta, body: (db: SqlConnection) => T): T {
+  #change<T>({ version = 1, stamp }: ApplyMeta, body: (db: SqlConnection) => T, call?: 'hook'): T {
+    if (stamp === undefined && this.#state.library.format !== FORMATS.firstRules)
+      throw new Error(
+        'the initial migrations need the second rules of SQL, but this entry follows the first',
+      );
     // Kontiki does not call `migrate` for the versions up to `versionMin`, which may have been raised.
-    this.#migrateTo(version);
-    return this.#state.change(() => synchronous(body(this.#forCommands)));
+    this.#migrateTo(version, stamp);
+    return this.#state.change(() => synchronous(body(this.#forCommands)), stamp, call);
+  }
+
+  #stampMode(): StampHooks['mode'] {
+    const { rules } = this.#options;
+    if (rules === 1 || this.#probe?.lacks.length !== 0) return 'off';
+    return rules === 2 || this.#current?.library.format === FORMATS.provisional ? 'required' : 'optional';
+  }
+
+  /**
+   * The steps up to `versionMin` ran when the database was created, without a stamp. If the log activates some of them
+   * only now, or they were provisional, no command has been applied, and they run again as on every other replica.
+   */
+  async #onActivated({ from, to, stamp }: Migration & { readonly stamp: Stamp }): Promise<void> {
+    const state = this.#state;
+    const steps = this.#waitingSteps;
+    for (let step = from + 1; step <= to; step += 1) steps.set(step, stamp);
+    if (to < (this.#options.versionMin ?? 1)) return;
+    const first = Math.min(to + 1, ...steps.keys());
+    const isProvisional = state.library.format === FORMATS.provisional;
+    if (isProvisional || state.version >= first) {
+      // Each commit here leaves a provisional database, which is built again after a crash.
+      state.dropSchema(stamp);
+      state.setFormat(FORMATS.provisional);
+      await state.commit(null);
+      await this.#createSchema(first - 1, steps.get(first) ?? stamp);
+    }
+    for (let step = first; step <= to; step += 1) this.#migrateTo(step, steps.get(step));
+    state.setFormat(FORMATS.secondRules);
+    steps.clear();
+  }
+
+  #testDriver(): void {
+    const probe = probeDriver(this.#options.connect);
+    this.#probe = probe;
+    if (probe.lacks.length === 0 || (this.#options.rules === 1 && probe.canRefuse)) return;
+    const problem = `the SQLite driver (${probe.environment}) lacks ${probe.lacks.join(', ')}, so it cannot run the second rules of SQL${probe.canRefuse ? '' : ', or refuse random() and the current time as other replicas do'}: use a later Node.js or better-sqlite3`;
+    if (this.#options.rules === 2) throw new Error(problem);
+    process.emitWarning(problem, { type: 'KontikiWarning', code: 'KONTIKI_SQLITE_DRIVER' });
   }
 
   async #open(): Promise<StoredState | null> {
     const { currentPath } = this.#directory;
+    this.#testDriver();
     const damage = await this.#directory.open();
     if (damage !== null) throw new StateDamaged(damage);
     try {
@@ -165,7 +253,7 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
       const stored = this.#state.library.read();
       // The steps up to `versionMin` run at once in a new database, and report their own errors.
       const done = stored === null ? (this.#options.versionMin ?? 1) : this.#state.version;
-      checkSteps(this.#migrations, done, this.#options.connect);
+      checkSteps(this.#migrations, done, this.#options.connect, this.#stampMode() !== 'off');
       if (stored !== null) return stored;
       if (await this.#holdsData())
         throw new StateDamaged(
@@ -186,6 +274,7 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
       this.#sqliteVersion = String(
         prepare(database.pin, 'SELECT sqlite_version() AS version').get()?.version,
       );
+      this.#generation += 1;
       this.#current = new OpenState(database, (error) => this.#directory.markDamaged(error));
     } catch (error) {
       await database.close();
@@ -210,11 +299,11 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
   /** Whether the database has rows other than those that its migrations insert. */
   async #holdsData(): Promise<boolean> {
     const state = this.#state;
-    if (!hasRows(state.database.writer)) return false;
+    if (state.library.format === FORMATS.provisional || !hasRows(state.database.writer)) return false;
     const database = await WalDatabase.open(this.#disk, this.#directory.scratchPath, this.#options.connect);
     try {
       const fresh = new OpenState(database, () => {});
-      this.#migrateTo(Math.min(state.version, this.#migrations.length), fresh);
+      this.#migrateTo(Math.min(state.version, this.#migrations.length), undefined, fresh);
       await fresh.commit(null);
       return (await this.#digest(fresh)) !== (await this.#digest());
     } finally {
@@ -223,22 +312,35 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
     }
   }
 
-  async #createSchema(): Promise<void> {
-    this.#migrateTo(this.#options.versionMin ?? 1);
-    await this.#state.commit(null);
+  /** Runs the initial steps under the first rules, as earlier releases did, or under the second if those refuse them. */
+  async #createSchema(version = this.#options.versionMin ?? 1, stamp = PROVISIONAL_STAMP): Promise<void> {
+    const state = this.#state;
+    try {
+      state.attempt(() => this.#migrateTo(version), true);
+    } catch (error) {
+      if (!(Object(error).cause instanceof CommandRefused) || this.#stampMode() === 'off') throw error;
+      this.#migrateTo(version, stamp);
+      state.setFormat(FORMATS.provisional);
+    }
+    await state.commit(null);
   }
 
-  #migrateTo(version: number, state = this.#state): void {
+  #migrateTo(version: number, stamp?: Stamp, state = this.#state): void {
     while (state.version < version) {
       const step = this.#migrations[state.version] as SqlMigration;
       const db = state === this.#current ? this.#forCommands : connectionOf(() => state.commands);
-      state.migrate(() => synchronous(runStep(step, state.version + 1, db)));
+      state.migrate(
+        () => synchronous(runStep(step, state.version + 1, db)),
+        stamp && deriveStamp(stamp, `step ${state.version + 1}`),
+      );
     }
   }
 
   async #digest(state = this.#state): Promise<string> {
     try {
-      return await state.committed().read((view) => logicalDigest(view, nodeClock()));
+      return await state
+        .committed()
+        .read((view) => logicalDigest(view, nodeClock(), state.library.format !== FORMATS.firstRules));
     } catch (error) {
       state.onReadError(error);
       throw error;
@@ -248,7 +350,7 @@ class Sqlite<Command, Result, Query, Answer> implements SqliteStateMachine<Comma
   async #closeCurrent(): Promise<void> {
     const state = this.#current;
     this.#current = null;
-    await state?.database.close();
+    await state?.close();
   }
 
   async #close(): Promise<void> {

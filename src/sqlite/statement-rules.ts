@@ -1,6 +1,6 @@
 // The rules work on the SQL text, because `better-sqlite3` has no authorizer and both drivers must refuse the same
 // statements. Triggers and views are created by statements, so the rules cover their bodies too.
-import { isSymbol, isWord, type Token } from './sql-text.ts';
+import { isSymbol, isWord, type ParsedStatement, statementsOf, type Token, visitTokens } from './sql-text.ts';
 
 /** Whether a statement only reads, changes rows, or changes the schema. */
 export type StatementKind = 'read' | 'write' | 'schema';
@@ -21,7 +21,7 @@ export function whyNotInQuery(tokens: readonly Token[]): string | null {
   return 'a query can run only SELECT, VALUES and EXPLAIN QUERY PLAN';
 }
 
-/** Returns the reason why a command may not run the statement, or null if it may. */
+/** Returns the reason why a command may not run the statement under the first rules, or null if it may. */
 export function whyNotInCommand(tokens: readonly Token[]): string | null {
   const kind = kindOf(tokens);
   if (kind === null)
@@ -30,8 +30,7 @@ export function whyNotInCommand(tokens: readonly Token[]): string | null {
   if (isWord(tokens[0], 'create') && isWord(tokens[1], 'virtual'))
     return 'CREATE VIRTUAL TABLE is not allowed: the stored content of a virtual table can differ between replicas';
   const words = outerWordsOf(tokens);
-  if (kind === 'write' && !words.includes('into') && words.includes('limit'))
-    return 'LIMIT is not allowed in UPDATE and DELETE, because only some builds of SQLite support it: use a subquery';
+  if (kind === 'write' && !words.includes('into') && words.includes('limit')) return LIMIT;
   for (const [position, token] of tokens.entries()) {
     const next = tokens[position + 1];
     // Commands share a transaction. These two are the only ways in which one could affect the others.
@@ -41,10 +40,87 @@ export function whyNotInCommand(tokens: readonly Token[]): string | null {
       return 'INITIALLY DEFERRED is not allowed: a constraint must be checked before the command returns its result';
     if (token.text === 'temp' && isSymbol(next, '.')) return TEMP;
     // SQLite accepts a string in place of a name, so strings are checked too.
-    if (RESERVED_NAME.test(token.text))
-      return `${token.text} is not allowed in a command: it is internal, or can differ between replicas`;
+    if (RESERVED_NAME.test(token.text)) return reserved(token.text);
   }
   return null;
+}
+
+/**
+ * Like `whyNotInCommand`, under the second rules, for a statement that has a kind.
+ *
+ * @param shadows - The tables in which virtual tables keep their data. Only some drivers protect them.
+ */
+export function whyNotUnderSecondRules(
+  tokens: readonly Token[],
+  shadows: ReadonlySet<string>,
+): string | null {
+  const kind = kindOf(tokens);
+  const words = outerWordsOf(tokens);
+  if (kind === 'write' && !words.includes('into') && words.includes('limit')) return LIMIT;
+  if (isWord(tokens[0], 'create') && isWord(tokens[1], 'virtual')) {
+    const module = tokens[tokens.findIndex((token) => isWord(token, 'using')) + 1]?.text ?? '';
+    if (!/^(fts5|rtree|rtree_i32)$/.test(module)) return 'a virtual table must use fts5, rtree or rtree_i32';
+    if (tokens.some(({ text }) => text === 'contentless_delete'))
+      return 'contentless_delete is not allowed, because its ranks differ between versions of SQLite';
+  }
+  // SQLite accepts a string in place of a name, but not in a list of values that reads no table.
+  const isData = kind === 'write' && !tokens.some((token) => isWord(token, 'from') || isWord(token, 'in'));
+  const dataFrom = isData ? tokens.findIndex((token) => isWord(token, 'values')) : -1;
+  for (const [position, { kind: type, text }] of tokens.entries()) {
+    if (type === 'string' && dataFrom >= 0 && position > dataFrom) continue;
+    if (RESERVED_NAME.test(text) && (text !== 'sqlite_sequence' || kind === 'schema')) return reserved(text);
+    if (
+      shadows.has(text) &&
+      BEFORE_TABLE.test(tokens[position - (isSymbol(tokens[position - 1], '.') ? 3 : 1)]?.text ?? '')
+    )
+      return reserved(text);
+  }
+  return null;
+}
+
+const BEFORE_TABLE = /^(into|update|from|join|table|exists|replace|ignore|abort|fail|rollback)$/;
+const LIMIT =
+  'LIMIT is not allowed in UPDATE and DELETE, because only some builds of SQLite support it: use a subquery';
+const reserved = (name: string): string =>
+  `${name} is not allowed in a command: it is internal, or can differ between replicas`;
+
+/** Returns the name and the value of a `PRAGMA`, in lower case, or null for another statement. */
+export function pragmaOf(
+  tokens: readonly Token[],
+): { readonly name: string; readonly value: string | null } | null {
+  if (!isWord(tokens[0], 'pragma')) return null;
+  const [name, , ...rest] = tokens.slice(tokens[1]?.text === 'main' && isSymbol(tokens[2], '.') ? 3 : 1);
+  return { name: name?.text ?? '', value: rest.find(({ kind }) => kind !== 'symbol')?.text ?? null };
+}
+
+/** Returns the `SELECT` for a pragma that only describes the schema or the data, or null for another statement. */
+export function introspectionOf({ tokens, text }: ParsedStatement): ParsedStatement | null {
+  const pragma = pragmaOf(tokens);
+  if (pragma === null || !/^(table_x?info|index_(x?info|list)|foreign_key_(list|check))$/.test(pragma.name))
+    return null;
+  const written = /[(=]\s*["'`[]?(.*?)["'`\]]?\s*\)?\s*$/s.exec(text)?.[1];
+  const argument = written === undefined ? '' : `('${written.replaceAll("'", "''")}')`;
+  // The order in which SQLite checks the tables depends on when the connection was opened.
+  const order = pragma.name === 'foreign_key_check' ? ' ORDER BY 1, 2, 4' : '';
+  const [statement = null] = statementsOf(`SELECT * FROM pragma_${pragma.name}${argument}${order}`);
+  return statement;
+}
+
+/** Replaces the conflict resolution `ROLLBACK`, which would undo the other commands of the shared transaction. */
+export const ROLLBACK_MARK = 'ABORT/*ROLLBACK*/';
+
+/** Returns one statement with `ROLLBACK_MARK` in `OR ROLLBACK`, `ON CONFLICT ROLLBACK` and `RAISE(ROLLBACK`. */
+export function withoutRollback(sql: string): string {
+  let [result, copied, before] = ['', 0, ['', '']];
+  visitTokens(sql, (source, at) => {
+    const word = source.toLowerCase();
+    if (word === 'rollback' && /^((insert|update) or|on conflict|raise \()$/.test(before.join(' '))) {
+      result += sql.slice(copied, at) + ROLLBACK_MARK;
+      copied = at + source.length;
+    }
+    before = [before[1] ?? '', word];
+  });
+  return result + sql.slice(copied);
 }
 
 const TEMP = 'TEMP is not allowed: temporary objects are lost when a replica restarts';

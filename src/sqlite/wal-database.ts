@@ -1,13 +1,15 @@
 import { dirname } from 'node:path';
 import type { Disk, DiskFile } from '../platform/disk.ts';
 import { fileSizeOf } from '../platform/files/node-file-probes.ts';
-import { type Connect, type DriverConnection, prepare } from './driver.ts';
-import { encodeSnapshot } from './snapshot-format.ts';
+import { messageOf } from '../platform/thrown-value.ts';
+import { type Connect, classifyError, type DriverConnection, prepare, quoteName } from './driver.ts';
+import { encodeSnapshot, type SnapshotPart } from './snapshot-format.ts';
 
 /** The size of the WAL at which it is copied into the database file. SQLite's default is about the same. */
 const CHECKPOINT_BYTES = 4 * 1024 * 1024;
 /** A snapshot whose first chunk was not read while the WAL grew by this much counts as abandoned. */
 const ABANDONED_BYTES = 16 * CHECKPOINT_BYTES;
+const BUSY_TIMEOUT_MS = 5_000;
 /** Marks a database file as Kontiki's: "Knti". */
 export const APPLICATION_ID = 0x4b6e7469;
 
@@ -101,6 +103,37 @@ export class WalDatabase {
     if (this.#holds.size === 0) return this.#checkpoint();
   }
 
+  /**
+   * Frees unused pages; the file shrinks at the next checkpoint. SQLite would renumber the rows of a table that has no
+   * index, so each table gets an empty one meanwhile. No replicated state changes, so a failure is only reported.
+   */
+  vacuum(): void {
+    const writer = this.#writer;
+    try {
+      const tables = prepare(writer, UNINDEXED_TABLES).all();
+      const indexes = tables.map(
+        ({ name }, at) => `CREATE INDEX main.kontiki_vacuum_${at} ON ${quoteName(name)} (0 + 0) WHERE 0;`,
+      );
+      writer.exec(`BEGIN; ${indexes.join('')} COMMIT; VACUUM`);
+    } catch (error) {
+      if (classifyError(error) === 'damage') throw error;
+      attempt(writer, 'ROLLBACK');
+      process.emitWarning(`VACUUM of ${this.#path} failed: ${messageOf(error)}`, { type: 'KontikiWarning' });
+    }
+    this.dropVacuumIndexes();
+    this.#checkpointAtBytes = 0;
+  }
+
+  /** Also called on opening, because a crash can leave these indexes. */
+  dropVacuumIndexes(): void {
+    const indexes = prepare(
+      this.#writer,
+      `SELECT name FROM main.sqlite_schema WHERE name GLOB 'kontiki_vacuum_*'`,
+    ).all();
+    if (indexes.length > 0)
+      this.#writer.exec(`BEGIN; ${indexes.map(({ name }) => `DROP INDEX main.${name};`).join('')} COMMIT`);
+  }
+
   /** Makes all commits durable. SQLite has synced the database file before it reused any frame of the WAL. */
   sync(): Promise<void> {
     return this.#onFile('wal', (file) => file.sync());
@@ -112,12 +145,15 @@ export class WalDatabase {
    * @param verify - Called after the last chunk. If it rejects, so does the iterator.
    */
   snapshot(verify: () => Promise<void>): AsyncIterableIterator<Uint8Array> {
-    const part = (name: 'database' | 'wal', length: number): Parameters<typeof encodeSnapshot>[0] => ({
+    const part = (name: 'database' | 'wal', length: number): SnapshotPart => ({
       length,
       file: { read: (offset, bytes) => this.#onFile(name, (file) => file.read(offset, bytes)) },
     });
     const walBytes = this.#passiveCheckpoint();
-    const chunks = encodeSnapshot(part('database', fileSizeOf(this.#path)), part('wal', walBytes));
+    const [pages = 0, pageBytes = 0] = ['page_count', 'page_size'].map((name) =>
+      Number(prepare(this.#writer, `PRAGMA ${name}`).get()?.[name]),
+    );
+    const chunks = encodeSnapshot(part('database', pages * pageBytes), part('wal', walBytes), pageBytes);
     const hold: Hold = { untilWalBytes: walBytes + ABANDONED_BYTES };
     this.#holds.add(hold);
     const release = (): IteratorResult<Uint8Array> => {
@@ -238,7 +274,8 @@ export class WalDatabase {
   #openConnection(settings: string): DriverConnection {
     const connection = this.#connect(this.#path);
     this.#connections.add(connection);
-    connection.exec(settings);
+    // A reader in another process takes the write lock for an instant when it sees a half-written WAL index.
+    connection.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}; ${settings}`);
     return connection;
   }
 
@@ -274,6 +311,9 @@ function attempt(connection: DriverConnection, sql: string): void {
   }
 }
 
+const UNINDEXED_TABLES = `SELECT name FROM pragma_table_list WHERE schema = 'main' AND type = 'table' AND NOT wr
+  AND name NOT GLOB 'sqlite_*' AND name NOT IN (SELECT tbl_name FROM main.sqlite_schema WHERE type = 'index')`;
+
 const BEGIN_READ = 'BEGIN; PRAGMA user_version';
 
 /** SQLite truncates the WAL to `journal_size_limit` when it reuses it, so a larger file means a due checkpoint. */
@@ -282,5 +322,6 @@ const WRITER_SETTINGS = `
   PRAGMA checkpoint_fullfsync = ON;
   PRAGMA wal_autocheckpoint = 0;
   PRAGMA journal_size_limit = ${CHECKPOINT_BYTES};
+  PRAGMA secure_delete = ON;
   PRAGMA foreign_keys = ON;
   PRAGMA trusted_schema = ON`;

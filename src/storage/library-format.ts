@@ -19,6 +19,9 @@ import type { Entry, Index } from '../raft/log/entry.ts';
  *     table 0: format 2, state machine version 2, index 8
  *     any other table, unless it is empty: its rows sorted by key, each: key length 2, length 4, key, bytes
  *
+ * Once stamps are active, `format` is stored with the flag 0x100, so that releases without stamps refuse it, and an
+ * activation ends with a stamp. A record of table 3 holds only a stamp: the time 8 (a double), and the seed 32.
+ *
  * Neither is written before the first activation, so until then the cluster can return to an earlier release.
  */
 export interface Versions {
@@ -26,6 +29,21 @@ export interface Versions {
   readonly format: number;
   /** The version of the user's state machine. */
   readonly stateMachine: number;
+  /** Present once commands have stamps. */
+  readonly stamped?: true;
+}
+
+/** The wall-clock time and the randomness that the leader has recorded in the log. */
+export interface Stamp {
+  /** The leader's clock, in whole milliseconds since the Unix epoch. It goes back if a leader's clock is wrong. */
+  readonly time: number;
+  /** 64 hexadecimal digits that nobody could predict before the entry was appended. Every call gets its own. */
+  readonly seed: string;
+}
+
+/** The content of an activation entry. It has a stamp if and only if it is `stamped`. */
+export interface Activation extends Versions {
+  readonly stamp?: Stamp;
 }
 
 export interface ActiveVersions extends Versions {
@@ -45,6 +63,8 @@ export const FORMAT_MAX = TIME_FORMAT;
 export const VERSION_MAX = 0xffff;
 
 export const VERSIONS_TABLE = 0;
+export const STAMP_TABLE = 3;
+export const SEED_BYTES = 32;
 
 export const SNAPSHOT_MAGIC = 'KTKS';
 /** The version of a snapshot head that starts with library tables. */
@@ -54,6 +74,8 @@ export const VERSIONS_PREFIX_BYTES = 34;
 
 const RECORD_VERSION = 2;
 const RECORD_BYTES = 6;
+const STAMP_BYTES = 8 + SEED_BYTES;
+const STAMPED_FLAG = 0x100;
 const HEAD_BYTES = 13;
 const CONTENT_AT = HEAD_BYTES + 9;
 
@@ -69,17 +91,51 @@ export function sessionCommandKey(payload: Buffer): string | null {
   return payload[0] === 1 && payload[1] === 2 ? payload.toString('hex', 10, 34) : null;
 }
 
-export function encodeActivation(versions: Versions): Uint8Array {
+export function encodeActivation(versions: Activation): Uint8Array {
   const bytes = Buffer.alloc(RECORD_BYTES);
   bytes.set([RECORD_VERSION, VERSIONS_TABLE]);
   writeVersions(bytes, 2, versions);
-  return bytes;
+  return versions.stamp === undefined ? bytes : Buffer.concat([bytes, encodeStamp(versions.stamp)]);
 }
 
 /** Returns the versions that a session entry's payload activates, or null if it is no activation. */
-export function parseActivation(payload: Uint8Array): Versions | null {
+export function parseActivation(payload: Uint8Array): Activation | null {
   const isActivation = payload[0] === RECORD_VERSION && payload[1] === VERSIONS_TABLE;
-  return isActivation && payload.length === RECORD_BYTES ? readVersions(bufferOf(payload), 2) : null;
+  const versions = isActivation && payload.length >= RECORD_BYTES ? readVersions(bufferOf(payload), 2) : null;
+  if (versions?.stamped !== true) return payload.length === RECORD_BYTES ? versions : null;
+  const stamp = parseStamp(payload.subarray(RECORD_BYTES));
+  return stamp && { ...versions, stamp };
+}
+
+export function encodeStampRecord(stamp: Stamp): Uint8Array {
+  return Buffer.concat([Uint8Array.of(RECORD_VERSION, STAMP_TABLE), encodeStamp(stamp)]);
+}
+
+/** Returns null if the payload of a session entry is not a valid stamp record. */
+export function parseStampRecord(payload: Uint8Array): Stamp | null {
+  return payload[0] === RECORD_VERSION && payload[1] === STAMP_TABLE ? parseStamp(payload.subarray(2)) : null;
+}
+
+export function encodeStamp({ time, seed }: Stamp): Uint8Array {
+  const bytes = Buffer.alloc(STAMP_BYTES);
+  bytes.writeDoubleLE(time, 0);
+  bytes.write(seed, 8, 'hex');
+  return bytes;
+}
+
+export function parseStamp(bytes: Uint8Array): Stamp | null {
+  const time = bytes.length === STAMP_BYTES ? readIntegerLE(bytes, 0) : Number.NaN;
+  return Number.isSafeInteger(time) ? { time, seed: bufferOf(bytes).toString('hex', 8) } : null;
+}
+
+/** Returns the number that stores `format` and `stamped`. */
+export function storedFormatOf({ format, stamped }: Versions): number {
+  return stamped ? format | STAMPED_FLAG : format;
+}
+
+export function versionsOf(storedFormat: number, stateMachine: number): Versions {
+  const format = storedFormat & ~STAMPED_FLAG;
+  return format === storedFormat ? { format, stateMachine } : { format, stateMachine, stamped: true };
 }
 
 /** Encodes the prefix up to the end of table 0. The other tables follow it, and take `otherTablesBytes`. */
@@ -113,12 +169,12 @@ export function parseTablesPrefix(start: Uint8Array): ActiveVersions | null {
   return versions !== null && Number.isSafeInteger(index) && index > 0 ? { ...versions, index } : null;
 }
 
-function writeVersions(bytes: Buffer, offset: number, { format, stateMachine }: Versions): void {
-  bytes.writeUInt16LE(format, offset);
-  bytes.writeUInt16LE(stateMachine, offset + 2);
+function writeVersions(bytes: Buffer, offset: number, versions: Versions): void {
+  bytes.writeUInt16LE(storedFormatOf(versions), offset);
+  bytes.writeUInt16LE(versions.stateMachine, offset + 2);
 }
 
 function readVersions(bytes: Buffer, offset: number): Versions | null {
-  const versions = { format: bytes.readUInt16LE(offset), stateMachine: bytes.readUInt16LE(offset + 2) };
+  const versions = versionsOf(bytes.readUInt16LE(offset), bytes.readUInt16LE(offset + 2));
   return versions.format > initialVersions.format && versions.stateMachine > 0 ? versions : null;
 }

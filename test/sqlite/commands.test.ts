@@ -91,7 +91,9 @@ describe('commands that share a transaction', () => {
   it('an I/O error is fatal and commits nothing, even if apply catches it', async () => {
     const connections: RawConnection[] = [];
     const connect = (path: string): RawConnection =>
-      connections[connections.push(connectSqlite(path)) - 1] as never;
+      path === ':memory:'
+        ? connectSqlite(path)
+        : (connections[connections.push(connectSqlite(path)) - 1] as never);
     const driven = await DrivenMachine.open({ connect });
     await driven.exec('INSERT INTO t (v) VALUES (1)');
     connections[0]?.exec('PRAGMA max_page_count = 20');

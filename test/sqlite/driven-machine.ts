@@ -1,5 +1,5 @@
 import { cpSync } from 'node:fs';
-import { hooks, type Persistence, type StoredState } from 'kontiki';
+import { hooks, type Persistence, type Stamp, type StoredState } from 'kontiki';
 import {
   type SqlConnection,
   type SqliteOptions,
@@ -22,6 +22,8 @@ export class DrivenMachine {
   readonly persistence: Persistence;
   stored: StoredState | null = null;
   index = 0;
+  /** The stamp of the following commands, which selects the second rules. */
+  stamp: Stamp | undefined;
 
   constructor(options: Options = {}, create = sqliteStateMachine) {
     this.directory = options.directory ?? temporaryFolder();
@@ -48,7 +50,12 @@ export class DrivenMachine {
   apply(command: Call | string, version = 1): unknown {
     this.index += 1;
     const call: Call = typeof command === 'string' ? (db) => db.prepare(command).all() : command;
-    return this.machine.apply(call, { index: this.index, term: 1, version });
+    return this.machine.apply(call, {
+      index: this.index,
+      term: 1,
+      version,
+      ...(this.stamp && { stamp: this.stamp }),
+    });
   }
 
   commit(records: Record<string, Uint8Array | null> = {}): void | Promise<void> {

@@ -192,11 +192,19 @@ describe('snapshots', () => {
       yield bytes;
       throw new Error('wrong digest');
     }
+    // Earlier releases put the WAL into their snapshots.
+    const { directory } = await withValues(1);
+    const [database, wal] = ['state.db', 'state.db-wal'].map((name) =>
+      readFileSync(join(directory, name)),
+    ) as [Buffer, Buffer];
+    const withWal = Buffer.concat([bytes.subarray(0, 24), database, wal]);
+    withWal.writeBigUInt64BE(BigInt(database.length), 8);
+    withWal.writeBigUInt64BE(BigInt(wal.length), 16);
     for (const [chunks, message] of [
       [failing(), 'wrong digest'],
       [chunksOf(bytes.subarray(0, -1)), 'were expected'],
       [chunksOf(Buffer.alloc(100)), 'not written by'],
-      [chunksOf(Buffer.from(bytes).fill(0xab, bytes.length - 9)), 'is damaged'],
+      [chunksOf(withWal.fill(0xab, withWal.length - 9)), 'is damaged'],
     ] as const) {
       await expect(target.restore(chunks)).rejects.toThrow(message);
       expect([target.values(), readdirSync(target.directory)]).toEqual([[9], files]);
@@ -313,7 +321,10 @@ describe('the digest', () => {
 });
 
 describe('format 1', () => {
-  const unsupported = { reason: 'unsupported-version', message: expect.stringContaining('has format 2') };
+  const unsupported = {
+    reason: 'unsupported-version',
+    message: expect.stringMatching(/(snapshot has format 2|database has format 4)/),
+  };
 
   async function example(): Promise<DrivenMachine> {
     const driven = await withValues(1, 2);
@@ -358,7 +369,7 @@ describe('format 1', () => {
   });
 
   it('a database of a later format is refused before its other tables are used', async () => {
-    const later = 'UPDATE kontiki_format SET version = 2; ALTER TABLE kontiki_position ADD later';
+    const later = 'UPDATE kontiki_format SET version = 4; ALTER TABLE kontiki_position ADD later';
     const directory = await edited(await example(), later);
     await expect(DrivenMachine.open({ directory })).rejects.toMatchObject(unsupported);
   });
@@ -373,7 +384,7 @@ describe('format 1', () => {
     const laterSnapshot = await bytesOf(source.machine.snapshot());
     laterSnapshot.write('ksqlite2');
     const connection = connectSqlite(join(source.directory, 'state.db'));
-    connection.exec('UPDATE kontiki_format SET version = 2');
+    connection.exec('UPDATE kontiki_format SET version = 4');
     connection.close();
     const target = await withValues(9);
     for (const bytes of [laterSnapshot, await bytesOf(source.machine.snapshot())]) {

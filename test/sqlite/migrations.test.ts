@@ -14,7 +14,7 @@ async function withDuplicates(...steps: SqlMigration[]): Promise<DrivenMachine> 
 
 describe('opening', () => {
   it.each([
-    ['CREATE TABLE u (a); PRAGMA foreign_keys=OFF', 'at "PRAGMA foreign_keys=OFF": PRAGMA is not allowed'],
+    ['CREATE TABLE u (a); DELETE FROM u LIMIT 1', 'at "DELETE FROM u LIMIT 1": LIMIT is not allowed'],
     ['CREATE TABEL u (a)', 'at "CREATE TABEL u (a)": near "TABEL": syntax error'],
     ['CREATE TABLE u (\n  a', 'at "CREATE TABLE u ( a": incomplete input'],
     ["INSERT INTO t VALUES (1, 'x)", 'unrecognized token'],

@@ -198,6 +198,7 @@ export const upgrade = {
   parameters: {
     '<version>': 'the version to activate',
     '--dry-run': 'check the members and try the migration, but activate nothing',
+    '--stamps': 'also activate stamps, and with SQLite the second rules',
     ...connectionParameters,
   },
   help: `

@@ -244,5 +244,17 @@ function notesOf(view: ClusterView, reference: NodeStatus, members: readonly Mem
     const message = `Every member supports version ${common}, but version ${versions.active.stateMachine} is active.`;
     notes.push(finding('upgradable', null, message, `To activate it, run \`kontiki upgrade ${common}\`.`));
   }
+  if (!versions.active.stamped && members.every(({ status }) => status?.versions.supported.stamps)) {
+    const advice = `To activate them, run \`kontiki upgrade ${versions.active.stateMachine} --stamps\`.`;
+    notes.push(
+      finding('stamps-inactive', null, 'Every member supports stamps, but they are not active.', advice),
+    );
+  }
+  const described = members.filter(({ status }) => status?.environment !== undefined);
+  if (new Set(described.map(({ status }) => status?.environment)).size > 1) {
+    const list = described.map(({ id, status }) => `${id} has ${status?.environment}`).join('; ');
+    const advice = 'Run the same build on every member, or the same command can have different effects.';
+    notes.push(finding('environments-differ', null, `The members' environments differ: ${list}.`, advice));
+  }
   return notes;
 }

@@ -121,10 +121,10 @@ export function upgradeCommand(args: ArgumentsOf<typeof upgrade>, env: CliEnviro
     async (admin, { output, signal }) => {
       const { dryRun = false } = args;
       output.step(`${dryRun ? 'trying' : 'activating'} version ${version}`);
-      await admin.activateVersion(version, { signal, dryRun });
+      await admin.activateVersion(version, { signal, dryRun, stamps: args.stamps });
       if (dryRun)
         output.result({ version, dryRun }, [`Version ${version} passed the dry run. Nothing was changed.`]);
-      else output.result({ version }, [`Version ${version} is active.`]);
+      else output.result({ version }, [`Version ${version} is active${args.stamps ? ', with stamps' : ''}.`]);
       return exitCode.ok;
     },
     problems,

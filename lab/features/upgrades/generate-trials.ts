@@ -6,6 +6,7 @@ import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 const TRIAL_PER_MILLE = 550;
 /** The shares of scenarios with timers: of those with trials, and of all others. */
 const TIMERS_PER_MILLE = { withTrials: 500, others: 40 };
+const STAMPS_PER_MILLE = 300;
 
 /** Adds trials of the migration to a share of the rolling deploys, and timers that are refused to any scenario. */
 export function withTrialsAndTimers(random: SimulatedRandom, given: ScenarioDocument): ScenarioDocument {
@@ -44,6 +45,13 @@ function withTrials(random: SimulatedRandom, document: ScenarioDocument): Scenar
   const deploy = { at: 0, fault: { upgrade: { on: 'all', do: 'deploy', version } } };
   const others = isCalm ? [] : timeline.filter(({ fault }) => !('upgrade' in fault));
   return { ...tried, timeline: [deploy, ...attempts.flat(), ...others] };
+}
+
+/** Lets the state machine ask for stamps in a share of the scenarios that have hooks. */
+export function withStamps(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  return 'hooks' in document.cluster && random.chance(STAMPS_PER_MILLE)
+    ? withHooks(document, { stamps: true })
+    : document;
 }
 
 function withHooks(document: ScenarioDocument, hooks: Settings): ScenarioDocument {

@@ -2,7 +2,7 @@ import type { ScenarioDocument, Settings, StepDocument } from '../../generators/
 import { pick } from '../../generators/families.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
-import { withTrialsAndTimers } from './generate-trials.ts';
+import { withStamps, withTrialsAndTimers } from './generate-trials.ts';
 
 /** The shares of scenarios, in thousandths, with a rolling deploy and with consistency steps. */
 const ROLLOUT_PER_MILLE = 130;
@@ -12,7 +12,8 @@ const PACED_PER_MILLE = 400;
 
 /** Gives the state machine hooks in a share of the scenarios, and adds the steps that use them. */
 export function withUpgrades(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
-  return withTrialsAndTimers(random.stream('trials and timers'), withOperatorSteps(random, document));
+  const hooked = withTrialsAndTimers(random.stream('trials and timers'), withOperatorSteps(random, document));
+  return withStamps(random.stream('stamps'), hooked);
 }
 
 /** Adds a rolling deploy, or divergence and its repair, or both, to a share of the scenarios. */

@@ -37,6 +37,9 @@ export const hooks = section({
   digest: flag().default(false).describe('Whether the state machine has a `digest()` hook.'),
   isolate: flag().optional().describe('The option `isolateDiverged`. Default: the value of `digest`.'),
   migration,
+  stamps: flag()
+    .optional()
+    .describe('Whether the state machine asks for stamps, which a new cluster activates.'),
   'refused-timers': percentage()
     .optional()
     .describe('Makes each command set a timer, and `timers.fire()` refuse this share of the timers.'),

@@ -7,6 +7,7 @@ import type { CheckedGroup, GroupDriver } from '../../world/simulated/checked-gr
 import type { Extension, SimulatedRun } from '../../world/simulated/extension.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
 import { RefusedTimers } from './checkers/refused-timers.ts';
+import { Stamps } from './checkers/stamps.ts';
 import { Divergence } from './divergence.ts';
 import { KvTimers } from './kv-timers.ts';
 import { Rollout } from './rollout.ts';
@@ -20,6 +21,7 @@ export class Upgrades implements Extension {
   readonly #divergence: Divergence;
   readonly #trials: Trials | undefined;
   readonly #timers: RefusedTimers | undefined;
+  readonly #stamps: Stamps | undefined;
   readonly #stateMachines = new Map<NodeId, VersionedKv>();
 
   constructor(run: SimulatedRun) {
@@ -32,6 +34,7 @@ export class Upgrades implements Extension {
         (machine) => stateMachineOf(machine)?.timers ?? null,
         (machine) => run.cluster.machine(machine).node,
       );
+    if (run.scenario.cluster.hooks?.stamps === true) this.#stamps = new Stamps();
     this.#rollout = new Rollout(run, stateMachineOf, this.#trials);
     this.#divergence = new Divergence(run, stateMachineOf);
   }
@@ -44,6 +47,7 @@ export class Upgrades implements Extension {
         this.#divergence.checker,
         this.#trials?.checker ?? [],
         this.#timers ?? [],
+        this.#stamps ?? [],
       ].flat(),
       newStateMachine: (machine) => this.#newStateMachine(machine),
     };
@@ -54,6 +58,7 @@ export class Upgrades implements Extension {
     const { scenario, report } = this.#run;
     const { digest = false, refusedTimersPerMille = 0 } = scenario.cluster.hooks ?? {};
     const timers = this.#timers;
+    const stamps = this.#stamps;
     const stateMachine = new VersionedKv({
       versions: this.#rollout.versionsOf(machine),
       hasDigest: digest,
@@ -61,6 +66,12 @@ export class Upgrades implements Extension {
       timers:
         timers &&
         new KvTimers(refusedTimersPerMille, (message) => report(timers.name, `on ${machine}, ${message}`)),
+      onStamp:
+        stamps &&
+        ((meta) => {
+          const violation = stamps.onApply(meta);
+          if (violation !== null) report(stamps.name, `on ${machine}, ${violation}`);
+        }),
       onWrongVersion: (message) => this.#rollout.report(`on ${machine}, ${message}`),
       onQuery: () => divergence.report(divergence.checker.checkServing(machine, 'answered a query')),
     });

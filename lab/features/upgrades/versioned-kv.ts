@@ -47,6 +47,8 @@ export interface VersionedKvOptions {
   /** Called when the library passes a version that is not that of the state. */
   readonly onWrongVersion: (message: string) => void;
   readonly onQuery: () => void;
+  /** If present, the state machine asks for stamps, and passes on the `meta` of each command. */
+  readonly onStamp?: ((meta: ApplyMeta) => void) | undefined;
 }
 
 /** Returns a command that only a corrupted state machine accepts. No client writes a negative value. */
@@ -78,6 +80,7 @@ export class VersionedKv extends KvStateMachine {
       ...(versions.max > 1 ? { versions, migrate: (step) => this.#migrate(step) } : {}),
       ...(versions.max > 1 && migration && { tryMigrate: (steps) => this.#tryMigrate(steps) }),
       ...(hasDigest ? { digest: () => this.#digest() } : {}),
+      ...(options.onStamp && { stamps: { mode: 'optional' as const } }),
       ...(timers && { timers, events: timers.events }),
     };
   }
@@ -112,6 +115,7 @@ export class VersionedKv extends KvStateMachine {
 
   override apply(command: KvCommand, meta: ApplyMeta): KvResult {
     this.#expectVersion(`apply() of entry ${meta.index}`, meta.version ?? 1);
+    this.#options.onStamp?.(meta);
     try {
       const result = super.apply(command, meta);
       this.timers?.afterCommand(meta as TimedMeta);

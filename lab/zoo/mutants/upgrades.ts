@@ -204,4 +204,11 @@ export const upgradeMutants: readonly Mutant[] = [
     file: 'src/node/requests/time-keeper.js',
     edits: [{ find: "this.#actions.emit('timer-refused', event)", plant: '' }],
   },
+  {
+    name: 'commands-share-a-seed',
+    description: 'The commands that follow one stamp record all get its seed.',
+    source: 'docs/stamps.md',
+    file: 'src/node/state/time/stamp-table.js',
+    edits: [{ find: 'seed: hash.finish()', plant: 'seed' }],
+  },
 ];

@@ -37,6 +37,8 @@ export interface AdminMembershipOptions extends Omit<MembershipOptions, 'onProgr
 export interface AdminActivationOptions extends RequestOptions {
   /** Polls the members and tries the migration, but activates nothing. Default: false. */
   readonly dryRun?: boolean | undefined;
+  /** Also activates stamps, for which the version may be the active one. Default: false. */
+  readonly stamps?: boolean | undefined;
 }
 
 export interface AdminMemberOptions extends RequestOptions {
@@ -166,9 +168,10 @@ export class Admin implements AsyncDisposable {
 
   /** Switches the cluster to a later version of the state machine. The timeout is doubled if the migration is tried. */
   async activateVersion(version: number, options: AdminActivationOptions = {}): Promise<void> {
-    assertOptions(options, { dryRun: unchecked, ...requestOptions });
+    assertOptions(options, { dryRun: unchecked, stamps: unchecked, ...requestOptions });
     // Earlier releases refuse these arguments, so they are sent only if they are needed.
     const dryRun = (options.dryRun ?? false) === false ? {} : { dryRun: options.dryRun };
+    const stamps = (options.stamps ?? false) === false ? {} : { stamps: options.stamps };
     let latest: NodeId = '';
     const trials = new Map<NodeId, { readonly retryOf: unknown }>();
     const plan: CallPlan = {
@@ -177,7 +180,7 @@ export class Admin implements AsyncDisposable {
       doublesTimeout: true,
       arguments: (_before, on) => {
         latest = on;
-        return { version, ...dryRun, ...trials.get(on) };
+        return { version, ...dryRun, ...stamps, ...trials.get(on) };
       },
     };
     try {

@@ -41,6 +41,8 @@ export interface NodeStatus {
   readonly sessions: number;
   /** The active and the supported versions, of the state machine and of Kontiki's replicated format. */
   readonly versions: VersionStatus;
+  /** The result of the state machine's `environment` hook, if it has one. */
+  readonly environment?: string;
   /** The log's time and the pending timers. Present only if the state machine has timers or events. */
   readonly timers?: TimerStatus;
   readonly configuration: Configuration;
@@ -126,7 +128,10 @@ export interface VersionStatus {
 }
 
 /** The versions that one replica's code supports. */
-export type Support = { readonly [Name in keyof Versions]: VersionRange };
+export type Support = { readonly [Name in Exclude<keyof Versions, 'stamped'>]: VersionRange } & {
+  /** Present if the state machine supports stamps. */
+  readonly stamps?: true;
+};
 
 /** An inclusive range of versions. */
 export interface VersionRange {

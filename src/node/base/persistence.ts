@@ -45,6 +45,12 @@ export interface Persistence {
    * that survives. Kontiki commits before it calls `query`, `snapshot`, `restore`, `digest` or `sync`.
    */
   commit(commit: StateCommit): void | Promise<void>;
+  /**
+   * Called instead of `commit` after the other entries of a batch, with their positions and records. The next
+   * `commit` does not repeat those records. A state machine can thus commit the earlier entries by itself, when it
+   * finds that a command needs a transaction of its own.
+   */
+  stage?(commit: StateCommit): void;
   /** If true, `commit` is called after every entry. By default, it is called once for a batch of entries. */
   readonly commitEveryEntry?: boolean;
   /**

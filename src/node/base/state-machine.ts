@@ -1,5 +1,6 @@
 import type { VersionRange } from '../../common/status/node-status.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
+import type { Stamp } from '../../storage/library-format.ts';
 import type { Persistence, StatePosition } from './persistence.ts';
 import type { TimeAndEvents, TimedHooks } from './timed-hooks.ts';
 
@@ -12,6 +13,8 @@ export interface ApplyMeta extends Partial<TimeAndEvents> {
    * hooks.
    */
   readonly version?: number;
+  /** The leader's wall-clock time, and a random seed. Present once the cluster has activated the hook `stamps`. */
+  readonly stamp?: Stamp;
 }
 
 /** The `meta` of a state machine that declares `timers`, `events` or `clusterChanged` in its hooks. */
@@ -57,11 +60,7 @@ export interface StateMachineHooks extends TimedHooks<TimedMeta> {
    * the state of version `min`.
    */
   readonly versions?: VersionRange;
-  /**
-   * If true, a new cluster starts at the highest version that all its members support, instead of the lowest. Only for a
-   * state machine that has used timers or events in every version, because such a cluster has always needed an
-   * activation before its first command. Default: false.
-   */
+  /** If true, a new cluster starts at the highest version that all its members support, instead of the lowest. */
   readonly startsAtHighestVersion?: boolean;
   /**
    * Converts the state when the cluster activates a new version. It is called once per step, so `to` is
@@ -74,6 +73,10 @@ export interface StateMachineHooks extends TimedHooks<TimedMeta> {
    * not. The leader calls it before it proposes an activation, and proposes nothing if it throws.
    */
   tryMigrate?(migration: Migration): void | Promise<void>;
+  /** Asks for `meta.stamp`. See docs/stamps.md. */
+  readonly stamps?: StampHooks;
+  /** Describes what must be equal on all replicas, such as a database engine's version. `kontiki status` compares it. */
+  environment?(): string;
   /** If true, `query` receives a `QueryContext` as its second argument. Default: false. */
   readonly querySignal?: boolean;
   /**
@@ -86,6 +89,22 @@ export interface StateMachineHooks extends TimedHooks<TimedMeta> {
   readonly persistence?: Persistence;
 }
 
+export interface StampHooks {
+  /**
+   * - `optional`: a new cluster activates stamps if all its members support them, and any other when its operator does.
+   * - `required`: the leader activates them by itself, and commands wait for that.
+   * - `off`: this replica does not support them.
+   *
+   * A persistent state machine may decide this while it opens.
+   */
+  readonly mode: 'optional' | 'required' | 'off';
+  /**
+   * Called at the activation of stamps and at every later activation, before `migrate`. Here `from` is the version
+   * that was active, which may equal `to`, and both may be below `versions.min`. Any error stops the replica.
+   */
+  activated?(activation: Migration & { readonly stamp: Stamp }): void | Promise<void>;
+}
+
 /** A change of the state machine's active version, and the log position of the entry that makes it. */
 export interface Migration {
   readonly from: number;
@@ -94,6 +113,8 @@ export interface Migration {
   readonly term: Term;
   /** Present in a trial, whose changes are dropped. Its position is that of an entry that may never be appended. */
   readonly isTrial?: true;
+  /** Present if stamps are active, or become so. All steps of an activation, and its trial, get the same one. */
+  readonly stamp?: Stamp;
 }
 
 /**
@@ -153,3 +174,5 @@ export interface StateMachine<Command, Result, Query, Answer> {
   /** The optional hooks. See `StateMachineHooks`. */
   readonly [hooks]?: StateMachineHooks;
 }
+
+export type { Stamp };

@@ -50,6 +50,7 @@ export class TimeKeeper implements BootService {
   readonly #agreement: Agreement;
   readonly #actions: BootActions;
   readonly #timer: WakeTimer;
+  readonly #stamps: Pick<Raft, 'propose'> | null;
   /** The monotonic time from which the next record counts. */
   #countsFrom: number;
   /** The end of the log when `#countsFrom` was last brought up to date. */
@@ -61,8 +62,19 @@ export class TimeKeeper implements BootService {
   #firstRecordAt = 0;
   #refusedAt = Number.NEGATIVE_INFINITY;
 
-  /** @param clock - The clock of the boot. */
-  constructor(state: RaftState, clock: Clock, timed: TimedState, agreement: Agreement, actions: BootActions) {
+  /**
+   * @param clock - The clock of the boot.
+   * @param stamps - Receives the proposals instead of the core, if the state machine supports stamps.
+   */
+  constructor(
+    state: RaftState,
+    clock: Clock,
+    timed: TimedState,
+    agreement: Agreement,
+    actions: BootActions,
+    stamps: Pick<Raft, 'propose'> | null = null,
+  ) {
+    this.#stamps = stamps;
     this.#state = state;
     this.#clock = clock;
     this.#timed = timed;
@@ -77,11 +89,12 @@ export class TimeKeeper implements BootService {
   /** Like `core.propose`, but puts a time record before the proposals if they need one. */
   propose(
     now: number,
-    core: Raft,
+    raft: Raft,
     proposals: readonly Proposal[],
     forwardedBy?: ReplicaId,
     isReserved?: boolean,
   ): ProposeResult {
+    const core = this.#stamps ?? raft;
     if (!this.#agreement.recordsTime) return core.propose(now, proposals, forwardedBy, isReserved);
     this.#followLog(now);
     const { clusterId, hardState, log } = this.#state;

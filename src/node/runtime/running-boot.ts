@@ -11,6 +11,7 @@ import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
 import { LogReserves } from '../requests/log-reserves.ts';
 import type { ProposalQueue } from '../requests/proposal-queue.ts';
+import { StampKeeper } from '../requests/stamp-keeper.ts';
 import { TimeKeeper } from '../requests/time-keeper.ts';
 import type { SessionStamps } from '../sessions/session-stamps.ts';
 import type { TimedState } from '../state/time/timed-state.ts';
@@ -65,7 +66,10 @@ export class RunningBoot {
     this.#clock = clock;
     this.agreement = agreement;
     this.admission = new VersionAdmission(state, clock, negotiation, agreement, parts, actions);
-    this.time = new TimeKeeper(state, clock, timed, agreement, actions);
+    const stampKeeper = parts.versions.support.stamps
+      ? new StampKeeper(boot.core, settings, agreement)
+      : null;
+    this.time = new TimeKeeper(state, clock, timed, agreement, actions, stampKeeper);
     this.startup = new ClusterStartup(boot, settings, actions);
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
     this.reserves = new LogReserves(this.time);

@@ -2,14 +2,17 @@ import { messageOf, StateMachineFailed } from '../../common/errors.ts';
 import type { Support } from '../../common/status/node-status.ts';
 import type { Index, Position } from '../../raft/log/entry.ts';
 import {
+  type Activation,
   type ActiveVersions,
   initialVersions,
+  type Stamp,
   TABLES_FORMAT,
   TIME_FORMAT,
   type Versions,
 } from '../../storage/library-format.ts';
-import type { ApplyMeta, RestoreMeta, StateMachineHooks } from '../base/state-machine.ts';
+import type { ApplyMeta, RestoreMeta, StampHooks, StateMachineHooks } from '../base/state-machine.ts';
 import { supportOf, whyUnsupported } from './support.ts';
+import { StampTable } from './time/stamp-table.ts';
 
 /** The result that the applier reports for an activation entry. */
 export interface Activated {
@@ -25,10 +28,13 @@ export interface Activated {
  * leader's checks (`VersionAgreement`) only keep replicas from having to stop.
  */
 export class AppliedVersions {
-  readonly support: Support;
+  readonly stamps = new StampTable();
+  /** True until this replica has applied a command, or has taken over a state that may contain one. */
+  isNew = true;
   /** The version whose migration has last failed its trial on this replica, or 0. */
   failedTrial = 0;
   readonly #hooks: StateMachineHooks;
+  readonly #support: Support;
   readonly #isDeclared: boolean;
   #active = initialVersions;
   #isSupported: boolean;
@@ -37,8 +43,26 @@ export class AppliedVersions {
   constructor(hooks: StateMachineHooks = {}) {
     this.#hooks = hooks;
     this.#isDeclared = hooks.versions !== undefined;
-    this.support = supportOf(hooks);
+    this.#support = supportOf(hooks);
     this.#isSupported = whyUnsupported(this.support, this.#active) === null;
+  }
+
+  get support(): Support {
+    return this.stampMode === 'off' ? this.#support : { ...this.#support, stamps: true };
+  }
+
+  get stampMode(): StampHooks['mode'] {
+    return this.#hooks.stamps?.mode ?? 'off';
+  }
+
+  /** Whether the leader should activate stamps without being asked. */
+  get wantsStamps(): boolean {
+    const mode = this.stampMode;
+    return !this.#active.stamped && (mode === 'required' || (mode === 'optional' && this.isNew));
+  }
+
+  get environment(): string | undefined {
+    return this.#hooks.environment?.();
   }
 
   get active(): ActiveVersions {
@@ -54,9 +78,9 @@ export class AppliedVersions {
   }
 
   /** Returns the versions that an activation of this version of the state machine sets. */
-  versionsFor(stateMachine: number): Versions {
+  versionsFor(stateMachine: number, stamped = false): Versions {
     const isTimed = this.support.format.max >= TIME_FORMAT && stateMachine >= (this.#hooks.timedSince ?? 1);
-    return { format: isTimed ? TIME_FORMAT : TABLES_FORMAT, stateMachine };
+    return { format: isTimed ? TIME_FORMAT : TABLES_FORMAT, stateMachine, ...(stamped && { stamped }) };
   }
 
   /** Whether the state machine uses time, timers or events in that version, but the format lacks them. */
@@ -67,7 +91,8 @@ export class AppliedVersions {
 
   /** Whether the cluster has applied no command yet, and the state machine wants its highest version from the start. */
   get wantsHighest(): boolean {
-    return this.#hooks.startsAtHighestVersion === true && this.lacksTime(this.#active);
+    if (this.#hooks.startsAtHighestVersion !== true) return false;
+    return this.lacksTime(this.#active) || (this.isNew && this.#active.index === 0);
   }
 
   /** Describes the wait for such an activation, for the status. Null if the active version is supported. */
@@ -83,7 +108,12 @@ export class AppliedVersions {
    * its `meta`, and would then differ from the replicas of earlier releases.
    */
   metaOf({ index, term }: Position): ApplyMeta {
-    return this.#isDeclared ? { index, term, version: this.#active.stateMachine } : { index, term };
+    this.isNew = false;
+    const meta: { -readonly [Field in keyof ApplyMeta]: ApplyMeta[Field] } = this.#isDeclared
+      ? { index, term, version: this.#active.stateMachine }
+      : { index, term };
+    if (this.#active.stamped) meta.stamp = this.stamps.next(index);
+    return meta;
   }
 
   /** Returns the arguments that `restore` gets after the chunks. */
@@ -108,8 +138,14 @@ export class AppliedVersions {
   }
 
   /** @param position - Where the activation entry would be. */
-  tryMigration(to: number, position: Position): void | Promise<void> {
-    return this.#hooks.tryMigrate?.({ from: this.#stateVersion, to, ...position, isTrial: true });
+  tryMigration(to: number, position: Position, stamp?: Stamp): void | Promise<void> {
+    return this.#hooks.tryMigrate?.({
+      from: this.#stateVersion,
+      to,
+      ...position,
+      isTrial: true,
+      ...(stamp && { stamp }),
+    });
   }
 
   /** A fresh state machine has the state of its lowest version, and has applied no command below that version. */
@@ -122,30 +158,36 @@ export class AppliedVersions {
    *
    * @throws StateMachineFailed, as a rejection.
    */
-  async apply({ index, term }: Position, wanted: Versions): Promise<Activated> {
+  async apply({ index, term }: Position, wanted: Activation): Promise<Activated> {
     const before = this.#active;
     const format = Math.max(before.format, wanted.format);
     const stateMachine = Math.max(before.stateMachine, wanted.stateMachine);
-    if (format === before.format && stateMachine === before.stateMachine)
+    const stamped = before.stamped ?? wanted.stamped;
+    if (format === before.format && stateMachine === before.stateMachine && stamped === before.stamped)
       return { kind: 'activated', versions: before };
-    const versions = { format, stateMachine, index };
+    const versions = { format, stateMachine, index, ...(stamped && { stamped }) };
     const { min } = this.support.stateMachine;
     const refusal = this.refusalOf('entry', index, {
       ...versions,
       stateMachine: Math.max(stateMachine, min),
     });
     if (refusal !== null) throw refusal;
-    for (let from = this.#stateVersion; from < stateMachine; from += 1) {
-      try {
-        await this.#hooks.migrate?.({ from, to: from + 1, index, term });
-      } catch (cause) {
-        // Not even `CommandRefused` is a refusal here. A replica that ran corrected code later would diverge.
-        throw new StateMachineFailed(
-          `the state machine failed to migrate from version ${from} to ${from + 1} at entry ${index}: ${messageOf(cause)}. ` +
-            'This replica has stopped. Fix migrate() and restart the replica; the migration then runs again.',
-          { reason: 'migrate-failed', cause },
-        );
+    if (wanted.stamp !== undefined) this.stamps.set(wanted.stamp);
+    const stamp = stamped && (wanted.stamp ?? this.stamps.next(index));
+    let step = { from: before.stateMachine, to: stateMachine, index, term };
+    try {
+      if (stamp) await this.#hooks.stamps?.activated?.({ ...step, stamp });
+      for (let from = this.#stateVersion; from < stateMachine; from += 1) {
+        step = { from, to: from + 1, index, term };
+        await this.#hooks.migrate?.(stamp ? { ...step, stamp } : step);
       }
+    } catch (cause) {
+      // Not even `CommandRefused` is a refusal here. A replica that ran corrected code later would diverge.
+      throw new StateMachineFailed(
+        `the state machine failed to migrate from version ${step.from} to ${step.to} at entry ${index}: ${messageOf(cause)}. ` +
+          'This replica has stopped. Fix migrate() and restart the replica; the migration then runs again.',
+        { reason: 'migrate-failed', cause },
+      );
     }
     this.adopt(versions);
     return { kind: 'activated', versions };

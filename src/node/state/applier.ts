@@ -80,7 +80,7 @@ export class Applier<Command, Result> {
     versions: AppliedVersions = new AppliedVersions(),
     timed: TimedState = new TimedState({}, versions),
   ) {
-    this.library = new LibraryState(sessions, versions, [timed.timers, timed.events]);
+    this.library = new LibraryState(sessions, versions, [timed.timers, timed.events, versions.stamps]);
     this.#timed = timed;
     this.#records = recordHandlers(versions, timed, () => this.#pauseInEntry());
     this.#stateMachine = stateMachine;
@@ -160,6 +160,8 @@ export class Applier<Command, Result> {
   resumeAt({ index, term }: Position): void {
     this.#isTorn = false;
     this.#appliedIndex = index;
+    // The first two entries of a log are its configuration and the first leader's no-op.
+    if (index > 2) this.#versions.isNew = false;
     this.#pending.onRestored({ index, term });
   }
 

@@ -1,11 +1,18 @@
 import type { Position, SessionEntry } from '../../raft/log/entry.ts';
-import { parseActivation, VERSIONS_TABLE } from '../../storage/library-format.ts';
+import {
+  parseActivation,
+  parseStampRecord,
+  STAMP_TABLE,
+  VERSIONS_TABLE,
+} from '../../storage/library-format.ts';
 import { parseTimeRecord, TIMER_TABLE } from '../../storage/time-record.ts';
 import { type Activated, type AppliedVersions, unsupported } from './applied-versions.ts';
 import type { Pause, TimeAdvanced, TimedState } from './time/timed-state.ts';
 
 /** The result that the applier reports for a library record. */
-export type RecordOutcome = Activated | TimeAdvanced;
+export type RecordOutcome = Activated | TimeAdvanced | typeof STAMPED;
+
+const STAMPED = Object.freeze({ kind: 'stamped' });
 
 /** @throws StateMachineFailed, synchronously or as a rejection. */
 export type RecordHandler = (entry: SessionEntry) => RecordOutcome | Promise<RecordOutcome>;
@@ -19,6 +26,10 @@ export function recordHandlers(
   return {
     [VERSIONS_TABLE]: handler(parseActivation, (at, wanted) => versions.apply(at, wanted)),
     [TIMER_TABLE]: handler(parseTimeRecord, (at, record) => timed.applyRecord(at, record, pause)),
+    [STAMP_TABLE]: handler(parseStampRecord, (_, stamp) => {
+      versions.stamps.set(stamp);
+      return STAMPED;
+    }),
   };
 }
 

@@ -21,6 +21,7 @@ export function supportOf(given: StateMachineHooks): Support {
  * of a replica.
  */
 export function whyUnsupported(support: Support, versions: Versions): string | null {
+  if (versions.stamped && !support.stamps) return 'does not support stamps (with SQLite, the second rules)';
   const why = whyOutside("Kontiki's replicated format", support.format, versions.format);
   if (why === null) return whyOutside('the state machine', support.stateMachine, versions.stateMachine);
   return versions.format === TIME_FORMAT
@@ -51,12 +52,16 @@ export function validateVersioning({ stateMachine }: { readonly stateMachine: un
 
 function validateHooks(at: string, given: unknown): string[] {
   if (!isOptions(given)) return [`${at}: expected an object, found ${formatValue(given)}`];
-  const problems = ['digest', 'migrate', 'tryMigrate']
+  const problems = ['digest', 'migrate', 'tryMigrate', 'environment']
     .filter((name) => given[name] !== undefined && typeof given[name] !== 'function')
     .map((name) => `${at}.${name}: expected a function, found ${formatValue(given[name])}`);
   if (!['undefined', 'boolean', 'function'].includes(typeof given.longQueries))
     problems.push(
       `${at}.longQueries: expected true, false or a function, found ${formatValue(given.longQueries)}`,
+    );
+  if (given.stamps !== undefined && !['optional', 'required', 'off'].includes(Object(given.stamps).mode))
+    problems.push(
+      `${at}.stamps: expected { mode: 'optional' | 'required' | 'off' }, found ${formatValue(given.stamps)}`,
     );
   if (given.persistence !== undefined)
     problems.push(

@@ -27,6 +27,7 @@ export function statusOf({
   const { running, lastState: last } = replica;
   const state = running?.state ?? null;
   const bootstrap = running?.startup.waiting ?? null;
+  const { environment } = versions;
   const { certificates } = settings.transport.stats();
   return {
     id: settings.id,
@@ -59,6 +60,7 @@ export function statusOf({
       stalenessMs,
       consistency.isolation ?? applier.unfinishedReplay ?? versions.whyWaiting,
     ),
+    ...(environment === undefined ? {} : { environment }),
     ...(timed.isDeclared ? { timers: timed.status } : {}),
     ...(bootstrap === null ? {} : { bootstrap }),
     ...(certificates === undefined ? {} : { certificates }),

@@ -1,4 +1,4 @@
-import { readdirSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 
 /**
  * Returns the size of a local file, or 0 if it is missing. Like `createMarkerFile`, it is synchronous, for code
@@ -24,4 +24,13 @@ export function createMarkerFile(path: string, text: string): void {
   } catch {
     // The caller is reporting an earlier error, which matters more than this one.
   }
+}
+
+/** Returns the relative paths of everything in a folder and its subfolders. */
+export function listFolder(path: string): string[] {
+  return readdirSync(path, { recursive: true, encoding: 'utf8' });
+}
+
+export function readTextFile(path: string): string {
+  return readFileSync(path, 'utf8');
 }

@@ -60,6 +60,14 @@ it.each([
     /a refused call had set|an event got the sequence/,
     scenario('', timers),
   ],
+  [
+    'commands-share-a-seed',
+    /has the seed of entry/,
+    scenario(
+      '{at: 900ms, for: 100ms, burst: 20, disk: {on: all, latency: 15ms..25ms}}',
+      'hooks: {stamps: true}',
+    ),
+  ],
   ['refused-timer-is-not-reported', /event names none/, scenario('', timers)],
   [
     'check-passes-without-answers',

@@ -3,6 +3,7 @@ import { Timer } from '../../../platform/timer.ts';
 import type { MemberId, NodeId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { RaftState } from '../../../raft/state.ts';
+import type { Stamp } from '../../../storage/library-format.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
 import type { Applier } from '../../state/applier.ts';
 import type { TrialNotices } from './trial-notices.ts';
@@ -16,6 +17,7 @@ export interface TrialParts {
 export interface TrialSettings {
   readonly id: number;
   readonly version: number;
+  readonly stamp: Stamp | undefined;
   /** How long the followers wait for a leader that the trial keeps from sending heartbeats. */
   readonly waitMs: number;
   members(): readonly MemberId[];
@@ -117,7 +119,11 @@ export class MigrationTrial {
     this.isRunning = true;
     applier
       .exclusively(() =>
-        versions.tryMigration(this.version, { index: log.lastIndex + 1, term: hardState.term }),
+        versions.tryMigration(
+          this.version,
+          { index: log.lastIndex + 1, term: hardState.term },
+          this.#settings.stamp,
+        ),
       )
       .then(
         () => finish(null),

@@ -137,15 +137,15 @@ export class VersionAdmission implements BootService {
     isSilent: boolean,
   ): AdmissionObstacle | null {
     const state = this.#state;
-    const { stateMachine, format } = this.#parts.versions.support;
-    const hasVersions = stateMachine.max > 1 || format.max >= TIME_FORMAT;
+    const { stateMachine, format, stamps } = this.#parts.versions.support;
+    const hasVersions = stateMachine.max > 1 || format.max >= TIME_FORMAT || stamps === true;
     if (!hasVersions || state.role !== 'leader' || isMember(currentConfiguration(state), server)) return null;
     const { required } = this.#agreement;
     if (required === null) return { kind: 'own-term' };
     const report = this.#negotiation.reportOf(server);
     if (report === null || !isCurrent(report)) {
       if (isSilent && required.format === initialVersions.format) return null;
-      const why = `${server.id} did not report support for version ${required.stateMachine} of the state machine${required.format >= TIME_FORMAT ? ' with timers and events' : ''}`;
+      const why = `${server.id} did not report support for version ${required.stateMachine} of the state machine${required.format >= TIME_FORMAT ? ' with timers and events' : ''}${required.stamped ? ' and for stamps' : ''}`;
       return { kind: 'unreported', why };
     }
     // A leader whose lowest version is not active yet has applied no command, and activates that version once every

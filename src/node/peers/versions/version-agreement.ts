@@ -1,5 +1,6 @@
 import { ActivationRefused, Closed, messageOf, NotLeader } from '../../../common/errors.ts';
 import type { RequestLimits } from '../../../common/requests/request.ts';
+import type { Support } from '../../../common/status/node-status.ts';
 import { backoffMs } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
@@ -8,12 +9,13 @@ import type { Index, Position } from '../../../raft/log/entry.ts';
 import { members } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import { encodeActivation, TIME_FORMAT, type Versions } from '../../../storage/library-format.ts';
+import { encodeActivation, type Stamp, TIME_FORMAT, type Versions } from '../../../storage/library-format.ts';
 import type { BootActions } from '../../base/boot.ts';
 import { leaderOf } from '../../base/leader.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { PendingRequests } from '../../state/pending-requests.ts';
 import { whyUnsupported } from '../../state/support.ts';
+import { newStamp, type StampSource } from '../../state/time/stamp-table.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
 import { type ActivationOptions, ActivationRequest } from './activation-request.ts';
 import { MigrationTrial, type TrialOutcome, type TrialParts } from './migration-trial.ts';
@@ -22,13 +24,17 @@ import { TrialNotices } from './trial-notices.ts';
 
 export interface VersionAgreementParts extends TrialParts {
   readonly pending: PendingRequests;
-  readonly settings: { readonly clock: Clock; readonly versionActivation: 'explicit' | 'automatic' };
+  readonly settings: StampSource & {
+    readonly clock: Clock;
+    readonly versionActivation: 'explicit' | 'automatic';
+  };
   readonly replica: { readonly stopped: Error | null | undefined };
 }
 
 /** One round of asking all members whether they support `version`. */
 interface Poll {
   readonly version: number;
+  readonly stamped: boolean;
   readonly round: number;
   beganAt: number;
   /** The poll is repeated if it takes longer than this, because its first reports may be out of date. */
@@ -41,6 +47,8 @@ interface Poll {
 const BACKOFF_MAX = 32;
 /** The least time that followers wait for a leader that is trying a migration, in election timeouts. */
 const TRIAL_TIMEOUTS_MIN = 60;
+/** How long the first commands of a new cluster wait for an optional activation, in election timeouts. */
+const START_TIMEOUTS_MAX = 5;
 
 /**
  * The leader's side of a version switch. It polls the members, and appends the activation entry once all of
@@ -83,8 +91,12 @@ export class VersionAgreement implements BootService {
   #isRefused = false;
   #term = 0;
   #trial: MigrationTrial | null = null;
-  /** The version whose trial has succeeded in `#term`, and the end of the log at that time. */
-  #passed: { readonly version: number; readonly lastIndex: Index } | null = null;
+  /** The version whose trial has succeeded in `#term`, with the end of the log and the stamp of that trial. */
+  #passed: { readonly version: number; readonly lastIndex: Index; readonly stamp: Stamp | undefined } | null =
+    null;
+  /** When this leader began to hold back the first commands of a new cluster, and whether it has given up. */
+  #startedAt: number | null = null;
+  #isStartOverdue = false;
   /** The latest activation entry that this replica appended in `#term`. */
   #appended: (Position & { readonly versions: Versions }) | null = null;
 
@@ -124,9 +136,32 @@ export class VersionAgreement implements BootService {
     const { versions } = this.#parts;
     if (this.#state.role !== 'leader') return false;
     if (!versions.isSupported || this.#trial !== null) return true;
+    if (versions.stampMode !== 'off' && this.#awaitsStamps) return true;
+    if (versions.isNew && versions.wantsHighest && this.#isStarting) return true;
     if (versions.support.format.max < TIME_FORMAT || this.recordsTime) return false;
     const { required } = this;
     return required === null || versions.lacksTime(required);
+  }
+
+  /** Whether this replica is the leader, and its log allows stamp records. */
+  get recordsStamps(): boolean {
+    return (
+      this.#state.role === 'leader' &&
+      (this.#parts.versions.active.stamped ?? this.required?.stamped) === true
+    );
+  }
+
+  /** A leader may have inherited the activation of stamps, so it also waits until it knows the end of its log. */
+  get #awaitsStamps(): boolean {
+    if (this.recordsStamps) return false;
+    const { stampMode, wantsStamps } = this.#parts.versions;
+    return this.required === null || stampMode === 'required' || (wantsStamps && this.#isStarting);
+  }
+
+  /** Whether a new cluster may still make its first activation before its first command. */
+  get #isStarting(): boolean {
+    if (this.required === null) return true;
+    return !this.#isStartOverdue && this.#appended === null && this.#versionToActivateUnasked() !== null;
   }
 
   /** Whether the state must stay as it is, because a migration is being tried on it. */
@@ -145,6 +180,8 @@ export class VersionAgreement implements BootService {
   get whyProposalsAreHeld(): string | null {
     const { versions } = this.#parts;
     if (this.#trial !== null) return `the leader is trying the migration to version ${this.#trial.version}`;
+    if (versions.wantsStamps && versions.stampMode === 'required')
+      return 'the state machine requires stamps, so commands wait until every member has reported support for them';
     if (!versions.lacksTime(versions.active)) return null;
     const lacking = this.#members().filter((member) => {
       const report = this.#negotiation.reportOf(member);
@@ -205,13 +242,15 @@ export class VersionAgreement implements BootService {
     this.#requests = this.#requests.filter((request) => !this.#settleIfDecided(request));
     if (this.#trial?.isRunning === true) return;
     const version = this.#requests[0]?.version ?? this.#versionToActivateUnasked();
+    // A report that rules out the first activation of a new cluster also releases its commands.
+    if (version === null && this.#poll !== null && this.#parts.versions.isNew) this.#actions.input(() => {});
     if (version === null) this.#endPoll();
-    else this.#pollFor(version);
+    else this.#pollFor(version, this.#isStamped(this.#requests[0]));
   }
 
   #mayActivateUnasked(): boolean {
     const { versions } = this.#parts;
-    if (versions.lacksTime(versions.active)) return true;
+    if (versions.lacksTime(versions.active) || versions.wantsStamps) return true;
     const hasLater = versions.support.stateMachine.max > versions.active.stateMachine;
     return hasLater && (this.#isAutomatic || !versions.isSupported);
   }
@@ -219,7 +258,20 @@ export class VersionAgreement implements BootService {
   /** Whether the leader raises the version by itself. It does not repeat a failed trial, but a caller may. */
   get #isAutomatic(): boolean {
     const { versions, settings } = this.#parts;
-    return settings.versionActivation === 'automatic' && versions.failedTrial <= versions.active.stateMachine;
+    const isWanted = settings.versionActivation === 'automatic' || versions.wantsHighest;
+    return isWanted && versions.failedTrial <= versions.active.stateMachine;
+  }
+
+  /** Whether the next activation has stamps. A new cluster does without optional ones if a member lacks them. */
+  #isStamped(call?: ActivationRequest): boolean {
+    const { active, stampMode, wantsStamps } = this.#parts.versions;
+    if (active.stamped || stampMode === 'required' || call?.options.stamps === true) return true;
+    return wantsStamps && this.#reportedSupports().every(({ stamps }) => stamps);
+  }
+
+  #reportedSupports(): Support[] {
+    const reports = this.#members().flatMap((member) => this.#negotiation.reportOf(member) ?? []);
+    return reports.map(({ features }) => supportIn(features));
   }
 
   /** Returns the highest version that is worth activating and that no member is known to lack, or null. */
@@ -227,27 +279,34 @@ export class VersionAgreement implements BootService {
     if (!this.#mayActivateUnasked()) return null;
     const { versions } = this.#parts;
     const { min, max } = versions.support.stateMachine;
-    const reports = this.#members().flatMap((member) => this.#negotiation.reportOf(member) ?? []);
-    const supports = reports.map(({ features }) => supportIn(features));
-    const limit = this.#isAutomatic || (versions.wantsHighest && versions.failedTrial === 0) ? max : min;
+    const supports = this.#reportedSupports();
+    const stamped = this.#isStamped();
+    const limit = this.#isAutomatic ? max : min;
     const { active } = versions;
     const highest = Math.min(limit, ...supports.map(({ stateMachine }) => stateMachine.max));
     const version = Math.max(highest, active.stateMachine);
     const isSupported = supports.every(
-      (support) => whyUnsupported(support, versions.versionsFor(version)) === null,
+      (support) => whyUnsupported(support, versions.versionsFor(version, stamped)) === null,
     );
-    return isSupported && (version > active.stateMachine || versions.lacksTime(active)) ? version : null;
+    const isChange =
+      version > active.stateMachine || versions.lacksTime(active) || (stamped && !active.stamped);
+    return isSupported && isChange ? version : null;
   }
 
   /** @returns true if the call has ended. */
   #settleIfDecided(call: ActivationRequest): boolean {
     const { version } = call;
     const active = this.#parts.versions.active.stateMachine;
-    if (version === active) call.succeed();
+    const lacksStamps = call.options.stamps === true && !this.#parts.versions.active.stamped;
+    if (version === active && !lacksStamps) call.succeed();
     else if (version < active) {
       const why = `version ${version} was not activated: version ${active} is active, and versions never decrease`;
       call.fail(new ActivationRefused(why, [], { reason: 'older-version' }));
-    } else if (!call.settled && this.#poll?.version === version) {
+    } else if (
+      !call.settled &&
+      this.#poll?.version === version &&
+      this.#poll.stamped === this.#isStamped(call)
+    ) {
       const lacking = this.#membersLacking(this.#poll);
       const why = `version ${version} was not activated: ${lacking.map(({ id, why }) => `${id} ${why}`).join('; ')}`;
       const ids = lacking.map(({ id }) => id);
@@ -256,15 +315,15 @@ export class VersionAgreement implements BootService {
     return call.settled;
   }
 
-  #pollFor(version: number): void {
+  #pollFor(version: number, stamped: boolean): void {
     const poll = this.#poll;
     const isComplete = poll !== null && this.#silentMembers().length === 0;
     const isOutdated = isComplete && this.#trial === null && this.#clock.now() - poll.beganAt > poll.limitMs;
-    if (poll?.version !== version || isOutdated) {
+    if (poll?.version !== version || poll.stamped !== stamped || isOutdated) {
       this.#endPoll();
       const limitMs = isOutdated ? 2 * poll.limitMs : this.#state.options.electionTimeoutMaxMs;
       const round = this.#negotiation.beginRound();
-      this.#poll = { version, round, beganAt: this.#clock.now(), limitMs, queries: 0 };
+      this.#poll = { version, stamped, round, beganAt: this.#clock.now(), limitMs, queries: 0 };
       this.#askSilentMembers(this.#poll);
       // This replica's own report is already there, and may decide the poll.
       this.#advance();
@@ -277,9 +336,12 @@ export class VersionAgreement implements BootService {
   #onAgreed(poll: Poll): void {
     const { version } = poll;
     const { versions } = this.#parts;
+    const passed = this.#passed;
     const hasPassed =
-      this.#passed?.version === version && this.#passed.lastIndex === this.#state.log.lastIndex;
-    const calls = this.#callsFor(version);
+      passed?.version === version &&
+      passed.lastIndex === this.#state.log.lastIndex &&
+      (passed.stamp !== undefined) === poll.stamped;
+    const calls = this.#callsFor(poll);
     const migration = hasPassed ? 'none' : versions.migrationTo(version);
     if (migration === 'triable') {
       this.#trial ??= this.#newTrial(poll);
@@ -294,30 +356,38 @@ export class VersionAgreement implements BootService {
       else call.fail(new ActivationRefused(why, [], { reason: 'no-trial-hook' }));
     }
     if (dryRuns.length > 0) this.#advance();
-    else this.#append(version);
+    // The entry gets the stamp of its trial, because a migration can fail for one seed and pass for another.
+    else this.#append(poll, hasPassed ? passed.stamp : this.#stampFor(poll));
+  }
+
+  #stampFor({ stamped }: Poll): Stamp | undefined {
+    return stamped ? newStamp(this.#parts.settings) : undefined;
   }
 
   #newTrial(poll: Poll): MigrationTrial {
     const { version } = poll;
-    const timeouts = this.#callsFor(version).map(({ options }) => options.timeoutMs);
+    const stamp = this.#stampFor(poll);
+    const timeouts = this.#callsFor(poll).map(({ options }) => options.timeoutMs);
     const waitMs = Math.max(TRIAL_TIMEOUTS_MIN * this.#state.options.electionTimeoutMaxMs, ...timeouts);
     // This also wakes a quiescent leader, which would send no heartbeats to the followers that its notices wake.
     this.#actions.input((now, core) => core.expectPauses(now, true));
     return new MigrationTrial(this.#state, this.#clock, this.notices, this.#parts, {
       id: poll.round,
       version,
+      stamp,
       waitMs,
       members: () => this.#members(),
-      onEnded: (outcome) => this.#onTried(poll, outcome, waitMs),
+      onEnded: (outcome) => this.#onTried(poll, outcome, waitMs, stamp),
     });
   }
 
-  #onTried(poll: Poll, { failure, tookMs }: TrialOutcome, waitMs: number): void {
+  #onTried(poll: Poll, { failure, tookMs }: TrialOutcome, waitMs: number, stamp: Stamp | undefined): void {
     const { version } = poll;
     const isTooSlow = tookMs > waitMs && this.#members().length > 1;
     this.#endTrial();
     poll.beganAt = this.#clock.now();
-    if (failure === null && !isTooSlow) this.#passed = { version, lastIndex: this.#state.log.lastIndex };
+    if (failure === null && !isTooSlow)
+      this.#passed = { version, lastIndex: this.#state.log.lastIndex, stamp };
     else {
       const why =
         failure === null
@@ -331,7 +401,7 @@ export class VersionAgreement implements BootService {
           cause: failure?.error,
         },
       );
-      const calls = this.#callsFor(version);
+      const calls = this.#callsFor(poll);
       this.#parts.versions.failedTrial = version;
       for (const call of calls) call.fail(error);
       if (calls.length === 0) this.#actions.emit('activation-failed', { version, error });
@@ -339,8 +409,10 @@ export class VersionAgreement implements BootService {
     if (!this.#actions.isOver()) this.#advance();
   }
 
-  #callsFor(version: number): ActivationRequest[] {
-    return this.#requests.filter((call) => call.version === version && !call.settled);
+  #callsFor({ version, stamped }: Poll): ActivationRequest[] {
+    return this.#requests.filter(
+      (call) => call.version === version && !call.settled && this.#isStamped(call) === stamped,
+    );
   }
 
   #endTrial(): void {
@@ -354,6 +426,7 @@ export class VersionAgreement implements BootService {
   /** Asks until the poll ends. The timer also repeats an append that the Raft core refused. */
   #askSilentMembers(poll: Poll): void {
     for (const member of this.#silentMembers()) this.#negotiation.ask(member);
+    this.#limitStart();
     const isAwaited = this.#requests.length > 0 || this.holdsProposals;
     const fromMs = this.#state.options.heartbeatIntervalMs;
     const delayMs = backoffMs({ fromMs, toMs: BACKOFF_MAX * fromMs }, isAwaited ? 0 : poll.queries);
@@ -365,17 +438,29 @@ export class VersionAgreement implements BootService {
     });
   }
 
-  #append(version: number): void {
+  /** A member that is down must not keep a new cluster from working, unless its state machine requires stamps. */
+  #limitStart(): void {
+    if (this.#isStartOverdue || !this.#parts.versions.isNew) return;
+    const now = this.#clock.now();
+    this.#startedAt ??= now;
+    if (now - this.#startedAt < START_TIMEOUTS_MAX * this.#state.options.electionTimeoutMaxMs) return;
+    const wasHolding = this.holdsProposals;
+    this.#isStartOverdue = true;
+    if (wasHolding) this.#actions.input(() => {});
+  }
+
+  #append(poll: Poll, stamp: Stamp | undefined): void {
     if (this.#isRefused) return;
-    const versions = this.#parts.versions.versionsFor(version);
+    const versions = this.#parts.versions.versionsFor(poll.version, poll.stamped);
+    const payload = encodeActivation(stamp === undefined ? versions : { ...versions, stamp });
     this.#actions.input((now, core) => {
-      const result = core.propose(now, [{ kind: 'session', payload: encodeActivation(versions) }]);
+      const result = core.propose(now, [{ kind: 'session', payload }]);
       this.#isRefused = !result.accepted;
       if (!result.accepted) return;
       this.#endPoll();
       this.#appended = { index: result.from, term: result.term, versions };
-      const calls = this.#callsFor(version);
-      this.#requests = this.#requests.filter((one) => one.version !== version);
+      const calls = this.#callsFor(poll);
+      this.#requests = this.#requests.filter((one) => !calls.includes(one));
       for (const call of calls) call.inLog = true;
       this.#parts.pending.register(result.from, result.term, {
         succeed: () => {
@@ -403,11 +488,14 @@ export class VersionAgreement implements BootService {
     return this.#members().filter((member) => (this.#negotiation.reportOf(member)?.round ?? 0) < round);
   }
 
-  #membersLacking({ version, round }: Poll): { readonly id: string; readonly why: string }[] {
+  #membersLacking({ version, stamped, round }: Poll): { readonly id: string; readonly why: string }[] {
     return this.#members().flatMap((member) => {
       const report = this.#negotiation.reportOf(member);
       if (report === null || report.round < round) return [];
-      const why = whyUnsupported(supportIn(report.features), this.#parts.versions.versionsFor(version));
+      const why = whyUnsupported(
+        supportIn(report.features),
+        this.#parts.versions.versionsFor(version, stamped),
+      );
       return why === null ? [] : [{ id: member.id, why }];
     });
   }

@@ -35,7 +35,7 @@ export function groupOperations(targetOf: (call: AdminCall) => AdminTarget): Adm
     },
     activateVersion: {
       isAudited: true,
-      parameters: ['version', 'dryRun', 'retryOf'],
+      parameters: ['version', 'dryRun', 'stamps', 'retryOf'],
       run: (call) => activateVersion(targetOf(call), call),
     },
     snapshot: {

@@ -220,7 +220,11 @@ export class PersistentState {
     // position would claim that it has the state of an earlier version.
     if (!this.#library.versions.isSupported) return this.#onCommitted();
     if (this.#isClosed) return;
-    if (!isWanted && !endsRun && entry.kind !== 'noop' && this.#hooks.commitEveryEntry !== true) return;
+    if (!isWanted && !endsRun && entry.kind !== 'noop' && this.#hooks.commitEveryEntry !== true)
+      return this.#hooks.stage?.({
+        position: this.#positionOf(entry),
+        records: this.#changes.take(entry.index),
+      });
     let outcome: void | Promise<void>;
     try {
       outcome = this.#hooks.commit({

@@ -4,7 +4,12 @@ import { crc32 } from '../../../platform/checksum.ts';
 import { readIntegerLE } from '../../../platform/read-integer.ts';
 import { type Steps, sortInSteps } from '../../../platform/steps.ts';
 import type { Index } from '../../../raft/log/entry.ts';
-import { type ActiveVersions, initialVersions } from '../../../storage/library-format.ts';
+import {
+  type ActiveVersions,
+  initialVersions,
+  storedFormatOf,
+  versionsOf,
+} from '../../../storage/library-format.ts';
 import type { KeptResult, SessionContent, SessionTableContent } from '../../sessions/session-content.ts';
 import type { Row } from '../tables/library-table.ts';
 import type { SnapshotHead } from '../tables/snapshot-head.ts';
@@ -32,8 +37,8 @@ const SALT_BYTES = 8;
 const NO_BYTES = new Uint8Array(0);
 const [RESULT, REFUSAL, DROPPED] = [0, 1, 2];
 
-export function versionsRecord({ format, stateMachine, index }: ActiveVersions): Uint8Array {
-  return record(VERSIONS_KEY, [LAYOUT, format, stateMachine, index]);
+export function versionsRecord(versions: ActiveVersions): Uint8Array {
+  return record(VERSIONS_KEY, [LAYOUT, storedFormatOf(versions), versions.stateMachine, versions.index]);
 }
 
 export function clockRecord({ timeMs, timeStepMaxMs, resultBytesMax }: SessionClock): Uint8Array {
@@ -127,7 +132,7 @@ export function* headOf(
     timeStepMaxMs,
     resultBytesMax,
     sessions: [...sessions.values()].sort((a, b) => a.rank - b.rank).map(({ session }) => session),
-    versions: { format, stateMachine, index },
+    versions: { ...versionsOf(format, stateMachine), index },
     tables,
   };
 }
