@@ -1,6 +1,6 @@
 import { firstWhere } from '../../common/collections/binary-search.ts';
 import type { TimedMeta } from '../../index.ts';
-import { contains, sortKey } from '../key-order.ts';
+import { sortKey, successor } from '../key-order.ts';
 import { type Bounds, KEY_STREAM, type KeyEvent, LIMITS, type Row, type Stored } from '../protocol.ts';
 import { compareKeys, countBelow, type SortedMap, sortedMap } from '../sorted-map.ts';
 import { type Item, itemOf, rowOf } from './item.ts';
@@ -12,6 +12,9 @@ export interface HistoryLimits {
   readonly historyEvents: number;
   readonly historyBytes: number;
 }
+
+/** The number of changes that a read at an earlier revision examines in one step. */
+const UNDO_STEP = 128;
 
 type Page = [count: number, items: Item[]];
 
@@ -85,12 +88,18 @@ export class KeyStore {
   *page(bounds: Bounds, limit: number, given: number): Steps<Page | null> {
     const at = given || this.revision;
     const views = this.#views;
-    const tree =
-      at === this.revision ? this.#tree : (views.find(at, bounds) ?? (yield* this.#rewound(bounds, at)));
+    const shared = at === this.revision ? this.#tree : views.find(at, bounds);
+    const age = shared === undefined ? this.revision - at : 0;
+    const tree = shared ?? (yield* this.#rewound(bounds, at));
     if (tree === null) return null;
     const page = pageOf(tree, bounds, limit, LIMITS.bytes);
-    if (page[1].length < page[0] && limit > 0 && (given !== 0 || limit >= LIMITS.keys))
-      views.keep(at, bounds, tree, this.bytes);
+    const [count, items] = page;
+    const last = items.at(-1);
+    if (last === undefined) return page;
+    const next = items.length < count ? successor(last.key) : null;
+    const isKept = given !== 0 && views.advance(at, bounds, next);
+    if (!isKept && next !== null && (given !== 0 || limit >= LIMITS.keys))
+      views.keep({ revision: at, bounds, tree, age, next }, this.bytes);
     return page;
   }
 
@@ -137,7 +146,7 @@ export class KeyStore {
     for (const change of changes) {
       this.#undo.push(change);
       this.#undoBytes += change.bytes;
-      if (change.before !== undefined) this.#views.onReplaced(change.before);
+      this.#views.onChanged(change.before);
     }
     this.#views.trim(meta.time);
     const { historyEvents, historyBytes } = this.#limits;
@@ -192,11 +201,19 @@ export class KeyStore {
       this.#undo.length,
       (index) => (this.#undo[index] as Change).revision > at,
     );
-    for (const { key, before } of (this.#undo.slice(first) as Change[]).reverse()) {
-      yield 1;
-      if (!contains(bounds, key)) continue;
-      if (before === undefined) tree.delete(sortKey(key));
-      else tree.set(sortKey(key), before);
+    const changes = this.#undo.slice(first) as Change[];
+    const [from, to] = [sortKey(bounds[0]), bounds[1] === null ? null : sortKey(bounds[1])];
+    // A step for each change would cost more than skipping one that lies outside the range.
+    while (changes.length > 0) {
+      let work = 0;
+      for (const { key, before } of changes.splice(-UNDO_STEP).reverse()) {
+        const sorted = sortKey(key);
+        if (sorted < from || (to !== null && sorted >= to)) continue;
+        work += 1;
+        if (before === undefined) tree.delete(sorted);
+        else tree.set(sorted, before);
+      }
+      yield work + UNDO_STEP / 8;
     }
     return tree;
   }
