@@ -1,3 +1,4 @@
+import { commandLimits } from '../common/requests/command-limits.ts';
 import { ProposalDropped, type RequestOptions } from '../index.ts';
 import { type Connection, type Pin, wasForeign } from './connection.ts';
 import { CoordinationRefused } from './errors.ts';
@@ -14,6 +15,8 @@ interface Put {
 const PUTS_MAX = 32;
 /** The limit for the lengths of the keys and values in one batch. */
 const LENGTH_MAX = 16 * 1024;
+/** No encoded batch is larger: a character takes at most three bytes. */
+const BYTES_MAX = 4 * LENGTH_MAX;
 
 /**
  * Sends the puts that a program makes in one go as one command. Each keeps its own revision and refusal. Most of the cost
@@ -29,10 +32,12 @@ export class PutBatcher {
   /** Whether a put has been sent since the last microtask. The first one does not wait for others. */
   #isOpen = false;
   /** Set if the cluster's limits do not admit a batch. */
-  #isTooLarge = false;
+  #isTooLarge: boolean;
 
   constructor(connection: Connection) {
     this.#connection = connection;
+    // A node keeps the order of its calls, which the puts of a refused batch would lose when they are sent again.
+    this.#isTooLarge = (commandLimits.get(connection.cluster) ?? BYTES_MAX) < BYTES_MAX;
     connection.beforeCommand = () => this.#flush();
   }
 

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
 import { BackupFailed, InvalidOptions, type LeaderAddress, NotLeader } from '../common/errors.ts';
+import { commandLimits } from '../common/requests/command-limits.ts';
 import type { MembershipOptions, RequestedChange } from '../common/requests/membership.ts';
 import { type Anything, type ReadOptions, validateReadConsistency } from '../common/requests/read-options.ts';
 import type { ProposeOptions, RequestLimits, RequestOptions } from '../common/requests/request.ts';
@@ -99,6 +100,7 @@ export class RaftNode<Command, Result, Query, Answer>
     });
     if (hosting !== undefined) this.#reporter.internal.on('stopped', hosting.onStopped);
     this.#parts = new NodeParts(options, raft, (name, event) => this.#onEvent(name, event));
+    if (options.commandBytesMax !== undefined) commandLimits.set(this, options.commandBytesMax);
     this.#leaderWait = new LeaderWait(this.#reporter.internal, this.#parts.replica, this.#parts.clock);
     const clients =
       options.serveClients === true ? new ClientService(new ServingNode(this, this.#parts, options)) : null;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { coordination } from '../../src/coordination/index.ts';
+import { Coordinator, coordination } from '../../src/coordination/index.ts';
 import { hooks } from '../../src/index.ts';
 import { rejectionOf } from '../support/failures.ts';
 import { Cluster, collect } from './cluster.ts';
@@ -134,6 +134,18 @@ describe('puts that are made in one go', () => {
       expect(user.proposed.map(([kind]) => kind)).toEqual(['put', 'puts', 'transaction', 'put']);
     },
   );
+
+  it('keep their order on a node whose commandBytesMax admits no batch', async () => {
+    const cluster = new Cluster(['n1']);
+    cluster.options = { ...cluster.options, commandBytesMax: 4096 };
+    await cluster.startAll();
+    const { clock } = cluster.clientPlatform('n1');
+    const { kv } = new Coordinator(cluster.leader, { platform: { clock } });
+    await cluster.settle(Promise.all([kv.put('warm', 1), kv.put('warm', 2)]));
+    await cluster.sleep(100);
+    const puts = await cluster.settle(Promise.all(numbers(36).map(() => kv.put('a', 'x'.repeat(200)))));
+    expect(puts.map(({ revision }) => revision)).toEqual(numbers(36).map((at) => 4 + at));
+  });
 });
 
 it('a coordinator sends the commands of version 1 until version 2 is activated, and then names the owners of locks', async () => {
