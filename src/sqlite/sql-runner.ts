@@ -11,7 +11,7 @@ import {
   lacksCode,
 } from './driver.ts';
 import { type ArrayStatement, ExactQueries, plainStatement } from './exact-queries.ts';
-import { type ParsedStatement, statementsOf } from './sql-text.ts';
+import { isSymbol, isWord, type ParsedStatement, statementsOf } from './sql-text.ts';
 import {
   introspectionOf,
   kindOf,
@@ -199,7 +199,7 @@ export class SqlRunner {
     const cached = this.#cache.get(sql);
     if (cached !== undefined) return cached;
     const [parsed, another] = parse(sql);
-    if (parsed === undefined || another !== undefined)
+    if (parsed === undefined || another !== undefined || (!this.#role.isExact && wasSeveral(parsed)))
       throw new CommandRefused('prepare() takes exactly one SQL statement: use exec() for several');
     const compiled = this.#compile(parsed);
     if (this.#cache.size >= CACHED_STATEMENTS_MAX) this.clearCache();
@@ -223,6 +223,12 @@ export class SqlRunner {
 }
 
 const COUNTS = 'SELECT changes() AS changes, last_insert_rowid() AS lastInsertRowid';
+
+/** The first rules split the body of a temporary trigger at its semicolons, and their refusals must not change. */
+function wasSeveral({ tokens }: ParsedStatement): boolean {
+  if (!isWord(tokens[1], 'temp') && !isWord(tokens[1], 'temporary')) return false;
+  return tokens.some((token, at) => !isSymbol(token, ';') && isSymbol(tokens[at - 1], ';'));
+}
 
 function parse(sql: unknown): Iterable<ParsedStatement> {
   if (typeof sql !== 'string') throw new CommandRefused(`SQL must be a string; found ${formatValue(sql)}`);

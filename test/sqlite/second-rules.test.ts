@@ -290,3 +290,9 @@ it('migrations are read in the order of their names, or of the journal of drizzl
   writeFileSync(join(folder, 'meta/_journal.json'), '{"entries":[{"tag":"9_a"}]}');
   expect(readMigrations(folder)).toEqual(['9_a']);
 });
+
+it('the first rules refuse a temporary trigger with the message that they always had', async () => {
+  const driven = await DrivenMachine.open();
+  const trigger = 'CREATE TEMP TRIGGER g AFTER INSERT ON t BEGIN SELECT 1; END';
+  expect(() => driven.apply(trigger)).toThrow('prepare() takes exactly one SQL statement');
+});
