@@ -31,6 +31,8 @@ export interface HostReport {
   readonly marks?: { readonly stops: readonly string[]; readonly isRetiring: boolean };
   /** The voters of the groups that have moved away since the host last started or received a group. */
   readonly successors?: readonly NodeId[];
+  /** The host's first initial group, and the ids of clusters that have left it. They relate it to other hosts. */
+  readonly origins?: readonly string[];
 }
 
 export const drainActions = ['stop', 'withdraw', 'retire', 'release'] as const;

@@ -84,15 +84,18 @@ export class PlacedGroups {
   }
 
   /** Lists the open and the stored copies. Quiescent groups are not woken. */
-  async list(): Promise<{ copies: CopyStatus[] } & Pick<HostReport, 'marks' | 'successors'>> {
+  async list(): Promise<{ copies: CopyStatus[] } & Pick<HostReport, 'marks' | 'successors' | 'origins'>> {
     const instance = await this.#host.storage();
     const copies = new Map<GroupId, CopyStatus>();
     for (const copy of instance.copies()) copies.set(copy.group, { ...copy, replica: null });
     for (const [group, node] of this.#host.nodes) copies.set(group, statusOfCopy(node));
+    const initial = this.#options.initialGroups?.slice(0, 1) ?? [];
+    const former = instance.registry.unusedLogs().flatMap(({ clusterId }) => clusterId ?? []);
     return {
       copies: [...copies.values()],
       marks: this.marks.in(instance),
       successors: [...this.#successors],
+      origins: [...initial.map((group) => JSON.stringify(group)), ...former.slice(-ORIGINS_MAX)],
     };
   }
 
@@ -190,6 +193,7 @@ export class PlacedGroups {
 }
 
 const CONTACT_WITHIN_MS = 5000;
+const ORIGINS_MAX = 1000;
 
 function statusOfCopy(node: Node): CopyStatus {
   const status = node.status();
