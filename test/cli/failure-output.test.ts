@@ -27,6 +27,16 @@ it('no error repeats a key that was given in place of a path', async () => {
   expect(() => connectAdmin({ members: ['a=a:1'], tls })).toThrow(/found PEM text with a private key$/);
 });
 
+it('hides a P-521 key and an encrypted key, but no path that begins like a key', async () => {
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'secp521r1' });
+  const body = privateKey.export({ type: 'pkcs8', format: 'der' }).toString('base64');
+  expect((await kontiki('status', '--config', body)).err).not.toContain(body.slice(50, 90));
+  const pem = String(privateKey.export({ type: 'sec1', format: 'pem', cipher: 'aes128', passphrase: 'a' }));
+  expect((await kontiki('status', pem)).err).not.toContain(pem.split('\n')[5]);
+  const path = '/MIGRATION/production/certificates/kontiki.yaml';
+  expect((await kontiki('status', '--config', path)).err).toContain(path);
+});
+
 it('a file that is too large is refused for its size', async () => {
   const path = join(temporaryFolder(), 'large');
   writeFileSync(path, '');
