@@ -1,4 +1,4 @@
-import type { Coordinator, LockQueue } from '../../../src/coordination/index.ts';
+import type { Coordinator, LockOwner } from '../../../src/coordination/index.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
@@ -10,11 +10,6 @@ import type { locks } from './commands.ts';
 import { coordinatorCommand, selectorOf } from './coordinator-command.ts';
 
 type Arguments = ArgumentsOf<typeof locks>;
-/** A request has no `owner` or `since` until version 2 of the state machine is active. */
-type Request = LockQueue['pending'][number] & {
-  readonly owner?: string | null | undefined;
-  readonly since?: number | null | undefined;
-};
 
 export function locksCommand(args: Arguments, env: CliEnvironment): Promise<ExitCode> {
   if (args.release) return releaseCommand(args, env);
@@ -40,7 +35,7 @@ export function locksCommand(args: Arguments, env: CliEnvironment): Promise<Exit
   });
 }
 
-const originOf = ({ owner, since }: Request): string[] => [
+const originOf = ({ owner, since }: LockOwner): string[] => [
   owner || '-',
   since ? new Date(since).toISOString() : '-',
 ];

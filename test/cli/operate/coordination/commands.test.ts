@@ -98,17 +98,27 @@ it('watches until Ctrl-C', async () => {
 it('lists the holders and waiters of locks', async () => {
   const cluster = await Cluster.ready(['n1']);
   expect(await run(cluster, 'locks')).toEqual({ code: 0, out: '', err: 'No lock is held.\n' });
-  await cluster.hold(cluster.user('a'));
-  await cluster.hold(cluster.user('b'), { mode: 'shared' });
+  const starts: number[] = [];
+  for (const [name, mode] of [
+    ['a', 'exclusive'],
+    ['b', 'shared'],
+  ] as const) {
+    const user = cluster.user(name, { owner: `${name}:7` });
+    await cluster.sleep(2000);
+    starts.push(user.clock.forProcess(user.process).wall());
+    await cluster.hold(user, { mode });
+  }
   const rows = (await run(cluster, 'locks job')).out
+    .trim()
     .split('\n')
-    .map((row) => row.split(/ +/).slice(0, 5).join(' '));
-  expect(rows).toEqual([
-    'NAME STATE MODE LEASE TOKEN',
-    'job holds exclusive 1 1',
-    'job waits shared 2 -',
-    '',
+    .map((row) => row.split(/ +/));
+  const times = rows.map((row) => Date.parse(row.pop() ?? '')).slice(1);
+  expect(rows.map((row) => row.join(' '))).toEqual([
+    'NAME STATE MODE LEASE TOKEN OWNER',
+    'job holds exclusive 1 1 a:7',
+    'job waits shared 2 - b:7',
   ]);
+  for (const [at, start] of starts.entries()) expect(Math.abs((times[at] ?? 0) - start)).toBeLessThan(100);
   expect(JSON.parse((await run(cluster, 'locks --prefix x --json')).out)).toEqual({ locks: [] });
 });
 
