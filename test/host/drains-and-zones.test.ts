@@ -89,7 +89,7 @@ it('an operation refuses ids with which it would do nothing', async () => {
   ])
     await expect(world.settle(operation())).rejects.toMatchObject({ reason: 'unknown-member' });
   const empty = connectAdmin({ ...connection, members: ['d=d'] }).hosts;
-  await expect(world.settle(empty.rebalance())).rejects.toMatchObject({ reason: 'unknown-group' });
+  await expect(world.settle(empty.rebalance())).rejects.toMatchObject({ reason: 'unknown-member' });
   await world.settle(hosts.replace('c', 'd'));
   await world.settle(hosts.replace('c', 'd'));
 });
@@ -105,9 +105,7 @@ it('hosts replicas shrinks only when asked to, grows over the zones, and notes t
     return outcomeOf(await world.settle(command(env)), env);
   };
   const replicas = (count: string, shrink = false) =>
-    run((env) =>
-      replicasCommand({ count, concurrency: '4', allowUnrelatedHosts: true, ...(shrink && { shrink }) }, env),
-    );
+    run((env) => replicasCommand({ count, concurrency: '4', ...(shrink && { shrink }) }, env));
   for (const count of ['1', '6', '0', 'x']) expect((await replicas(count)).code).toBe(2);
   const shrunk = await replicas('1', true);
   expect(shrunk).toMatchObject({ code: 0, out: expect.stringMatching(/tolerate no failure.*Zone x holds/s) });

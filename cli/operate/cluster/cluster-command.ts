@@ -1,3 +1,4 @@
+import { MEMBERSHIP_TIMEOUT_MS } from '../../../src/client/admin/admin.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
 import { sleep } from '../../../src/platform/timer.ts';
@@ -31,7 +32,7 @@ const READING_COMMANDS = ['status', 'check', 'member list', 'hosts list', 'kv ge
  */
 export function clusterCommand(
   name: string,
-  args: ConnectionArguments,
+  args: ConnectionArguments & { readonly replicas?: boolean | undefined },
   env: CliEnvironment,
   work: (context: ClusterContext) => Promise<ExitCode>,
   options: { readonly api?: Api; readonly problems?: readonly string[] } = {},
@@ -44,8 +45,9 @@ export function clusterCommand(
       if (problems.length > 0) throw new InvalidInput(...problems);
       const { api = name.startsWith('hosts ') ? 'hosts' : 'client' } = options;
       const changes = !READING_COMMANDS.includes(name);
-      const needsGroups = name === 'hosts balance' || name === 'hosts rebalance';
-      const target = await checkTarget(resolved, { api, changes, needsGroups, output, signal });
+      const isForOneHost = name === 'hosts release' || (name === 'hosts drain' && !args.replicas);
+      const waitMs = name.startsWith('member ') ? MEMBERSHIP_TIMEOUT_MS : undefined;
+      const target = await checkTarget(resolved, { api, changes, isForOneHost, waitMs, output, signal });
       signal.throwIfAborted();
       const code = await work({ ...target, output, clock: env.clientPlatform?.clock ?? nodeClock(), signal });
       return code === exitCode.ok && target.conflict !== null ? exitCode.degraded : code;

@@ -37,8 +37,12 @@ export function statusCommand(args: ArgumentsOf<typeof status>, env: CliEnvironm
     };
     for (let isFirst = true; ; isFirst = false) {
       try {
-        const view = clusterViewOf(await admin.status({ signal, timeoutMs }));
-        const diagnosis = withConflict(diagnose(view, clock.wall()), context.conflict);
+        const found = await admin.status({ signal, timeoutMs });
+        const view = clusterViewOf(found);
+        const diagnosis = withConflict(
+          diagnose(view, clock.wall()),
+          context.conflict ?? found.conflict ?? null,
+        );
         const json = {
           ...diagnosis,
           clusterId: view.reference?.clusterId ?? null,

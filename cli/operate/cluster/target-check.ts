@@ -2,6 +2,7 @@ import { adminSettings } from '../../../src/client/admin/admin-options.ts';
 import { AdminServers, type AdminSettings, keyOf } from '../../../src/client/admin/admin-servers.ts';
 import { CallScope } from '../../../src/client/admin/call-scope.ts';
 import {
+  areDisjoint,
   conflictOf,
   describeTarget,
   type FoundTargets,
@@ -14,7 +15,7 @@ import {
 import { AdminFailed, AdminRefused, connect } from '../../../src/client/index.ts';
 import { decodeClientAnswer } from '../../../src/common/client-protocol/client-answer.ts';
 import type { ConnectionOptions, ResolvedConnection } from './connection.ts';
-import { adviceOnTargets, CommandFailed } from './failures.ts';
+import { adviceOnTargets } from './failures.ts';
 import type { Output } from './output.ts';
 
 /** The API that a command uses: that of `connect`, that of `connectAdmin` for one group, or `admin.hosts`. */
@@ -24,8 +25,10 @@ interface Check {
   readonly api: Api;
   /** Whether the command must not run unless its target is certain. */
   readonly changes: boolean;
-  /** Whether the command would do nothing on hosts that have no group. */
-  readonly needsGroups: boolean;
+  /** Whether the command names a host, and affects only that host and the leaders of its groups. */
+  readonly isForOneHost: boolean;
+  /** The command's default timeout, if it is not that of a request. */
+  readonly waitMs: number | undefined;
   readonly output: Output;
   readonly signal: AbortSignal;
 }
@@ -45,21 +48,25 @@ export async function checkTarget(
   check: Check,
 ): Promise<{ connection: ConnectionOptions; conflict: string | null }> {
   const { api, changes, output } = check;
-  const expected = { clusterId, allowUnrelatedHosts };
-  const settings = adminSettings({ ...shared, ...expected });
-  const { targets, failures } = await (changes || api === 'client' ? waitForTargets : askOnce)(shared, check);
-  if (check.needsGroups && targets.length === 0 && failures.length < settings.members.length) {
-    const message = 'the hosts that answered have no groups: also name a host that has some in the endpoints';
-    throw new CommandFailed('KONTIKI_COMMAND_FAILED', message, { reason: 'no-groups' });
+  const settings = adminSettings({ ...shared, clusterId, allowUnrelatedHosts });
+  const { targets, strays } = await (changes || api === 'client' ? waitForTargets : askOnce)(shared, check);
+  // A list of all the hosts, or a change of a named one, involves no choice between the sets.
+  const needsNoChoice = api === 'hosts' && (!changes || check.isForOneHost) && !clusterId && !overridden;
+  if (!allowUnrelatedHosts && needsNoChoice && targets.length > 1 && areDisjoint(targets)) {
+    output.note(`Warning: no group connects ${targets.map(describeTarget).join(' and ')}.`);
+    allowUnrelatedHosts = true;
   }
-  const conflict = conflictOf(targets, expected);
+  const conflict = conflictOf(targets, { clusterId, allowUnrelatedHosts });
   if (conflict !== null && (changes || conflict.reason === 'wrong-cluster')) throw conflict;
   const [target] = targets.filter(({ clusters }) => clusterId === undefined || clusters.has(clusterId));
   if (target !== undefined && overridden !== undefined) {
     const { targets: inFile } = await askOnce({ ...shared, ...overridden.settings }, check);
     const isSame = ({ clusters }: Target): boolean =>
       [...clusters.keys()].some((id) => target.clusters.has(id));
-    if (!inFile.some(isSame)) {
+    // An operator may override a file because its endpoints are down, or can be reached only through tunnels.
+    const { members, group } = adminSettings({ ...shared, ...overridden.settings });
+    const isListed = members.every(({ address }) => target.listed.some((one) => one.address === address));
+    if (inFile.length > 0 ? !inFile.some(isSame) : !isListed || group !== settings.group) {
       const other = inFile.map(describeTarget).join(' and to ') || 'no cluster that answers';
       const message = `${overridden.file} leads to ${other}, but is overridden by ${overridden.by}, which leads to ${describeTarget(target)}`;
       if (changes) throw new AdminRefused(message, { reason: 'mixed-clusters' });
@@ -76,6 +83,7 @@ export async function checkTarget(
   // `connect` cannot be pinned, so a change is not offered the endpoints whose cluster is unknown.
   const foreign =
     conflict === null ? [] : targets.flatMap((one) => (one === target ? [] : one.endpoints.map(keyOf)));
+  if (api === 'client') foreign.push(...strays.map(keyOf));
   const known = api === 'client' && (changes || clusterId) ? target?.endpoints : undefined;
   const members = (known ?? settings.members)
     .filter((one) => !foreign.includes(keyOf(one)))
@@ -87,7 +95,8 @@ export async function checkTarget(
 
 /** Asks until an endpoint has answered, or all have refused the caller. The command itself reports a refusal. */
 async function waitForTargets(options: ConnectionOptions, check: Check): Promise<FoundTargets> {
-  return asking(options, check, undefined, async (ask, scope) => {
+  const { requestTimeoutMs = check.waitMs } = options;
+  return asking({ ...options, requestTimeoutMs }, check, undefined, async (ask, scope) => {
     for (let why: string | undefined; ; await scope.sleep(RETRY_MS)) {
       const found = await ask();
       const { targets, failures } = found;
@@ -156,7 +165,10 @@ function identifyAsClient({ dial, group }: AdminSettings): Identify {
       const receive = (message: Uint8Array): void => {
         const answer = decodeClientAnswer(message);
         if (answer.kind === 'news')
-          resolve({ clusters: new Map(answer.clusterId ? [[answer.clusterId, group]] : []) });
+          resolve({
+            clusters: new Map(answer.clusterId ? [[answer.clusterId, group]] : []),
+            listed: answer.members,
+          });
       };
       const channel = dial(server, { group }, { opened: () => {}, receive, closed: fail });
       scope.onEnd(() => {

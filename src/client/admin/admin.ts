@@ -276,7 +276,7 @@ export class Admin implements AsyncDisposable {
   }
 }
 
-const MEMBERSHIP_TIMEOUT_MS = 60_000;
+export const MEMBERSHIP_TIMEOUT_MS = 60_000;
 
 function retryOf(before: NodeStatus | null): object {
   if (before === null) return {};

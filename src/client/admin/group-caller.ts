@@ -18,6 +18,7 @@ import { type AdminServers, isUnreachable } from './admin-servers.ts';
 import { CallScope } from './call-scope.ts';
 import { type Answered, Survey } from './survey.ts';
 import {
+  areDisjoint,
   conflictOf,
   findTargets,
   type Identify,
@@ -108,15 +109,19 @@ export class GroupCaller {
     return conflictOf(targets, { clusterId: this.#pin });
   }
 
-  /** Like `conflict`, for all groups of the hosts. Related hosts stay so, even if a move separates their groups. */
-  async conflictOfHosts(scope: CallScope): Promise<AdminRefused | null> {
+  /**
+   * Like `conflict`, for all groups of the hosts. Related hosts stay so, even if a move separates their groups.
+   *
+   * @param isForOneHost - Whether the operation names a host, and affects only that host and its groups' leaders.
+   */
+  async conflictOfHosts(scope: CallScope, isForOneHost = false): Promise<AdminRefused | null> {
     const { settings } = this.servers;
     if (this.#areHostsRelated || (settings.allowUnrelatedHosts && settings.clusterId === undefined))
       return null;
     const targets = await this.#targets(identifyHost(this.servers), scope);
     const conflict = conflictOf(targets, settings);
     this.#areHostsRelated = conflict === null && targets.length > 0;
-    return conflict;
+    return isForOneHost && settings.clusterId === undefined && areDisjoint(targets) ? null : conflict;
   }
 
   /**

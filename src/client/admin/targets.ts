@@ -13,20 +13,23 @@ export interface Target {
   readonly endpoints: readonly DialledReplica[];
   /** The group name of each cluster. Only a set of hosts has more than one. */
   readonly clusters: ReadonlyMap<ClusterId, GroupId>;
+  /** The members of those clusters, and the hosts that answered. */
+  readonly listed: readonly DialledReplica[];
 }
 
 export interface FoundTargets {
   /** The target with the most endpoints comes first. An endpoint that belongs to no cluster yet is in none. */
   readonly targets: readonly Target[];
+  /** The endpoints of a target's members that have bootstrapped a cluster of their own. They are in no target. */
+  readonly strays: readonly DialledReplica[];
   /** The endpoints that did not answer. The error is null if the answer was still outstanding. */
   readonly failures: readonly (DialledReplica & { readonly error: KontikiError | null })[];
 }
 
 /** What one server says about itself. */
-interface Identity {
-  readonly clusters: Target['clusters'];
-  /** For a host, itself and the members of its groups. */
-  readonly hosts?: readonly DialledReplica[];
+interface Identity extends Omit<Target, 'endpoints'> {
+  /** Present only for a host. See `HostReport`. */
+  readonly origins?: readonly string[];
 }
 
 /** Asks one server which clusters it belongs to. It must settle when `scope` ends. */
@@ -35,8 +38,11 @@ export type Identify = (server: DialledReplica, scope: CallScope) => Promise<Ide
 export function identifyReplica(servers: AdminServers, group: GroupId): Identify {
   return async (server, scope) => {
     const exchange = servers.start(server, { operation: 'status', group }, scope);
-    const { clusterId } = await resultOf<NodeStatus>(exchange.read());
-    return { clusters: new Map(clusterId === null ? [] : [[clusterId, group]]) };
+    const { clusterId, configuration } = await resultOf<NodeStatus>(exchange.read());
+    return {
+      clusters: new Map(clusterId === null ? [] : [[clusterId, group]]),
+      listed: members(configuration),
+    };
   };
 }
 
@@ -44,13 +50,15 @@ export function identifyHost(servers: AdminServers): Identify {
   return async (server, scope) => {
     const copies: CopyStatus[] = [];
     const exchange = servers.start(server, { operation: 'hosts.list', group: servers.settings.group }, scope);
-    const { id } = await resultOf<HostOperations['hosts.list']['result']>(exchange.read(), (page) =>
-      copies.push(...((page ?? []) as CopyStatus[])),
+    const { id, origins = [] } = await resultOf<HostOperations['hosts.list']['result']>(
+      exchange.read(),
+      (page) => copies.push(...((page ?? []) as CopyStatus[])),
     );
     const peers = copies.flatMap(({ replica }) => (replica === null ? [] : members(replica.configuration)));
     return {
       clusters: new Map(copies.flatMap(({ clusterId, group }) => (clusterId ? [[clusterId, group]] : []))),
-      hosts: [{ id, address: server.address }, ...peers],
+      listed: distinct([{ id, address: server.address }, ...peers]),
+      origins,
     };
   };
 }
@@ -93,25 +101,42 @@ export async function findTargets(
       round.end();
     });
     targets = connectedSets(endpoints, identities);
-    const listed = targets.length > 1 ? [...identities.values()].flatMap(({ hosts = [] }) => hosts) : [];
-    const unasked = listed.filter((host) => !answers.has(keyOf(host)));
-    next = [...new Map(unasked.map(({ id, address }) => [keyOf({ id, address }), { id, address }])).values()];
+    const listed =
+      targets.length > 1 ? [...identities.values()].flatMap((one) => (one.origins ? one.listed : [])) : [];
+    next = distinct(listed).filter((host) => !answers.has(keyOf(host)));
   }
   const failures = endpoints.flatMap((endpoint) => {
     const error = answers.get(keyOf(endpoint)) ?? null;
     return error === null || error instanceof KontikiError ? [{ ...endpoint, error }] : [];
   });
-  return { targets, failures };
+  const strays = targets.filter((target) => isStray(target, targets[0] as Target));
+  return {
+    targets: targets.filter((one) => !strays.includes(one)),
+    strays: strays.flatMap((one) => one.endpoints),
+    failures,
+  };
 }
 
-/** Two servers are connected if they have a cluster in common, or list the same host at the same address. */
+const distinct = (servers: readonly DialledReplica[]): DialledReplica[] => [
+  ...new Map(servers.map(({ id, address }) => [keyOf({ id, address }), { id, address }])).values(),
+];
+
+/** A founder that has lost its disk may bootstrap again. Its endpoint is not stale, because `main` still lists it. */
+function isStray({ endpoints, listed }: Target, main: Target): boolean {
+  const isSmaller = endpoints.length < main.endpoints.length && listed.length < main.listed.length;
+  return (
+    isSmaller && listed.length > 0 && distinct([...main.listed, ...listed]).length === main.listed.length
+  );
+}
+
+/** Two servers are connected by a common cluster. Hosts are also connected by an origin, or a host that both list. */
 function connectedSets(
   endpoints: readonly DialledReplica[],
   identities: ReadonlyMap<DialledReplica, Identity>,
 ): Target[] {
   let sets: { servers: DialledReplica[]; clusters: Target['clusters']; marks: Set<string> }[] = [];
-  for (const [server, { clusters, hosts = [] }] of identities) {
-    const marks = [...clusters.keys(), ...hosts.map(keyOf)];
+  for (const [server, { clusters, listed, origins }] of identities) {
+    const marks = [...clusters.keys(), ...(origins ? [...origins, ...listed.map(keyOf)] : [])];
     const joined = sets.filter((set) => marks.some((mark) => set.marks.has(mark)));
     sets = sets.filter((set) => !joined.includes(set));
     sets.push({
@@ -125,9 +150,18 @@ function connectedSets(
     .map(({ servers, clusters }) => ({
       endpoints: endpoints.filter((one) => servers.includes(one)),
       clusters,
+      listed: distinct(servers.flatMap((one) => identities.get(one)?.listed ?? [])),
     }))
     .filter((target) => target.endpoints.length > 0 && target.clusters.size > 0)
     .sort((a, b) => b.endpoints.length - a.endpoints.length || position(a) - position(b));
+}
+
+/** Whether no group name or host id occurs in two sets of hosts. They may then be parts of one installation. */
+export function areDisjoint(targets: readonly Target[]): boolean {
+  const names = targets.flatMap(({ clusters, listed }) => [
+    ...new Set([...clusters.values(), ...listed.map(({ id }) => `host ${id}`)]),
+  ]);
+  return new Set(names).size === names.length;
 }
 
 /** Returns why it is not safe to change any of the targets, or null if it is. */

@@ -105,7 +105,12 @@ export class Hosts {
       isRecorded = layout.up.get(host)?.marks !== undefined;
       return new Plan();
     };
-    const result = await this.#run(options, [...phases, watch], (layout) => requireHost(layout, host));
+    const result = await this.#run(
+      options,
+      [...phases, watch],
+      (layout) => requireHost(layout, host),
+      !options.replicas,
+    );
     if (isRecorded) return result;
     const message = `${host} is down or runs an earlier release, so it has not recorded the drain. Other operations cannot see that it is drained.`;
     return { ...result, notes: [{ kind: 'drain-not-recorded', groups: [], message }, ...result.notes] };
@@ -114,7 +119,7 @@ export class Hosts {
   /** Ends the drains of a host, so that it gets replicas and leaders again. It moves nothing. */
   async release(host: NodeId, options: PlacementOptions = {}): Promise<PlacementResult> {
     assertArguments({ host }, options, placementOptions);
-    return this.#run(options, [releasePhase(host)], (layout) => requireHost(layout, host));
+    return this.#run(options, [releasePhase(host)], (layout) => requireHost(layout, host), true);
   }
 
   /**
@@ -179,10 +184,11 @@ export class Hosts {
     options: PlacementOptions,
     phases: readonly Phase[],
     validate: (layout: Layout) => void,
+    isForOneHost = false,
   ): Promise<PlacementResult> {
     const { concurrency = 4, onProgress = () => {} } = options;
     return this.#within(options, async (scope) => {
-      const conflict = await this.#caller.conflictOfHosts(scope);
+      const conflict = await this.#caller.conflictOfHosts(scope, isForOneHost);
       if (conflict !== null) throw conflict;
       return new PlacementRun(this.#caller.servers, scope, concurrency, onProgress)
         .run(phases, validate)
@@ -230,7 +236,7 @@ function requireHost(layout: Layout, host: NodeId): void {
 function requireGroups(layout: Layout): void {
   if (layout.groups.length > 0 || layout.up.size < layout.hosts.length) return;
   const message = `no host has a group, so add one that has to the endpoints; ${describeHosts(layout)}`;
-  throw new AdminRefused(message, { reason: 'unknown-group' });
+  throw new AdminRefused(message, { reason: 'unknown-member' });
 }
 
 const aHost = expecting('the id of a host', isId);

@@ -31,6 +31,7 @@ interface Assignment {
  */
 export function planLeaderBalance(layout: Layout): Plan {
   const plan = new Plan();
+  if (layout.groups.length === 0) plan.requireAnswers(layout.hosts);
   const graph = new TransferGraph([...layout.up.keys()]);
   const assignments: Assignment[] = [];
   for (const group of layout.groups) {

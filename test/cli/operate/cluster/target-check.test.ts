@@ -5,14 +5,30 @@ import { snapshotCommand } from '../../../../cli/operate/cluster/maintenance.ts'
 import { memberListCommand, memberRemoveCommand } from '../../../../cli/operate/cluster/member.ts';
 import { statusCommand } from '../../../../cli/operate/cluster/status.ts';
 import { kvPutCommand } from '../../../../cli/operate/coordination/kv.ts';
-import { listCommand, rebalanceCommand } from '../../../../cli/operate/hosts/hosts.ts';
+import {
+  balanceCommand,
+  drainCommand,
+  listCommand,
+  rebalanceCommand,
+} from '../../../../cli/operate/hosts/hosts.ts';
 import { connectAdmin } from '../../../../src/client/index.ts';
+import { sleep } from '../../../../src/platform/timer.ts';
+import { memoryStorage } from '../../../../src/storage/index.ts';
 import { PlacementCluster } from '../../../host/placement-cluster.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
+import { outcomeOf } from '../../../support/cli.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
 import { Operator, served } from './operator.ts';
 // Virtual time does not wait for the import of the config file's parser.
 import 'yaml';
+
+const stateless = () => ({
+  apply: () => null,
+  query: () => null,
+  snapshot: () => [],
+  restore: async () => {},
+});
+const at = (id: string) => ({ id, address: id });
 
 /** Plays with the cluster of `a`, `b` and `c`, and another cluster whose only member is `x`. */
 const withTwoClusters = (
@@ -78,7 +94,7 @@ it('hosts that no group connects are not rebalanced together', async () => {
   const other = await world.settle(
     world.machine('x').open({
       serveAdmin: { insecure: true },
-      groups: () => ({ stateMachine: { apply: () => null, query: () => null } }),
+      groups: () => ({ stateMachine: stateless() }),
       initialGroups: [{ name: 'other', members: [{ id: 'x', address: 'x' }] }],
     }),
   );
@@ -86,12 +102,25 @@ it('hosts that no group connects are not rebalanced together', async () => {
   const { platform } = cluster.connection('operator');
   const env = () => testMachine({ variables: { KONTIKI_ENDPOINTS: 'a=a,x=x' }, clientPlatform: platform });
   expect(await world.settle(rebalanceCommand({ concurrency: '4' }, env()))).toBe(2);
-  expect(await world.settle(listCommand({}, env()))).toBe(1);
-  expect(await world.settle(listCommand({ allowUnrelatedHosts: true }, env()))).toBe(0);
+  expect(await world.settle(drainCommand({ host: 'a', replicas: true, concurrency: '4' }, env()))).toBe(2);
+  const listing = env();
+  expect(outcomeOf(await world.settle(listCommand({}, listing)), listing)).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/g0.*other/s),
+    err: expect.stringContaining('no group connects'),
+  });
+  expect(await world.settle(drainCommand({ host: 'a', concurrency: '4' }, env()))).toBe(0);
   const { hosts } = connectAdmin({ members: ['a=a', 'x=x'], platform });
   await expect(world.settle(hosts.rebalance())).rejects.toMatchObject({ reason: 'mixed-clusters' });
   expect((await world.settle(hosts.list())).conflict).toContain('group other');
   expect([...other.nodes.keys()]).toEqual(['other']);
+  await world.settle(hosts.drain('a'));
+  // A second cluster with the name g0 proves that there are two installations.
+  const bootstrap = { members: [{ id: 'x', address: 'x' }] };
+  const twin = await world.settle(other.open('g0', { stateMachine: stateless(), bootstrap }));
+  await world.settle(twin.ready());
+  expect(await world.settle(listCommand({}, env()))).toBe(1);
+  await expect(world.settle(hosts.release('a'))).rejects.toMatchObject({ reason: 'mixed-clusters' });
 });
 
 it('a rebalance fails if the endpoints name only a new, empty host', async () => {
@@ -99,5 +128,79 @@ it('a rebalance fails if the endpoints name only a new, empty host', async () =>
   await cluster.bootstrapped();
   const env = testMachine({ clientPlatform: cluster.connection('operator').platform });
   const code = await cluster.world.settle(rebalanceCommand({ concurrency: '4', endpoints: 'd=d' }, env));
-  expect([code, env.errors.join('')]).toEqual([1, expect.stringContaining('have no groups')]);
+  expect([code, env.errors.join('')]).toEqual([1, expect.stringContaining('no host has a group')]);
+  expect(await cluster.world.settle(balanceCommand({ concurrency: '4', endpoints: 'd=d,x=x' }, env))).toBe(1);
 });
+
+it('a balance waits for the groups of hosts that have just started', async () => {
+  const cluster = new PlacementCluster(1, ['a', 'b', 'c'], 2);
+  await cluster.world.until(() => cluster.hosts.size === 3);
+  const env = testMachine({ clientPlatform: cluster.connection('operator').platform });
+  expect(
+    await cluster.world.settle(balanceCommand({ concurrency: '4', endpoints: 'a=a,b=b,c=c' }, env)),
+  ).toBe(0);
+});
+
+it.each(['initial groups', 'a move'])('hosts that share no group are related by %s', async (relation) => {
+  const cluster = new PlacementCluster(1, [], 0);
+  const { world } = cluster;
+  const isMoved = relation === 'a move';
+  const initialGroups = ['a', isMoved ? 'a' : 'b'].map((id, n) => ({ name: `g${n}`, members: [at(id)] }));
+  for (const id of ['a', 'b']) {
+    const own = isMoved && id === 'b' ? {} : { initialGroups };
+    const groups = () => ({ stateMachine: stateless() });
+    const host = await world.settle(
+      world.machine(id).open({ serveAdmin: { insecure: true }, groups, ...own }),
+    );
+    await world.settle(Promise.all([...host.nodes.values()].map((node) => node.ready())));
+  }
+  const { platform } = cluster.connection('operator');
+  const operator = () => connectAdmin({ members: ['a=a', 'b=b'], platform }).hosts;
+  const { groups } = await world.settle(operator().rebalance());
+  expect(groups.flatMap(({ voters }) => voters).sort()).toEqual(['a', 'b']);
+  expect((await world.settle(operator().setReplicas(2))).steps.add).toBe(2);
+});
+
+it('a member that has lost its disk and bootstrapped again does not block its own removal', () =>
+  Operator.play(async (operator) => {
+    const { cluster } = operator;
+    const [id = ''] = operator.followers;
+    await cluster.nodes.find((node) => node.id === id)?.close();
+    for (const other of 'abc') cluster.network.cut({ from: other, to: id });
+    await using stray = await cluster.open(id, {
+      ...served,
+      storage: memoryStorage(),
+      bootstrap: { members: [at(id)] },
+    });
+    await stray.ready();
+    const { leader } = JSON.parse((await operator.run(memberListCommand, { json: true })).out);
+    expect(stray.status().clusterId).not.toBe(
+      cluster.nodes.find((node) => node.id === leader)?.status().clusterId,
+    );
+    expect(await operator.run(memberRemoveCommand, { ids: [id] })).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/^Voters: \w, \w\n$/),
+    });
+  }));
+
+it('a variable may replace the endpoint of a member that is down in the config file', () =>
+  Operator.play(async (operator) => {
+    const [id = ''] = operator.followers;
+    await operator.cluster.nodes.find((node) => node.id === id)?.close();
+    const config = join(temporaryFolder(), 'kontiki.yaml');
+    writeFileSync(config, `endpoints: ${id}=${id}`);
+    expect(await operator.run(memberRemoveCommand, { config, ids: [id] })).toMatchObject({ code: 0 });
+  }));
+
+it('a membership change waits a minute for its cluster, and a watch notices one that starts late', () =>
+  Operator.play(async (operator) => {
+    const env = operator.environment();
+    const watch = operator.run(statusCommand, { endpoints: 'a=a,b=b,x=x', interval: '2s', watch: true }, env);
+    const removal = operator.run(memberRemoveCommand, { endpoints: 'x=x', ids: ['y'] });
+    await sleep(operator.cluster.clientPlatform.clock, 15_000);
+    await using _late = await operator.cluster.open('x', { ...served, bootstrap: { members: [at('x')] } });
+    expect((await removal).err).toContain('Using cluster');
+    await sleep(operator.cluster.clientPlatform.clock, 5000);
+    env.interrupt();
+    expect((await watch).out).toContain('different clusters');
+  }));
