@@ -16,6 +16,10 @@ export class PendingWrites {
     this.#clock = clock;
   }
 
+  get isEmpty(): boolean {
+    return this.#groups.length === 0;
+  }
+
   add(write: Promise<unknown>): void {
     const last = this.#groups.at(-1);
     const group = last === undefined || last.waiters !== null ? this.#addGroup() : last;

@@ -17,6 +17,8 @@ const PUTS_MAX = 32;
 const LENGTH_MAX = 16 * 1024;
 /** No encoded batch is larger: a character takes at most three bytes. */
 const BYTES_MAX = 4 * LENGTH_MAX;
+/** Callers whose answers arrived together resume a few microtasks apart. Waiting for the turn's end would add a turn. */
+const QUIET_MICROTASKS = 8;
 
 /**
  * Sends the puts that a program makes in one go as one command. Each keeps its own revision and refusal. Most of the cost
@@ -29,8 +31,8 @@ export class PutBatcher {
   #waiting: Put[] = [];
   #length = 0;
   #clusterId: string | null = null;
-  /** Whether a put has been sent since the last microtask. The first one does not wait for others. */
-  #isOpen = false;
+  /** The microtasks that have yet to pass before the waiting puts are sent. */
+  #quietLeft = 0;
   /** Set if the cluster's limits do not admit a batch. */
   #isTooLarge: boolean;
 
@@ -49,11 +51,15 @@ export class PutBatcher {
     const length = key.length + (typeof value === 'number' ? 8 : value.length);
     const hasOwnLimits = options.signal !== undefined || options.timeoutMs !== undefined;
     const isElsewhere = pin.clusterId !== null && pin.clusterId !== clusterId;
-    if (!this.#isOpen || hasOwnLimits || isElsewhere || length > LENGTH_MAX / 2 || this.#isTooLarge) {
-      if (!this.#isOpen) void RESOLVED.then(this.#close);
-      this.#isOpen = true;
+    // A put that is alone does not wait for others.
+    if (
+      connection.writes.isEmpty ||
+      hasOwnLimits ||
+      isElsewhere ||
+      length > LENGTH_MAX / 2 ||
+      this.#isTooLarge
+    )
       return connection.propose(command, options, pin);
-    }
     if (!connection.version.isUpgraded(clusterId)) {
       return connection.propose(command, options, pin).then((revision) => {
         void connection.version.refresh(pin.clusterId);
@@ -68,6 +74,8 @@ export class PutBatcher {
       this.#flush();
     this.#clusterId = clusterId;
     this.#length += length;
+    if (this.#quietLeft === 0) void RESOLVED.then(this.#countDown);
+    this.#quietLeft = QUIET_MICROTASKS;
     const revision = new Promise<number>((resolve, reject) =>
       this.#waiting.push({ command, pin, resolve, reject }),
     );
@@ -106,9 +114,10 @@ export class PutBatcher {
     for (const { command, pin, resolve } of puts) resolve(this.#connection.propose(command, {}, pin));
   }
 
-  readonly #close = (): void => {
-    this.#isOpen = false;
-    this.#flush();
+  readonly #countDown = (): void => {
+    this.#quietLeft -= 1;
+    if (this.#quietLeft === 0) this.#flush();
+    else void RESOLVED.then(this.#countDown);
   };
 }
 
