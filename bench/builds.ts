@@ -16,6 +16,7 @@ import { row } from './support/table.ts';
 /** The load of one round. Each takes about a second. */
 const LOADS: readonly CountedLoad[] = [
   { callers: 1, commands: 1500, valueBytes: 256 },
+  { callers: 16, commands: 15_000, valueBytes: 256 },
   { callers: 64, commands: 40_000, valueBytes: 256 },
   { callers: 256, commands: 60_000, valueBytes: 256 },
   { callers: 8, commands: 200, valueBytes: 256 * 1024 },

@@ -22,6 +22,7 @@ import { benchReplication } from './replication.ts';
 import { benchSimulator } from './simulator.ts';
 import { benchSnapshot } from './snapshot.ts';
 import { benchStorage } from './storage.ts';
+import { HEAP_VARIABLE } from './support/ipc.ts';
 import { reportingStealTime } from './support/steal-time.ts';
 import { benchSustained } from './sustained.ts';
 import { benchToxiproxy } from './toxiproxy.ts';
@@ -35,6 +36,7 @@ const { values: flags, positionals } = parseArgs({
   options: {
     part: { type: 'string', multiple: true },
     case: { type: 'string', multiple: true },
+    heap: { type: 'boolean' },
     short: { type: 'boolean' },
     other: { type: 'string' },
     publish: { type: 'boolean' },
@@ -42,6 +44,7 @@ const { values: flags, positionals } = parseArgs({
   },
   allowPositionals: true,
 });
+if (flags.heap) process.env[HEAP_VARIABLE] = '2000000';
 const parts = flags.part ?? COORDINATION_PARTS;
 const cases = flags.case?.flatMap((names) => names.split(',')) ?? LIMIT_CASE_NAMES;
 const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>> = {
@@ -82,6 +85,9 @@ if (unknown.length > 0) {
   process.exitCode = 2;
 } else if (cases.some((name) => !LIMIT_CASE_NAMES.includes(name))) {
   console.error(`--case: expected one of ${LIMIT_CASE_NAMES.join(', ')}`);
+  process.exitCode = 2;
+} else if (flags.publish && flags.heap) {
+  console.error('--publish: the published tables are those without an application heap; leave out --heap');
   process.exitCode = 2;
 } else if (flags.publish && flags.short) {
   console.error('--publish: the figures of a --short run are too rough to publish; leave out --short');

@@ -25,10 +25,17 @@ export async function callChild<ParentRequest extends { readonly kind: string },
   }
 }
 
+/** The variable through which `--heap` reaches the forked processes. */
+export const HEAP_VARIABLE = 'KONTIKI_BENCH_HEAP_OBJECTS';
+/** Stands for an application's data. V8 starts major collections far more often in a nearly empty heap. */
+const applicationHeap: object[] = [];
+
 /** Runs in a forked process. Replies to each request from the parent, until a `close` request arrives. */
 export function serveParent<ParentRequest extends { readonly kind: string }>(
   answer: (request: ParentRequest) => Promise<object>,
 ): void {
+  for (let id = Number(process.env[HEAP_VARIABLE] ?? 0); id > 0; id -= 1)
+    applicationHeap.push({ id, balance: 0 });
   // Exit if the parent goes away, for whatever reason.
   process.once('disconnect', () => process.exit());
   process.on('message', (request: ParentRequest) => {
