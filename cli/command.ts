@@ -16,6 +16,8 @@ export interface CommandDefinition {
   readonly parameters?: Readonly<Record<string, string | Parameter>>;
   /** Whether unknown options are passed on as positional arguments instead of being refused. */
   readonly allowsUnknownOptions?: true;
+  /** Whether the last value of a repeated option counts, so that a caller can override a script's options. */
+  readonly lastValueWins?: true;
   /** The help text that follows the list of options. */
   readonly help?: string;
 }
@@ -111,12 +113,22 @@ function defineCommand(program: Command, definition: CommandDefinition): Command
   if (usage !== undefined) command.usage(usage);
   if (help !== undefined) command.addHelpText('after', help);
   for (const [syntax, parameter] of Object.entries(parameters)) {
-    addParameter(command, syntax, typeof parameter === 'string' ? { help: parameter } : parameter);
+    addParameter(
+      command,
+      syntax,
+      typeof parameter === 'string' ? { help: parameter } : parameter,
+      definition,
+    );
   }
   return command;
 }
 
-function addParameter(command: Command, syntax: string, parameter: Parameter): void {
+function addParameter(
+  command: Command,
+  syntax: string,
+  parameter: Parameter,
+  { lastValueWins }: CommandDefinition,
+): void {
   if (!syntax.startsWith('--')) {
     command.argument(syntax, parameter.help, parameter.default);
     return;
@@ -129,7 +141,11 @@ function addParameter(command: Command, syntax: string, parameter: Parameter): v
       if (command.options.some(({ long }) => long === text.split('=')[0]))
         command.error(`found ${text} after ${option.long}, expected a value. ${UNSET}`);
       if (parameter.repeats) return [...(previous ?? []), text];
-      if (command.getOptionValueSource(option.attributeName()) === 'cli' && previous !== text)
+      if (
+        !lastValueWins &&
+        command.getOptionValueSource(option.attributeName()) === 'cli' &&
+        previous !== text
+      )
         command.error(`found ${option.long} twice with different values, expected it once`);
       return text;
     });

@@ -65,7 +65,7 @@ export async function runProgram(
       code = await (await load(args))(args, env, simulate);
     });
   const addLab: typeof add = (definition, load) =>
-    add(definition, async (args) => {
+    add<typeof definition>({ ...definition, lastValueWins: true }, async (args) => {
       await prepareForLab();
       return load(args);
     });

@@ -67,6 +67,7 @@ describe('the command line', () => {
     [['kv', 'del', '--prefix='], 'found an empty argument after --prefix'],
     [['kv', 'del', '--prefix', '--group=a'], 'found --group=a after --prefix, expected a value'],
     [['status', '--group', 'a', '--group=b'], 'found --group twice'],
+    [['fuzz', '--runs', '1', '--runs', 'the-last-value'], 'the-last-value'],
     [['snapshot', '--endpoints', 'a=127.0.0.1:1,b=127.0.0.1'], '--endpoints: '],
     [['snapshot', '--endpoints', 'a=127.0.0.1:1', '--cluster-id', 'x'], '16 hex digits'],
     [['restore', 'monday.backup', '--out', '', '--member', 'n1=n1:1'], 'found an empty argument after --out'],
