@@ -22,6 +22,7 @@ import * as cluster from './operate/cluster/commands.ts';
 import * as coordination from './operate/coordination/commands.ts';
 import * as hosts from './operate/hosts/commands.ts';
 import { adopt, checkReport, inspect, recover, restore, verify } from './operate/offline/commands.ts';
+import { sql, sqlExport, sqlImport } from './operate/sql/commands.ts';
 
 /** The code that runs a command. `simulate` runs one scenario in the simulator. */
 type Implementation<Args> = (
@@ -125,6 +126,8 @@ export async function runProgram(
   add(coordination.kvDel, async () => (await kv()).kvDelCommand);
   add(coordination.kvWatch, async () => (await kv()).kvWatchCommand);
   add(coordination.locks, async () => (await import('./operate/coordination/locks.ts')).locksCommand);
+  add(sql, async () => (await import('./operate/sql/sql.ts')).sqlCommand);
+  add(sqlExport, async () => (await import('./operate/sql/sql.ts')).sqlExportCommand);
   program.commandsGroup('Tools for stopped replicas:');
   add(inspect, async () => (await import('./operate/offline/inspect.ts')).inspectCommand);
   add(verify, async () => (await import('./operate/offline/verify.ts')).verifyCommand);
@@ -132,6 +135,7 @@ export async function runProgram(
   add(restore, async () => (await import('./operate/offline/restore.ts')).restoreCommand);
   add(recover, async () => (await import('./operate/offline/recover.ts')).recoverCommand);
   add(adopt, async () => (await import('./operate/offline/adopt.ts')).adoptCommand);
+  add(sqlImport, async () => (await import('./operate/sql/sql.ts')).sqlImportCommand);
   program.commandsGroup('Help:');
   addCommand(program, help, async ({ command }) => printHelp(program, command));
   add(completion, async () => {

@@ -6,21 +6,14 @@
 //                   Add ?consistency=lease or ?consistency=local for a faster read than a linearizable one.
 //   GET  /status
 //
-// The server runs any SQL that it receives, and a statement cannot be interrupted. Serve only trusted clients.
+// The server runs any SQL that it receives, and a write cannot be interrupted. Serve only trusted clients.
 import { createServer } from 'node:http';
-import { createRequire } from 'node:module';
-import { CommandRefused, InvalidOptions, KontikiError, RaftNode, ValueRefused } from 'kontiki';
-import { sqliteStateMachine } from 'kontiki/sqlite';
+import { InvalidOptions, KontikiError, RaftNode, ValueRefused } from 'kontiki';
+import { SqlClient, SqlError, sqlDatabase } from 'kontiki/sqlite';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 
 const BODY_BYTES_MAX = 1024 * 1024;
-// Parameters are passed as arguments, and too many of those would overflow the stack in `apply`.
-const PARAMETERS_MAX = 5_000;
-
-// `node:sqlite` needs Node 22.13 or later. On Node 20, install better-sqlite3 and set SQLITE=better-sqlite3.
-const driver = createRequire(import.meta.url)(process.env.SQLITE ?? 'node:sqlite');
-const Database = driver.DatabaseSync ?? driver;
 
 // MEMBERS lists the Raft address of each server, and PORT is the HTTP port of this one.
 const members = (process.env.MEMBERS ?? 'n1=127.0.0.1:7101,n2=127.0.0.1:7102,n3=127.0.0.1:7103')
@@ -33,15 +26,8 @@ if (self === undefined) {
 }
 const port = Number(process.env.PORT ?? 8101 + members.indexOf(self));
 
-const rowsOf = (db, [sql, ...parameters]) => db.prepare(sql).all(...parameters);
-
-const stateMachine = sqliteStateMachine({
-  directory: `data/${self.id}/sqlite`,
-  connect: (path) => new Database(path),
-  // A command is atomic. If one statement fails, the whole batch is refused and changes nothing.
-  apply: (db, batch) => batch.map((statement) => rowsOf(db, statement)),
-  query: rowsOf,
-});
+// `node:sqlite` needs Node 22.16 or later. On Node 20, install better-sqlite3 and set SQLITE=better-sqlite3.
+const stateMachine = sqlDatabase({ directory: `data/${self.id}/sqlite`, driver: process.env.SQLITE });
 
 const node = await RaftNode.open({
   id: self.id,
@@ -50,11 +36,14 @@ const node = await RaftNode.open({
   storage: fileStorage({ directory: `data/${self.id}/raft` }),
   transport: tcpTransport({ listen: self.address }),
   stateMachine,
-  // A follower forwards commands to the leader, so clients can write to any server.
-  forwardProposals: true,
+  // This lets `kontiki sql` and other processes use the database too.
+  serveClients: true,
   // Lease reads are correct as long as the clocks' rates differ by less than this.
   raft: { clockDriftMaxRatio: 0.1 },
 });
+
+// The client works on a follower too. Drizzle, Kysely and Prisma accept it in place of libSQL's.
+const db = new SqlClient(node, { intMode: 'bigint' });
 
 class BadRequest extends Error {
   constructor(status, message) {
@@ -63,24 +52,28 @@ class BadRequest extends Error {
   }
 }
 
-const isStatement = (value) =>
-  Array.isArray(value) && typeof value[0] === 'string' && value.length <= 1 + PARAMETERS_MAX;
+function statementOf(value) {
+  if (!Array.isArray(value)) throw new BadRequest(400, 'expected a statement: [sql, ...parameters]');
+  const [sql, ...args] = value;
+  return { sql, args: args[0]?.constructor === Object ? args[0] : args };
+}
 
 async function answer(request) {
   const [path, search] = request.url.split('?');
   const route = `${request.method} ${path}`;
   if (route === 'POST /execute') {
     const batch = await readJson(request);
-    // Validate before proposing, because an unexpected error in `apply` would stop every replica.
-    if (!Array.isArray(batch) || !batch.every(isStatement))
-      throw new BadRequest(400, 'expected a list of statements: [[sql, ...parameters], ...]');
-    return node.propose(batch);
+    if (!Array.isArray(batch)) throw new BadRequest(400, 'expected a list of statements');
+    return (await db.batch(batch.map(statementOf))).map(({ rows }) => rows);
   }
   if (route === 'POST /query') {
-    const statement = await readJson(request);
-    if (!isStatement(statement)) throw new BadRequest(400, 'expected a statement: [sql, ...parameters]');
+    const statement = statementOf(await readJson(request));
     const consistency = new URLSearchParams(search).get('consistency') ?? 'linearizable';
-    return node.read(statement, { consistency });
+    const [{ rows }] = await new SqlClient(node, { intMode: 'bigint', consistency }).batch(
+      [statement],
+      'read',
+    );
+    return rows;
   }
   if (route === 'GET /status') return { sqliteVersion: stateMachine.sqliteVersion, ...node.status() };
   throw new BadRequest(404, 'expected POST /execute, POST /query or GET /status');
@@ -103,16 +96,17 @@ async function readJson(request) {
 
 function statusOf(error) {
   if (error instanceof BadRequest) return error.status;
-  if ([CommandRefused, InvalidOptions, ValueRefused].some((type) => error instanceof type)) return 400;
+  if ([SqlError, InvalidOptions, ValueRefused, TypeError, RangeError].some((type) => error instanceof type))
+    return 400;
   // After a 503 the batch can be sent again. After a 504 it may have been applied.
   if (error instanceof KontikiError) return error.outcomeKnown ? 503 : 504;
   return 500;
 }
 
 // JSON has neither big integers nor bytes, so they are sent as decimal and base64 strings.
-function toJson(key, value) {
-  if (typeof value === 'bigint') return String(value);
-  return this[key] instanceof Uint8Array ? Buffer.from(this[key]).toString('base64') : value;
+function toJson(_key, value) {
+  if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
+  return value instanceof ArrayBuffer ? Buffer.from(value).toString('base64') : value;
 }
 
 const server = createServer(async (request, response) => {

@@ -13,6 +13,22 @@ export type {
   SqlStatement,
   SqlValue,
 } from './connection.ts';
+export { SqlClient, type SqlClientOptions, type TransactionMode } from './database/client.ts';
+export type { SqlCluster } from './database/cluster-link.ts';
+export { type ExportOptions, exportDatabase, type ImportOptions, importDatabase } from './database/files.ts';
+export { type SqlDatabase, type SqlDatabaseOptions, sqlDatabase } from './database/machine.ts';
+export type { SqlCommand, SqlQuery } from './database/protocol.ts';
+export {
+  type InArgs,
+  type InStatement,
+  type IntMode,
+  type InValue,
+  type ResultSet,
+  type Row,
+  SqlError,
+  type Value,
+} from './database/statements.ts';
+export type { SqlTransaction } from './database/transaction.ts';
 export type { Connect, DriverConnection } from './driver.ts';
 export { readMigrations } from './migration-folder.ts';
 export type { SqliteOptions, SqlMigration } from './options.ts';

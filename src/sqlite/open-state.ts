@@ -175,6 +175,15 @@ export class OpenState {
     this.#setVersion(0);
   }
 
+  /** Changes a table of Kontiki's own in the shared transaction, outside any command. */
+  writeOwn(write: (writer: DriverConnection) => void): void {
+    this.#speculation?.end();
+    this.#own(() => {
+      this.#begin(this.#areKeysOff);
+      write(this.database.writer);
+    });
+  }
+
   /** Sets the format of the database in the shared transaction. */
   setFormat(format: Format): void {
     this.#speculation?.end();

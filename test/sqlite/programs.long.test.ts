@@ -65,13 +65,12 @@ it('examples/sql runs atomic batches and queries, refuses bad requests, and keep
   ]);
   for (const [path, body, message] of [
     ['/execute', [insert('eggs'), insert('milk')], 'UNIQUE'],
-    ['/execute', [['SELECT random()']], 'random()'],
-    ['/execute', [['SELECT ?', [1]]], 'parameter 1'],
-    ['/execute', [['SELECT 1', ...Array(300_000).fill(1)]], 'expected a list'],
-    ['/execute', '[["SELECT :a", {"__proto__": 1}]]', '__proto__'],
-    ['/execute', [null], 'expected a list'],
+    ['/execute', [['SELECT ?', [1]]], 'cannot be passed'],
+    ['/execute', [['DELETE FROM notes WHERE text = ?', ...Array(300_000).fill(1)]], 'at most 32766'],
+    ['/execute', '[["DELETE FROM notes WHERE text = :a", {"__proto__": 1}]]', '__proto__'],
+    ['/execute', [null], 'expected a statement'],
     ['/execute', '[', 'JSON'],
-    ['/query', ['DELETE FROM notes'], 'a query can run only'],
+    ['/query', ['DELETE FROM notes'], 'SQLITE_READONLY'],
     ['/query?consistency=any', ['SELECT 1'], 'linearizable'],
   ] as const)
     expect(await post(path, body)).toEqual([400, { error: expect.stringContaining(message) }]);

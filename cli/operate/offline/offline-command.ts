@@ -7,7 +7,7 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
  * created or none: on Ctrl-C, the command stops at its next step and removes its partial output.
  */
 export async function offlineCommand(
-  name: 'restore' | 'recover' | 'adopt',
+  name: 'restore' | 'recover' | 'adopt' | 'sql-import' | 'sql-export',
   env: CliEnvironment,
   work: (signal: AbortSignal) => Promise<ExitCode>,
 ): Promise<ExitCode> {

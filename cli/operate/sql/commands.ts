@@ -1,0 +1,93 @@
+import type { CommandDefinition } from '../../command.ts';
+import { connectionHelp, connectionParameters } from '../cluster/connection.ts';
+
+const driver = {
+  '--driver <module>': {
+    help: 'the SQLite driver, such as better-sqlite3 on Node 20',
+    default: 'node:sqlite',
+  },
+} as const;
+
+export const sql = {
+  name: 'sql',
+  description: 'Run a statement or a file on a cluster that runs sqlDatabase.',
+  usage: '<statement> | --file <path> [options]',
+  parameters: {
+    '[statement]': 'the SQL to run; several statements run atomically',
+    '--file <path>': 'run this script atomically, as one command',
+    ...connectionParameters,
+  },
+  help: `
+Prints the rows of each statement as a table, with text in quotes and blobs in
+hex. A file prints no rows. For a large dump, use \`kontiki sql-import\`.
+
+  kontiki sql "SELECT * FROM notes" --endpoints n1=10.0.0.1:7001
+  kontiki sql --file seed.sql
+${connectionHelp}
+
+Exit codes:
+  0    done
+  1    the SQL failed, and changed nothing
+  2    invalid input, or the group does not run sqlDatabase
+  3    the cluster cannot be reached, or has no leader
+  4    the write may or may not have taken effect
+  130  interrupted`,
+} as const satisfies CommandDefinition;
+
+export const sqlImport = {
+  name: 'sql-import',
+  description: 'Create a new cluster from an SQLite file or a dump.',
+  usage: '<file> --out <dir> --member <id=host:port>... [options]',
+  parameters: {
+    '<file>': 'an SQLite database, or a script such as the output of .dump',
+    '--out <dir>': {
+      help: 'directory in which to create <dir>/<id> for each member; must not exist yet',
+      required: true,
+    },
+    '--member <id=host:port>': {
+      help: 'a member of the new cluster; repeat for each member',
+      required: true,
+      repeats: true,
+    },
+    '--group <name>': 'the group that the members will open',
+    '--migrated <n>': { help: 'how many steps of `migrations` the file has had already', default: '1' },
+    ...driver,
+    '--json': 'print the result as JSON',
+  },
+  help: `
+Checks the database, then writes one storage directory for each member. Start
+each replica on its directory, with sqlDatabase as its state machine.
+
+  kontiki sql-import shop.sqlite --out data --member n1=10.0.0.1:7001 --member n2=10.0.0.2:7001
+
+Exit codes (nothing is created unless the code is 0):
+  0    done
+  2    refused
+  3    disk error
+  130  interrupted`,
+} as const satisfies CommandDefinition;
+
+export const sqlExport = {
+  name: 'sql-export',
+  description: 'Write the database of a cluster or a backup as a plain SQLite file.',
+  usage: '<file> [--backup <file>] [options]',
+  parameters: {
+    '<file>': 'the SQLite file to create; must not exist yet',
+    '--backup <file>': 'read this backup instead of a running cluster',
+    ...driver,
+    ...connectionParameters,
+  },
+  help: `
+The file has none of Kontiki's tables. Without --backup, the command takes a
+backup through the admin API, and keeps it beside the file until it is done.
+
+  kontiki sql-export shop.sqlite --endpoints n1=10.0.0.1:7001
+  kontiki sql-export shop.sqlite --backup monday.backup
+${connectionHelp}
+
+Exit codes (nothing is created unless the code is 0):
+  0    done
+  2    refused
+  3    disk error, or the cluster cannot be reached
+  130  interrupted`,
+} as const satisfies CommandDefinition;

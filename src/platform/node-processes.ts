@@ -1,0 +1,34 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import { Worker } from 'node:worker_threads';
+
+export type { ChildProcess };
+
+/** Loads a module as a program in the working directory would, or else as Kontiki would. */
+export function requireModule(specifier: string): unknown {
+  const paths = [process.cwd(), packageRoot()];
+  const require = createRequire(import.meta.url);
+  return require(require.resolve(specifier, { paths }));
+}
+
+/** Starts one of Kontiki's built modules, given by its path in the package, as a process with an IPC channel. */
+export function forkModule(path: string, parameters: readonly string[]): ChildProcess {
+  // The parent's flags could make the child open the same inspector port, or run the parent's script again.
+  const options = { execArgv: ['--no-warnings'], serialization: 'advanced' as const };
+  return fork(join(packageRoot(), path), parameters, {
+    ...options,
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+  });
+}
+
+/** Kills this process once its parent has ended, even while its main thread is blocked. */
+export function endWithParent(): void {
+  const watch = `setInterval(() => process.ppid === ${process.ppid} || process.kill(process.pid, 'SIGKILL'), 500)`;
+  new Worker(watch, { eval: true }).unref();
+  process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
+}
+
+function packageRoot(): string {
+  return dirname(createRequire(import.meta.url).resolve('kontiki/package.json'));
+}

@@ -1,0 +1,198 @@
+import { InvalidOptions } from '../../common/errors.ts';
+import { assertOptions } from '../../common/option-checks.ts';
+import type { ReadConsistency } from '../../common/requests/read-options.ts';
+import { nodeClock } from '../../platform/node-clock.ts';
+import { anInteger, expecting, formatValue, type OptionTable } from '../../raft/option-validation.ts';
+import { statementsOf } from '../sql-text.ts';
+import { ClusterLink, resultsOf, type SqlCluster } from './cluster-link.ts';
+import type { Answer, MigrationStep, SqlCommand, Ticket, WireResult, WireStatement } from './protocol.ts';
+import {
+  decodeResult,
+  encodeStatement,
+  type InArgs,
+  type InStatement,
+  type IntMode,
+  isQuery,
+  misuse,
+  type ResultSet,
+  roleOf,
+  SqlError,
+} from './statements.ts';
+import { readOnly, type SqlTransaction, Transaction } from './transaction.ts';
+
+export interface SqlClientOptions {
+  /** Default: `number`. */
+  readonly intMode?: IntMode | undefined;
+  /** The consistency of queries outside a transaction. Default: that of the node or client. */
+  readonly consistency?: ReadConsistency | undefined;
+  /** How long a write or a new transaction waits for the write lock. Default: 5,000. */
+  readonly busyTimeoutMs?: number | undefined;
+  /** How long a transaction may go without a call before it is rolled back. Default: twice `busyTimeoutMs`. */
+  readonly idleTimeoutMs?: number | undefined;
+  /** The timeout of each request to the cluster. Default: the `requestTimeoutMs` of the node or client. */
+  readonly timeoutMs?: number | undefined;
+}
+
+export type TransactionMode = 'write' | 'read' | 'deferred';
+
+const oneOf = (...names: string[]): ReturnType<typeof expecting> =>
+  expecting(names.join(' or '), (value) => names.includes(value as string));
+const aMode = oneOf('write', 'read', 'deferred');
+const aDuration = anInteger(1, 2 ** 30 - 1);
+const BUSY_TIMEOUT_MS = 5000;
+
+const clientOptions: OptionTable<SqlClientOptions> = {
+  intMode: oneOf('number', 'bigint', 'string'),
+  consistency: oneOf('linearizable', 'lease', 'local'),
+  busyTimeoutMs: aDuration,
+  idleTimeoutMs: aDuration,
+  timeoutMs: aDuration,
+};
+
+/**
+ * A client of `sqlDatabase`, with the interface of `@libsql/client`. See docs/sql.md.
+ *
+ * Its calls reject with `SqlError` for an error of SQL, and otherwise with the errors of `propose` and `read`.
+ */
+export class SqlClient {
+  readonly protocol: string = 'kontiki';
+  closed = false;
+  readonly #link: ClusterLink;
+  readonly #options: SqlClientOptions;
+  readonly #transactions = new Set<Transaction>();
+
+  /** @param cluster - Any member's `RaftNode`, or the result of `connect`. The client does not close it. */
+  constructor(cluster: SqlCluster, options: SqlClientOptions = {}) {
+    if (typeof cluster?.propose !== 'function')
+      throw new InvalidOptions([
+        `expected a RaftNode or the result of connect(), found ${formatValue(cluster)}`,
+      ]);
+    assertOptions(options, clientOptions);
+    this.#options = options;
+    this.#link = new ClusterLink(cluster, nodeClock(), options.timeoutMs);
+  }
+
+  /** Runs one statement. A query runs in a query process, and a write is applied exactly once. */
+  async execute(statement: InStatement, args?: InArgs): Promise<ResultSet> {
+    const encoded = encodeStatement(statement, args);
+    if (roleOf(encoded[0]) === 'connection')
+      throw misuse(
+        'foreign keys can be off only within one call: use migrate(), batch() or executeMultiple()',
+      );
+    if (roleOf(encoded[0]) === 'savepoint') throw misuse('a savepoint needs transaction() or batch()');
+    return (await this.#run([encoded], Object(statement).consistency))[0] as ResultSet;
+  }
+
+  /** Runs the statements atomically. */
+  async batch(
+    statements: readonly (InStatement | readonly [string, InArgs?])[],
+    mode: TransactionMode = 'deferred',
+  ): Promise<ResultSet[]> {
+    const encoded = statements.map((statement) => encodeStatement(statement));
+    if (isReadMode(mode) && !encoded.every(([sql]) => isQuery(sql))) throw readOnly();
+    return this.#run(encoded);
+  }
+
+  /** Runs the statements atomically, with foreign keys off. A migration that Drizzle has recorded is left out. */
+  async migrate(statements: readonly InStatement[]): Promise<ResultSet[]> {
+    const steps = migrationSteps(statements.map((statement) => encodeStatement(statement)));
+    return statements.length === 0 ? [] : this.#write((ticket) => ['migrate', ticket, steps]);
+  }
+
+  /** Runs a script, such as a dump, atomically as one command. */
+  async executeMultiple(sql: string): Promise<void> {
+    const [script] = encodeStatement(sql);
+    await this.#write((ticket) => ['write', ticket, [[script, null]]]);
+  }
+
+  /** Begins an interactive transaction, once it has the write lock. Every mode takes that lock. */
+  async transaction(mode: TransactionMode = 'write'): Promise<SqlTransaction> {
+    const isReadOnly = isReadMode(mode);
+    this.#assertOpen();
+    const {
+      intMode = 'number',
+      busyTimeoutMs = BUSY_TIMEOUT_MS,
+      idleTimeoutMs = 2 * busyTimeoutMs,
+    } = this.#options;
+    const held = await this.#link.lock(true, this.#link.clock.now() + busyTimeoutMs);
+    const onEnded = (): void => void this.#transactions.delete(transaction);
+    const transaction = new Transaction(this.#link, held, { intMode, idleTimeoutMs, isReadOnly, onEnded });
+    this.#transactions.add(transaction);
+    if (this.closed) transaction.close();
+    return transaction;
+  }
+
+  /** Does nothing. It exists for libSQL's embedded replicas. */
+  async sync(): Promise<undefined> {}
+
+  /** Rolls back the open transactions, and refuses later calls. */
+  close(): void {
+    this.closed = true;
+    for (const transaction of this.#transactions) transaction.close();
+    this.#link.close();
+  }
+
+  /** Undoes `close`. */
+  reconnect(): void {
+    this.closed = false;
+  }
+
+  async #run(statements: WireStatement[], consistency = this.#options.consistency): Promise<ResultSet[]> {
+    if (statements.some(([sql]) => roleOf(sql) === 'transaction'))
+      throw misuse('each call is a transaction of its own: use transaction() or batch() instead of BEGIN');
+    if (!statements.every(([sql]) => isQuery(sql)))
+      return this.#write((ticket) => ['write', ticket, statements]);
+    this.#assertOpen();
+    return this.#decode(
+      resultsOf(await this.#link.read<Answer>(['read', null, statements], { consistency })),
+    );
+  }
+
+  /** A write takes a ticket only after it has met a transaction, so it usually costs one command. */
+  async #write(commandWith: (ticket: Ticket | null) => SqlCommand): Promise<ResultSet[]> {
+    this.#assertOpen();
+    let results = await this.#link.propose<WireResult[] | null>(commandWith(null));
+    let deadline: number | undefined;
+    while (results === null) {
+      deadline ??= this.#link.clock.now() + (this.#options.busyTimeoutMs ?? BUSY_TIMEOUT_MS);
+      const held = await this.#link.lock(false, deadline);
+      results = await this.#link.propose<WireResult[] | null>(commandWith(held.ticket)).finally(held.forget);
+    }
+    return this.#decode(results);
+  }
+
+  #decode(results: readonly WireResult[]): ResultSet[] {
+    return results.map((result) => decodeResult(result, this.#options.intMode ?? 'number'));
+  }
+
+  #assertOpen(): void {
+    if (this.closed) throw new SqlError({ code: 'CLIENT_CLOSED', message: 'the client is closed' });
+  }
+}
+
+function isReadMode(mode: TransactionMode): boolean {
+  const [problem] = aMode('mode', mode, null);
+  if (problem !== undefined) throw new RangeError(problem);
+  return mode === 'read';
+}
+
+const DRIZZLE_JOURNAL_INSERT = /^INSERT INTO ("[^"]+") \("hash", "created_at"\) VALUES ?\(\?, \?\)\s*$/;
+
+/**
+ * Drizzle's migrator reads its journal, and then sends the missing migrations, each followed by its journal entry.
+ * Instances that start together all find the same ones missing, so the command looks for each entry again.
+ */
+function migrationSteps(statements: readonly WireStatement[]): MigrationStep[] {
+  const steps: MigrationStep[] = [];
+  let pending: WireStatement[] = [];
+  for (const [sql, values] of statements) {
+    // A migration's file can have several statements, or none, between two of Drizzle's breakpoints.
+    const [first, second] = statementsOf(sql);
+    pending.push([sql, first === undefined || second !== undefined ? null : values]);
+    const journal = DRIZZLE_JOURNAL_INSERT.exec(sql)?.[1];
+    if (journal === undefined) continue;
+    steps.push([pending, [`SELECT 1 FROM ${journal} WHERE hash = ? AND created_at = ?`, values]]);
+    pending = [];
+  }
+  return [...steps, [pending, null]];
+}

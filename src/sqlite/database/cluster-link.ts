@@ -1,0 +1,146 @@
+import { CommandRefused, ProposalDropped, ReadFailed, SessionExpired } from '../../common/errors.ts';
+import type { ReadOptions } from '../../common/requests/read-options.ts';
+import type { ProposeOptions } from '../../common/requests/request.ts';
+import type { ClientSession } from '../../node/requests/sessions/client-session.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
+import {
+  type Answer,
+  LEASE_MS,
+  type SqlCommand,
+  type SqlQuery,
+  type Ticket,
+  type WireResult,
+} from './protocol.ts';
+import { failureOf } from './run-statements.ts';
+import { SqlError } from './statements.ts';
+
+/** A `RaftNode` that runs `sqlDatabase`, or a client of such nodes. */
+export interface SqlCluster {
+  propose(command: SqlCommand, options?: ProposeOptions): Promise<unknown>;
+  read(query: SqlQuery, options?: ReadOptions): Promise<unknown>;
+  /** Only a node has it. A client keeps a session by itself. */
+  session?(options?: ProposeOptions): Promise<ClientSession<SqlCommand, unknown>>;
+}
+
+/** A place in the queue of the write lock, which is renewed until `forget` or `release` is called. */
+export interface HeldTicket {
+  readonly ticket: Ticket;
+  forget(): void;
+  /** Never rejects: a ticket that could not be given up expires. */
+  release(): Promise<void>;
+}
+
+const RENEW_MS = LEASE_MS / 4;
+
+/** Sends the commands and queries of a `SqlClient`. Each command is applied once, however often it is sent. */
+export class ClusterLink {
+  readonly clock: Clock;
+  readonly #cluster: SqlCluster;
+  readonly #options: ProposeOptions;
+  /** A session limits its commands in flight, so many concurrent callers on a node need several. */
+  #sessions: ClientSession<SqlCommand, unknown>[] = [];
+  #opening: Promise<unknown> | null = null;
+
+  constructor(cluster: SqlCluster, clock: Clock, timeoutMs: number | undefined) {
+    this.clock = clock;
+    this.#cluster = cluster;
+    this.#options = { timeoutMs, forward: true };
+  }
+
+  async propose<Result>(command: SqlCommand): Promise<Result> {
+    for (;;) {
+      const session = this.#sessions.find(({ room }) => room > 0);
+      let sequence = 0;
+      try {
+        if (this.#cluster.session === undefined)
+          return (await this.#cluster.propose(command, this.#options)) as Result;
+        if (session === undefined) await this.#openSession();
+        else {
+          const before = session.lastSequence;
+          const result = session.propose(command, this.#options);
+          if (session.lastSequence > before) sequence = session.lastSequence;
+          return (await result) as Result;
+        }
+      } catch (error) {
+        session?.giveUp(sequence);
+        if (error instanceof CommandRefused) throw new SqlError(failureOf(error));
+        const isGone =
+          error instanceof SessionExpired && error.reason === 'session-gone' && session !== undefined;
+        if (isGone) this.#sessions = this.#sessions.filter((other) => other !== session);
+        const isOverwritten = error instanceof ProposalDropped && error.reason === 'overwritten';
+        if (!(isOverwritten || (isGone && error.outcomeKnown))) throw error;
+      }
+    }
+  }
+
+  read<Result>(query: SqlQuery, options: ReadOptions): Promise<Result> {
+    return this.#cluster.read(query, { timeoutMs: this.#options.timeoutMs, ...options }) as Promise<Result>;
+  }
+
+  /**
+   * Waits for the write lock. Local reads are enough from then on, because they reflect the caller's own commands.
+   *
+   * @throws SqlError (`SQLITE_BUSY`) at the deadline.
+   */
+  async lock(isTransaction: boolean, deadline: number): Promise<HeldTicket> {
+    do {
+      const [ticket, isGranted] = await this.propose<[Ticket, boolean]>(['lock', isTransaction]);
+      const held = this.#keep(ticket);
+      if (isGranted) return held;
+      try {
+        const timeoutMs = Math.max(1, Math.ceil(deadline - this.clock.now()));
+        if (await this.read(['wait', ticket], { consistency: 'local', timeoutMs })) return held;
+        held.forget();
+      } catch (error) {
+        void held.release();
+        if (error instanceof ReadFailed && ['timed-out', 'behind'].includes(error.reason as string)) break;
+        throw error;
+      }
+    } while (this.clock.now() < deadline);
+    const message = 'database is locked: a transaction held the write lock for longer than busyTimeoutMs';
+    throw new SqlError({ message, code: 'SQLITE_BUSY', rawCode: 5 });
+  }
+
+  /** Closes the idle sessions. The others expire. */
+  close(): void {
+    for (const session of this.#sessions.splice(0))
+      if (session.unanswered.length === 0) session.close(this.#options).catch(() => {});
+  }
+
+  #keep(ticket: Ticket): HeldTicket {
+    const timer = new Timer(this.clock);
+    const send = (kind: 'renew' | 'unlock'): Promise<void> =>
+      this.propose<void>([kind, ticket]).catch(() => {});
+    const renewLater = (): void =>
+      timer.start(RENEW_MS, () => {
+        renewLater();
+        void send('renew');
+      });
+    renewLater();
+    return {
+      ticket,
+      forget: () => timer.stop(),
+      release() {
+        timer.stop();
+        return send('unlock');
+      },
+    };
+  }
+
+  #openSession(): Promise<unknown> | undefined {
+    this.#opening ??=
+      this.#cluster
+        .session?.(this.#options)
+        .then((session) => this.#sessions.push(session))
+        .finally(() => {
+          this.#opening = null;
+        }) ?? null;
+    return this.#opening ?? undefined;
+  }
+}
+
+export function resultsOf(answer: Answer): readonly WireResult[] {
+  if ('code' in answer) throw new SqlError(answer);
+  return answer;
+}

@@ -1,0 +1,22 @@
+import { InvalidOptions } from '../../common/errors.ts';
+import { requireModule } from '../../platform/node-processes.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import type { Connect, DriverConnection } from '../driver.ts';
+
+type Driver = new (path: string) => DriverConnection;
+
+export const DEFAULT_DRIVER = 'node:sqlite';
+
+/** Loads a driver by its name, because a query process cannot be given a function. */
+export function loadDriver(name: string): Connect {
+  try {
+    const loaded = requireModule(name) as Driver & { DatabaseSync?: Driver; connect?: Connect };
+    const Database = loaded.DatabaseSync ?? loaded;
+    if (typeof (loaded.connect ?? Database) !== 'function') throw new Error('it exports no connect(path)');
+    return loaded.connect ?? ((path) => new Database(path));
+  } catch (error) {
+    const advice =
+      name === DEFAULT_DRIVER ? '; on Node 20, install better-sqlite3 and name it as the driver' : '';
+    throw new InvalidOptions([`driver: cannot load ${name}: ${messageOf(error).split('\n')[0]}${advice}`]);
+  }
+}

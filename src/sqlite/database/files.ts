@@ -1,0 +1,219 @@
+// Converts between plain SQLite files and Kontiki's snapshots. Both directions block the thread, so run them in a tool.
+import { dirname } from 'node:path';
+import { ChunkReader } from '../../common/chunk-reader.ts';
+import { readSnapshotHead, withSnapshotHead } from '../../node/state/tables/snapshot-head.ts';
+import { sha256 } from '../../platform/digest.ts';
+import type { Disk } from '../../platform/disk.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import { nodeStoragePlatform } from '../../storage/disk/storage-platform.ts';
+import { RecoveryRefused } from '../../storage/errors.ts';
+import { TABLES_FORMAT } from '../../storage/library-format.ts';
+import { openBackup, withBackup } from '../../storage/offline/backup-file.ts';
+import { removeFolder } from '../../storage/offline/folder-tree.ts';
+import { type NewCluster, writeNewCluster } from '../../storage/offline/new-cluster.ts';
+import { type NewMember, refuseBadMembers } from '../../storage/offline/new-members.ts';
+import { buildStaged } from '../../storage/offline/staging.ts';
+import { type Connect, type DriverConnection, prepare, quoteName } from '../driver.ts';
+import { OpenState } from '../open-state.ts';
+import { decodeSnapshot } from '../snapshot-format.ts';
+import { ROLLBACK_MARK, withoutRollback } from '../statement-rules.ts';
+import { APPLICATION_ID, WalDatabase } from '../wal-database.ts';
+import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
+
+interface FileOptions {
+  /** As for `sqlDatabase`. */
+  readonly driver?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface ImportOptions extends FileOptions {
+  /** An SQLite database, or a script such as the output of `.dump`. It is not modified. */
+  readonly file: string;
+  /** The folder in which one directory per member is created. It must be empty or not exist yet. */
+  readonly out: string;
+  readonly members: readonly NewMember[];
+  /** Default: `default`. */
+  readonly group?: string | undefined;
+  /** How many steps of the option `migrations` the file has had already. Default: 1. */
+  readonly version?: number | undefined;
+}
+
+export interface ExportOptions extends FileOptions {
+  /** A file that `node.backup()` or `kontiki backup` wrote. */
+  readonly backup: string;
+  /** The SQLite file to create. It must not exist yet. */
+  readonly out: string;
+}
+
+/**
+ * Creates the storage directories of a new cluster whose state is an existing database, as `restoreBackup` does.
+ *
+ * @throws RecoveryRefused if an option is invalid, or the file is not a sound database. Nothing is left behind.
+ */
+export async function importDatabase(options: ImportOptions): Promise<NewCluster> {
+  const { file, out, members, group = 'default', version = 1, signal } = options;
+  refuseBadMembers(members);
+  if (!Number.isInteger(version) || version < 1 || version > 0xffff)
+    throw new RecoveryRefused('wrong-options', `version: found ${String(version)}, expected 1 to 65535`);
+  const [connect, platform] = [loadDriver(options.driver ?? DEFAULT_DRIVER), nodeStoragePlatform()];
+  const { disk } = platform;
+  return buildStaged(disk, out, async ({ result: folder, scratch }) => {
+    await disk.makeDirectory(scratch);
+    const path = `${scratch}/state.db`;
+    const script = await scriptIn(disk, file);
+    const refuse = (cause: unknown): never => {
+      throw new RecoveryRefused('unreadable', `${file} cannot be imported: ${messageOf(cause)}`, { cause });
+    };
+    try {
+      if (script === null)
+        withConnection(connect, file, (source) => prepare(source, 'VACUUM INTO ?').run(path));
+      withConnection(connect, path, (copy) => adopt(copy, script, version));
+    } catch (cause) {
+      refuse(cause);
+    }
+    const database = await WalDatabase.open(disk, path, connect);
+    try {
+      // This is how a replica opens the file, so whatever would stop one is refused here.
+      const state = await (async () => new OpenState(database, () => {}))().catch(refuse);
+      state.setFormat(2);
+      await state.commit(null);
+      const versions = { format: TABLES_FORMAT, stateMachine: version, stamped: true, index: 1 } as const;
+      const head = { timeMs: 0, timeStepMaxMs: 0, resultBytesMax: 0, sessions: [], versions };
+      async function* chunks(): AsyncGenerator<Uint8Array> {
+        for await (const chunk of withSnapshotHead(
+          head,
+          database.snapshot(async () => {}),
+        )) {
+          signal?.throwIfAborted();
+          yield chunk;
+        }
+      }
+      const hash = sha256();
+      let size = 0;
+      for await (const chunk of chunks()) {
+        hash.update(chunk);
+        size += chunk.length;
+      }
+      const snapshot = { meta: { index: 1, term: 1, size, digest: hash.finish() }, chunks };
+      const initialState = { group, term: 2, snapshot, async *entries(): AsyncGenerator<never> {} };
+      const settings = { folder, members, backend: 'files', shards: 1, platform } as const;
+      return { value: await writeNewCluster(initialState, settings), publish: true };
+    } finally {
+      await database.close();
+    }
+  });
+}
+
+/**
+ * Writes the database in a backup of `sqlDatabase` or `sqliteStateMachine` as a plain file without Kontiki's tables.
+ *
+ * @throws RecoveryRefused if `out` exists, or the backup is damaged or of another state machine.
+ */
+export async function exportDatabase({ backup, out, driver, signal }: ExportOptions): Promise<void> {
+  const [connect, { disk, random }] = [loadDriver(driver ?? DEFAULT_DRIVER), nodeStoragePlatform()];
+  const create = (path: string): ReturnType<Disk['open']> =>
+    disk.open(path, { create: true, exclusive: true });
+  // The empty file reserves the name, so the rename replaces nothing else.
+  const reserved = await create(out).catch((cause: unknown) => {
+    throw new RecoveryRefused('target-exists', `${out} cannot be created: ${messageOf(cause)}`, { cause });
+  });
+  await reserved.close();
+  const scratch = `${out}.${Buffer.from(random.bytes(6)).toString('hex')}.partial`;
+  const [path, plain] = [`${scratch}/state.db`, `${scratch}/plain.db`];
+  try {
+    await disk.makeDirectory(scratch);
+    await withBackup(disk, backup, signal, async ({ header, content }) => {
+      const reader = new ChunkReader(content());
+      await readSnapshotHead(reader, header.size);
+      const files = { database: await create(path), wal: await create(`${path}-wal`) };
+      await decodeSnapshot(reader.rest(), files)
+        .catch((cause: unknown) => {
+          throw new RecoveryRefused('unreadable', `${backup} cannot be exported: ${messageOf(cause)}`, {
+            cause,
+          });
+        })
+        .finally(() => Promise.all([files.database.close(), files.wal.close()]));
+    });
+    withConnection(connect, path, (copy) => {
+      for (const { name } of prepare(copy, `${OWN_OBJECTS} AND type = 'table'`).all())
+        copy.exec(`DROP TABLE ${quoteName(name)}`);
+      rewriteSchema(copy, (sql) => sql.replaceAll(ROLLBACK_MARK, 'ROLLBACK'));
+      copy.exec('PRAGMA application_id = 0; PRAGMA user_version = 0');
+      prepare(copy, 'VACUUM INTO ?').run(plain);
+    });
+    const file = await disk.open(plain);
+    await file.sync().finally(() => file.close());
+    await disk.rename(plain, out);
+    await disk.syncDirectory(dirname(out));
+  } catch (error) {
+    await disk.remove(out);
+    throw error;
+  } finally {
+    await removeFolder(disk, scratch);
+  }
+}
+
+const OWN_OBJECTS = "SELECT name FROM sqlite_schema WHERE lower(name) GLOB 'kontiki_*'";
+const SIGNATURE = 'SQLite format 3\0';
+
+/** Returns the text of a script, or null if the file is a database. */
+async function scriptIn(disk: Disk, path: string): Promise<string | null> {
+  const file = await openBackup(disk, path);
+  try {
+    if (Buffer.from(await file.read(0, SIGNATURE.length)).toString('latin1') === SIGNATURE) return null;
+    return new TextDecoder('utf-8', { fatal: true }).decode(await file.read(0, await file.size()));
+  } catch (cause) {
+    const why = `${path} is neither an SQLite database nor a script in UTF-8: ${messageOf(cause)}`;
+    throw new RecoveryRefused('unreadable', why, { cause });
+  } finally {
+    await file.close();
+  }
+}
+
+/** Runs the script if there is one, checks the database, and marks it as Kontiki's. */
+function adopt(copy: DriverConnection, script: string | null, version: number): void {
+  if (script?.includes('\0')) throw new Error('the script contains a zero character');
+  copy.exec('PRAGMA foreign_keys = OFF; PRAGMA synchronous = OFF');
+  if (script !== null) copy.exec(script);
+  try {
+    copy.exec('PRAGMA writable_schema = RESET; BEGIN; COMMIT');
+  } catch {
+    throw new Error('the script leaves a transaction open, so it may be truncated');
+  }
+  const problems = {
+    'it has no tables': 'SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM sqlite_schema)',
+    'its text must be in UTF-8': "SELECT * FROM pragma_encoding WHERE encoding <> 'UTF-8'",
+    'it is corrupt': "SELECT * FROM pragma_quick_check WHERE quick_check <> 'ok'",
+    'names that begin with kontiki_ are reserved': OWN_OBJECTS,
+    'a foreign key is violated in a table': 'SELECT "table" FROM pragma_foreign_key_check',
+    'only FTS5 and R-tree are supported as virtual tables': `SELECT name FROM sqlite_schema
+      WHERE sql LIKE 'CREATE VIRTUAL%' AND sql NOT LIKE '%USING%fts5%' AND sql NOT LIKE '%USING%rtree%'`,
+  };
+  for (const [problem, sql] of Object.entries(problems)) {
+    const row = prepare(copy, sql).get();
+    const [found] = Object.values(row ?? {});
+    if (row !== undefined) throw new Error(typeof found === 'string' ? `${problem} (${found})` : problem);
+  }
+  rewriteSchema(copy, withoutRollback);
+  copy.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${version}`);
+}
+
+function rewriteSchema(copy: DriverConnection, rewrite: (sql: string) => string): void {
+  copy.exec('PRAGMA writable_schema = ON');
+  for (const { id = null, sql } of prepare(copy, 'SELECT rowid AS id, sql FROM sqlite_schema').all())
+    if (typeof sql === 'string' && rewrite(sql) !== sql)
+      prepare(copy, 'UPDATE sqlite_schema SET sql = ? WHERE rowid = ?').run(rewrite(sql), id);
+  copy.exec('PRAGMA writable_schema = RESET');
+}
+
+function withConnection(connect: Connect, path: string, body: (connection: DriverConnection) => void): void {
+  const connection = connect(path) as DriverConnection & Record<string, ((on: boolean) => void) | undefined>;
+  try {
+    // Dumps of virtual tables write to the schema table, which the drivers forbid by default.
+    connection.enableDefensive?.(false);
+    connection.unsafeMode?.(true);
+    body(connection);
+  } finally {
+    connection.close();
+  }
+}

@@ -1,0 +1,286 @@
+import { CommandRefused } from '../../common/errors.ts';
+import { assertOptions } from '../../common/option-checks.ts';
+import type { Persistence } from '../../node/base/persistence.ts';
+import {
+  type ApplyMeta,
+  hooks,
+  type QueryContext,
+  type RestoreMeta,
+  type Stamp,
+  type StateMachineHooks,
+} from '../../node/base/state-machine.ts';
+import { sha256 } from '../../platform/digest.ts';
+import { nodeClock } from '../../platform/node-clock.ts';
+import { onAbort } from '../../platform/on-abort.ts';
+import { anInteger, expecting, isText, type OptionTable } from '../../raft/option-validation.ts';
+import type { SqlConnection } from '../connection.ts';
+import type { Speculation } from '../open-state.ts';
+import { type SqliteOptions, sqliteOptions } from '../options.ts';
+import { Sqlite, type SqliteStateMachine } from '../state-machine.ts';
+import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
+import type { Answer, SqlCommand, SqlQuery, Ticket, TransactionWrite, WireResult } from './protocol.ts';
+import { QueryPool } from './query-pool.ts';
+import { failureOf, isStatement, NO_RESULT, runStatement, runStatements } from './run-statements.ts';
+import { isQuery } from './statements.ts';
+import { WriteLock } from './write-lock.ts';
+
+export interface SqlDatabaseOptions
+  extends Pick<SqliteOptions<never, unknown, never, unknown>, 'directory' | 'migrations'> {
+  /**
+   * The name or absolute path of the driver's module: `node:sqlite` (the default), `better-sqlite3`, or your own
+   * module that exports `connect(path)`, for example to define SQL functions. Query processes load it too.
+   */
+  readonly driver?: string | undefined;
+  /** How long a query may run before its process is killed. Default: 5,000. */
+  readonly queryTimeoutMs?: number | undefined;
+  /** The most query processes, each of which runs one query at a time. Default: 4. */
+  readonly queryProcessesMax?: number | undefined;
+}
+
+const databaseOptions: OptionTable<SqlDatabaseOptions> = {
+  directory: sqliteOptions.directory as never,
+  migrations: sqliteOptions.migrations as never,
+  driver: expecting('the name or path of a module', isText),
+  queryTimeoutMs: anInteger(1, 2 ** 31 - 1),
+  queryProcessesMax: anInteger(1),
+};
+
+export type SqlDatabase = SqliteStateMachine<SqlCommand, unknown, SqlQuery, unknown>;
+
+/**
+ * Returns a state machine that is an SQL database. Use it through a `SqlClient`. See docs/sql.md.
+ *
+ * @throws InvalidOptions if an option is invalid, or the driver cannot be loaded.
+ */
+export function sqlDatabase(options: SqlDatabaseOptions): SqlDatabase {
+  assertOptions(options, databaseOptions);
+  return new Database(options);
+}
+
+type Work = (db: SqlConnection) => unknown;
+type Of<Union, Kind> = Extract<Union, readonly [Kind, ...unknown[]]>;
+
+class Database implements SqlDatabase {
+  readonly [hooks]: StateMachineHooks;
+  readonly #sqlite: Sqlite<Work, unknown, never, never>;
+  readonly #pool: QueryPool;
+  /** The functions that answer the pending `wait` queries. They are called whenever the lock has changed. */
+  readonly #waits = new Set<() => void>();
+  #loaded: { readonly state: unknown; readonly lock: WriteLock } | null = null;
+  /** The writes of the transaction that this replica has served last. The first `applied` are in `speculation`. */
+  #served: { ticket: Ticket; writes: TransactionWrite[]; speculation?: Speculation; applied: number } | null =
+    null;
+
+  constructor(options: SqlDatabaseOptions) {
+    const { directory, migrations, driver = DEFAULT_DRIVER } = options;
+    this.#sqlite = new Sqlite({
+      directory,
+      migrations,
+      connect: loadDriver(driver),
+      rules: 2,
+      startAtLatest: true,
+      apply: (db, work) => work(db),
+      query: (_db, query) => query,
+    });
+    this.#pool = new QueryPool({
+      driver,
+      path: this.#sqlite.path,
+      processesMax: options.queryProcessesMax ?? 4,
+      timeoutMs: options.queryTimeoutMs ?? 5000,
+      clock: nodeClock(),
+    });
+    const inner = this.#sqlite[hooks];
+    const persistence = inner.persistence as Required<Persistence>;
+    this[hooks] = {
+      ...inner,
+      migrate: (migration) => {
+        inner.migrate?.(migration);
+        this.#lock.clear();
+        this.#saveLock(undefined);
+      },
+      querySignal: true,
+      // Only the statements of a transaction can block the replica's thread.
+      longQueries: (query) => query?.[0] === 'step',
+      persistence: {
+        ...persistence,
+        discard: () => this.#pool.stop().then(persistence.discard),
+        quarantine: () => this.#pool.stop().then(persistence.quarantine),
+        close: () => this.#pool.stop().then(persistence.close),
+      },
+    };
+  }
+
+  get sqliteVersion(): string | null {
+    return this.#sqlite.sqliteVersion;
+  }
+
+  apply(command: SqlCommand, meta: ApplyMeta): unknown {
+    if (!isCommand(command))
+      throw new CommandRefused('the command is not one of sqlDatabase: use a SqlClient');
+    const [lock, stamp] = [this.#lock, meta.stamp as Stamp];
+    lock.renew(command[1], stamp);
+    try {
+      return this.#execute(command, meta, lock);
+    } finally {
+      if (command[0] !== 'renew') lock.leave(command[1]);
+      this.#saveLock(stamp);
+    }
+  }
+
+  #execute(command: SqlCommand, meta: ApplyMeta, lock: WriteLock): unknown {
+    const stamp = meta.stamp as Stamp;
+    switch (command[0]) {
+      case 'lock': {
+        // The seed tells this ticket from one at the same index in a cluster that was restored from a backup.
+        const ticket = `${meta.index}.${stamp.seed.slice(0, 12)}`;
+        lock.join(ticket, command[1], stamp);
+        return [ticket, lock.isGranted(ticket)];
+      }
+      case 'write':
+        return lock.isHeldByTransaction
+          ? null
+          : this.#sqlite.apply((db) => runStatements(db, command[2]), meta);
+      case 'migrate':
+        return lock.isHeldByTransaction ? null : this.#sqlite.apply((db) => migrate(db, command[2]), meta);
+      case 'commit': {
+        const granted = lock.stampOf(command[1]);
+        if (granted === undefined) return null;
+        return this.#sqlite.apply((db) => {
+          for (const [position, write] of command[2].entries()) {
+            this.#sqlite.useStamp(stampAt(granted, position));
+            replay(db, write);
+          }
+          return [];
+        }, meta);
+      }
+      default:
+        return null;
+    }
+  }
+
+  query(query: SqlQuery, context?: QueryContext): unknown {
+    const [kind, ticket] = Array.isArray(query) ? query : [];
+    if (kind === 'wait') return this.#wait(ticket as Ticket, context?.signal);
+    if (kind === 'step' && isStatement(query[2])) return this.#step(query as never);
+    if (kind === 'read' && isListOf(query[2], isStatement))
+      return this.#read(query as never, context?.signal);
+    throw new TypeError('the query is not one of sqlDatabase: use a SqlClient');
+  }
+
+  snapshot(): AsyncIterable<Uint8Array> {
+    return this.#sqlite.snapshot();
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
+    await this.#pool.stop();
+    await this.#sqlite.restore(chunks, meta);
+    for (const answer of this.#waits) answer();
+  }
+
+  get #lock(): WriteLock {
+    const { state } = this.#sqlite;
+    if (this.#loaded?.state !== state) this.#loaded = { state, lock: new WriteLock(state.database.writer) };
+    return this.#loaded.lock;
+  }
+
+  #saveLock(stamp: Stamp | undefined): void {
+    const lock = this.#lock;
+    if (!lock.isChanged) return;
+    this.#sqlite.state.writeOwn((writer) => lock.save(writer, stamp));
+    if (this.#served !== null && lock.stampOf(this.#served.ticket) === undefined) this.#served = null;
+    for (const answer of this.#waits) answer();
+  }
+
+  #wait(ticket: Ticket, signal: AbortSignal | undefined): Promise<boolean> {
+    return new Promise((resolve) => {
+      const answer = (): void => {
+        const isGranted = this.#lock.isGranted(ticket);
+        if (isGranted === false) return;
+        this.#waits.delete(answer);
+        resolve(isGranted === true);
+      };
+      this.#waits.add(answer);
+      onAbort(signal, () => this.#waits.delete(answer));
+      answer();
+    });
+  }
+
+  async #read([, ticket, statements]: Of<SqlQuery, 'read'>, signal?: AbortSignal): Promise<Answer | null> {
+    const [{ state }, lock] = [this.#sqlite, this.#lock];
+    state.assertSound();
+    if (ticket !== null && lock.stampOf(ticket) === undefined) return null;
+    const answer = await this.#pool.run(statements, signal);
+    if ('rawCode' in answer && answer.rawCode === 11)
+      state.onReadError(Object.assign(new Error(answer.message), { errcode: 11 }));
+    // The process may have seen later commands. None of them ran SQL if the ticket still has the lock.
+    return ticket !== null && lock.stampOf(ticket) === undefined ? null : answer;
+  }
+
+  /** Continues the speculation, or builds it again if the replica has rolled it back to apply an entry. */
+  #step([, ticket, statement, position, writes]: Of<SqlQuery, 'step'>): Answer | 'unknown' | null {
+    const granted = this.#lock.stampOf(ticket);
+    if (granted === undefined) return null;
+    if (writes !== null || position === 0) this.#served = { ticket, writes: [...(writes ?? [])], applied: 0 };
+    const served = this.#served;
+    // A statement that was resent finds itself among the writes, and so starts again too.
+    if (served?.ticket !== ticket || served.writes.length !== position) return 'unknown';
+    if (served.speculation?.isOpen !== true)
+      [served.speculation, served.applied] = [this.#sqlite.speculate(), 0];
+    const { speculation } = served;
+    for (; served.applied < position; served.applied += 1) {
+      const write = served.writes[served.applied] as TransactionWrite;
+      speculation.run(stampAt(granted, served.applied), (db) => replay(db, write));
+    }
+    const isRead = isQuery(statement[0]);
+    const run = (db: SqlConnection): Answer => [runStatement(db, statement)];
+    let answer: Answer;
+    try {
+      answer = isRead ? speculation.read(run) : speculation.run(stampAt(granted, position), run);
+    } catch (error) {
+      answer = failureOf(error);
+    }
+    if (!isRead) served.applied = served.writes.push([statement, 'code' in answer]);
+    return answer;
+  }
+}
+
+/** Each write of a transaction has its own seed, and all have the time at which the transaction got the lock. */
+function stampAt({ time, seed }: Stamp, position: number): Stamp {
+  const hash = sha256();
+  hash.update(Buffer.from(`${seed} ${position}`));
+  return { time, seed: hash.finish() };
+}
+
+function replay(db: SqlConnection, [statement, hasFailed]: TransactionWrite): void {
+  try {
+    runStatement(db, statement);
+  } catch (error) {
+    if (!hasFailed || !(error instanceof CommandRefused)) throw error;
+  }
+}
+
+function migrate(db: SqlConnection, steps: Of<SqlCommand, 'migrate'>[2]): WireResult[] {
+  db.exec('PRAGMA foreign_keys = OFF');
+  return steps.flatMap(([statements, unless]) =>
+    unless !== null && runStatement(db, unless)[2].length > 0
+      ? statements.map(() => NO_RESULT)
+      : runStatements(db, statements),
+  );
+}
+
+function isCommand(command: unknown): boolean {
+  const [kind, first, list] = Array.isArray(command) ? command : [];
+  if (kind === 'write') return isListOf(list, isStatement);
+  if (kind === 'commit') return isListOf(list, (write) => Array.isArray(write) && isStatement(write[0]));
+  if (kind !== 'migrate')
+    return kind === 'lock' ? typeof first === 'boolean' : kind === 'renew' || kind === 'unlock';
+  return isListOf(
+    list,
+    (step) =>
+      Array.isArray(step) && isListOf(step[0], isStatement) && (step[1] === null || isStatement(step[1])),
+  );
+}
+
+function isListOf(list: unknown, isItem: (item: unknown) => boolean): boolean {
+  return Array.isArray(list) && list.every(isItem);
+}

@@ -1,0 +1,176 @@
+// Converts between the statements and results of libSQL's interface and those that are sent.
+import type { ReadConsistency } from '../../common/requests/read-options.ts';
+import { formatValue } from '../../raft/option-validation.ts';
+import { statementsOf } from '../sql-text.ts';
+import { kindOf } from '../statement-rules.ts';
+import {
+  type Failure,
+  fromWire,
+  toWire,
+  type WireResult,
+  type WireStatement,
+  type WireValue,
+} from './protocol.ts';
+
+export type Value = null | string | number | bigint | ArrayBuffer;
+export type InValue = Value | boolean | Uint8Array | Date;
+export type InArgs = readonly InValue[] | Readonly<Record<string, InValue>>;
+export type InStatement =
+  | string
+  | { readonly sql: string; readonly args?: InArgs; readonly consistency?: ReadConsistency };
+/** The type in which integers are returned. With `number`, one beyond 2^53 throws a RangeError. */
+export type IntMode = 'number' | 'bigint' | 'string';
+
+/** A row, whose values are available by position and by name. Only the names are enumerable. */
+export interface Row {
+  length: number;
+  [position: number]: Value;
+  [name: string]: Value;
+}
+
+export interface ResultSet {
+  columns: string[];
+  /** The declared type of each column, or an empty string for an expression. */
+  columnTypes: string[];
+  rows: Row[];
+  rowsAffected: number;
+  /** The rowid of the latest insert of the same call or transaction. Undefined for a query. */
+  lastInsertRowid: bigint | undefined;
+  toJSON(): unknown;
+}
+
+/** An error of SQL, with the fields of libSQL's `LibsqlError`. */
+export class SqlError extends Error {
+  override readonly name = 'SqlError';
+  /** The primary result code, such as `SQLITE_CONSTRAINT`, or `CLIENT_CLOSED` or `TRANSACTION_CLOSED`. */
+  readonly code: string;
+  /** The extended result code, such as `SQLITE_CONSTRAINT_UNIQUE`. */
+  readonly extendedCode: string;
+  /** The number of the extended result code. */
+  readonly rawCode: number | undefined;
+  /** The position of the statement that failed in a batch. */
+  readonly statementIndex: number | undefined;
+
+  constructor({
+    message,
+    code,
+    rawCode,
+    statementIndex,
+  }: Pick<Failure, 'message' | 'code'> & Partial<Failure>) {
+    const primary = /^SQLITE_[A-Z]+/.exec(code)?.[0] ?? code;
+    super(`${primary}: ${message}`);
+    this.code = primary;
+    this.extendedCode = code;
+    this.rawCode = rawCode;
+    this.statementIndex = statementIndex;
+  }
+}
+
+export const misuse = (message: string): SqlError =>
+  new SqlError({ message, code: 'SQLITE_MISUSE', rawCode: 21 });
+
+/** How a client treats a statement. A `connection` statement would change a connection, which a client does not have. */
+type Role = 'query' | 'write' | 'savepoint' | 'transaction' | 'connection';
+
+const roles = new Map<string, Role>();
+const ROLES_MAX = 500;
+const CACHED_LENGTH_MAX = 10_000;
+const INSPECTING_PRAGMA = /^(table_|index_|foreign_key_(list|check)|(integrity|quick)_check)/;
+
+export function roleOf(sql: string): Role {
+  let role = roles.get(sql);
+  if (role !== undefined) return role;
+  const [{ tokens = [] } = {}] = statementsOf(sql);
+  const words = tokens.slice(0, 6).map(({ text }) => text);
+  const [first = ''] = words;
+  if (first === 'pragma') {
+    const [name = '', ...value] = words.slice(words[2] === '.' ? 3 : 1);
+    const isOff = name === 'foreign_keys' && !value.some((word) => /^(on|1|true|yes)$/.test(word));
+    role = value.length === 0 || INSPECTING_PRAGMA.test(name) ? 'query' : isOff ? 'connection' : 'write';
+  } else if (/^(savepoint|release)$/.test(first) || (first === 'rollback' && words.includes('to')))
+    role = 'savepoint';
+  else if (/^(begin|commit|end|rollback)$/.test(first)) role = 'transaction';
+  else role = first === 'explain' || kindOf(tokens) === 'read' ? 'query' : 'write';
+  if (roles.size >= ROLES_MAX) roles.clear();
+  if (sql.length <= CACHED_LENGTH_MAX) roles.set(sql, role);
+  return role;
+}
+
+export const isQuery = (sql: string): boolean => roleOf(sql) === 'query';
+
+export function encodeStatement(
+  statement: InStatement | readonly [string, InArgs?],
+  args?: InArgs,
+): WireStatement {
+  const [sql, given = []] =
+    typeof statement === 'string'
+      ? [statement, args]
+      : Array.isArray(statement)
+        ? statement
+        : [Object(statement).sql, Object(statement).args];
+  if (typeof sql !== 'string' || typeof given !== 'object' || given === null)
+    throw new TypeError(`expected SQL text or { sql, args }, found ${formatValue(statement)}`);
+  const values = Array.isArray(given)
+    ? Array.from(given, encodeValue)
+    : Object.fromEntries(
+        Object.entries(given).map(([name, each]) => [name.replace(/^[:@$]/, ''), encodeValue(each)]),
+      );
+  return [sql.trimStart(), values];
+}
+
+function encodeValue(value: unknown): WireValue {
+  if (value instanceof Date) return encodeValue(value.valueOf());
+  if (value instanceof ArrayBuffer) return new Uint8Array(value);
+  if (typeof value === 'boolean') return BigInt(value);
+  if (typeof value === 'string') return toWire(value);
+  if (value === null || value instanceof Uint8Array) return value;
+  if (typeof value !== 'number' && typeof value !== 'bigint')
+    throw new TypeError(`${formatValue(value)} cannot be passed as an argument to the database`);
+  if (typeof value === 'number' ? Number.isFinite(value) : BigInt.asIntN(64, value) === value) return value;
+  throw new RangeError(`${value} is neither a finite number nor a 64-bit integer`);
+}
+
+export function decodeResult(
+  [names, types, values, changes, rowid]: WireResult,
+  intMode: IntMode,
+): ResultSet {
+  const columns = names.map(fromWire) as string[];
+  const rows = values.map((cells) => {
+    const row = Object.defineProperty({}, 'length', { value: cells.length }) as Row;
+    for (const [at, cell] of cells.entries()) {
+      const [name, value] = [columns[at] as string, decodeValue(fromWire(cell), intMode)];
+      // A column whose name is a position must not hide the value at that position.
+      Object.defineProperty(row, at, { value, enumerable: false, configurable: false, writable: false });
+      if (!Object.hasOwn(row, name))
+        Object.defineProperty(row, name, { value, enumerable: true, configurable: true, writable: true });
+    }
+    return row;
+  });
+  const result = {
+    columns,
+    columnTypes: [...types],
+    rows,
+    rowsAffected: changes,
+    lastInsertRowid: rowid ?? undefined,
+  };
+  return Object.defineProperty(result, 'toJSON', { value: toJson }) as ResultSet;
+}
+
+function decodeValue(value: ReturnType<typeof fromWire>, intMode: IntMode): Value {
+  if (value instanceof Uint8Array) return new Uint8Array(value).buffer;
+  if (typeof value !== 'bigint' || intMode === 'bigint') return value;
+  if (intMode === 'string') return String(value);
+  if (Number.isSafeInteger(Number(value))) return Number(value);
+  throw new RangeError(`a number cannot hold the integer ${value}: use the option intMode: 'bigint'`);
+}
+
+function toJson(this: ResultSet): unknown {
+  const plain = (value: Value | undefined): unknown =>
+    value instanceof ArrayBuffer
+      ? Buffer.from(value).toString('base64')
+      : typeof value === 'bigint'
+        ? String(value)
+        : value;
+  const rows = this.rows.map((row) => Array.from(row, plain));
+  return { ...this, rows, lastInsertRowid: plain(this.lastInsertRowid) ?? null };
+}

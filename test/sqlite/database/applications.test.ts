@@ -1,0 +1,126 @@
+// Two small applications that use their libraries' stock libSQL drivers.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { eq, sql } from 'drizzle-orm';
+import { migrate } from 'drizzle-orm/libsql/migrator';
+import { drizzle } from 'drizzle-orm/libsql/web';
+import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
+import { readMigrations } from 'kontiki/sqlite';
+import { type Generated, Kysely } from 'kysely';
+import { LibsqlDialect } from 'kysely-libsql';
+import { expect, it } from 'vitest';
+import { temporaryFolder } from '../../support/folders.ts';
+import { sqlCluster, valuesOf } from './sql-cluster.ts';
+
+const TOKEN = 'lower(hex(randomblob(8)))';
+const usersTable = (name: string, nameType: string): string => `CREATE TABLE \`${name}\` (
+	\`id\` integer PRIMARY KEY AUTOINCREMENT NOT NULL,
+	\`name\` ${nameType},
+	\`token\` text DEFAULT (${TOKEN}) NOT NULL,
+	\`created\` text DEFAULT (CURRENT_TIMESTAMP) NOT NULL
+);`;
+/** Two migrations in the form that drizzle-kit generates. The second makes a column of the parent table NOT NULL. */
+const STEPS = [
+  [
+    usersTable('users', 'text'),
+    'CREATE TABLE `posts` (`id` integer PRIMARY KEY NOT NULL, `author` integer NOT NULL, FOREIGN KEY (`author`) REFERENCES `users`(`id`) ON UPDATE no action ON DELETE cascade);',
+  ],
+  [
+    'PRAGMA foreign_keys=OFF;',
+    usersTable('__new_users', 'text NOT NULL'),
+    'INSERT INTO `__new_users`("id", "name", "token", "created") SELECT "id", "name", "token", "created" FROM `users`;',
+    'DROP TABLE `users`;',
+    'ALTER TABLE `__new_users` RENAME TO `users`;',
+    'PRAGMA foreign_keys=ON;',
+  ],
+];
+
+function migrationFolder(count: number): string {
+  const folder = temporaryFolder();
+  const entries = STEPS.slice(0, count).map((statements, idx) => {
+    writeFileSync(join(folder, `000${idx}_step.sql`), statements.join('--> statement-breakpoint\n'));
+    return { idx, version: '6', when: 1000 + idx, tag: `000${idx}_step`, breakpoints: true };
+  });
+  mkdirSync(join(folder, 'meta'));
+  writeFileSync(
+    join(folder, 'meta/_journal.json'),
+    JSON.stringify({ version: '7', dialect: 'sqlite', entries }),
+  );
+  return folder;
+}
+
+function expectDefaults({ token, created }: { token: string; created: string }): void {
+  expect(token).toMatch(/^[0-9a-f]{16}$/);
+  expect(Math.abs(Date.parse(`${created}Z`) - Date.now())).toBeLessThan(600_000);
+}
+
+it('runs a Drizzle application, whose instances migrate at the same time', async () => {
+  const users = sqliteTable('users', {
+    id: integer().primaryKey({ autoIncrement: true }),
+    name: text().notNull(),
+    token: text()
+      .notNull()
+      .default(sql.raw(`(${TOKEN})`)),
+    created: text().notNull().default(sql`(CURRENT_TIMESTAMP)`),
+  });
+  const posts = sqliteTable('posts', { id: integer().primaryKey(), author: integer().notNull() });
+  const { client } = await sqlCluster();
+  const db = drizzle({ client: client('remote') });
+  const migrateAll = (migrationsFolder: string) =>
+    Promise.all(
+      [db, drizzle({ client: client() }), drizzle({ client: client() })].map((each) =>
+        migrate(each, { migrationsFolder }),
+      ),
+    );
+  await migrateAll(migrationFolder(1));
+  const ada = await db.transaction(async (tx) => {
+    const user = await tx.insert(users).values({ name: 'Ada' }).returning().get();
+    await tx.insert(posts).values({ id: 7, author: user.id });
+    const nested = tx.transaction(async (inner) => {
+      await inner.insert(posts).values({ id: 8, author: user.id });
+      inner.rollback();
+    });
+    await expect(nested).rejects.toThrow('Rollback');
+    return user;
+  });
+  expectDefaults(ada);
+  await migrateAll(migrationFolder(2));
+  expect(await valuesOf(client(), 'SELECT created_at FROM __drizzle_migrations')).toEqual([[1000], [1001]]);
+  const [joined] = await db.batch([db.select().from(users).innerJoin(posts, eq(posts.author, users.id))]);
+  expect(joined).toEqual([{ users: ada, posts: { id: 7, author: 1 } }]);
+  await db.delete(users);
+  expect(await db.select().from(posts)).toEqual([]);
+});
+
+it('runs a Kysely application, whose migrations are versions of the state machine', async () => {
+  interface Tables {
+    users: {
+      id: Generated<number>;
+      name: string | null;
+      token: Generated<string>;
+      created: Generated<string>;
+    };
+    posts: { id: number; author: number };
+  }
+  const { nodes, client, restart } = await sqlCluster({ migrations: readMigrations(migrationFolder(1)) });
+  const db = new Kysely<Tables>({ dialect: new LibsqlDialect({ client: client('remote') }) });
+  const addUser = (name: string | null, author: number) =>
+    db.transaction().execute(async (tx) => {
+      const user = await tx.insertInto('users').values({ name }).returningAll().executeTakeFirstOrThrow();
+      await tx
+        .insertInto('posts')
+        .values({ id: 6 + user.id, author })
+        .execute();
+      return user;
+    });
+  const ada = await addUser('Ada', 1);
+  expectDefaults(ada);
+  await expect(addUser('Bob', 99)).rejects.toMatchObject({ extendedCode: 'SQLITE_CONSTRAINT_FOREIGNKEY' });
+  await restart(0, { migrations: readMigrations(migrationFolder(2)) });
+  await nodes[0]?.waitForLeader();
+  await nodes[0]?.activateVersion(2);
+  await expect(addUser(null, 1)).rejects.toMatchObject({ extendedCode: 'SQLITE_CONSTRAINT_NOTNULL' });
+  const joined = db.selectFrom('users').leftJoin('posts', 'posts.author', 'users.id');
+  expect(await joined.selectAll('users').select('posts.id as post').execute()).toEqual([{ ...ada, post: 7 }]);
+  expect((await db.introspection.getTables()).map(({ name }) => name)).toContain('users');
+});

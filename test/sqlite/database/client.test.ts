@@ -1,0 +1,178 @@
+import { CommandRefused } from 'kontiki';
+import { describe, expect, it } from 'vitest';
+import { connectSqlite } from '../../../bench/support/sqlite-driver.ts';
+import { LEASE_MS } from '../../../src/sqlite/database/protocol.ts';
+import { WriteLock } from '../../../src/sqlite/database/write-lock.ts';
+import { electedAmong } from '../../support/replicas.ts';
+import { until } from '../../support/waiting.ts';
+import { sqlCluster, valuesOf } from './sql-cluster.ts';
+
+const migrations = ['CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE)'];
+const ENDLESS = 'WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n';
+
+describe('SqlClient', () => {
+  it.each([0, 'remote'] as const)('returns rows, counts and error codes as libSQL does (%s)', async (on) => {
+    const { client } = await sqlCluster({ migrations });
+    const db = client(on);
+    const values = ['\uFEFFtext', 1.5, 7, new Uint8Array([1, 2]).buffer, null];
+    for (const [at, value] of values.entries())
+      expect(await db.execute('INSERT INTO t (v) VALUES (?)', [value])).toMatchObject({
+        rowsAffected: 1,
+        lastInsertRowid: BigInt(at + 1),
+      });
+    expect((await valuesOf(db, 'SELECT v FROM t ORDER BY id')).flat()).toEqual(values);
+    const joined = await db.execute({
+      sql: 'SELECT a.id, b.id FROM t a, t b WHERE a.id = :a AND b.id = 2',
+      args: { ':a': 1 },
+    });
+    expect(joined.toJSON()).toMatchObject({
+      columns: ['id', 'id'],
+      columnTypes: ['INTEGER', 'INTEGER'],
+      rows: [[1, 2]],
+    });
+    expect({ ...joined.rows[0] }).toEqual({ id: 1 });
+    await expect(
+      db.batch(['DELETE FROM t WHERE id = 1', ['INSERT INTO t (v) VALUES (?)', [7]]]),
+    ).rejects.toMatchObject({
+      code: 'SQLITE_CONSTRAINT',
+      extendedCode: 'SQLITE_CONSTRAINT_UNIQUE',
+      rawCode: 2067,
+      statementIndex: 1,
+    });
+    await expect(db.execute('SELECT * FROM missing')).rejects.toMatchObject({
+      code: 'SQLITE_ERROR',
+      rawCode: 1,
+    });
+    await expect(db.batch(['DELETE FROM t'], 'read')).rejects.toMatchObject({ code: 'SQLITE_READONLY' });
+    for (const sql of ['BEGIN', 'SAVEPOINT a', 'PRAGMA foreign_keys = OFF'])
+      await expect(db.execute(sql)).rejects.toMatchObject({ code: 'SQLITE_MISUSE' });
+    await expect(db.execute('SELECT 1 << 60')).rejects.toThrow(RangeError);
+    await db.execute('ALTER TABLE t ADD w DEFAULT 1.0');
+    expect(await valuesOf(client(on, { intMode: 'bigint' }), 'SELECT * FROM t WHERE id = 3')).toEqual([
+      [3n, 7n, 1],
+    ]);
+    expect(await db.execute('DELETE FROM t RETURNING id')).toMatchObject({ rowsAffected: 5 });
+  });
+
+  it('refuses malformed commands without stopping, and has more writes in flight than one session allows', async () => {
+    const { first, client } = await sqlCluster({ migrations });
+    await first.waitForLeader();
+    for (const command of [
+      null,
+      ['write'],
+      ['write', null, [[1]]],
+      ['commit', 'x', [null]],
+      ['write', null, [['SELECT ?', [{}]]]],
+    ])
+      await expect(first.propose(command as never)).rejects.toThrow(CommandRefused);
+    const db = client();
+    const results = await Promise.all(
+      Array.from({ length: 300 }, () => db.execute('INSERT INTO t (v) VALUES (random())')),
+    );
+    expect(new Set(results.map(({ lastInsertRowid }) => lastInsertRowid)).size).toBe(300);
+  });
+
+  it('stops an endless query at its time limit, and writes meanwhile without an election', async () => {
+    const { nodes, client } = await sqlCluster({ size: 3, migrations, queryTimeoutMs: 1000 });
+    const db = client('remote');
+    await db.execute('SELECT 1');
+    const leader = await electedAmong(nodes);
+    const { term } = leader.status();
+    let isRunning = true;
+    const endless = db.execute(ENDLESS).catch((error) => {
+      isRunning = false;
+      return error;
+    });
+    for (let n = 0; n < 5; n += 1) await db.execute('INSERT INTO t (v) VALUES (?)', [n]);
+    expect(isRunning).toBe(true);
+    expect(await endless).toMatchObject({
+      code: 'SQLITE_INTERRUPT',
+      message: expect.stringContaining('1000 ms'),
+    });
+    expect(await valuesOf(db, 'SELECT count(*) FROM t')).toEqual([[5]]);
+    expect(leader.status()).toMatchObject({ role: 'leader', term });
+  });
+});
+
+describe('interactive transactions', () => {
+  it('commit what they have seen, across bounced writes, savepoints, failures and a change of leader', async () => {
+    const { nodes, client } = await sqlCluster({
+      size: 3,
+      migrations: [...migrations, 'ALTER TABLE t ADD at'],
+    });
+    const tx = await client('remote').transaction();
+    const insert = "INSERT INTO t (v, at) VALUES (hex(randomblob(8)), strftime('%f'))";
+    await tx.execute(insert);
+    const waiting = client(1).execute("INSERT INTO t (v) VALUES ('outside')");
+    await tx.executeMultiple(`SELECT randomblob(4); SAVEPOINT a; ${insert}; ROLLBACK TO a; ${insert}`);
+    await expect(tx.execute('INSERT INTO t (id) VALUES (9), (1)')).rejects.toMatchObject({
+      code: 'SQLITE_CONSTRAINT',
+    });
+    expect(await valuesOf(client(2), 'SELECT * FROM t')).toEqual([]);
+    await (await electedAmong(nodes)).transferLeadership();
+    await tx.execute(insert);
+    const seen = await valuesOf(tx, 'SELECT * FROM t');
+    await tx.commit();
+    expect((await waiting).lastInsertRowid).toBe(4n);
+    expect(await valuesOf(client(2), 'SELECT * FROM t WHERE id < 4')).toEqual(seen);
+    expect(await nodes[0]?.checkConsistency()).toMatchObject({ verdict: 'agreed' });
+  });
+
+  it('serialize read-then-write callers on every member', async () => {
+    const { client } = await sqlCluster({
+      size: 3,
+      migrations: [...migrations, 'INSERT INTO t VALUES (1, 0)'],
+    });
+    const increment = async (on: number): Promise<void> => {
+      const tx = await client(on % 3, { busyTimeoutMs: 60_000 }).transaction();
+      await tx.execute('UPDATE t SET id = 1');
+      const { rows } = await tx.execute('SELECT v FROM t');
+      await tx.execute('UPDATE t SET v = ?', [Number(rows[0]?.v) + 1]);
+      await tx.commit();
+    };
+    await Promise.all(Array.from({ length: 9 }, (_, at) => increment(at)));
+    expect(await valuesOf(client(), 'SELECT v FROM t')).toEqual([[9]]);
+  });
+
+  it('make other writes fail at the busy timeout, and end when they are idle', async () => {
+    const { client } = await sqlCluster({ migrations });
+    const [db, tx] = [client(0, { busyTimeoutMs: 20 }), await client().transaction()];
+    await tx.execute('INSERT INTO t VALUES (1, 1)');
+    await expect(db.execute('INSERT INTO t VALUES (2, 2)')).rejects.toMatchObject({ code: 'SQLITE_BUSY' });
+    await tx.rollback();
+    const idle = await client(0, { idleTimeoutMs: 20 }).transaction();
+    await until(() => idle.closed);
+    await expect(idle.commit()).rejects.toMatchObject({ code: 'TRANSACTION_CLOSED' });
+    expect(await client().execute('DELETE FROM t')).toMatchObject({ rowsAffected: 0 });
+  });
+
+  it('keep the lock across a restart, and cannot commit once they have lost it', async () => {
+    const { nodes, client, restart } = await sqlCluster({ migrations });
+    const tx = await client('remote').transaction();
+    await tx.execute('INSERT INTO t VALUES (1, 1)');
+    await restart(0, { migrations: [...migrations, 'INSERT INTO t VALUES (2, 2)'] });
+    await tx.execute('INSERT INTO t VALUES (3, 3)');
+    await (await electedAmong(nodes)).activateVersion(2);
+    await expect(tx.commit()).rejects.toMatchObject({ extendedCode: 'SQLITE_BUSY_SNAPSHOT' });
+    await tx.rollback();
+    expect(await client().execute('DELETE FROM t')).toMatchObject({ rowsAffected: 1 });
+  });
+
+  it.each([1, -1])('lose the lock for good when the time moves past their lease (direction %i)', (sign) => {
+    const writer = connectSqlite(':memory:');
+    const at = (time: number) => ({ time: sign * time, seed: String(time) });
+    const lock = new WriteLock(writer);
+    for (const ticket of ['a', 'b']) lock.join(ticket, true, at(0));
+    lock.renew('b', at(LEASE_MS));
+    expect([lock.isGranted('a'), lock.isGranted('b')]).toEqual([true, false]);
+    for (const ticket of ['b', 'a']) lock.renew(ticket, at(LEASE_MS + 1));
+    lock.save(writer, at(LEASE_MS + 1));
+    const stored = new WriteLock(writer);
+    expect([stored.isGranted('a'), stored.stampOf('a'), stored.stampOf('b')]).toEqual([
+      null,
+      undefined,
+      at(LEASE_MS + 1),
+    ]);
+    writer.close();
+  });
+});

@@ -1,0 +1,99 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { RaftNode } from 'kontiki';
+import { importDatabase, sqlDatabase } from 'kontiki/sqlite';
+import { fileStorage } from 'kontiki/storage';
+import { tcpTransport } from 'kontiki/transport';
+import { expect, it, onTestFinished } from 'vitest';
+import { connectSqlite, sqliteDriverName as driver } from '../../../bench/support/sqlite-driver.ts';
+import { freePorts } from '../../../lab/world/processes/free-ports.ts';
+import { kontiki } from '../../support/cli.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { membersOf } from '../../support/replicas.ts';
+import { sqlCluster, valuesOf } from './sql-cluster.ts';
+
+const SCHEMA = 'CREATE TABLE notes (text UNIQUE ON CONFLICT ROLLBACK, at DEFAULT CURRENT_DATE)';
+const DUMP = `PRAGMA foreign_keys=OFF; BEGIN TRANSACTION; ${SCHEMA}; INSERT INTO notes VALUES('milk', 0); COMMIT;`;
+
+it('imports a file, runs SQL and exports a plain file from the command line', async () => {
+  const folder = temporaryFolder();
+  const [source, data, exported] = [join(folder, 'in.db'), join(folder, 'data'), join(folder, 'out.db')];
+  const original = connectSqlite(source);
+  original.exec(`PRAGMA journal_mode = WAL; ${DUMP}`);
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const imported = await kontiki(
+    'sql-import',
+    source,
+    '--out',
+    data,
+    '--member',
+    `n1=${address}`,
+    '--driver',
+    driver,
+  );
+  original.close();
+  expect(imported).toMatchObject({ code: 0, err: '' });
+  const node = await RaftNode.open({
+    id: 'n1',
+    storage: fileStorage({ directory: join(data, 'n1') }),
+    transport: tcpTransport({ listen: address }),
+    stateMachine: sqlDatabase({ directory: join(data, 'sqlite'), driver }),
+    serveClients: true,
+    serveAdmin: { insecure: true },
+  });
+  onTestFinished(() => node.close());
+  const run = (...args: string[]) => kontiki(...args, '--endpoints', `n1=${address}`);
+  expect(
+    await run('sql', "INSERT INTO notes (text) VALUES ('it''s'); SELECT text FROM notes ORDER BY rowid"),
+  ).toMatchObject({
+    code: 0,
+    out: "1 row changed.\ntext\n'milk'\n'it''s'\n",
+  });
+  const script = join(folder, 'script.sql');
+  writeFileSync(script, "INSERT INTO notes VALUES ('eggs', 0); INSERT INTO notes VALUES ('milk', 0)");
+  expect(await run('sql', '--file', script)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('UNIQUE'),
+  });
+  expect(await run('sql-export', exported, '--driver', driver)).toMatchObject({ code: 0 });
+  expect(await run('sql-export', exported, '--driver', driver)).toMatchObject({ code: 2 });
+  expect(readdirSync(folder).filter((name) => name.startsWith('out'))).toEqual(['out.db']);
+  const copy = connectSqlite(exported);
+  onTestFinished(() => void copy.close());
+  expect(
+    copy
+      .prepare("SELECT sql FROM sqlite_schema WHERE type = 'table'")
+      .all()
+      .map(({ sql }) => sql),
+  ).toEqual([SCHEMA]);
+  expect(copy.prepare('SELECT count(*) AS n FROM notes').get()?.n).toBe(2);
+});
+
+it('starts a cluster from a dump, and runs only the migrations that it has not had', async () => {
+  const folder = temporaryFolder();
+  const [file, out] = [join(folder, 'dump.sql'), join(folder, 'data')];
+  writeFileSync(file, DUMP);
+  await importDatabase({ file, out, members: membersOf(['n1']), driver, version: 2 });
+  const migrations = ['CREATE TABLE never (a)', 'DROP TABLE never', "UPDATE notes SET text = 'oat ' || text"];
+  const { first, client } = await sqlCluster({
+    migrations,
+    storage: (id) => fileStorage({ directory: join(out, id) }),
+  });
+  await first.waitForLeader();
+  await first.activateVersion(3);
+  expect(await valuesOf(client(), 'SELECT text FROM notes')).toEqual([['oat milk']]);
+});
+
+it.each([
+  [DUMP.replace('COMMIT;', ''), 'may be truncated'],
+  ['', 'no tables'],
+  ['CREATE TABLE kontiki_position (a)', 'reserved'],
+  ['CREATE TABLE a (id INTEGER PRIMARY KEY, b REFERENCES a); INSERT INTO a VALUES (1, 2)', 'foreign key'],
+  ['SQLite format 3\0 and nothing else', 'not a database'],
+])('refuses to import %j, and leaves nothing behind', async (content, message) => {
+  const folder = temporaryFolder();
+  const [file, out] = [join(folder, 'in'), join(folder, 'data')];
+  writeFileSync(file, content);
+  await expect(importDatabase({ file, out, members: membersOf(['n1']), driver })).rejects.toThrow(message);
+  expect(readdirSync(folder)).toEqual(['in']);
+});
