@@ -1,4 +1,4 @@
-import { errorOf } from '../common/client-protocol/client-failure.ts';
+import { errorOf, type Failure } from '../common/client-protocol/client-failure.ts';
 import type { AddressedShipment } from '../common/client-protocol/event-message.ts';
 import { untrustedMsgpackCodec } from '../common/codec/command-codec.ts';
 import { Closed, NotLeader, ReadFailed } from '../common/errors.ts';
@@ -121,11 +121,8 @@ class RemoteSubscription implements EventSource, ResponseHandler {
     else if (outcome.kind === 'lost') this.#retry();
     else if (outcome.kind !== 'failed')
       this.subscription.fail(new Error(`unexpected answer to a subscription: ${outcome.kind}`));
-    else {
-      const error = errorOf(outcome.failure);
-      if (mayOtherReplicaServe(error)) this.#retry();
-      else this.subscription.fail(error);
-    }
+    else if (mayOtherReplicaServe(outcome.failure)) this.#retry();
+    else this.subscription.fail(errorOf(outcome.failure));
   }
 
   grant(credit: number): void {
@@ -181,10 +178,11 @@ class RemoteSubscription implements EventSource, ResponseHandler {
   }
 }
 
-function mayOtherReplicaServe(error: unknown): boolean {
-  return (
-    error instanceof NotLeader ||
-    error instanceof Closed ||
-    (error instanceof ReadFailed && error.reason === 'isolated')
-  );
+const [NOT_LEADER, CLOSED, READ_FAILED] = [new NotLeader(null), new Closed(), new ReadFailed('')].map(
+  ({ code }) => code,
+);
+
+/** Creates no error, because an election can end thousands of subscriptions in one turn. */
+function mayOtherReplicaServe({ code, reason }: Failure): boolean {
+  return code === NOT_LEADER || code === CLOSED || (code === READ_FAILED && reason === 'isolated');
 }

@@ -17,6 +17,7 @@ import {
 } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { onAbort } from '../platform/on-abort.ts';
+import { Slices } from '../platform/slices.ts';
 import { sleep } from '../platform/timer.ts';
 import { invalid, type OriginOptions } from './arguments.ts';
 import { ClusterVersion } from './cluster-version.ts';
@@ -47,6 +48,9 @@ export const unpinned = (): Pin => ({ clusterId: null });
 export function cursorOf({ clusterId }: Pin, sequence: number): Cursor | number {
   return clusterId === null ? sequence : { cluster: clusterId, sequence };
 }
+
+/** The reason of a closed watcher's signal. Creating an error for each would cost more than closing it. */
+export const WATCHER_CLOSED = new DOMException('the watcher was closed', 'AbortError');
 
 /** The pause before an idempotent call is repeated. */
 export const RETRY_MS = 25;
@@ -242,7 +246,7 @@ export class Connection {
         `${this.#watchersMax} watchers are open (watchersMax)`,
       );
     const watcher = new AbortController();
-    const stopListening = onAbort(signal, () => watcher.abort());
+    const stopListening = onAbort(signal, () => watcher.abort(WATCHER_CLOSED));
     this.#watchers.add(watcher);
     onAbort(watcher.signal, () => {
       stopListening();
@@ -251,9 +255,21 @@ export class Connection {
     return watcher;
   }
 
-  close(): void {
+  close(): void | Promise<void> {
     this.#isClosed = true;
-    for (const watcher of this.#watchers) watcher.abort();
+    return this.endEach(this.#watchers, (watcher) => watcher.abort(WATCHER_CLOSED));
+  }
+
+  /** Ends the first hundred items at once, whatever the clock says, and the others in slices. */
+  endEach<Item>(items: Iterable<Item>, end: (item: Item) => void): void | Promise<void> {
+    function* steps(): Generator<void> {
+      let count = 0;
+      for (const item of items) {
+        end(item);
+        if (++count % 100 === 0) yield;
+      }
+    }
+    return new Slices(this.clock).complete(steps());
   }
 }
 

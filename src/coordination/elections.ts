@@ -107,6 +107,7 @@ export class Elections {
     try {
       let last: { readonly token: number; readonly clusterId: string | null } | undefined;
       for await (const [leader, pin] of this.#leaders(checkedText('name', name), open.signal)) {
+        if (this.#connection.isClosed) break;
         const [token, { clusterId }] = [leader?.[1] ?? 0, pin];
         const before = token === 0 || last?.clusterId === clusterId ? last?.token : undefined;
         last = { token, clusterId };

@@ -179,7 +179,8 @@ export class LeaseKeeper {
   async close(): Promise<void> {
     const keptAlive = [...this.#groups.values()].flatMap(({ leases }) => [...leases]);
     const held = [...this.#held.values()];
-    for (const lease of held) lease.end('closed');
+    const ending = this.connection.endEach(held, (lease) => lease.end('closed'));
+    if (ending !== undefined) await ending;
     await Promise.all(held.map((lease) => lease.whenUnused()));
     await this.revokeQuietly(
       keptAlive.map(({ id }) => id),

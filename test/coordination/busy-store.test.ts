@@ -104,6 +104,27 @@ describe('watches', () => {
   );
 });
 
+it('a coordinator ends hundreds of watches and leases in slices', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  const { clock } = cluster.clientPlatform('n1');
+  const slices = { stepsMax: 1, schedule: (resume: () => void) => clock.endOfTurn(resume) };
+  const coordinator = new Coordinator(cluster.leader, { platform: { clock: { ...clock, slices } } });
+  const { kv, leases } = coordinator;
+  const watches = numbers(250).map(() => kv.watch());
+  await cluster.settle(Promise.all(watches.map((watch) => watch.ready())));
+  const ends = watches.map((watch) => collect(watch).ended);
+  const held = await cluster.settle(Promise.all(numbers(250).map(() => leases.grant())));
+  const open = () => [
+    cluster.leader.metrics().raft_subscriptions,
+    held.filter(({ signal }) => !signal.aborted).length,
+  ];
+  const closing = coordinator.close();
+  expect(open()).toEqual([150, 150]);
+  await cluster.settle(closing);
+  expect(open()).toEqual([0, 0]);
+  expect(await Promise.all(ends)).toEqual(Array(250).fill(null));
+});
+
 describe('puts that are made in one go', () => {
   it.each(['client', 'n1'])(
     'from %s share commands, but keep their order, revisions and refusals',

@@ -10,7 +10,15 @@ import {
   type OriginOptions,
   SELECTOR_OPTIONS,
 } from '../arguments.ts';
-import { type Connection, cursorOf, isTransient, type Pin, unpinned, wasForeign } from '../connection.ts';
+import {
+  type Connection,
+  cursorOf,
+  isTransient,
+  type Pin,
+  unpinned,
+  WATCHER_CLOSED,
+  wasForeign,
+} from '../connection.ts';
 import { foreignRevision } from '../origins.ts';
 import { type Bounds, KEY_STREAM, type KeyEvent } from '../protocol.ts';
 import type { Listing } from '../values.ts';
@@ -85,6 +93,8 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     this.#open = connection.openWatcher(signal);
     onAbort(this.#open.signal, () => {
       this.#isClosed = true;
+      // This precedes the subscription's own listener, which would create an error that no reader sees.
+      this.#subscription?.close();
     });
     this.#started = this.#start(
       initial ? (readOptions, pin) => list({ ...selector, ...readOptions }, pin) : null,
@@ -108,7 +118,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
 
   /** Ends the iteration without an error. Idempotent. */
   close(): void {
-    this.#open.abort();
+    this.#open.abort(WATCHER_CLOSED);
   }
 
   [Symbol.dispose](): void {
@@ -118,7 +128,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
   #iterate<Item>(itemsOf: (revision: WatchedRevision<Value>) => readonly Item[]): AsyncGenerator<Item, void> {
     return new WatchIterator<Delivery<KeyEvent> | WatchedRevision<Value>, Item>({
       turns: this.#connection.turns,
-      isClosed: () => this.#isClosed,
+      isClosed: () => this.#isClosed || this.#connection.isClosed,
       next: () => this.#subscription?.next() ?? this.#first(),
       itemsOf: (next) => {
         if (!('event' in next)) return itemsOf(next);
@@ -128,7 +138,8 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
       close: () => this.close(),
       throwIfFailed: (failure) => {
         const { aborted, reason } = this.#open.signal;
-        if (failure !== null && (!aborted || reason?.error === failure.error)) throw failure.error;
+        const isOpen = !aborted && !this.#connection.isClosed;
+        if (failure !== null && (isOpen || reason?.error === failure.error)) throw failure.error;
         this.#signal?.throwIfAborted();
       },
     });

@@ -36,6 +36,8 @@ export class ServedSubscriptions implements Outlet {
   #answerBytesBefore: number | null = null;
   /** Set while events wait for the channel. */
   readonly #timer: Timer;
+  /** An election refuses thousands of subscriptions at once, and creating an error costs more than refusing one. */
+  readonly #noLeader = new NotLeader(null);
 
   constructor(
     node: ServingNode,
@@ -56,7 +58,7 @@ export class ServedSubscriptions implements Outlet {
     const hub = this.#node.subscriptions;
     let subscriber: Subscriber;
     try {
-      if (this.#isCutOff) throw new NotLeader(null);
+      if (this.#isCutOff) throw this.#noLeader;
       subscriber = hub.add(id, this, request);
     } catch (error) {
       this.#sendOutcome(id, failed(error));
@@ -110,8 +112,8 @@ export class ServedSubscriptions implements Outlet {
   /** A replica without a leader would stay silent while the others go on, so it makes its clients move. */
   #endIfCutOff(): void {
     if (!this.#isCutOff || this.#subscribers.size === 0) return;
-    const error = new NotLeader(null);
-    for (const subscriber of this.#subscribers.values()) this.#node.subscriptions.fail(subscriber, error);
+    for (const subscriber of this.#subscribers.values())
+      this.#node.subscriptions.fail(subscriber, this.#noLeader);
   }
 
   /** Polls a congested channel at growing intervals, as `AnswerQueue` does. */
