@@ -19,6 +19,8 @@ export class RemoteSubscriptions {
   readonly #dispatcher: Dispatcher;
   readonly #decoder = new EventDecoder(untrustedMsgpackCodec());
   readonly #turns: ReaderTurns;
+  /** Paces the moves to another replica, which a leader change causes for all subscriptions at once. */
+  readonly #moves: ReaderTurns;
   readonly #open = new Set<RemoteSubscription>();
   readonly #timer: Timer;
 
@@ -26,8 +28,9 @@ export class RemoteSubscriptions {
     this.#dispatcher = dispatcher;
     this.#timer = new Timer(dispatcher.clock);
     this.#turns = new ReaderTurns(dispatcher.clock);
+    this.#moves = new ReaderTurns(dispatcher.clock);
     dispatcher.onClusterChange = () => {
-      for (const remote of this.#open) remote.route();
+      for (const remote of this.#open) remote.routeSoon();
     };
   }
 
@@ -37,7 +40,9 @@ export class RemoteSubscriptions {
       this.#decoder,
       this.#turns,
     );
-    const remote = new RemoteSubscription(this.#dispatcher, subscription, () => this.#remove(remote));
+    const remote = new RemoteSubscription(this.#dispatcher, this.#moves, subscription, () =>
+      this.#remove(remote),
+    );
     if (this.#dispatcher.isClosing) subscription.fail(new Closed(null, 'client'));
     else if (subscription.open(stream, options, remote)) {
       this.#open.add(remote);
@@ -69,6 +74,7 @@ const CHECK_INTERVAL_MS = 1000;
 class RemoteSubscription implements EventSource, ResponseHandler {
   readonly subscription: BufferedSubscription<unknown>;
   readonly #dispatcher: Dispatcher;
+  readonly #moves: ReaderTurns;
   readonly #onReleased: () => void;
   #attempt: { readonly link: ReplicaLink; readonly id: number } | null = null;
   /** The sequence up to which events have arrived, for the `Compacted` error. */
@@ -76,10 +82,17 @@ class RemoteSubscription implements EventSource, ResponseHandler {
   /** The time since which no replica has served the subscription. */
   #unservedSince: number | null;
   #failures = 0;
-  #isBackingOff = false;
+  /** Set during a backoff, and while the subscription waits for its turn to move. */
+  #isRouteDue = false;
   #isReleased = false;
 
-  constructor(dispatcher: Dispatcher, subscription: BufferedSubscription<unknown>, onReleased: () => void) {
+  constructor(
+    dispatcher: Dispatcher,
+    moves: ReaderTurns,
+    subscription: BufferedSubscription<unknown>,
+    onReleased: () => void,
+  ) {
+    this.#moves = moves;
     this.subscription = subscription;
     this.#dispatcher = dispatcher;
     this.#onReleased = onReleased;
@@ -88,9 +101,8 @@ class RemoteSubscription implements EventSource, ResponseHandler {
 
   /** Moves the subscription to the client's current replica, unless it is there already. */
   route(): void {
-    const { cluster } = this.#dispatcher;
-    const link = cluster.routeToLeader;
-    if (this.#isReleased || this.#isBackingOff || (link !== null && link === this.#attempt?.link)) return;
+    if (!this.#mustMove) return;
+    const link = this.#dispatcher.cluster.routeToLeader;
     const unservedSince = this.#detach();
     if (link !== null) {
       this.#attach(link);
@@ -98,6 +110,25 @@ class RemoteSubscription implements EventSource, ResponseHandler {
     }
     const failure = this.#dispatcher.failureSince(unservedSince);
     if (failure !== null) this.#fail(failure.why, failure.reason);
+  }
+
+  /** Calls `route` now or, if other subscriptions have used up this turn's slice, in a later one. */
+  routeSoon(): void {
+    if (this.#isRouteDue || !this.#mustMove) return;
+    if (this.#moves.admit()) {
+      this.route();
+      return;
+    }
+    this.#isRouteDue = true;
+    this.#moves.wait(() => {
+      this.#isRouteDue = false;
+      this.route();
+    });
+  }
+
+  get #mustMove(): boolean {
+    const link = this.#dispatcher.cluster.routeToLeader;
+    return !this.#isReleased && (link === null || link !== this.#attempt?.link);
   }
 
   onSent(link: ReplicaLink, id: number): void {
@@ -166,10 +197,11 @@ class RemoteSubscription implements EventSource, ResponseHandler {
 
   #retry(): void {
     this.#failures += 1;
-    this.#isBackingOff = true;
+    if (this.#isRouteDue) return;
+    this.#isRouteDue = true;
     this.#dispatcher.afterBackoff(this.#failures, () => {
-      this.#isBackingOff = false;
-      this.route();
+      this.#isRouteDue = false;
+      this.routeSoon();
     });
   }
 

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { connect } from '../../src/client/index.ts';
 import { Coordinator, coordination } from '../../src/coordination/index.ts';
+import { KEY_STREAM } from '../../src/coordination/protocol.ts';
 import { hooks } from '../../src/index.ts';
 import { rejectionOf } from '../support/failures.ts';
 import { Cluster, collect } from './cluster.ts';
@@ -102,6 +104,34 @@ describe('watches', () => {
       await cluster.until(() => patient.items.length === 1);
     },
   );
+});
+
+it('a client moves its subscriptions to a new leader in slices', async () => {
+  const cluster = await Cluster.ready();
+  const platform = cluster.clientPlatform('client');
+  const held: (() => void)[] = [];
+  const clock = {
+    ...platform.clock,
+    slices: { stepsMax: 10, schedule: (resume: () => void) => held.push(resume) },
+  };
+  const client = connect({
+    members: cluster.members,
+    group: 'coordination',
+    platform: { ...platform, clock },
+  });
+  const release = async () => {
+    for (await cluster.sleep(100); held.length > 0; await cluster.sleep(20)) held.shift()?.();
+  };
+  await cluster.settle(client.waitForLeader());
+  for (const _ of numbers(100)) client.subscribe(KEY_STREAM);
+  await release();
+  const served = () => cluster.leader.metrics().raft_subscriptions;
+  expect(served()).toBe(100);
+  await cluster.settle(cluster.leader.transferLeadership());
+  await cluster.sleep(1000);
+  expect(served()).toBeLessThan(50);
+  await release();
+  expect(served()).toBe(100);
 });
 
 it('a coordinator ends hundreds of watches and leases in slices', async () => {

@@ -109,11 +109,19 @@ export class ServedSubscriptions implements Outlet {
     return this.#node.subscriptions.parts.replica.leader === null;
   }
 
-  /** A replica without a leader would stay silent while the others go on, so it makes its clients move. */
+  /**
+   * A replica without a leader would stay silent while the others go on, so it makes its clients move. An election is
+   * going on, which a long turn would disturb.
+   */
   #endIfCutOff(): void {
-    if (!this.#isCutOff || this.#subscribers.size === 0) return;
-    for (const subscriber of this.#subscribers.values())
-      this.#node.subscriptions.fail(subscriber, this.#noLeader);
+    if (!this.#isCutOff) return;
+    const hub = this.#node.subscriptions;
+    for (const subscriber of this.#subscribers.values()) {
+      hub.fail(subscriber, this.#noLeader);
+      if (hub.turns.admit()) continue;
+      hub.turns.wait(() => this.#endIfCutOff());
+      return;
+    }
   }
 
   /** Polls a congested channel at growing intervals, as `AnswerQueue` does. */
