@@ -14,6 +14,7 @@ import { type NewCluster, writeNewCluster } from '../../storage/offline/new-clus
 import { type NewMember, refuseBadMembers } from '../../storage/offline/new-members.ts';
 import { buildStaged } from '../../storage/offline/staging.ts';
 import { type Connect, type DriverConnection, prepare, quoteName } from '../driver.ts';
+import { FORMATS } from '../library-state.ts';
 import { OpenState } from '../open-state.ts';
 import { decodeSnapshot } from '../snapshot-format.ts';
 import { ROLLBACK_MARK, withoutRollback } from '../statement-rules.ts';
@@ -75,7 +76,7 @@ export async function importDatabase(options: ImportOptions): Promise<NewCluster
     try {
       // This is how a replica opens the file, so whatever would stop one is refused here.
       const state = await (async () => new OpenState(database, () => {}))().catch(refuse);
-      state.setFormat(2);
+      state.setFormat(FORMATS.secondRules);
       await state.commit(null);
       const versions = { format: TABLES_FORMAT, stateMachine: version, stamped: true, index: 1 } as const;
       const head = { timeMs: 0, timeStepMaxMs: 0, resultBytesMax: 0, sessions: [], versions };

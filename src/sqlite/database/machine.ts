@@ -14,6 +14,7 @@ import { nodeClock } from '../../platform/node-clock.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { anInteger, expecting, isText, type OptionTable } from '../../raft/option-validation.ts';
 import type { SqlConnection } from '../connection.ts';
+import { FORMATS } from '../library-state.ts';
 import type { Speculation } from '../open-state.ts';
 import { type SqliteOptions, sqliteOptions } from '../options.ts';
 import { Sqlite, type SqliteStateMachine } from '../state-machine.ts';
@@ -64,7 +65,7 @@ class Database implements SqlDatabase {
   readonly [hooks]: StateMachineHooks;
   readonly #sqlite: Sqlite<Work, unknown, never, never>;
   readonly #pool: QueryPool;
-  /** The functions that answer the pending `wait` queries. They are called whenever the lock has changed. */
+  /** The checks of the queries that wait. They are called after each commit and restore. */
   readonly #waits = new Set<() => void>();
   #loaded: { readonly state: unknown; readonly lock: WriteLock } | null = null;
   /** The writes of the transaction that this replica has served last. The first `applied` are in `speculation`. */
@@ -103,6 +104,11 @@ class Database implements SqlDatabase {
       longQueries: (query) => query?.[0] === 'step',
       persistence: {
         ...persistence,
+        commit: (commit) => {
+          const checkpoint = persistence.commit(commit);
+          for (const check of this.#waits) check();
+          return checkpoint;
+        },
         discard: () => this.#pool.stop().then(persistence.discard),
         quarantine: () => this.#pool.stop().then(persistence.quarantine),
         close: () => this.#pool.stop().then(persistence.close),
@@ -174,7 +180,7 @@ class Database implements SqlDatabase {
   async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
     await this.#pool.stop();
     await this.#sqlite.restore(chunks, meta);
-    for (const answer of this.#waits) answer();
+    for (const check of this.#waits) check();
   }
 
   get #lock(): WriteLock {
@@ -188,24 +194,33 @@ class Database implements SqlDatabase {
     if (!lock.isChanged) return;
     this.#sqlite.state.writeOwn((writer) => lock.save(writer, stamp));
     if (this.#served !== null && lock.stampOf(this.#served.ticket) === undefined) this.#served = null;
-    for (const answer of this.#waits) answer();
   }
 
-  #wait(ticket: Ticket, signal: AbortSignal | undefined): Promise<boolean> {
+  /** Resolves once the condition holds for a committed state. It stays pending if the caller gives up. */
+  #until(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve) => {
-      const answer = (): void => {
-        const isGranted = this.#lock.isGranted(ticket);
-        if (isGranted === false) return;
-        this.#waits.delete(answer);
-        resolve(isGranted === true);
+      const check = (): void => {
+        if (condition() && this.#waits.delete(check)) resolve();
       };
-      this.#waits.add(answer);
-      onAbort(signal, () => this.#waits.delete(answer));
-      answer();
+      this.#waits.add(check);
+      onAbort(signal, () => this.#waits.delete(check));
+      check();
     });
   }
 
+  async #wait(ticket: Ticket, signal: AbortSignal | undefined): Promise<boolean> {
+    let isGranted: boolean | null = false;
+    await this.#until(() => {
+      isGranted = this.#lock.isGranted(ticket);
+      return isGranted !== false;
+    }, signal);
+    return Boolean(isGranted);
+  }
+
   async #read([, ticket, statements]: Of<SqlQuery, 'read'>, signal?: AbortSignal): Promise<Answer | null> {
+    // A new cluster runs its migrations once all its members have answered, and may serve reads before that.
+    const isCreated = (): boolean => this.#sqlite.state.library.format === FORMATS.secondRules;
+    if (!isCreated()) await this.#until(isCreated, signal);
     const [{ state }, lock] = [this.#sqlite, this.#lock];
     state.assertSound();
     if (ticket !== null && lock.stampOf(ticket) === undefined) return null;

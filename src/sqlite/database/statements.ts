@@ -139,7 +139,7 @@ export function decodeResult(
     const row = Object.defineProperty({}, 'length', { value: cells.length }) as Row;
     for (const [at, cell] of cells.entries()) {
       const [name, value] = [columns[at] as string, decodeValue(fromWire(cell), intMode)];
-      // A column whose name is a position must not hide the value at that position.
+      // The attributes are spelled out, because an earlier column may have this position as its name.
       Object.defineProperty(row, at, { value, enumerable: false, configurable: false, writable: false });
       if (!Object.hasOwn(row, name))
         Object.defineProperty(row, name, { value, enumerable: true, configurable: true, writable: true });

@@ -1,0 +1,62 @@
+import { hooks, type Persistence } from 'kontiki';
+import { type SqlCommand, sqlDatabase } from 'kontiki/sqlite';
+import { expect, it, onTestFinished } from 'vitest';
+import { sqliteDriverName as driver } from '../../../bench/support/sqlite-driver.ts';
+import { goldenFile } from '../../golden-file.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { nextTurn } from '../../support/waiting.ts';
+import { sqlCluster, valuesOf } from './sql-cluster.ts';
+
+it('holds back the queries of a new database until it has the latest migration', async () => {
+  const migrations = ['CREATE TABLE a (v)', 'CREATE TABLE b (v)'];
+  const machine = sqlDatabase({ directory: temporaryFolder(), driver, migrations });
+  const persistence = machine[hooks].persistence as Persistence;
+  await persistence.open();
+  const early = Promise.race([
+    machine.query(['read', null, [['SELECT * FROM b', []]]]),
+    nextTurn().then(() => 'waits'),
+  ]);
+  // Closing answers a query that has gone to a process.
+  await persistence.close();
+  expect(await early).toBe('waits');
+
+  const { client } = await sqlCluster({ migrations });
+  expect(await valuesOf(client(), 'SELECT count(*) FROM b')).toEqual([[0]]);
+});
+
+// Logs hold these commands, so the recorded results must never change.
+it('gives the commands of the first format their recorded results', async () => {
+  const machine = sqlDatabase({ directory: temporaryFolder(), driver });
+  const persistence = machine[hooks].persistence as Persistence;
+  await persistence.open();
+  onTestFinished(() => persistence.close());
+  const insert = ["INSERT INTO t VALUES (random(), datetime('now'))", []] as const;
+  const [first, second] = ['2.222222222222', '4.444444444444'];
+  const log: [timeMs: number, SqlCommand][] = [
+    [0, ['write', null, [['CREATE TABLE t (v, at)', null]]]],
+    [1000, ['lock', true]],
+    [1000, ['write', null, [insert]]],
+    [2000, ['lock', true]],
+    [3001, ['renew', second]],
+    [3001, ['commit', first, [[insert, false]]]],
+    [
+      4000,
+      [
+        'commit',
+        second,
+        [
+          [insert, false],
+          [['INSERT INTO missing VALUES (1)', []], true],
+          [insert, false],
+        ],
+      ],
+    ],
+    [5000, ['write', null, [['SELECT *, :text AS text FROM t ORDER BY rowid', { text: ['.\uFEFF'] }]]]],
+  ];
+  const results = log.map(([time, command], at) => {
+    const stamp = { time, seed: String(at + 1).repeat(64) };
+    return machine.apply(command, { index: at + 1, term: 1, version: 1, stamp });
+  });
+  const text = JSON.stringify(results, (_, value) => (typeof value === 'bigint' ? `${value}n` : value));
+  expect(text).toBe(String(await goldenFile('sql-database/commands-1.txt', () => text)));
+});
