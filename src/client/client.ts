@@ -1,4 +1,5 @@
 import { Closed, InvalidOptions, Overloaded, ReadFailed } from '../common/errors.ts';
+import { pendingFlushes } from '../common/requests/joined-calls.ts';
 import { PRIORITY_RESERVE, type PriorityOptions, validatePriority } from '../common/requests/priority.ts';
 import {
   type Anything,
@@ -170,6 +171,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    * rejects any calls that are still pending. Subscriptions fail with `Closed` at once. Idempotent.
    */
   close(): Promise<void> {
+    for (const flush of pendingFlushes) flush();
     this.#dispatcher.isClosing = true;
     this.#subscriptions.close();
     this.#closing ??= this.#session.close(CLOSE_WITHIN_MS).finally(() => this.#dispatcher.close());

@@ -53,7 +53,8 @@ export class RemoteSubscriptions {
   }
 
   close(): void {
-    for (const { subscription } of this.#open) subscription.interrupt({ error: new Closed(null, 'client') });
+    const error = new Closed(null, 'client');
+    for (const { subscription } of this.#open) subscription.interrupt({ error });
   }
 
   #remove(remote: RemoteSubscription): void {

@@ -1,4 +1,4 @@
-import { commandLimits } from '../common/requests/command-limits.ts';
+import { commandLimits, pendingFlushes } from '../common/requests/joined-calls.ts';
 import { ProposalDropped, type RequestOptions } from '../index.ts';
 import { type Connection, type Pin, wasForeign } from './connection.ts';
 import { CoordinationRefused } from './errors.ts';
@@ -40,7 +40,7 @@ export class PutBatcher {
     this.#connection = connection;
     // A node keeps the order of its calls, which the puts of a refused batch would lose when they are sent again.
     this.#isTooLarge = (commandLimits.get(connection.cluster) ?? BYTES_MAX) < BYTES_MAX;
-    connection.beforeCommand = () => this.#flush();
+    connection.beforeCommand = this.#flush;
   }
 
   /** Does the same as `Connection.propose`. */
@@ -74,7 +74,10 @@ export class PutBatcher {
       this.#flush();
     this.#clusterId = clusterId;
     this.#length += length;
-    if (this.#quietLeft === 0) void RESOLVED.then(this.#countDown);
+    if (this.#quietLeft === 0) {
+      pendingFlushes.add(this.#flush);
+      void RESOLVED.then(this.#countDown);
+    }
     this.#quietLeft = QUIET_MICROTASKS;
     const revision = new Promise<number>((resolve, reject) =>
       this.#waiting.push({ command, pin, resolve, reject }),
@@ -83,14 +86,14 @@ export class PutBatcher {
     return revision;
   }
 
-  #flush(): void {
+  readonly #flush = (): void => {
     const puts = this.#waiting;
     if (puts.length === 0) return;
     this.#waiting = [];
     this.#length = 0;
     if (puts.length === 1) this.#sendEach(puts);
     else this.#sendTogether(puts);
-  }
+  };
 
   #sendTogether(puts: readonly Put[]): void {
     const fields: Stored[] = [];
@@ -116,8 +119,11 @@ export class PutBatcher {
 
   readonly #countDown = (): void => {
     this.#quietLeft -= 1;
-    if (this.#quietLeft === 0) this.#flush();
-    else void RESOLVED.then(this.#countDown);
+    if (this.#quietLeft > 0) void RESOLVED.then(this.#countDown);
+    else {
+      pendingFlushes.delete(this.#flush);
+      this.#flush();
+    }
   };
 }
 

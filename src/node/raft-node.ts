@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
 import { BackupFailed, InvalidOptions, type LeaderAddress, NotLeader } from '../common/errors.ts';
-import { commandLimits } from '../common/requests/command-limits.ts';
+import { commandLimits } from '../common/requests/joined-calls.ts';
 import type { MembershipOptions, RequestedChange } from '../common/requests/membership.ts';
 import { type Anything, type ReadOptions, validateReadConsistency } from '../common/requests/read-options.ts';
 import type { ProposeOptions, RequestLimits, RequestOptions } from '../common/requests/request.ts';

@@ -186,6 +186,20 @@ describe('puts that are made in one go', () => {
     },
   );
 
+  it('are sent before their client closes', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const platform = cluster.clientPlatform('client');
+    const client = connect({ members: cluster.members, group: 'coordination', platform });
+    const { kv } = new Coordinator(client as never, { platform });
+    for (const _ of numbers(2)) await cluster.settle(Promise.all([kv.put('warm', 1), kv.put('warm', 2)]));
+    await cluster.sleep(100);
+    const calls = [kv.put('a', 1), kv.put('b', 1), kv.put('c', 1), client.close()];
+    expect(await cluster.settle(Promise.allSettled(calls))).toMatchObject(
+      Array(4).fill({ status: 'fulfilled' }),
+    );
+    expect(cluster.applied.at(-1)?.[0]).toBe('puts');
+  });
+
   it('keep their order on a node whose commandBytesMax admits no batch', async () => {
     const cluster = new Cluster(['n1']);
     cluster.options = { ...cluster.options, commandBytesMax: 4096 };
