@@ -1,5 +1,6 @@
 // The limits in docs/coordination.md. The coordinator shares the replica's process, so its work counts too.
 import { Coordinator, coordination } from '../../src/coordination/index.ts';
+import { nodeClock } from '../../src/platform/node-clock.ts';
 import { fileStorage } from '../../src/storage/index.ts';
 import { HOUR_MS, type LimitCases, repeat, Solo, startAll, until } from './set-up.ts';
 import { phase } from './turns.ts';
@@ -76,7 +77,9 @@ export const COORDINATION_CASES: LimitCases = {
     async run() {
       const solo = await openStore();
       const granting = new Coordinator(solo.node);
-      await phase('grant', () => repeat(LEASES, 256, () => granting.leases.grant(UNRENEWED)));
+      // A lease creates its signal when it is first read, and only then has anything to abort.
+      const grant = async (): Promise<AbortSignal> => (await granting.leases.grant(UNRENEWED)).signal;
+      await phase('grant', () => repeat(LEASES, 256, grant));
       await phase('close the coordinator', () => granting.close());
       await solo.measureState();
       await phase('expire together', () => expireLeases(solo));
@@ -91,6 +94,28 @@ export const COORDINATION_CASES: LimitCases = {
       const renewedAt = performance.now() + 16_000;
       await phase('renew', () => until(() => performance.now() > renewedAt));
       await phase('revoke by closing', () => coordinator.close());
+    },
+  },
+  'lost-leases': {
+    description: '100,000 leases that miss their deadline together',
+    async run() {
+      const { node } = await openStore();
+      for (const isObserved of [false, true]) {
+        let skippedMs = 0;
+        const clock = { ...nodeClock(), wall: () => Date.now() + skippedMs };
+        const coordinator = new Coordinator(node, { platform: { clock } });
+        await coordinator.configure({ leasesMax: 2 * LEASES });
+        const signals: AbortSignal[] = [];
+        await repeat(LEASES, 256, async (n) => {
+          const lease = await coordinator.leases.grant(UNRENEWED);
+          if (isObserved || n === LEASES - 1) signals.push(lease.signal);
+        });
+        await phase(isObserved ? 'with their signals' : 'without signals', () => {
+          skippedMs = 2 * HOUR_MS;
+          return until(() => signals.at(-1)?.aborted === true);
+        });
+        await coordinator.close();
+      }
     },
   },
   'lease-keys': {
@@ -129,6 +154,15 @@ export const COORDINATION_CASES: LimitCases = {
       await phase('grant to all, and release', async () => {
         await leadership.resign();
         for (const request of requests) await request;
+      });
+      await coordinator.elections.campaign('lock', 0);
+      const waiting = await startAll(LOCK_REQUESTS - 1, () =>
+        locks.request('lock', () => {}).catch(() => {}),
+      );
+      await until(async () => (await coordinator.status()).lockRequests === LOCK_REQUESTS);
+      await phase('close while all wait', async () => {
+        await coordinator.close();
+        for (const request of waiting) await request;
       });
     },
   },

@@ -168,13 +168,18 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
 
   /**
    * Closes the client's session, waiting at most one second for the cluster to confirm, then disconnects and
-   * rejects any calls that are still pending. Subscriptions fail with `Closed` at once. Idempotent.
+   * rejects any calls that are still pending. Subscriptions fail with `Closed` at once or, if there are hundreds, in
+   * slices before the promise resolves. Idempotent.
    */
   close(): Promise<void> {
     for (const flush of pendingFlushes) flush();
     this.#dispatcher.isClosing = true;
-    this.#subscriptions.close();
-    this.#closing ??= this.#session.close(CLOSE_WITHIN_MS).finally(() => this.#dispatcher.close());
+    if (this.#closing) return this.#closing;
+    const ending = this.#subscriptions.close();
+    this.#closing = this.#session.close(CLOSE_WITHIN_MS).finally(() => {
+      this.#dispatcher.close();
+      return ending;
+    });
     return this.#closing;
   }
 

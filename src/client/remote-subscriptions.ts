@@ -7,6 +7,7 @@ import { Compacted } from '../common/subscriptions/cursor-errors.ts';
 import { EventDecoder } from '../common/subscriptions/event-decoder.ts';
 import { ReaderTurns } from '../common/subscriptions/reader-turns.ts';
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
+import { Pacer } from '../platform/slices.ts';
 import { Timer } from '../platform/timer.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { Outcome, ReplicaLink, ResponseHandler } from './replica-link.ts';
@@ -52,9 +53,12 @@ export class RemoteSubscriptions {
     return subscription as Subscription<Event>;
   }
 
-  close(): void {
-    const error = new Closed(null, 'client');
-    for (const { subscription } of this.#open) subscription.interrupt({ error });
+  /** Returns a promise if some subscriptions end only in later turns. */
+  close(): Promise<void> | undefined {
+    const failure = { error: new Closed(null, 'client') };
+    const pacer = new Pacer(this.#dispatcher.clock);
+    for (const { subscription } of this.#open) pacer.run(() => subscription.interrupt(failure));
+    return pacer.afterBacklog();
   }
 
   #remove(remote: RemoteSubscription): void {
@@ -128,8 +132,9 @@ class RemoteSubscription implements EventSource, ResponseHandler {
   }
 
   get #mustMove(): boolean {
-    const link = this.#dispatcher.cluster.routeToLeader;
-    return !this.#isReleased && (link === null || link !== this.#attempt?.link);
+    const { cluster, isClosing } = this.#dispatcher;
+    const link = cluster.routeToLeader;
+    return !this.#isReleased && !isClosing && (link === null || link !== this.#attempt?.link);
   }
 
   onSent(link: ReplicaLink, id: number): void {
@@ -148,6 +153,7 @@ class RemoteSubscription implements EventSource, ResponseHandler {
 
   onOutcome(outcome: Outcome): void {
     this.#attempt = null;
+    if (this.#dispatcher.isClosing) return;
     this.#detach();
     if (outcome.kind === 'compacted') this.subscription.fail(new Compacted(this.#sequence, outcome.sequence));
     else if (outcome.kind === 'lost') this.#retry();

@@ -17,7 +17,7 @@ import {
 } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { onAbort } from '../platform/on-abort.ts';
-import { Slices } from '../platform/slices.ts';
+import { Pacer } from '../platform/slices.ts';
 import { sleep } from '../platform/timer.ts';
 import { invalid, type OriginOptions } from './arguments.ts';
 import { ClusterVersion } from './cluster-version.ts';
@@ -80,6 +80,8 @@ export class Connection {
   readonly version: ClusterVersion;
   /** Paces the iterations of all watches. */
   readonly turns: ReaderTurns;
+  /** Paces what can happen to all leases, lock requests or watches at once. */
+  readonly pacer: Pacer;
   /** Called with the id of a cluster that the node or client no longer reaches. */
   onClusterGone = (_clusterId: string): void => {};
   /** Called before each command is sent. */
@@ -103,6 +105,7 @@ export class Connection {
       return { clusterId: pin.clusterId, version };
     });
     this.turns = new ReaderTurns(clock);
+    this.pacer = new Pacer(clock);
     this.#watchersMax = watchersMax;
   }
 
@@ -255,21 +258,11 @@ export class Connection {
     return watcher;
   }
 
-  close(): void | Promise<void> {
+  /** A watcher whose turn has not come yet must check `isClosed` before it delivers an item or an error. */
+  close(): void {
+    if (this.#isClosed) return;
     this.#isClosed = true;
-    return this.endEach(this.#watchers, (watcher) => watcher.abort(WATCHER_CLOSED));
-  }
-
-  /** Ends the first hundred items at once, whatever the clock says, and the others in slices. */
-  endEach<Item>(items: Iterable<Item>, end: (item: Item) => void): void | Promise<void> {
-    function* steps(): Generator<void> {
-      let count = 0;
-      for (const item of items) {
-        end(item);
-        if (++count % 100 === 0) yield;
-      }
-    }
-    return new Slices(this.clock).complete(steps());
+    for (const watcher of this.#watchers) this.pacer.run(() => watcher.abort(WATCHER_CLOSED));
   }
 }
 

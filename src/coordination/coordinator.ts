@@ -109,8 +109,8 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
    * returned, but not beyond their leases, and then revokes the leases. Leaves the node or client open. Idempotent.
    */
   close(): Promise<void> {
-    const watchers = this.#connection.close();
-    this.#closing ??= Promise.all([watchers, this.#keeper.close()]).then(() => {});
+    this.#connection.close();
+    this.#closing ??= this.#keeper.close();
     return this.#closing;
   }
 

@@ -135,6 +135,7 @@ export class Elections {
         const events = this.#connection.cluster.subscribe<LockEvent>(LOCK_STREAM, { after, keys, signal });
         for await (const { event } of events) yield [event[1], pin];
       } catch (error) {
+        if (this.#connection.isClosed) return;
         if (!signal.aborted && !isTransient(error)) throw error;
       }
       await this.#connection.pause(signal);

@@ -14,31 +14,42 @@ export interface Hold {
  * that shows that a lock is gone ends that lease here too.
  */
 export class HeldLocks {
-  readonly #byName = new Map<string, Set<Hold>>();
+  /** The modes are kept apart, so that a shared hold is not compared with all the other shared ones. */
+  readonly #shared = new Map<string, Set<Hold>>();
+  readonly #exclusive = new Map<string, Set<Hold>>();
 
   add(hold: Hold): void {
     const { name, token, isShared } = hold;
-    this.lose(this.of(name).filter((other) => other.token < token && !(isShared && other.isShared)));
-    this.#byName.set(name, (this.#byName.get(name) ?? new Set()).add(hold));
+    const rivals = isShared ? [...(this.#exclusive.get(name) ?? [])] : this.of(name);
+    this.lose(rivals.filter((other) => other.token < token));
+    const byName = this.#tableOf(hold);
+    byName.set(name, (byName.get(name) ?? new Set()).add(hold));
   }
 
-  /** Call it before the release is sent. */
-  delete(hold: Hold): void {
-    const holds = this.#byName.get(hold.name);
-    if (holds?.delete(hold) && holds.size === 0) this.#byName.delete(hold.name);
+  /** Call it before the release is sent. Returns false if the hold was already deleted. */
+  delete(hold: Hold): boolean {
+    const byName = this.#tableOf(hold);
+    const holds = byName.get(hold.name);
+    if (!holds?.delete(hold)) return false;
+    if (holds.size === 0) byName.delete(hold.name);
+    return true;
   }
 
   /** Returns the current holds. An answer says nothing of those that begin after its call, so ask before the call. */
   of(name: string): Hold[] {
-    return [...(this.#byName.get(name) ?? [])];
+    return [...(this.#exclusive.get(name) ?? []), ...(this.#shared.get(name) ?? [])];
   }
 
   all(): Hold[] {
-    return [...this.#byName.values()].flatMap((holds) => [...holds]);
+    return [...this.#exclusive.values(), ...this.#shared.values()].flatMap((holds) => [...holds]);
   }
 
   /** Ends the leases of those holds that have not been released meanwhile. */
   lose(holds: readonly Hold[]): void {
-    for (const hold of holds) if (this.#byName.get(hold.name)?.has(hold)) hold.lease.end('not-found');
+    for (const hold of holds) if (this.delete(hold)) hold.lease.end('not-found');
+  }
+
+  #tableOf({ isShared }: Hold): Map<string, Set<Hold>> {
+    return isShared ? this.#shared : this.#exclusive;
   }
 }

@@ -49,6 +49,13 @@ interface RenewalBatch extends RequestOptions, Pin {
   readonly missing: Promise<ReadonlySet<number>>;
 }
 
+/** Why a lease has ended. */
+interface Loss {
+  readonly reason: LeaseLost['reason'];
+  readonly suspendedMs: number;
+  readonly cause: unknown;
+}
+
 /** How long `close` waits for the cluster to confirm a revocation. Without one, the lease expires by itself. */
 const REVOKE_WITHIN_MS = 1000;
 /** The interval at which a holder checks for a suspension and for a change of cluster, which no timer reports. */
@@ -62,7 +69,7 @@ export class LeaseKeeper {
    * the cluster waits at least ttl / (1 + r) of true time, and the holder at most its own delay / (1 - r).
    */
   readonly trustedShare: number;
-  /** All of these leases belong to the current cluster, so their ids are unique. */
+  /** Those that have not ended belong to the current cluster, so their ids are unique. */
   readonly #held = new Map<number, HeldLease>();
   readonly #groups = new Map<number, RenewalGroup>();
   #openBatch: RenewalBatch | null = null;
@@ -164,8 +171,11 @@ export class LeaseKeeper {
   }
 
   onEnded(lease: HeldLease): void {
-    this.#held.delete(lease.id);
-    this.connection.grants.note(identifiers.lease(lease.id), lease.clusterId);
+    // A new cluster may have granted the same id since the lease ended.
+    if (this.#held.get(lease.id) === lease) {
+      this.#held.delete(lease.id);
+      this.connection.grants.note(identifiers.lease(lease.id), lease.clusterId);
+    }
     if (this.#held.size === 0) this.#checkTimer.stop();
     const group = this.#groups.get(lease.ttlMs);
     group?.failed.delete(lease);
@@ -175,17 +185,27 @@ export class LeaseKeeper {
     this.#groups.delete(lease.ttlMs);
   }
 
-  /** Ends every lease here, and revokes those that were kept alive once their lock callbacks have returned. */
+  /**
+   * Ends every lease here, and revokes those that were kept alive once their lock callbacks have returned. Holders may
+   * be told in slices, because each lease keeps its deadline timer until its turn, and nothing is revoked before the last.
+   */
   async close(): Promise<void> {
-    const keptAlive = [...this.#groups.values()].flatMap(({ leases }) => [...leases]);
-    const held = [...this.#held.values()];
-    const ending = this.connection.endEach(held, (lease) => lease.end('closed'));
-    if (ending !== undefined) await ending;
-    await Promise.all(held.map((lease) => lease.whenUnused()));
-    await this.revokeQuietly(
-      keptAlive.map(({ id }) => id),
-      held[0]?.pin ?? unpinned(),
-    );
+    const { pacer } = this.connection;
+    const keptAlive: number[] = [];
+    let pin = unpinned();
+    for (const { leases } of this.#groups.values())
+      for (const lease of leases) if (!lease.hasEnded && keptAlive.push(lease.id) === 1) pin = lease.pin;
+    const inUse: Promise<void>[] = [];
+    for (const lease of [...this.#held.values()]) {
+      pacer.run(() => {
+        lease.end('closed');
+        const unused = lease.whenUnused();
+        if (unused !== undefined) inUse.push(unused);
+      });
+    }
+    await pacer.afterBacklog();
+    await Promise.all(inUse);
+    await this.revokeQuietly(keptAlive, pin);
   }
 
   #sendRevocation(
@@ -280,7 +300,8 @@ export class LeaseKeeper {
     const { failed, retryTimer } = group;
     failed.clear();
     retryTimer.stop();
-    for (const batch of batchesOf(leases)) {
+    // A lease that has ended may still be in its group, and may be from another cluster than the rest of its batch.
+    for (const batch of batchesOf(leases.filter((lease) => !lease.hasEnded))) {
       this.renew(batch, { timeoutMs: ttlMs }).catch(() => {
         for (const lease of batch) if (group.leases.has(lease)) failed.add(lease);
         if (failed.size > 0)
@@ -297,7 +318,9 @@ export class HeldLease implements Lease {
   readonly ttlMs: number;
   renewalError: unknown;
   readonly #keeper: LeaseKeeper;
-  readonly #ended = new AbortController();
+  /** Created when `signal` is first read. A signal and its error cost far more than the rest of a lease. */
+  #controller: AbortController | null = null;
+  #loss: Loss | null = null;
   /** Started when the latest acknowledged renewal, or the grant, was sent. */
   #renewed: Stopwatch;
   readonly #timer: Timer;
@@ -321,12 +344,22 @@ export class HeldLease implements Lease {
   }
 
   get signal(): AbortSignal {
-    return this.#ended.signal;
+    if (this.#keeper.connection.isClosed) this.end('closed');
+    if (this.#controller === null) {
+      this.#controller = new AbortController();
+      if (this.#loss !== null) this.#abort(this.#loss);
+    }
+    return this.#controller.signal;
+  }
+
+  get hasEnded(): boolean {
+    return this.#loss !== null;
   }
 
   get remainingMs(): number {
     this.#keeper.connection.currentCluster();
-    return this.signal.aborted ? 0 : this.#untilDeadline;
+    if (this.#keeper.connection.isClosed) this.end('closed');
+    return this.hasEnded ? 0 : this.#untilDeadline;
   }
 
   async renew(options: RequestOptions = {}): Promise<void> {
@@ -369,16 +402,31 @@ export class HeldLease implements Lease {
     this.renewalError = undefined;
   }
 
-  end(reason: LeaseLost['reason']): void {
-    if (this.signal.aborted) return;
-    this.#timer.stop();
-    this.#keeper.onEnded(this);
+  /**
+   * Only the clean-up can be left to a later turn. The cluster may be about to give this lease's locks to others, so
+   * its holder must not run again with a signal that has not aborted.
+   */
+  end(given: LeaseLost['reason']): void {
+    if (this.hasEnded) return;
+    const { connection } = this.#keeper;
+    const reason = connection.isClosed ? 'closed' : given;
     const suspendedMs = reason === 'not-renewed' ? Math.round(this.#renewed.suspendedMs) : 0;
+    this.#loss = { reason, suspendedMs, cause: this.renewalError };
+    const cleanUp = (): void => {
+      this.#timer.stop();
+      this.#keeper.onEnded(this);
+    };
+    if (connection.isClosed) cleanUp();
+    else connection.pacer.run(cleanUp);
+    if (this.#controller !== null) this.#abort(this.#loss);
+  }
+
+  #abort({ reason, suspendedMs, cause }: Loss): void {
     const detail =
       suspendedMs >= CHECK_INTERVAL_MS
         ? `: since its last renewal, the machine was suspended or its wall clock was set forward by ${suspendedMs} ms`
         : '';
-    this.#ended.abort(new LeaseLost(this.id, reason, this.renewalError, detail));
+    this.#controller?.abort(new LeaseLost(this.id, reason, cause, detail));
   }
 
   countUser(change: 1 | -1): void {

@@ -105,12 +105,9 @@ export class LockRunner {
   ): Promise<Result> {
     const shared = this.#share(ttlMs);
     try {
-      return await this.#hold(
-        shared.lease ?? (await unlessAborted(shared.granted, signal)),
-        request,
-        signal,
-        callback,
-      );
+      const lease = shared.lease ?? (await unlessAborted(shared.granted, signal));
+      // After an outage, all requests have been waiting for this one grant.
+      return await this.#keeper.connection.pacer.call(() => this.#hold(lease, request, signal, callback));
     } finally {
       shared.requests -= 1;
       this.#revokeWhenIdle(shared);
@@ -126,16 +123,23 @@ export class LockRunner {
     lease.throwIfLost();
     signal?.throwIfAborted();
     const held = new AbortController();
-    const listeners = [signal, lease.signal].map((cause) => onAbort(cause, (reason) => held.abort(reason)));
-    const ticket = this.#sessionOf(lease).request(request);
     let hold: Hold | null = null;
-    // The note of a lock that was held for a long time may have been forgotten when it is needed.
-    listeners.push(onAbort(lease.signal, () => hold !== null && this.#noteOrigin(hold)));
+    // A holder must be told before any other code runs. A waiter can be told later, because it checks both causes below.
+    const abort = (reason: unknown): void => {
+      if (hold === null) this.#keeper.connection.pacer.run(() => held.abort(reason));
+      else {
+        // The note of a lock that was held for a long time may have been forgotten when it is needed.
+        if (lease.hasEnded) this.#noteOrigin(hold);
+        held.abort(reason);
+      }
+    };
+    const listeners = [signal, lease.signal].map((cause) => onAbort(cause, abort));
+    const ticket = this.#sessionOf(lease).request(request);
     try {
       const token = await unlessAborted(ticket.granted, held.signal);
       // A grant can arrive after the lease's deadline, when the lock may already have passed to the next waiter.
       lease.throwIfLost();
-      held.signal.throwIfAborted();
+      signal?.throwIfAborted();
       if (token === null) return await callback(null);
       if (this.#shortfallOf(token, lease) === 0) {
         const { name, isShared, value } = request;

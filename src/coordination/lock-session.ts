@@ -134,7 +134,8 @@ export class LockSession {
   }
 
   #deliver(grants: readonly Grant[]): void {
-    for (const [lease, id, token] of grants) if (lease === this.lease.id) this.#waiters.get(id)?.(token);
+    for (const [lease, id, token] of grants)
+      if (lease === this.lease.id) this.#connection.pacer.run(() => this.#waiters.get(id)?.(token));
   }
 
   async #mayRetry(error: unknown): Promise<boolean> {

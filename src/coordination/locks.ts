@@ -12,6 +12,7 @@ import { type Connection, type Pin, unpinned } from './connection.ts';
 import type { Hold } from './held-locks.ts';
 import { contains, successor } from './key-order.ts';
 import type { HoldOptions, Lock, LockRunner } from './lock-runner.ts';
+import { runSteps, type Steps } from './machine/work.ts';
 import { identifiers } from './origins.ts';
 import type { QueueRow } from './protocol.ts';
 
@@ -36,6 +37,7 @@ export interface LockQueue {
   readonly pending: readonly (Pick<Lock, 'mode' | 'lease'> & LockOwner)[];
 }
 
+type NamedQueue = LockQueue & { readonly name: string };
 type Callback<Argument, Result> = (lock: Argument) => Result | PromiseLike<Result>;
 
 /** Named locks, in the shape of the Web Locks API. They are granted in the order of their requests in the log. */
@@ -92,8 +94,9 @@ export class Locks {
     this.#connection.refuseWhenClosed();
     const [holds, pin] = [this.#runner.holds.of(name), unpinned()];
     const rows = await this.#connection.read(['lock', checkedText('name', name)], options, pin);
-    this.#onQueues([[name, rows]], holds, pin);
-    return queueOf(rows);
+    const [queue] = await runSteps(this.#connection.clock, this.#decode([[name, rows]], holds, pin));
+    const { held, pending } = queue as NamedQueue;
+    return { held, pending };
   }
 
   /**
@@ -103,50 +106,43 @@ export class Locks {
   async list(options: KeySelector & ReadOptions = {}): Promise<(LockQueue & { readonly name: string })[]> {
     checkOptions(options, [...SELECTOR_OPTIONS, ...READ_OPTIONS]);
     const [first, to] = boundsOf(options);
-    const locks: (LockQueue & { readonly name: string })[] = [];
+    const locks: NamedQueue[] = [];
     const [holds, pin] = [this.#runner.holds.all(), unpinned()];
     for (let from = first; ; from = successor(locks.at(-1)?.name ?? from)) {
       this.#connection.refuseWhenClosed();
       const [page, hasMore] = await this.#connection.read(['locks', from, to], options, pin);
       const end = hasMore ? successor(page.at(-1)?.[0] ?? from) : to;
-      this.#onQueues(
-        page,
-        holds.filter(({ name }) => contains([from, end], name)),
-        pin,
-      );
-      for (const [name, queue] of page) locks.push({ name, ...queueOf(queue) });
+      const expected = holds.filter(({ name }) => contains([from, end], name));
+      for (const queue of await runSteps(this.#connection.clock, this.#decode(page, expected, pin)))
+        locks.push(queue);
       if (!hasMore) return locks;
     }
   }
 
   /** @param expected - The holds of this coordinator that the queues must show. */
-  #onQueues(
+  *#decode(
     queues: readonly (readonly [name: string, readonly QueueRow[]])[],
     expected: readonly Hold[],
     { clusterId }: Pin,
-  ): void {
+  ): Steps<NamedQueue[]> {
     const { origins } = this.#connection;
     const tokens = new Set<number>();
+    const decoded: NamedQueue[] = [];
     for (const [name, rows] of queues) {
-      for (const [lease, , token] of rows) {
+      const held: LockQueue['held'][number][] = [];
+      const pending: LockQueue['pending'][number][] = [];
+      for (const [lease, isShared, token, owner, since = 0] of rows) {
         tokens.add(token);
         origins.note(identifiers.lease(lease), clusterId);
         if (token !== 0) origins.note(identifiers.token(name, token), clusterId);
+        const mode = isShared ? 'shared' : 'exclusive';
+        if (token === 0) pending.push(owner === undefined ? { mode, lease } : { mode, lease, owner, since });
+        else held.push(owner === undefined ? { mode, token, lease } : { mode, token, lease, owner, since });
+        yield 1;
       }
+      decoded.push({ name, held, pending });
     }
     this.#runner.holds.lose(expected.filter(({ token }) => !tokens.has(token)));
+    return decoded;
   }
 }
-
-function queueOf(rows: readonly QueueRow[]): LockQueue {
-  const held: LockQueue['held'][number][] = [];
-  const pending: LockQueue['pending'][number][] = [];
-  for (const [lease, isShared, token, owner, since = 0] of rows) {
-    const mode = modeOf(isShared);
-    if (token === 0) pending.push(owner === undefined ? { mode, lease } : { mode, lease, owner, since });
-    else held.push(owner === undefined ? { mode, token, lease } : { mode, token, lease, owner, since });
-  }
-  return { held, pending };
-}
-
-const modeOf = (isShared: boolean): Lock['mode'] => (isShared ? 'shared' : 'exclusive');

@@ -121,6 +121,64 @@ export async function settleInSlices<Item>(
 }
 
 /**
+ * Runs small steps in order, a limited number per turn. It suits steps that settle a promise or abort a signal. They are
+ * counted instead of timed, because most of their work happens in promise continuations.
+ *
+ * Unless a backlog exists, at least the first 128 steps of a turn run at once.
+ */
+export class Pacer {
+  readonly #slices: Slices;
+  #backlog: (() => void)[] = [];
+  /** The oldest steps of the backlog, in reverse order. */
+  #due: (() => void)[] = [];
+  #steps = 0;
+
+  constructor(clock: SliceClock) {
+    this.#slices = new Slices(clock);
+  }
+
+  /** Calls `step` now, or in a later turn. It must not throw. */
+  run(step: () => void): void {
+    if (this.#admit()) step();
+    else this.#backlog.push(step);
+  }
+
+  /** Like `run`, for a step whose result is needed. */
+  call<Result>(step: () => Promise<Result>): Promise<Result> {
+    return this.#admit() ? step() : new Promise((resolve) => this.#backlog.push(() => resolve(step())));
+  }
+
+  /** Returns a promise that resolves after the steps that are waiting now, if there are any. */
+  afterBacklog(): Promise<void> | undefined {
+    return this.#hasBacklog ? new Promise((resolve) => this.#backlog.push(resolve)) : undefined;
+  }
+
+  get #hasBacklog(): boolean {
+    return this.#due.length > 0 || this.#backlog.length > 0;
+  }
+
+  /** The count is reset only after half of it is used, so that occasional steps schedule nothing. */
+  #admit(): boolean {
+    if (this.#steps >= PACED_STEPS_MAX || this.#hasBacklog) return false;
+    this.#steps += 1;
+    if (this.#steps === PACED_STEPS_MAX / 2) this.#slices.later(this.#resume);
+    return true;
+  }
+
+  readonly #resume = (): void => {
+    this.#steps = 0;
+    if (!this.#hasBacklog) return;
+    this.#steps = PACED_STEPS_MAX;
+    this.#slices.later(this.#resume);
+    for (let left = PACED_STEPS_MAX; left > 0 && this.#hasBacklog; left -= 1) {
+      if (this.#due.length === 0) [this.#due, this.#backlog] = [this.#backlog.reverse(), []];
+      this.#due.pop()?.();
+      if (this.#slices.isOver()) break;
+    }
+  };
+}
+
+/**
  * Returns a scheduler under which all waiting jobs share one slice per turn, in round-robin order. Without it, a
  * thousand groups that each take a snapshot would run a thousand slices in every turn.
  */
@@ -141,6 +199,7 @@ export function sharedSlices(endOfTurn: Clock['endOfTurn']): SliceScheduler {
 
 const BACKGROUND_START_MS = 0.1;
 const TASKS_PER_TURN = 32;
+const PACED_STEPS_MAX = 256;
 const JOBS_PER_TURN_MAX = 10;
 /** A small integer, which V8 stores without allocating. No slice has this many steps. */
 const STEPS_UNLIMITED = 2 ** 30 - 1;

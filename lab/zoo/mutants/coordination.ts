@@ -81,7 +81,7 @@ export const coordinationMutants: readonly Mutant[] = [
     description: 'A callback starts on a grant that arrived after the deadline of its lease.',
     source: 'etcd #9921',
     file: 'src/coordination/lock-runner.js',
-    edits: [{ find: 'lease.throwIfLost();\n            held.signal.throwIfAborted();', plant: '' }],
+    edits: [{ find: 'lease.throwIfLost();\n            signal?.throwIfAborted();', plant: '' }],
   },
   {
     name: 'expired-waiter-keeps-waiting',

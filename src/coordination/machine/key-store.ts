@@ -109,8 +109,10 @@ export class KeyStore {
 
   /** Returns the keys that are attached to a lease, in order. */
   keysOfLease(lease: number): string[] {
-    const keys = Array.from(this.#keysByLease.get(lease) ?? [], (key) => [sortKey(key), key] as const);
-    return keys.sort((a, b) => compareKeys(a[0], b[0])).map(([, key]) => key);
+    const keys = [...(this.#keysByLease.get(lease) ?? [])];
+    if (keys.every((key) => sortKey(key) === key)) return keys.sort();
+    const pairs = keys.map((key) => [sortKey(key), key] as const);
+    return pairs.sort((a, b) => compareKeys(a[0], b[0])).map(([, key]) => key);
   }
 
   /** Returns the previous item. */
@@ -125,8 +127,8 @@ export class KeyStore {
     return before;
   }
 
-  delete(key: string): void {
-    const before = this.get(key);
+  /** @param before - The key's item, if the caller has already looked it up. */
+  delete(key: string, before = this.get(key)): void {
     const bytes = this.#replace(key, before, undefined);
     this.#uncommitted.push({ revision: this.revision + 1, key, before, after: undefined, bytes });
   }

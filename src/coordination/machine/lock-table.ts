@@ -173,16 +173,23 @@ export class LockTable {
     return holder?.token && holder.value !== null ? [copyOf(holder.value), holder.token] : null;
   }
 
-  rows(): RequestRow[] {
-    return Array.from(this.#requests, (r) => [
-      r.lease,
-      r.id,
-      r.lock.name,
-      r.isShared,
-      r.value,
-      r.token,
-      ...r.label,
-    ]);
+  /** Copies only the fields that can change, and builds the rows on demand. */
+  rows(): Iterable<RequestRow> {
+    const requests = [...this.#requests];
+    const tokens = requests.map(({ token }) => token);
+    const labels = requests.map(({ label }) => label);
+    return (function* () {
+      for (const [at, { lease, id, lock, isShared, value }] of requests.entries())
+        yield [
+          lease,
+          id,
+          lock.name,
+          isShared,
+          value,
+          tokens[at] as number,
+          ...(labels[at] as Label),
+        ] as const;
+    })();
   }
 
   load([lease, id, name, isShared, value, token, ...label]: RequestRow): void {

@@ -103,7 +103,7 @@ function run(state: State, meta: TimedMeta, step: Step): [count: number, items: 
   if (step[0] === 'delete') {
     const [count, items] = keys.range(step[1], step[2], room);
     if (count > room) tooLarge(`changes more than ${LIMITS.keys} keys`);
-    for (const { key } of items) keys.delete(key);
+    for (const item of items) keys.delete(item.key, item);
     return [count, step[3] ? items : []];
   }
   const [, key, value, lease, returnsPrevious] = step;

@@ -19,7 +19,7 @@ const CLOSE_WITHIN_MS = 10_000;
 interface LifecycleParts extends ReplicaParts {
   readonly replica: Replica;
   readonly pending: PendingRequests;
-  readonly subscriptions: { update(): void };
+  readonly subscriptions: { update(): void; whenEnded(): Promise<void> | undefined };
 }
 
 /**
@@ -218,6 +218,8 @@ export class Lifecycle {
       transport: this.#settings.transport.close(),
       storage: this.#closeStorage(boot, stateMachine),
     });
+    const ending = this.#parts.subscriptions.whenEnded();
+    if (ending !== undefined) await ending;
     this.#parts.emit('stopped', { error: cause, leftBehind });
   }
 

@@ -82,7 +82,9 @@ export class ServedSubscriptions implements Outlet {
   }
 
   close(): void {
-    for (const id of this.#subscribers.keys()) this.cancel(id);
+    this.#node.subscriptions.endAll(this.#subscribers.values(), null);
+    this.#subscribers.clear();
+    this.#waiting.clear();
     this.#stopListening();
     this.#timer.stop();
   }
@@ -93,6 +95,8 @@ export class ServedSubscriptions implements Outlet {
   }
 
   onFailed(subscriber: Subscriber, error: unknown): void {
+    // The channel may have been closed while the subscriber was waiting for its removal.
+    if (!this.#subscribers.has(subscriber.id)) return;
     this.#forget(subscriber);
     this.#sendOutcome(
       subscriber.id,

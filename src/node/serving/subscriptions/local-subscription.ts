@@ -25,8 +25,15 @@ export function subscribeLocally<Event>(
   let isStarted = false;
   let cluster: string | null = null;
 
+  const checkCluster = (): void => {
+    const clusterId = replica.lastState?.clusterId ?? null;
+    if (cluster !== null && clusterId !== null) subscription.bindTo(clusterId);
+  };
+
   const outlet: Outlet = {
     deliver([listed]) {
+      // The events of another cluster may come before the listener below has had its turn.
+      checkCluster();
       if (!isStarted) subscription.setServed(replica.leader !== null);
       isStarted = true;
       while (listed?.hasShipment === true) {
@@ -63,8 +70,7 @@ export function subscribeLocally<Event>(
   }
   stopListening = hub.listen(() => {
     if (isStarted) subscription.setServed(replica.leader !== null);
-    const clusterId = replica.lastState?.clusterId ?? null;
-    if (cluster !== null && clusterId !== null) subscription.bindTo(clusterId);
+    checkCluster();
   });
   start(subscriber);
   return subscription;

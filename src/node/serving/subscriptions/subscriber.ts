@@ -33,6 +33,8 @@ export class Subscriber {
   readonly history: EventHistory;
   /** Whether the subscriber is listed for its outlet's next `deliver`. */
   isListed = false;
+  /** Whether the subscriber is waiting for its removal. It gets no more events. */
+  isEnding = false;
   #credit: number;
   /** Every matching event up to this sequence is pending or was taken. */
   #cursor = 0;
@@ -64,6 +66,7 @@ export class Subscriber {
   }
 
   get hasShipment(): boolean {
+    if (this.isEnding) return false;
     return this.#start !== null || this.#pending.length > 0 || this.#position > this.#reported;
   }
 

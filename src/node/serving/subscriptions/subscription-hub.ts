@@ -3,7 +3,7 @@ import type { SubscriptionRequest } from '../../../common/subscriptions/buffered
 import { Compacted } from '../../../common/subscriptions/cursor-errors.ts';
 import { ReaderTurns } from '../../../common/subscriptions/reader-turns.ts';
 import type { Clock } from '../../../platform/clock.ts';
-import { SLICE_MS, Slices } from '../../../platform/slices.ts';
+import { Pacer, SLICE_MS, Slices } from '../../../platform/slices.ts';
 import type { ReadQueue } from '../../requests/read-queue.ts';
 import type { Replica } from '../../runtime/replica.ts';
 import type { EventHistory } from '../../state/events/event-history.ts';
@@ -42,6 +42,10 @@ export class SubscriptionHub {
   /** The round of visits in progress. */
   #visits: Generator<void> | null = null;
   readonly #slices: Slices;
+  /** Paces what happens to all subscribers at once. */
+  readonly #pacer: Pacer;
+  /** The number of subscribers that are waiting for their removal. */
+  #ending = 0;
   readonly #toDeliver = new Map<Outlet, Subscriber[]>();
   readonly #listeners = new Set<() => void>();
   #hasLeader = false;
@@ -52,11 +56,12 @@ export class SubscriptionHub {
     this.parts = parts;
     this.turns = new ReaderTurns(parts.clock);
     this.#slices = new Slices(parts.clock);
+    this.#pacer = new Pacer(parts.clock);
     this.#subscriptionsMax = subscriptionsMax;
   }
 
   get size(): number {
-    return this.#subscribers.size;
+    return this.#subscribers.size - this.#ending;
   }
 
   /** The number of subscriptions that wait for credit or are catching up. */
@@ -66,7 +71,10 @@ export class SubscriptionHub {
     return count;
   }
 
-  /** Calls `listener` whenever the replica gains or loses a known leader, changes its cluster id, or stops. */
+  /**
+   * Calls `listener` whenever the replica gains or loses a known leader, changes its cluster id, or stops. With many
+   * listeners, the call may come some turns later.
+   */
   listen(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -77,11 +85,26 @@ export class SubscriptionHub {
     const { leader, lastState, stopped } = this.parts.replica;
     const clusterId = lastState?.clusterId ?? null;
     const error = stopped === undefined ? this.#isolation() : new Closed(stopped);
-    if (error !== null) for (const subscriber of [...this.#subscribers.keys()]) this.fail(subscriber, error);
+    if (error !== null) this.endAll(this.#subscribers.keys(), error);
     else if ((leader !== null) === this.#hasLeader && clusterId === this.#clusterId) return;
     this.#hasLeader = leader !== null;
     this.#clusterId = clusterId;
-    for (const listener of [...this.#listeners]) listener();
+    for (const listener of [...this.#listeners])
+      this.#pacer.run(() => this.#listeners.has(listener) && listener());
+  }
+
+  /** Stops the events of these subscribers now. Then fails them, or removes them if `error` is null, a few per turn. */
+  endAll(subscribers: Iterable<Subscriber>, error: Error | null): void {
+    const ending = [...subscribers].filter((one) => !one.isEnding && this.#subscribers.has(one));
+    for (const subscriber of ending) subscriber.isEnding = true;
+    this.#ending += ending.length;
+    for (const subscriber of ending)
+      this.#pacer.run(() => (error === null ? this.remove(subscriber) : this.fail(subscriber, error)));
+  }
+
+  /** Returns a promise if subscribers are still waiting for their removal. */
+  whenEnded(): Promise<void> | undefined {
+    return this.#pacer.afterBacklog();
   }
 
   /**
@@ -149,6 +172,7 @@ export class SubscriptionHub {
   remove(subscriber: Subscriber): boolean {
     const starting = this.#subscribers.get(subscriber);
     if (!this.#subscribers.delete(subscriber)) return false;
+    if (subscriber.isEnding) this.#ending -= 1;
     starting?.abort();
     this.#toVisit.delete(subscriber);
     const feed = this.#feeds.get(subscriber.history);
