@@ -140,19 +140,21 @@ it('a coordinator ends hundreds of watches and leases in slices', async () => {
   const slices = { stepsMax: 1, schedule: (resume: () => void) => clock.endOfTurn(resume) };
   const coordinator = new Coordinator(cluster.leader, { platform: { clock: { ...clock, slices } } });
   const { kv, leases } = coordinator;
-  const watches = numbers(250).map(() => kv.watch());
+  const watches = numbers(300).map(() => kv.watch());
   await cluster.settle(Promise.all(watches.map((watch) => watch.ready())));
   const ends = watches.map((watch) => collect(watch).ended);
   const held = await cluster.settle(Promise.all(numbers(250).map(() => leases.grant())));
+  // Reading a lease's `signal` after `close` would end that lease at once.
+  const signals = held.map(({ signal }) => signal);
   const open = () => [
     cluster.leader.metrics().raft_subscriptions,
-    held.filter(({ signal }) => !signal.aborted).length,
+    signals.filter(({ aborted }) => !aborted).length,
   ];
   const closing = coordinator.close();
-  expect(open()).toEqual([150, 150]);
+  expect(open()).toEqual([300 - 256, 250]);
   await cluster.settle(closing);
   expect(open()).toEqual([0, 0]);
-  expect(await Promise.all(ends)).toEqual(Array(250).fill(null));
+  expect(await Promise.all(ends)).toEqual(Array(300).fill(null));
 });
 
 describe('puts that are made in one go', () => {
