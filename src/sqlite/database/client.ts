@@ -19,6 +19,7 @@ import {
   SqlError,
 } from './statements.ts';
 import { readOnly, type SqlTransaction, Transaction } from './transaction.ts';
+import { WriteGroups } from './write-groups.ts';
 
 export interface SqlClientOptions {
   /** Default: `number`. */
@@ -59,6 +60,7 @@ export class SqlClient {
   closed = false;
   readonly #link: ClusterLink;
   readonly #options: SqlClientOptions;
+  readonly #groups: WriteGroups;
   readonly #transactions = new Set<Transaction>();
 
   /** @param cluster - Any member's `RaftNode`, or the result of `connect`. The client does not close it. */
@@ -70,6 +72,9 @@ export class SqlClient {
     assertOptions(options, clientOptions);
     this.#options = options;
     this.#link = new ClusterLink(cluster, nodeClock(), options.timeoutMs);
+    this.#groups = new WriteGroups(this.#link.clock, (statements) =>
+      this.#propose((ticket) => ['each', ticket, statements]),
+    );
   }
 
   /** Runs one statement. A query runs in a query process, and a write is applied exactly once. */
@@ -80,6 +85,10 @@ export class SqlClient {
         'foreign keys can be off only within one call: use migrate(), batch() or executeMultiple()',
       );
     if (roleOf(encoded[0]) === 'savepoint') throw misuse('a savepoint needs transaction() or batch()');
+    this.#assertOpen();
+    const grouping = this.#groups.add(encoded);
+    const grouped = grouping && (await grouping);
+    if (grouped !== null) return decodeResult(grouped, this.#options.intMode ?? 'number');
     return (await this.#run([encoded], Object(statement).consistency))[0] as ResultSet;
   }
 
@@ -148,17 +157,21 @@ export class SqlClient {
     );
   }
 
-  /** A write takes a ticket only after it has met a transaction, so it usually costs one command. */
   async #write(commandWith: (ticket: Ticket | null) => SqlCommand): Promise<ResultSet[]> {
     this.#assertOpen();
-    let results = await this.#link.propose<WireResult[] | null>(commandWith(null));
+    return this.#decode(await this.#groups.track(this.#propose<WireResult[]>(commandWith)));
+  }
+
+  /** A write takes a ticket only after it has met a transaction, so it usually costs one command. */
+  async #propose<Results>(commandWith: (ticket: Ticket | null) => SqlCommand): Promise<Results> {
+    let results = await this.#link.propose<Results | null>(commandWith(null));
     let deadline: number | undefined;
     while (results === null) {
       deadline ??= this.#link.clock.now() + (this.#options.busyTimeoutMs ?? BUSY_TIMEOUT_MS);
       const held = await this.#link.lock(false, deadline);
-      results = await this.#link.propose<WireResult[] | null>(commandWith(held.ticket)).finally(held.forget);
+      results = await this.#link.propose<Results | null>(commandWith(held.ticket)).finally(held.forget);
     }
-    return this.#decode(results);
+    return results;
   }
 
   #decode(results: readonly WireResult[]): ResultSet[] {

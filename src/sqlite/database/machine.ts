@@ -20,6 +20,7 @@ import { type SqliteOptions, sqliteOptions } from '../options.ts';
 import { Sqlite, type SqliteStateMachine } from '../state-machine.ts';
 import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
 import type { Answer, SqlCommand, SqlQuery, Ticket, TransactionWrite, WireResult } from './protocol.ts';
+import { ROW_CHANGE } from './protocol.ts';
 import { QueryPool } from './query-pool.ts';
 import { failureOf, isStatement, NO_RESULT, runStatement, runStatements } from './run-statements.ts';
 import { isQuery } from './statements.ts';
@@ -148,6 +149,18 @@ class Database implements SqlDatabase {
           : this.#sqlite.apply((db) => runStatements(db, command[2]), meta);
       case 'migrate':
         return lock.isHeldByTransaction ? null : this.#sqlite.apply((db) => migrate(db, command[2]), meta);
+      case 'each':
+        if (lock.isHeldByTransaction) return null;
+        return command[2].map((statement, position) => {
+          try {
+            return this.#sqlite.apply((db) => runStatement(db, statement), {
+              ...meta,
+              stamp: stampAt(stamp, position),
+            });
+          } catch (error) {
+            return failureOf(error);
+          }
+        });
       case 'commit': {
         const granted = lock.stampOf(command[1]);
         if (granted === undefined) return null;
@@ -259,7 +272,7 @@ class Database implements SqlDatabase {
   }
 }
 
-/** Each write of a transaction has its own seed, and all have the time at which the transaction got the lock. */
+/** Gives each write of a transaction or group its own seed. */
 function stampAt({ time, seed }: Stamp, position: number): Stamp {
   const hash = sha256();
   hash.update(Buffer.from(`${seed} ${position}`));
@@ -286,6 +299,9 @@ function migrate(db: SqlConnection, steps: Of<SqlCommand, 'migrate'>[2]): WireRe
 function isCommand(command: unknown): boolean {
   const [kind, first, list] = Array.isArray(command) ? command : [];
   if (kind === 'write') return isListOf(list, isStatement);
+  // Any other statement could turn foreign keys off, which is not possible in the middle of an entry.
+  if (kind === 'each')
+    return isListOf(list, (each) => isStatement(each) && each[1] !== null && ROW_CHANGE.test(each[0]));
   if (kind === 'commit') return isListOf(list, (write) => Array.isArray(write) && isStatement(write[0]));
   if (kind !== 'migrate')
     return kind === 'lock' ? typeof first === 'boolean' : kind === 'renew' || kind === 'unlock';

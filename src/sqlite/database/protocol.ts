@@ -32,6 +32,8 @@ export type SqlCommand =
   /** These two return their results, or null if a transaction holds the lock. They give up the ticket. */
   | readonly ['write', Ticket | null, readonly WireStatement[]]
   | readonly ['migrate', Ticket | null, readonly MigrationStep[]]
+  /** Like `write`, but each statement is atomic by itself, and one that fails has a `Failure` as its result. */
+  | readonly ['each', Ticket | null, readonly WireStatement[]]
   /** Returns an empty array, or null if the transaction has lost the lock. */
   | readonly ['commit', Ticket, readonly TransactionWrite[]]
   /** Returns the new ticket, and whether it has the lock already. */
@@ -59,6 +61,9 @@ export type Answer = readonly WireResult[] | Failure;
 
 /** A ticket that was not renewed for this long is removed by the next command of another caller. */
 export const LEASE_MS = 2000;
+
+/** The statements that `each` accepts. */
+export const ROW_CHANGE = /^(insert|replace|update|delete)\b/i;
 
 const BYTE_ORDER_MARK = '\uFEFF';
 

@@ -120,10 +120,12 @@ export function encodeStatement(
 
 function encodeValue(value: unknown): WireValue {
   if (value instanceof Date) return encodeValue(value.valueOf());
-  if (value instanceof ArrayBuffer) return new Uint8Array(value);
+  // Bytes are copied, because a statement can be sent after its caller has reused them.
+  if (value instanceof ArrayBuffer || value instanceof Uint8Array)
+    return Buffer.from(value instanceof ArrayBuffer ? new Uint8Array(value) : value);
   if (typeof value === 'boolean') return BigInt(value);
   if (typeof value === 'string') return toWire(value);
-  if (value === null || value instanceof Uint8Array) return value;
+  if (value === null) return value;
   if (typeof value !== 'number' && typeof value !== 'bigint')
     throw new TypeError(`${formatValue(value)} cannot be passed as an argument to the database`);
   if (typeof value === 'number' ? Number.isFinite(value) : BigInt.asIntN(64, value) === value) return value;

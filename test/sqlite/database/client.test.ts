@@ -67,9 +67,31 @@ describe('SqlClient', () => {
       await expect(first.propose(command as never)).rejects.toThrow(CommandRefused);
     const db = client();
     const results = await Promise.all(
-      Array.from({ length: 300 }, () => db.execute('INSERT INTO t (v) VALUES (random())')),
+      Array.from({ length: 300 }, () => db.batch(['INSERT INTO t (v) VALUES (random())'])),
     );
-    expect(new Set(results.map(({ lastInsertRowid }) => lastInsertRowid)).size).toBe(300);
+    expect(new Set(results.map(([result]) => result?.lastInsertRowid)).size).toBe(300);
+  });
+
+  it('sends concurrent writes in one command, in which each has its own outcome and random values', async () => {
+    const { first, client } = await sqlCluster({ migrations });
+    const db = client();
+    await db.execute('DELETE FROM t');
+    const before = first.status().commitIndex;
+    const bytes = new Uint8Array(1);
+    const writes = Array.from({ length: 40 }, (_, at) => {
+      bytes[0] = at;
+      const sql = 'INSERT OR FAIL INTO t (v) VALUES (random()), (?) RETURNING hex(v) AS v';
+      return db.execute(sql, [at % 10 === 9 ? Uint8Array.of(0) : bytes]).then(
+        ({ rows }) => rows[1]?.v,
+        ({ code }) => code,
+      );
+    });
+    const hex = (at: number) => at.toString(16).toUpperCase().padStart(2, '0');
+    expect(await Promise.all(writes)).toEqual(
+      writes.map((_, at) => (at % 10 === 9 ? 'SQLITE_CONSTRAINT' : hex(at))),
+    );
+    expect(first.status().commitIndex - before).toBeLessThan(10);
+    expect(await valuesOf(db, 'SELECT count(*) FROM t')).toEqual([[72]]);
   });
 
   it('stops an endless query at its time limit, and writes meanwhile without an election', async () => {

@@ -51,6 +51,7 @@ it('gives the commands of the first format their recorded results', async () => 
         ],
       ],
     ],
+    [5000, ['each', null, [insert, ['DELETE FROM missing', []], insert]]],
     [5000, ['write', null, [['SELECT *, :text AS text FROM t ORDER BY rowid', { text: ['.\uFEFF'] }]]]],
   ];
   const results = log.map(([time, command], at) => {
