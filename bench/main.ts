@@ -21,6 +21,7 @@ import { benchReads } from './reads.ts';
 import { benchReplication } from './replication.ts';
 import { benchSimulator } from './simulator.ts';
 import { benchSnapshot } from './snapshot.ts';
+import { benchSql } from './sql.ts';
 import { benchStorage } from './storage.ts';
 import { HEAP_VARIABLE } from './support/ipc.ts';
 import { reportingStealTime } from './support/steal-time.ts';
@@ -70,6 +71,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
     for (const each of megabytes === undefined ? [100, 1000] : [megabytes])
       await benchDiskState(scratch, each);
   },
+  sql: (rounds = 3) => benchSql(scratch, rounds),
   sustained: (gigabytes = 10) => benchSustained(scratch, gigabytes),
   builds: (rounds = 7) => benchBuilds(scratch, flags.other, rounds),
   simulator: () => benchSimulator(),
