@@ -1,10 +1,17 @@
 // The `coordination` benchmark: kontiki/coordination beside etcd, at two sizes, and with killed lock holders.
 import { benchBesideEtcd, COMPARED_PARTS } from './coordination/beside-etcd.ts';
 import { benchFailover } from './coordination/failover.ts';
+import { benchLeaderChanges } from './coordination/leader-changes.ts';
 import { benchScale } from './coordination/scale.ts';
 import { inScratchDirectory } from './support/scratch-directory.ts';
 
-export const COORDINATION_PARTS: readonly string[] = [...COMPARED_PARTS, 'keys', 'leases', 'failover'];
+export const COORDINATION_PARTS: readonly string[] = [
+  ...COMPARED_PARTS,
+  'keys',
+  'leases',
+  'failover',
+  'leader-changes',
+];
 
 /** @param isShort - Runs one round of each part, with a tenth of the keys. Its figures are only rough. */
 export async function benchCoordination(
@@ -17,5 +24,6 @@ export async function benchCoordination(
     if (parts.includes('keys')) await benchScale(directory, 'keys', isShort);
     if (parts.includes('leases')) await benchScale(directory, 'leases', isShort);
     if (parts.includes('failover')) await benchFailover(directory, isShort);
+    if (parts.includes('leader-changes')) await benchLeaderChanges(directory, isShort);
   });
 }

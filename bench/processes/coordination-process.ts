@@ -12,6 +12,7 @@ import {
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 import { type Load, Loads, type Population } from '../coordination/loads.ts';
+import { type Losses, type StandingLoad, startStandingLoad } from '../coordination/standing-load.ts';
 import { serveParent } from '../support/ipc.ts';
 import type { OpenRequest } from './open-request.ts';
 
@@ -26,7 +27,9 @@ export type CoordinationRequest =
   | { readonly kind: 'acquire' }
   /** Replies once another process waits for the lock that this one holds, and this one has renewed its lease. */
   | { readonly kind: 'renew' }
-  | { readonly kind: 'usage' | 'close' };
+  /** Starts a load, which `stop` ends. */
+  | ({ readonly kind: 'stand' } & StandingLoad)
+  | { readonly kind: 'stop' | 'transfer' | 'usage' | 'close' };
 
 export interface Usage {
   readonly isLeader: boolean;
@@ -39,6 +42,7 @@ const clients: Client<CoordinationCommand, unknown, CoordinationQuery, unknown>[
 let coordinator: Coordinator<string>;
 let loads: Loads | null = null;
 let renew: () => Promise<void>;
+let stop: () => Promise<Losses>;
 let snapshots = 0;
 
 serveParent(async (request: CoordinationRequest) => (await handleRequest(request)) ?? {});
@@ -73,6 +77,14 @@ async function handleRequest(request: CoordinationRequest): Promise<object | und
     case 'renew':
       while ((await coordinator.locks.query('job')).pending.length === 0) await sleep(10);
       await renew();
+      return;
+    case 'stand':
+      stop = await startStandingLoad(coordinator, request);
+      return;
+    case 'stop':
+      return stop();
+    case 'transfer':
+      await node?.transferLeadership();
       return;
     case 'usage': {
       const { user, system } = process.cpuUsage();
