@@ -94,7 +94,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     onAbort(this.#open.signal, () => {
       this.#isClosed = true;
       // This precedes the subscription's own listener, which would create an error that no reader sees.
-      this.#subscription?.close();
+      void this.#subscription?.return?.();
     });
     this.#started = this.#start(
       initial ? (readOptions, pin) => list({ ...selector, ...readOptions }, pin) : null,
