@@ -64,7 +64,8 @@ export function classifyError(error: unknown): 'statement' | 'damage' | 'local' 
   // `node:sqlite` throws this for a large integer that it must pass to a function without `useBigIntArguments`.
   if (codeOf(error) === 'ERR_OUT_OF_RANGE' && messageOf(error).startsWith(UNSAFE_INTEGER)) return 'statement';
   // FTS5 reports mistakes such as deleting a row that it never indexed in this way. The file is intact.
-  if (extendedCodeOf(error)?.code === 'SQLITE_CORRUPT_VTAB') return 'statement';
+  // An R-tree reports a lock when one statement writes it while it reads it. No other connection is involved.
+  if (/^SQLITE_(CORRUPT|LOCKED)_VTAB$/.test(extendedCodeOf(error)?.code ?? '')) return 'statement';
   const name = resultCodeOf(error);
   if (name === 'CORRUPT' || name === 'NOTADB') return 'damage';
   if (name === 'ERROR') return /^unsupported file format$/.test(messageOf(error)) ? 'damage' : 'statement';
@@ -76,8 +77,10 @@ export function extendedCodeOf(
   error: unknown,
 ): { readonly code: string; readonly rawCode: number } | undefined {
   const { errcode } = Object(error) as { errcode?: unknown };
+  const code = codeOf(error);
   const found = EXTENDED_CODES.find(
-    ([name, number]) => errcode === number || codeOf(error) === `SQLITE_${name}`,
+    ([name, number]) =>
+      errcode === number || code === `SQLITE_${name}` || code === `UNKNOWN_SQLITE_ERROR_${number}`,
   );
   return found && { code: `SQLITE_${found[0]}`, rawCode: found[1] };
 }
@@ -90,7 +93,14 @@ export function lacksCode(error: unknown): boolean {
 const CONSTRAINTS =
   'CHECK COMMITHOOK FOREIGNKEY FUNCTION NOTNULL PRIMARYKEY TRIGGER UNIQUE VTAB ROWID PINNED DATATYPE';
 const EXTENDED_CODES: readonly (readonly [name: string, number: number])[] = [
-  ...Object.entries({ ERROR: 1, TOOBIG: 18, CONSTRAINT: 19, MISMATCH: 20, CORRUPT_VTAB: 267 }),
+  ...Object.entries({
+    ERROR: 1,
+    TOOBIG: 18,
+    CONSTRAINT: 19,
+    MISMATCH: 20,
+    CORRUPT_VTAB: 267,
+    LOCKED_VTAB: 518,
+  }),
   ...CONSTRAINTS.split(' ').map((name, at) => [`CONSTRAINT_${name}`, 19 + 256 * (at + 1)] as const),
 ];
 

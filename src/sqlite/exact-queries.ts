@@ -13,6 +13,8 @@ import type { StatementKind } from './statement-rules.ts';
 export interface ArrayStatement {
   run(values: DriverValue[]): ReturnType<DriverStatement['run']>;
   rows(values: DriverValue[], isFirstEnough: boolean): DriverValue[][];
+  /** Runs the statement to its end without fetching rows. Unlike `rows`, it fails with a result code on every driver. */
+  drain(values: DriverValue[]): void;
   /** With a driver that cannot describe a statement, these are the columns of the latest row. */
   columns(): readonly SqlColumn[];
 }
@@ -22,6 +24,7 @@ export function plainStatement(
   connection: DriverConnection,
   sql: string,
   returnsRows: boolean,
+  kind: StatementKind | null = null,
 ): ArrayStatement {
   const statement = prepare(connection, sql);
   const setArrays = returnsRows ? (statement.setReturnArrays ?? statement.raw) : undefined;
@@ -32,6 +35,11 @@ export function plainStatement(
   }));
   return {
     run: (values) => statement.run(...values),
+    drain(values) {
+      // `run` stops at the first row. A write has done all its work by then, and so has a materialized query.
+      const whole = `WITH kontiki_all AS MATERIALIZED (${sql}\n/**/) SELECT 1 FROM kontiki_all`;
+      (kind === 'read' ? prepare(connection, whole) : statement).run(...values);
+    },
     columns: () => columns,
     rows(values, isFirstEnough) {
       const rows = isFirstEnough
@@ -71,7 +79,7 @@ export class ExactQueries {
     returnsRows: boolean,
   ): ArrayStatement {
     const sql = parameters.length === 0 ? text : rewrite(text, labelled);
-    const plain = plainStatement(this.#connection, sql, returnsRows);
+    const plain = plainStatement(this.#connection, sql, returnsRows, kind);
     const names = plain.columns().map(({ name }) => name);
     const encodes = this.#cutsColumns && names.length > 0;
     const compile = (inner: string): ArrayStatement => {
@@ -80,7 +88,7 @@ export class ExactQueries {
         : kind === 'read'
           ? encodingText(inner, names)
           : encodingReturning(inner, names);
-      return plainStatement(this.#connection, outer, returnsRows);
+      return plainStatement(this.#connection, outer, returnsRows, kind);
     };
     const usual = encodes ? compile(sql) : plain;
     const bound = (values: DriverValue[]): [ArrayStatement, DriverValue[]] => {
@@ -101,6 +109,10 @@ export class ExactQueries {
       run(given) {
         const [statement, values] = bound(given);
         return statement.run(values);
+      },
+      drain(given) {
+        const [statement, values] = bound(given);
+        statement.drain(values);
       },
       rows(given, isFirstEnough) {
         const [statement, values] = bound(given);

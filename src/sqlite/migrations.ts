@@ -4,7 +4,7 @@ import type { SqlConnection } from './connection.ts';
 import { type Connect, type DriverConnection, quoteName } from './driver.ts';
 import type { SqlMigration } from './options.ts';
 import { statementsOf } from './sql-text.ts';
-import { kindOf, whyNotInCommand, whyNotUnderSecondRules } from './statement-rules.ts';
+import { isIgnored, kindOf, whyNotInCommand, whyNotUnderSecondRules } from './statement-rules.ts';
 
 const SYNTAX_ERROR = /syntax error$|^unrecognized token|^incomplete input/;
 const QUOTED_LENGTH_MAX = 200;
@@ -28,8 +28,7 @@ export function checkSteps(
       if (at < version || typeof step !== 'string') continue;
       for (const { sql, tokens } of statementsOf(step)) {
         // Pragmas and the like are left to the trial, because merely compiling one can apply it.
-        if (hasSecondRules && (kindOf(tokens) === null || /^sqlite_stat\d$/.test(tokens[2]?.text ?? '')))
-          continue;
+        if (hasSecondRules && (kindOf(tokens) === null || isIgnored(tokens))) continue;
         const refusal = hasSecondRules ? whyNotUnderSecondRules(tokens, new Set()) : whyNotInCommand(tokens);
         const why = refusal ?? syntaxErrorOf(sql, empty);
         if (why !== null) throw stepFailed(at + 1, sql, new CommandRefused(why));

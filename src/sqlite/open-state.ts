@@ -66,7 +66,7 @@ export class OpenState {
     this.database = database;
     this.#onDamage = onDamage;
     this.library = new LibraryState(writer);
-    database.dropVacuumIndexes();
+    database.dropVacuumPlaceholders();
     this.#determinism = new Determinism(writer, database.pin);
     const failed = (error: unknown): void => this.#fail(error);
     this.#first = new SqlRunner(writer, {
@@ -79,8 +79,7 @@ export class OpenState {
       turnKeysOff: () =>
         this.#own(() => {
           this.#control.release.run();
-          this.#begin(true);
-          this.#control.savepoint.run();
+          this.#openSavepoint(true);
         }),
       changeSchema: (change) => this.#changeSchema(change),
       undone: () => this.#forgetSchema(),
@@ -248,7 +247,7 @@ export class OpenState {
       },
       read: (body) =>
         within(latest, () => {
-          const runner = queryRunner(writer, (error) => this.#fail(error));
+          const runner = queryRunner(writer, (error) => this.#fail(error), end);
           return body(connectionOf(() => runner));
         }),
       check: () => within(latest, () => this.#second.guarded(() => this.#rules.check())),
@@ -317,11 +316,14 @@ export class OpenState {
     this.#isStamped = stamp !== undefined;
     this.#determinism.useStamp(stamp);
     if (stamp !== undefined) this.#rules.begin(call);
-    this.#own(() => {
-      this.#begin(stamp !== undefined && call === 'migration');
-      this.#determinism.resetConnectionState();
-      this.#control.savepoint.run();
-    });
+    this.#own(() => this.#openSavepoint(stamp !== undefined && call === 'migration'));
+  }
+
+  /** The reset follows `#begin`, whose commit changes `last_insert_rowid()` on replicas that have staged entries. */
+  #openSavepoint(areKeysOff: boolean): void {
+    this.#begin(areKeysOff);
+    this.#determinism.resetConnectionState();
+    this.#control.savepoint.run();
   }
 
   readonly #finish = (): void => {

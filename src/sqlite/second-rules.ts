@@ -3,10 +3,12 @@ import { messageOf } from '../platform/thrown-value.ts';
 import { DeferredKeys } from './deferred-keys.ts';
 import { DATE_FUNCTIONS, type Determinism, ROWID_MAX } from './determinism.ts';
 import { type DriverConnection, type DriverStatement, extendedCodeOf, prepare, quoteName } from './driver.ts';
+import { withoutRankSorter } from './ranked-search.ts';
 import { type RunnerRole, unlessRefused } from './sql-runner.ts';
 import { isSymbol, isWord, type ParsedStatement, statementsOf, type Token } from './sql-text.ts';
 import {
   introspectionOf,
+  isIgnored,
   kindOf,
   pragmaOf,
   ROLLBACK_MARK,
@@ -46,13 +48,16 @@ class Command {
   /** Whether the SQL itself has turned the keys off. They stay off in the connection until the command ends. */
   expectsKeysOff = false;
   needsKeyCheck = false;
+  /** Whether a statement could defer a violation. SQLite still counts it after its column has been dropped. */
+  hadDeferredKeys = false;
   /** The refusal of a `ROLLBACK` conflict resolution, which the command cannot catch. */
   rolledBack: CommandRefused | null = null;
   readonly pragmas = new Set<string>();
 }
 
+/** A dump sets `writable_schema` around its AUTOINCREMENT counters. Writes to the schema table stay refused. */
 const IGNORED_PRAGMAS =
-  /^(analysis_limit|auto_vacuum|busy_timeout|cache_size|encoding|journal_mode|journal_size_limit|locking_mode|mmap_size|optimize|page_size|secure_delete|synchronous|temp_store|wal_autocheckpoint|wal_checkpoint)$/;
+  /^(analysis_limit|auto_vacuum|busy_timeout|cache_size|encoding|journal_mode|journal_size_limit|locking_mode|mmap_size|optimize|page_size|secure_delete|synchronous|temp_store|wal_autocheckpoint|wal_checkpoint|writable_schema)$/;
 const KEY_VIOLATED = { code: 'SQLITE_CONSTRAINT_FOREIGNKEY', rawCode: 787 };
 
 /**
@@ -88,12 +93,15 @@ export class SecondRules implements RunnerRole {
 
   /** @throws CommandRefused if the command may not end here. */
   check(): void {
-    const { rolledBack, hasBegun, hasChanged, needsKeyCheck, pragmas } = this.#command;
+    const { rolledBack, hasBegun, hasChanged, needsKeyCheck, hadDeferredKeys, pragmas } = this.#command;
     if (rolledBack !== null) throw rolledBack;
     if (hasBegun)
       throw new CommandRefused('BEGIN has no COMMIT in the same command: the script may be cut short');
     if (!hasChanged) return;
-    if (this.#schema.hasDeferredKeys || pragmas.has('defer_foreign_keys')) this.#checkDeferredKeys();
+    // Otherwise the next command or the commit would write this one's index, and get its errors and its `changes()`.
+    if (this.#schema.shadows.size > 0) this.#flushVirtualTables();
+    if (hadDeferredKeys || this.#schema.hasDeferredKeys || pragmas.has('defer_foreign_keys'))
+      this.#checkDeferredKeys();
     const orphan = needsKeyCheck
       ? prepare(this.#connection, 'SELECT * FROM pragma_foreign_key_check ORDER BY 1, 2, 3').get()
       : undefined;
@@ -138,30 +146,37 @@ export class SecondRules implements RunnerRole {
 
   admit(statement: ParsedStatement): ParsedStatement | (() => void) {
     const { tokens, text } = statement;
-    if (isStatistics(tokens)) return () => {};
+    if (isIgnored(tokens)) return () => {};
     if (kindOf(tokens) === null) return introspectionOf(statement) ?? this.#actionOf(statement);
     unlessRefused(null, whyNotUnderSecondRules(tokens, this.#schema.shadows));
-    if (!tokens.some((token) => isWord(token, 'rollback'))) return statement;
-    const [rewritten = statement] = statementsOf(withoutRollback(text));
+    let sql = tokens.some((token) => isWord(token, 'rollback')) ? withoutRollback(text) : text;
+    if (this.#schema.shadows.size > 0 && kindOf(tokens) !== 'schema' && /rank/i.test(sql))
+      sql = withoutRankSorter(sql);
+    const [rewritten = statement] = sql === text ? [] : statementsOf(sql);
     return rewritten;
   }
 
   around<T>({ tokens, sql }: ParsedStatement, kind: StatementKind | null, run: () => T): T {
     const command = this.#command;
     if (command.rolledBack !== null) throw command.rolledBack;
-    const { indexed } = this.#schema;
+    const { indexed, hasDeferredKeys, shadows } = this.#schema;
     this.#determinism.beginStatement();
     this.#determinism.indexed =
       kind === 'schema' ? new Set([...indexed, ...indexedFunctionsOf(tokens)]) : indexed;
     if (kind === 'read') return run();
     command.hasChanged = true;
+    command.hadDeferredKeys ||= hasDeferredKeys;
     command.needsKeyCheck ||= command.areKeysOff && !command.expectsKeysOff;
     try {
-      if (kind === 'write' && !/sqlite_sequence/i.test(sql)) return run();
+      const setsOption = kind === 'write' && shadows.size > 0 && isFts5Option(tokens, shadows);
+      if (kind === 'write' && !setsOption && !/sqlite_sequence/i.test(sql)) return run();
       return this.#transactions.changeSchema(() => {
+        // FTS5 keeps an option in memory after a rollback, unless the schema has changed and is therefore reloaded.
+        if (setsOption)
+          this.#connection.exec('CREATE TEMP VIEW kontiki_reload AS SELECT 1; DROP VIEW temp.kontiki_reload');
         const result = run();
         // A new FTS5 table ignores a rollback until it has seen a savepoint, and would later write to its lost tables.
-        this.#connection.exec('SAVEPOINT kontiki_virtual; RELEASE kontiki_virtual');
+        this.#flushVirtualTables();
         this.#checkSchema();
         return result;
       });
@@ -244,6 +259,11 @@ export class SecondRules implements RunnerRole {
     this.#connection.exec(`PRAGMA ${name} = ${isEnabled}`);
   }
 
+  /** FTS5 keeps new words in memory until a savepoint begins. */
+  #flushVirtualTables(): void {
+    this.#connection.exec('SAVEPOINT kontiki_virtual; RELEASE kontiki_virtual');
+  }
+
   /** The probe changes `last_insert_rowid()` and `changes()`, so it must be the last step of a command. */
   #checkDeferredKeys(): void {
     if (this.#deferred.areViolated()) throw new CommandRefused('FOREIGN KEY constraint failed', KEY_VIOLATED);
@@ -257,6 +277,11 @@ export class SecondRules implements RunnerRole {
       )
     )
       throw new CommandRefused('a temporary table may not be virtual, or use AUTOINCREMENT');
+    // Their order follows a hash table that also holds the guards of rowids, whose names change with a restart.
+    if (exists(`${TEMPORARIES} AND type = 'trigger' GROUP BY lower(tbl_name) HAVING count(*) > 1`))
+      throw new CommandRefused(
+        'a table may have only one temporary trigger: merge them, or use ordinary triggers',
+      );
     const isTooGreat = `SELECT 1 FROM main.sqlite_sequence WHERE max(rowid, ifnull(CAST(seq AS INTEGER), 0)) > ${ROWID_MAX}`;
     if (exists(`SELECT 1 FROM main.sqlite_schema WHERE name = 'sqlite_sequence'`) && exists(isTooGreat))
       throw rowidRefusal();
@@ -320,12 +345,11 @@ function indexedFunctionsOf(tokens: readonly Token[]): string[] {
   });
 }
 
-/** `ANALYZE`, and the statistics in a dump, are ignored: with statistics, builds of SQLite choose different plans. */
-function isStatistics(tokens: readonly Token[]): boolean {
-  return (
-    isWord(tokens[0], 'analyze') ||
-    (isWord(tokens[0], 'insert') && /^sqlite_stat\d$/.test(tokens[2]?.text ?? ''))
-  );
+/** Whether a statement has the form `INSERT INTO f (f, rank)`, which sets an option of the FTS5 table `f`. */
+function isFts5Option(tokens: readonly Token[], shadows: ReadonlySet<string>): boolean {
+  const open = tokens.findIndex((token) => isSymbol(token, '('));
+  const columns = [tokens[open + 1]?.text, tokens[open + 3]?.text];
+  return columns.includes('rank') && columns.some((name) => shadows.has(`${name}_config`));
 }
 
 const isOn = (value: string): boolean => /^(on|yes|true|0*[1-9]\d*)$/.test(value);

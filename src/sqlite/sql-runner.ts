@@ -11,6 +11,7 @@ import {
   lacksCode,
 } from './driver.ts';
 import { type ArrayStatement, ExactQueries, plainStatement } from './exact-queries.ts';
+import { sortsByRank } from './ranked-search.ts';
 import { isSymbol, isWord, type ParsedStatement, statementsOf } from './sql-text.ts';
 import {
   introspectionOf,
@@ -48,11 +49,34 @@ interface Compiled {
 const CACHED_STATEMENTS_MAX = 200;
 const CACHED_SQL_LENGTH_MAX = 10_000;
 
-/** Returns a runner that applies the rules of queries. */
-export function queryRunner(connection: DriverConnection, failed: (error: unknown) => void): SqlRunner {
+/**
+ * Returns a runner that applies the rules of queries.
+ *
+ * @param spoiled - Called when a refusal has left the connection's transaction unable to write.
+ */
+export function queryRunner(
+  connection: DriverConnection,
+  failed: (error: unknown) => void,
+  spoiled?: () => void,
+): SqlRunner {
   const admit = (statement: ParsedStatement): ParsedStatement =>
     introspectionOf(statement) ?? unlessRefused(statement, whyNotInQuery(statement.tokens));
-  return new SqlRunner(connection, { admit, failed, isExact: true });
+  const around: RunnerRole['around'] = ({ sql, parameters }, kind, run) => {
+    try {
+      return run();
+    } catch (error) {
+      // Real damage is not hidden by this for long: a command, a digest or any other query that meets it reports it.
+      if (
+        kind !== 'read' ||
+        classifyError(error) !== 'damage' ||
+        !sortsByRank(connection, sql, parameters.length)
+      )
+        throw error;
+      spoiled?.();
+      throw new CommandRefused(messageOf(error), { code: 'SQLITE_CORRUPT_VTAB', rawCode: 267 });
+    }
+  };
+  return new SqlRunner(connection, { admit, around, failed, isExact: true });
 }
 
 export function unlessRefused<T>(value: T, why: string | null): T {
@@ -171,23 +195,26 @@ export class SqlRunner {
       try {
         return rows();
       } catch (error) {
-        // A failed write is undone unless its conflict resolution is FAIL, so `run` fails alike, but with the code.
-        if (lacksCode(error) && compiled.kind === 'write') this.#explain(statement, values, error);
+        if (lacksCode(error)) this.#explain(statement, values, compiled.kind === 'write', error);
         throw error;
       }
     });
   }
 
-  /** Repeats a failed write inside a savepoint, and throws its error if that has the same message. */
-  #explain(statement: ArrayStatement, values: DriverValue[], error: unknown): void {
-    if (classifyError(error) === 'local') return;
-    this.#connection.exec('SAVEPOINT kontiki_repeat');
+  /**
+   * Repeats a statement that has failed without a result code, and throws its error if that has the same message. The
+   * message alone does not distinguish a mistake with FTS5 from a damaged file, or one with an R-tree from a lock.
+   * A failed write is undone unless its conflict resolution is FAIL, so it fails alike.
+   */
+  #explain(statement: ArrayStatement, values: DriverValue[], isWrite: boolean, error: unknown): void {
+    if (classifyError(error) === 'local' && messageOf(error) !== 'database table is locked') return;
+    if (isWrite) this.#connection.exec('SAVEPOINT kontiki_repeat');
     try {
-      statement.run(values);
+      statement.drain(values);
     } catch (again) {
       if (messageOf(again) === messageOf(error) || classifyError(again) !== 'statement') throw again;
     } finally {
-      this.#connection.exec('ROLLBACK TO kontiki_repeat; RELEASE kontiki_repeat');
+      if (isWrite) this.#connection.exec('ROLLBACK TO kontiki_repeat; RELEASE kontiki_repeat');
     }
   }
 

@@ -70,6 +70,8 @@ export class Sqlite<Command, Result, Query, Answer>
   #probe: DriverProbe | null = null;
   /** The stamps of the steps that were activated while the active version was below `versionMin`. */
   readonly #waitingSteps = new Map<number, Stamp>();
+  /** The stamp of the first of those activations, with which other replicas have run their provisional steps. */
+  #firstStamp: Stamp | undefined;
 
   constructor(options: SqliteOptions<Command, Result, Query, Answer>) {
     this.#options = options;
@@ -218,6 +220,7 @@ export class Sqlite<Command, Result, Query, Answer>
   async #onActivated({ from, to, stamp }: Migration & { readonly stamp: Stamp }): Promise<void> {
     const state = this.#state;
     const steps = this.#waitingSteps;
+    this.#firstStamp ??= stamp;
     for (let step = from + 1; step <= to; step += 1) steps.set(step, stamp);
     if (to < (this.#options.versionMin ?? 1)) return;
     const first = Math.min(to + 1, ...steps.keys());
@@ -227,7 +230,7 @@ export class Sqlite<Command, Result, Query, Answer>
       state.dropSchema(stamp);
       state.setFormat(FORMATS.provisional);
       await state.commit(null);
-      await this.#createSchema(first - 1, steps.get(first) ?? stamp);
+      await this.#createSchema(first - 1, this.#firstStamp);
     }
     for (let step = first; step <= to; step += 1) this.#migrateTo(step, steps.get(step));
     state.setFormat(FORMATS.secondRules);
@@ -350,6 +353,9 @@ export class Sqlite<Command, Result, Query, Answer>
   async #closeCurrent(): Promise<void> {
     const state = this.#current;
     this.#current = null;
+    // The next database may hold data, which a step that is left over here would cause to be dropped.
+    this.#waitingSteps.clear();
+    this.#firstStamp = undefined;
     await state?.close();
   }
 

@@ -78,6 +78,18 @@ export function whyNotUnderSecondRules(
   return null;
 }
 
+/**
+ * Whether the second rules skip a statement. `ANALYZE` and the statistics in a dump would make builds of SQLite choose
+ * different plans. A dump also creates `sqlite_sequence`, which exists as soon as a table needs it.
+ */
+export function isIgnored(tokens: readonly Token[]): boolean {
+  const start = tokens
+    .slice(0, 6)
+    .map(({ text }) => text)
+    .join(' ');
+  return /^(analyze( |$)|insert into sqlite_stat\d |create table if not exists sqlite_sequence$)/.test(start);
+}
+
 const BEFORE_TABLE = /^(into|update|from|join|table|exists|replace|ignore|abort|fail|rollback)$/;
 const LIMIT =
   'LIMIT is not allowed in UPDATE and DELETE, because only some builds of SQLite support it: use a subquery';

@@ -105,33 +105,40 @@ export class WalDatabase {
 
   /**
    * Frees unused pages; the file shrinks at the next checkpoint. SQLite would renumber the rows of a table that has no
-   * index, so each table gets an empty one meanwhile. No replicated state changes, so a failure is only reported.
+   * index, and drop `sqlite_sequence` if no table uses it, so placeholders prevent both meanwhile. No replicated state
+   * changes, so a failure is only reported.
    */
   vacuum(): void {
     const writer = this.#writer;
     try {
       const tables = prepare(writer, UNINDEXED_TABLES).all();
-      const indexes = tables.map(
+      const placeholders = tables.map(
         ({ name }, at) => `CREATE INDEX main.kontiki_vacuum_${at} ON ${quoteName(name)} (0 + 0) WHERE 0;`,
       );
-      writer.exec(`BEGIN; ${indexes.join('')} COMMIT; VACUUM`);
+      if (prepare(writer, `SELECT 1 FROM main.sqlite_schema WHERE name = 'sqlite_sequence'`).get())
+        placeholders.push(
+          'CREATE TABLE main.kontiki_vacuum_sequence (id INTEGER PRIMARY KEY AUTOINCREMENT);',
+        );
+      writer.exec(`BEGIN; ${placeholders.join('')} COMMIT; VACUUM`);
     } catch (error) {
       if (classifyError(error) === 'damage') throw error;
       attempt(writer, 'ROLLBACK');
       process.emitWarning(`VACUUM of ${this.#path} failed: ${messageOf(error)}`, { type: 'KontikiWarning' });
     }
-    this.dropVacuumIndexes();
+    this.dropVacuumPlaceholders();
     this.#checkpointAtBytes = 0;
   }
 
-  /** Also called on opening, because a crash can leave these indexes. */
-  dropVacuumIndexes(): void {
-    const indexes = prepare(
+  /** Also called on opening, because a crash can leave them. */
+  dropVacuumPlaceholders(): void {
+    const objects = prepare(
       this.#writer,
-      `SELECT name FROM main.sqlite_schema WHERE name GLOB 'kontiki_vacuum_*'`,
+      `SELECT type, name FROM main.sqlite_schema WHERE name GLOB 'kontiki_vacuum_*'`,
     ).all();
-    if (indexes.length > 0)
-      this.#writer.exec(`BEGIN; ${indexes.map(({ name }) => `DROP INDEX main.${name};`).join('')} COMMIT`);
+    if (objects.length > 0)
+      this.#writer.exec(
+        `BEGIN; ${objects.map(({ type, name }) => `DROP ${type} main.${name};`).join('')} COMMIT`,
+      );
   }
 
   /** Makes all commits durable. SQLite has synced the database file before it reused any frame of the WAL. */

@@ -1,31 +1,20 @@
 import { mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CommandRefused, hooks, RaftNode } from 'kontiki';
+import { CommandRefused, RaftNode } from 'kontiki';
 import { readMigrations, type SqliteOptions, sqliteStateMachine } from 'kontiki/sqlite';
 import { memoryStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
-import { probeDriver } from '../../src/sqlite/driver-probe.ts';
 import type { Sqlite } from '../../src/sqlite/state-machine.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { DrivenMachine } from './driven-machine.ts';
+import { isSupported, stamp, stamped } from './stamped-machine.ts';
 
-const stamp = { time: Date.UTC(2030, 1, 3, 4, 5, 6, 789), seed: 'ab'.repeat(32) };
-const isSupported = probeDriver(connectSqlite).lacks.length === 0;
 const FAMILY = `CREATE TABLE lists (id INTEGER PRIMARY KEY); CREATE TABLE todos (list REFERENCES lists ON DELETE CASCADE);
   INSERT INTO lists VALUES (1); INSERT INTO todos VALUES (1);`;
 const REBUILD = `CREATE TABLE next (id INTEGER PRIMARY KEY, name); INSERT INTO next (id) SELECT id FROM lists;
   DROP TABLE lists; ALTER TABLE next RENAME TO lists;`;
-
-async function stamped(sql = ''): Promise<DrivenMachine> {
-  const driven = await DrivenMachine.open();
-  await driven.machine[hooks].stamps?.activated?.({ from: 1, to: 1, index: 1, term: 1, stamp });
-  driven.stamp = stamp;
-  await driven.commit();
-  await driven.exec(sql);
-  return driven;
-}
 
 describe.runIf(isSupported)('a command under the second rules', () => {
   it('takes the time and random numbers from its stamp, also in defaults and triggers', async () => {
