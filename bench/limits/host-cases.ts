@@ -2,6 +2,7 @@
 import { Registry } from 'prom-client';
 import { metricProducer } from '../../src/adapters/opentelemetry.ts';
 import { collectMetrics } from '../../src/adapters/prom-client.ts';
+import { connectAdmin } from '../../src/client/index.ts';
 import { RaftHost } from '../../src/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
@@ -26,11 +27,13 @@ export const HOST_CASES: LimitCases = {
   groups: {
     description: '1,000 groups on one host, whose commands and snapshots take 1 ms each',
     async run() {
+      const network = memoryNetwork();
       const host = await phase('open', async () => {
         const opened = await RaftHost.open({
           id: 'a',
           storage: memoryStorage(),
-          transport: memoryNetwork().transport('a'),
+          transport: network.transport('a'),
+          serveAdmin: { insecure: true },
           groups: () => ({ stateMachine: { ...stateMachine }, requestTimeoutMs: TIMEOUT_MS }),
           initialGroups: Array.from({ length: GROUPS }, (_, n) => ({ name: `g${n}`, members: MEMBERS })),
         });
@@ -43,6 +46,9 @@ export const HOST_CASES: LimitCases = {
         await startAll(GROUPS, (n) => nodes[n]?.snapshot());
         await until(() => nodes.at(-1)?.metrics().raft_snapshots_taken_total === 1);
       });
+      const admin = connectAdmin({ members: MEMBERS, platform: { dial: network.dial } });
+      await phase('admin listing', () => admin.hosts.list());
+      await admin.close();
       const registry = new Registry();
       collectMetrics({ registry, nodes });
       await phase('Prometheus', () => registry.metrics());

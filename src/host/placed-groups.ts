@@ -8,7 +8,7 @@ import {
 } from '../common/placement.ts';
 import type { PeerStatus } from '../common/status/node-status.ts';
 import type { RaftNode } from '../node/raft-node.ts';
-import { type SliceClock, settleInSlices } from '../platform/slices.ts';
+import { type SliceClock, Slices, settleInSlices } from '../platform/slices.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { type Member, membersWithId } from '../raft/membership/configuration.ts';
 import type { BootstrapMember } from '../raft/message.ts';
@@ -88,7 +88,11 @@ export class PlacedGroups {
     const instance = await this.#host.storage();
     const copies = new Map<GroupId, CopyStatus>();
     for (const copy of instance.copies()) copies.set(copy.group, { ...copy, replica: null });
-    for (const [group, node] of this.#host.nodes) copies.set(group, statusOfCopy(node));
+    const slices = new Slices(this.#host.clock);
+    for (const [group, node] of this.#host.nodes) {
+      copies.set(group, statusOfCopy(node));
+      if (slices.isOver()) await slices.next();
+    }
     const initial = this.#options.initialGroups?.slice(0, 1) ?? [];
     const former = instance.registry.unusedLogs().flatMap(({ clusterId }) => clusterId ?? []);
     return {
