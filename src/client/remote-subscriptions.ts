@@ -57,7 +57,7 @@ export class RemoteSubscriptions {
   close(): Promise<void> | undefined {
     const failure = { error: new Closed(null, 'client') };
     const pacer = new Pacer(this.#dispatcher.clock);
-    for (const { subscription } of this.#open) pacer.run(() => subscription.interrupt(failure));
+    pacer.runEach([...this.#open], ({ subscription }) => subscription.interrupt(failure));
     return pacer.afterBacklog();
   }
 

@@ -262,7 +262,7 @@ export class Connection {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    for (const watcher of this.#watchers) this.pacer.run(() => watcher.abort(WATCHER_CLOSED));
+    this.pacer.runEach([...this.#watchers], (watcher) => watcher.abort(WATCHER_CLOSED));
   }
 }
 

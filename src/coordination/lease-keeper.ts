@@ -196,13 +196,11 @@ export class LeaseKeeper {
     for (const { leases } of this.#groups.values())
       for (const lease of leases) if (!lease.hasEnded && keptAlive.push(lease.id) === 1) pin = lease.pin;
     const inUse: Promise<void>[] = [];
-    for (const lease of [...this.#held.values()]) {
-      pacer.run(() => {
-        lease.end('closed');
-        const unused = lease.whenUnused();
-        if (unused !== undefined) inUse.push(unused);
-      });
-    }
+    pacer.runEach([...this.#held.values()], (lease) => {
+      lease.end('closed');
+      const unused = lease.whenUnused();
+      if (unused !== undefined) inUse.push(unused);
+    });
     await pacer.afterBacklog();
     await Promise.all(inUse);
     await this.revokeQuietly(keptAlive, pin);

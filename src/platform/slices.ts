@@ -143,6 +143,17 @@ export class Pacer {
     else this.#backlog.push(step);
   }
 
+  /** Like `run` for each item, but the backlog takes no memory or time per item. `items` must not change meanwhile. */
+  runEach<Item>(items: readonly Item[], step: (item: Item) => void): void {
+    let at = 0;
+    while (at < items.length && this.#admit()) step(items[at++] as Item);
+    const next = (): void => {
+      if (at + 1 < items.length) this.#due.push(next);
+      step(items[at++] as Item);
+    };
+    if (at < items.length) this.#backlog.push(next);
+  }
+
   /** Like `run`, for a step whose result is needed. */
   call<Result>(step: () => Promise<Result>): Promise<Result> {
     return this.#admit() ? step() : new Promise((resolve) => this.#backlog.push(() => resolve(step())));

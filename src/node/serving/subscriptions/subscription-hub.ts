@@ -89,17 +89,15 @@ export class SubscriptionHub {
     else if ((leader !== null) === this.#hasLeader && clusterId === this.#clusterId) return;
     this.#hasLeader = leader !== null;
     this.#clusterId = clusterId;
-    for (const listener of [...this.#listeners])
-      this.#pacer.run(() => this.#listeners.has(listener) && listener());
+    this.#pacer.runEach([...this.#listeners], (listener) => this.#listeners.has(listener) && listener());
   }
 
-  /** Stops the events of these subscribers now. Then fails them, or removes them if `error` is null, a few per turn. */
+  /** Stops the events of open subscribers now. Then fails them, or removes them if `error` is null, a few per turn. */
   endAll(subscribers: Iterable<Subscriber>, error: Error | null): void {
-    const ending = [...subscribers].filter((one) => !one.isEnding && this.#subscribers.has(one));
+    const ending = [...subscribers].filter(({ isEnding }) => !isEnding);
     for (const subscriber of ending) subscriber.isEnding = true;
     this.#ending += ending.length;
-    for (const subscriber of ending)
-      this.#pacer.run(() => (error === null ? this.remove(subscriber) : this.fail(subscriber, error)));
+    this.#pacer.runEach(ending, (one) => (error === null ? this.remove(one) : this.fail(one, error)));
   }
 
   /** Returns a promise if subscribers are still waiting for their removal. */

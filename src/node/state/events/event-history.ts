@@ -112,12 +112,16 @@ export class EventHistory {
     return { limits: this.#limits, compactedSequence: this.#compactedSequence, events };
   }
 
-  restore({ limits, compactedSequence, events }: HistoryContent): void {
+  /** @param bytes - The size of the events, if the caller has already added it up in slices. */
+  restore(
+    { limits, compactedSequence, events }: HistoryContent,
+    bytes = events.reduce((sum, event) => sum + bytesOf(event), 0),
+  ): void {
     this.#limits = limits;
     this.#compactedSequence = compactedSequence;
     this.#events = [...events];
     this.#start = 0;
-    this.#bytes = events.reduce((sum, event) => sum + bytesOf(event), 0);
+    this.#bytes = bytes;
     for (const listener of this.#listeners) listener('restored');
   }
 
@@ -138,7 +142,7 @@ export class EventHistory {
   }
 }
 
-function bytesOf({ bytes, keys }: StoredEvent): number {
+export function bytesOf({ bytes, keys }: StoredEvent): number {
   let total = bytes.length;
   for (const key of keys) total += key.length;
   return total;

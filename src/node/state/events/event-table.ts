@@ -5,6 +5,7 @@ import { EVENT_TABLE, type StreamSettings } from '../../../storage/time-record.t
 import type { StreamOptions } from '../../base/timed-hooks.ts';
 import type { LibraryTable, Row, RowListener } from '../tables/library-table.ts';
 import {
+  bytesOf,
   defaultHistoryLimits,
   EventHistory,
   type HistoryContent,
@@ -80,11 +81,16 @@ export class EventTable implements LibraryTable {
   *load(rows: Iterable<Row>): Steps {
     const streams: Row[] = [];
     const events = new Map<string, StoredEvent[]>();
+    const sizes = new Map<string, number>();
     for (const [key, bytes] of rows) {
       const [name = '', sequence] = key.split('/');
       if (!events.has(name)) events.set(name, []);
       if (sequence === undefined) streams.push([name, bytes]);
-      else events.get(name)?.push(parseEvent(Number(sequence), bufferOf(bytes)));
+      else {
+        const event = parseEvent(Number(sequence), bufferOf(bytes));
+        events.get(name)?.push(event);
+        sizes.set(name, (sizes.get(name) ?? 0) + bytesOf(event));
+      }
       yield;
     }
     const contents = new Map<string, HistoryContent>();
@@ -96,7 +102,7 @@ export class EventTable implements LibraryTable {
       });
     }
     this.#stored.clear();
-    for (const [name, content] of contents) this.#store(name).restore(content);
+    for (const [name, content] of contents) this.#store(name).restore(content, sizes.get(name));
     for (const [name, history] of this.#declared)
       if (!contents.has(name))
         history.restore({ limits: defaultHistoryLimits, compactedSequence: 0, events: [] });
