@@ -69,6 +69,18 @@ export const snapshotMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'slice-skips-an-entry',
+    description: 'A replica that yields in the middle of a batch continues one entry too late.',
+    source: 'a common mistake',
+    file: 'src/node/state/applier.js',
+    edits: [
+      {
+        find: 'this.#applyWhen(entries, position, (resume) => this.#slices.later(resume))',
+        plant: 'this.#applyWhen(entries, position + 1, (resume) => this.#slices.later(resume))',
+      },
+    ],
+  },
+  {
     name: 'snapshot-of-another-group',
     description: 'All groups that share a storage use the same snapshot store.',
     source: 'written for the tests of multi-group hosts',
