@@ -1,18 +1,18 @@
 // FTS5 carries out `ORDER BY rank` in a statement of its own. With `node:sqlite`, that statement reports a mistake such
 // as a missing row as plain SQLITE_CORRUPT, which looks like a damaged file and forbids further writes in the transaction.
 import { type DriverConnection, prepare } from './driver.ts';
-import { visitTokens } from './sql-text.ts';
+import { type ParsedStatement, visitTokens } from './sql-text.ts';
 
 /** The bit of FTS5's index number that stands for its own sorting. */
 const ORDER_BY_RANK = 0x20;
 
-/** Whether FTS5 sorts the rows of a query itself. */
-export function sortsByRank(connection: DriverConnection, sql: string, parameterCount: number): boolean {
-  return prepare(connection, `EXPLAIN QUERY PLAN ${sql}`)
-    .all(...Array<null>(parameterCount).fill(null))
-    .some(
-      ({ detail }) => (Number(/VIRTUAL TABLE INDEX (\d+):/.exec(String(detail))?.[1]) & ORDER_BY_RANK) !== 0,
-    );
+/** Whether FTS5 does the sorting anywhere in a statement, including its views and triggers. */
+export function sortsByRank(connection: DriverConnection, { sql, parameters }: ParsedStatement): boolean {
+  const program = prepare(connection, `EXPLAIN ${sql}`).all(...parameters.map(() => null));
+  // The two instructions before `VFilter` load the index number and the number of arguments.
+  return program.some(
+    ({ opcode }, at) => opcode === 'VFilter' && (Number(program[at - 2]?.p1) & ORDER_BY_RANK) !== 0,
+  );
 }
 
 /** Repeats the term of each `ORDER BY rank`. The order is the same, but FTS5 leaves two terms to SQLite. */

@@ -3,7 +3,7 @@ import { messageOf } from '../platform/thrown-value.ts';
 import { DeferredKeys } from './deferred-keys.ts';
 import { DATE_FUNCTIONS, type Determinism, ROWID_MAX } from './determinism.ts';
 import { type DriverConnection, type DriverStatement, extendedCodeOf, prepare, quoteName } from './driver.ts';
-import { withoutRankSorter } from './ranked-search.ts';
+import { sortsByRank, withoutRankSorter } from './ranked-search.ts';
 import { type RunnerRole, unlessRefused } from './sql-runner.ts';
 import { isSymbol, isWord, type ParsedStatement, statementsOf, type Token } from './sql-text.ts';
 import {
@@ -35,6 +35,9 @@ interface Schema {
   readonly indexed: ReadonlySet<string>;
   readonly hasDeferredKeys: boolean;
   readonly hasTemporaries: boolean;
+  /** Whether an FTS5 table has the option `content`, with which its index can contradict its rows. */
+  readonly hasExternalContent: boolean;
+  readonly mentionsRank: boolean;
   /** Each returns a row if a virtual table, which cannot have a trigger as a guard, has too great a rowid. */
   readonly rowidChecks: readonly DriverStatement[];
 }
@@ -149,10 +152,15 @@ export class SecondRules implements RunnerRole {
     if (isIgnored(tokens)) return () => {};
     if (kindOf(tokens) === null) return introspectionOf(statement) ?? this.#actionOf(statement);
     unlessRefused(null, whyNotUnderSecondRules(tokens, this.#schema.shadows));
-    let sql = tokens.some((token) => isWord(token, 'rollback')) ? withoutRollback(text) : text;
-    if (this.#schema.shadows.size > 0 && kindOf(tokens) !== 'schema' && /rank/i.test(sql))
-      sql = withoutRankSorter(sql);
+    const { hasExternalContent, mentionsRank } = this.#schema;
+    const maySort = hasExternalContent && kindOf(tokens) !== 'schema' && (mentionsRank || /rank/i.test(text));
+    const aborting = tokens.some((token) => isWord(token, 'rollback')) ? withoutRollback(text) : text;
+    const sql = maySort ? withoutRankSorter(aborting) : aborting;
     const [rewritten = statement] = sql === text ? [] : statementsOf(sql);
+    if (maySort && sortsByRank(this.#connection, rewritten))
+      throw new CommandRefused(
+        'a command may not sort by the rank of FTS5 through a view, a trigger, an alias or a column number: write ORDER BY bm25(table)',
+      );
     return rewritten;
   }
 
@@ -322,6 +330,8 @@ function schemaOf(connection: DriverConnection): Schema {
       dated.flatMap((sql) => [...statementsOf(sql)].flatMap(({ tokens }) => indexedFunctionsOf(tokens))),
     ),
     hasDeferredKeys: texts.some((sql) => /deferred/i.test(sql)),
+    hasExternalContent: texts.some((sql) => /^CREATE VIRTUAL TABLE.*content/is.test(sql)),
+    mentionsRank: texts.some((sql) => /^CREATE (VIEW|TRIGGER).*rank/is.test(sql)),
     hasTemporaries: prepare(connection, TEMPORARIES).get() !== undefined,
     rowidChecks: shadows
       .filter((name) => /_(content|docsize|rowid)$/.test(name))

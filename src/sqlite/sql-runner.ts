@@ -61,16 +61,12 @@ export function queryRunner(
 ): SqlRunner {
   const admit = (statement: ParsedStatement): ParsedStatement =>
     introspectionOf(statement) ?? unlessRefused(statement, whyNotInQuery(statement.tokens));
-  const around: RunnerRole['around'] = ({ sql, parameters }, kind, run) => {
+  const around: RunnerRole['around'] = (statement, kind, run) => {
     try {
       return run();
     } catch (error) {
       // Real damage is not hidden by this for long: a command, a digest or any other query that meets it reports it.
-      if (
-        kind !== 'read' ||
-        classifyError(error) !== 'damage' ||
-        !sortsByRank(connection, sql, parameters.length)
-      )
+      if (kind !== 'read' || classifyError(error) !== 'damage' || !sortsByRank(connection, statement))
         throw error;
       spoiled?.();
       throw new CommandRefused(messageOf(error), { code: 'SQLITE_CORRUPT_VTAB', rawCode: 267 });

@@ -37,7 +37,17 @@ describe.runIf(isSupported)('a mistake under the second rules does not stop the 
     expect(() => driven.rows('SELECT * FROM best')).toThrow(corrupt);
     const speculation = (driven.machine as Sqlite<never, never, never, never>).speculate();
     expect(() => speculation.read((db) => db.prepare('SELECT * FROM best').all())).toThrow(corrupt);
-    expect(speculation.isOpen).toBe(false);
+    // With `node:sqlite`, the transaction can no longer write, so it must have ended.
+    if (speculation.isOpen) speculation.run(stamp, (db) => db.exec('DELETE FROM t'));
+    await driven.exec(
+      "CREATE TRIGGER g AFTER DELETE ON t BEGIN UPDATE t SET v = (SELECT rowid FROM f('a') ORDER BY rank); END",
+    );
+    for (const sql of [
+      'SELECT * FROM best',
+      "SELECT rank AS score FROM f('a') ORDER BY score",
+      'DELETE FROM t',
+    ])
+      expect(() => driven.apply(sql), sql).toThrow(/write ORDER BY bm25/);
     await driven.exec("INSERT INTO f (f) VALUES ('rebuild')");
     const ranked = "SELECT rowid FROM f('a') ORDER BY rank DESC";
     expect([driven.rows(ranked), driven.apply(ranked)]).toEqual(Array(2).fill([{ rowid: 2 }, { rowid: 1 }]));
