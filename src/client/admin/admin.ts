@@ -186,6 +186,10 @@ export class Admin implements AsyncDisposable {
     try {
       for await (const retryOf of this.#caller.call(plan, options)) trials.set(latest, { retryOf });
     } catch (error) {
+      if (error instanceof InvalidOptions && error.message.includes('stamps: no such option')) {
+        const why = `the leader, ${latest}, runs a release of Kontiki that has no stamps: upgrade every member first`;
+        throw new ActivationRefused(why, [latest], { reason: 'unsupported-version' });
+      }
       if (!(error instanceof InvalidOptions && error.message.includes('dryRun: no such option'))) throw error;
       const why = `the leader, ${latest}, runs a release of Kontiki that has no dry run: upgrade it first`;
       throw new ActivationRefused(why, [latest], { reason: 'no-trial-hook' });

@@ -5,7 +5,7 @@ import {
   transferLeaderCommand,
   upgradeCommand,
 } from '../../../../cli/operate/cluster/maintenance.ts';
-import { hooks } from '../../../../src/index.ts';
+import { hooks, InvalidOptions } from '../../../../src/index.ts';
 import { Total } from '../../../node/nodes.ts';
 import { Operator } from './operator.ts';
 
@@ -69,6 +69,27 @@ describe('the maintenance commands', () => {
       () => ({ stateMachine: Object.assign(new Total(), { [hooks]: migrating }) }),
     );
   });
+
+  it('activate stamps, or say that the leader runs a release without them', () =>
+    Operator.play(
+      async (operator) => {
+        const { leader } = operator.cluster;
+        const upgrade = () => operator.run(upgradeCommand, { version: '1', stamps: true });
+        const { activateVersion } = leader;
+        leader.activateVersion = () =>
+          Promise.reject(new InvalidOptions(['stamps: no such option; valid options are version']));
+        expect(await upgrade()).toMatchObject({
+          code: 1,
+          err: expect.stringContaining('upgrade every member first'),
+        });
+        leader.activateVersion = activateVersion;
+        expect(await upgrade()).toMatchObject({ code: 0, out: 'Version 1 is active, with stamps.\n' });
+        expect(leader.status().versions.active.stamped).toBe(true);
+      },
+      () => ({
+        stateMachine: Object.assign(new Total(), { [hooks]: { stamps: { mode: 'optional' } } as const }),
+      }),
+    ));
 
   it('tell agreed, unknown and diverged states apart, and name the repair', () => {
     const states = { a: new Versioned(), b: new Versioned(), c: new Versioned() };
