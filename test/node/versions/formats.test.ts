@@ -14,11 +14,19 @@ import {
   type SnapshotHead,
   withSnapshotHead,
 } from '../../../src/node/state/tables/snapshot-head.ts';
+import { StampTable } from '../../../src/node/state/time/stamp-table.ts';
 import type { SessionEntry } from '../../../src/raft/log/entry.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
-import { encodeActivation, initialVersions, parseActivation } from '../../../src/storage/library-format.ts';
+import {
+  encodeActivation,
+  encodeStampRecord,
+  initialVersions,
+  parseActivation,
+  parseStampRecord,
+} from '../../../src/storage/library-format.ts';
 import golden from '../../fixtures/versions/golden.json' with { type: 'json' };
+import { goldenFile } from '../../golden-file.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 // The golden bytes follow the layouts that the sources document. Never change them: add a new format instead.
@@ -100,6 +108,32 @@ describe('a snapshot head', () => {
     bytes[offset] = value;
     await expect(read(bytes)).rejects.toMatchObject({ reason });
   });
+});
+
+it('stamps have the golden bytes, and give a command the golden seed', async () => {
+  const stamp = { time: Date.UTC(2030, 1, 3), seed: '0123456789abcdef'.repeat(4) };
+  const stamped = { ...versions, stamped: true } as const;
+  const table = new StampTable();
+  table.set(stamp);
+  const current = {
+    activation: hex(encodeActivation({ ...stamped, stamp })),
+    record: hex(encodeStampRecord(stamp)),
+    snapshotHead: await written({ ...noSessions, versions: stamped }),
+    rows: [...table.freeze()].map(([key, bytes]) => [key, hex(bytes)]),
+    seeds: [8, 8, 9].map((index) => table.next(index).seed),
+  };
+  const stored = JSON.parse(
+    `${await goldenFile('versions/stamps.json', () => `${JSON.stringify(current, null, 2)}\n`)}`,
+  );
+  expect(current).toEqual(stored);
+  expect(parseActivation(Buffer.from(stored.activation, 'hex'))).toEqual({
+    format: 2,
+    stateMachine: 258,
+    stamped: true,
+    stamp,
+  });
+  expect(parseStampRecord(Buffer.from(stored.record, 'hex'))).toEqual(stamp);
+  expect(await read(Buffer.from(stored.snapshotHead, 'hex'))).toEqual({ ...noSessions, versions: stamped });
 });
 
 it('a feature query and its report have the golden bytes', () => {
