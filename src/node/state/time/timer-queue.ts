@@ -28,12 +28,17 @@ export class TimerQueue {
     return this.#heap.slice();
   }
 
-  /** Adds a timer whose name is not in the queue. */
-  add({ name, dueAt, ordinal }: PendingTimer): void {
-    const node = { name, dueAt, ordinal, position: this.#heap.length };
+  /**
+   * Adds a timer, and returns the one with the same name that it replaces. Deleting that one first would fill the map
+   * with empty slots, and V8 rehashes a map in one piece.
+   */
+  add({ name, dueAt, ordinal }: PendingTimer): PendingTimer | undefined {
+    const replaced = this.#byName.get(name);
+    const node = { name, dueAt, ordinal, position: replaced?.position ?? this.#heap.length };
     this.#byName.set(name, node);
-    this.#heap.push(node);
+    this.#heap[node.position] = node;
     this.#settle(node);
+    return replaced;
   }
 
   remove(name: string): PendingTimer | undefined {

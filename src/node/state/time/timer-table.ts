@@ -52,10 +52,10 @@ export class TimerTable implements LibraryTable {
   }
 
   set(name: string, delayMs: number): void {
-    this.cancel(name);
     this.#lastOrdinal += 1;
     const timer = { name, dueAt: this.#timeMs + delayMs, ordinal: this.#lastOrdinal };
-    this.#queue.add(timer);
+    const replaced = this.#queue.add(timer);
+    if (replaced !== undefined) this.#onChanged?.(String(replaced.ordinal), null);
     this.#onChanged?.(...rowOf(timer));
     this.#onChanged?.(...this.#clockRow());
   }
