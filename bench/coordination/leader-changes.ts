@@ -25,10 +25,7 @@ export async function benchLeaderChanges(directory: string, isShort: boolean): P
     const written = await ask<Losses>(writer, { kind: 'stop' });
     const read = await ask<Losses>(reader, { kind: 'stop' });
     row('writes', 'failed', 'watches failed', 'leases lost');
-    row(
-      ...[written.writes, written.failedWrites, read.failedWatches, read.lostLeases + written.lostLeases].map(
-        String,
-      ),
-    );
+    const losses = [written.failedWrites, read.failedWatches, read.lostLeases + written.lostLeases];
+    row(String(written.writes), ...losses.map(String));
   });
 }
