@@ -112,7 +112,7 @@ it('a client moves its subscriptions to a new leader in slices', async () => {
   const held: (() => void)[] = [];
   const clock = {
     ...platform.clock,
-    slices: { stepsMax: 10, schedule: (resume: () => void) => held.push(resume) },
+    slices: { stepsMax: 10, schedule: (resume: (sliceMs: number) => void) => held.push(() => resume(10)) },
   };
   const client = connect({
     members: cluster.members,
@@ -137,7 +137,10 @@ it('a client moves its subscriptions to a new leader in slices', async () => {
 it('a coordinator ends hundreds of watches and leases in slices', async () => {
   const cluster = await Cluster.ready(['n1']);
   const { clock } = cluster.clientPlatform('n1');
-  const slices = { stepsMax: 1, schedule: (resume: () => void) => clock.endOfTurn(resume) };
+  const slices = {
+    stepsMax: 1,
+    schedule: (resume: (sliceMs: number) => void) => clock.endOfTurn(() => resume(10)),
+  };
   const coordinator = new Coordinator(cluster.leader, { platform: { clock: { ...clock, slices } } });
   const { kv, leases } = coordinator;
   const watches = numbers(300).map(() => kv.watch());

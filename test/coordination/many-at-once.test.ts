@@ -88,7 +88,7 @@ describe('hundreds of watches and subscriptions', () => {
     const watches = many(() => collect(coordinator.kv.watch({ key: 'key' })));
     const observer = collect(coordinator.elections.observe('job'));
     await cluster.sleep(100);
-    await cluster.settle(Promise.all([coordinator.close(), cluster.node('n1').close()]));
+    await cluster.settle(Promise.all([coordinator.close(), cluster.leader.close()]));
     const errors = await cluster.settle(Promise.all([observer, ...watches].map(({ ended }) => ended)));
     expect(new Set(errors)).toEqual(new Set([null]));
   });
@@ -100,7 +100,7 @@ describe('hundreds of watches and subscriptions', () => {
       const platform = cluster.clientPlatform('c');
       const owner =
         kind === 'node'
-          ? cluster.node('n1')
+          ? cluster.leader
           : connect({ members: cluster.members, group: 'coordination', platform });
       const errors: unknown[] = [];
       let failedTogether = 0;

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { hooks, RaftNode } from '../../src/index.ts';
+import { hooks, RaftNode, type TimedMeta } from '../../src/index.ts';
 import { nodeClock } from '../../src/platform/node-clock.ts';
 import { nodeRandom } from '../../src/platform/node-random.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
@@ -20,7 +20,7 @@ function replica(options = {}) {
     wall: () => Date.now() + skippedMs,
     slices: {
       stepsMax: STEPS,
-      schedule(resume) {
+      schedule(resume: (sliceMs: number) => void) {
         yields += 1;
         setImmediate(resume, HOUR_MS);
       },
@@ -31,13 +31,13 @@ function replica(options = {}) {
     [hooks]: {
       events: { stream: {} },
       timers: {
-        fire({ name }) {
+        fire({ name }: { name: string }) {
           calls.push(['fire', yields]);
           fired.push(name);
         },
       },
     },
-    apply(timers: number, meta) {
+    apply(timers: number, meta: TimedMeta) {
       calls.push(['apply', yields]);
       for (let n = 0; n < timers; n += 1) meta.timers.set(`${n}`, HOUR_MS);
       for (let n = 0; n < timers; n += 1) meta.emit('stream', n);
@@ -49,17 +49,17 @@ function replica(options = {}) {
         yield Buffer.alloc(1024);
       }
     },
-    async restore(chunks) {
+    async restore(chunks: AsyncIterable<Uint8Array>) {
       for await (const _ of chunks) calls.push(['restore', yields]);
     },
   };
   return {
     fired,
     yields: () => yields,
-    skip: (ms) => {
+    skip: (ms: number) => {
       skippedMs += ms;
     },
-    mostPerSlice(hook) {
+    mostPerSlice(hook: string) {
       const slices = calls.filter(([name]) => name === hook).map(([, slice]) => slice);
       expect(slices.length).toBeGreaterThan(4 * STEPS);
       return Math.max(...slices.map((slice) => slices.filter((other) => other === slice).length));

@@ -3,13 +3,13 @@ import { Slices, sharedSlices } from '../../src/platform/slices.ts';
 import { runAtOnce, sortInSteps } from '../../src/platform/steps.ts';
 
 /** An event loop whose time advances only through `spend`. */
-function eventLoop(scheduler?) {
+function eventLoop(scheduler?: typeof sharedSlices) {
   let now = 0;
   let due: (() => void)[] = [];
-  const endOfTurn = (callback) => void due.push(callback);
+  const endOfTurn = (callback: () => void) => void due.push(callback);
   return {
     clock: { now: () => now, endOfTurn, slices: scheduler?.(endOfTurn) },
-    spend: (ms) => {
+    spend: (ms: number) => {
       now += ms;
     },
     /** Runs until nothing is due, and returns the length of each turn that took any time. */
@@ -29,7 +29,7 @@ function eventLoop(scheduler?) {
   };
 }
 
-function* steps(count, step) {
+function* steps(count: number, step: () => void) {
   for (let n = 0; n < count; n += 1) yield step();
   return count;
 }
@@ -52,7 +52,7 @@ describe('Slices', () => {
 
   it('shares one slice per turn among many jobs, and a short job does not wait for the long ones', async () => {
     const loop = eventLoop(sharedSlices);
-    const start = async (count) => {
+    const start = async (count: number) => {
       const slices = new Slices(loop.clock);
       await slices.next();
       await slices.run(steps(count, () => loop.spend(1)));
@@ -68,6 +68,6 @@ describe('Slices', () => {
 
 it.each([0, 1, 2, 3, 127, 128, 1000])('sortInSteps sorts %i items as a stable sort does', (length) => {
   const items = Array.from({ length }, (_, n) => ({ key: (n * 7919) % 31, n }));
-  const compare = (a, b) => a.key - b.key;
+  const compare = (a: { key: number }, b: { key: number }) => a.key - b.key;
   expect(runAtOnce(sortInSteps([...items], compare))).toEqual(items.toSorted(compare));
 });

@@ -13,7 +13,7 @@ it('memoryStorage keeps the bytes of a snapshot whose state machine reuses one b
       const chunk = Buffer.alloc(700);
       for (const letter of 'abc') yield chunk.fill(letter);
     },
-    async restore(chunks) {
+    async restore(chunks: AsyncIterable<Uint8Array>) {
       for await (const chunk of chunks) restored.push(Buffer.from(chunk));
     },
   };
