@@ -25,6 +25,8 @@ const shortHistory = scenario(
 );
 const brokenConnections = scenario('clients: 3, members: 0', '', '', ', lost-answers: 10%');
 const largeValues = scenario('clients: 4, members: 0, value-size: 256KiB', '', '', ', lost-answers: 5%');
+const manyWriters = scenario('clients: 6, members: 2', '');
+const smallEntries = scenario('clients: 3, members: 1, ttl: 500ms, entry-work-max: 1', '');
 const bulkWork = scenario(
   'clients: 1, members: 2, bulk-writers: 4',
   '',
@@ -57,6 +59,10 @@ export const coordinationCases: readonly (readonly [mutant: string, checker: str
   ['compaction-loses-an-event', 'watches-equal-log', shortHistory],
   ['watch-loses-deletions', 'watches-equal-log', shortHistory],
   ['snapshot-skips-events', 'watches-equal-log', shortHistory],
+  ['catch-up-skips-an-event', 'watches-equal-log', brokenConnections],
+  ['listed-change-is-repeated', 'watches-equal-log', manyWriters],
+  ['batch-mixes-up-revisions', 'watches-equal-log', brokenConnections],
+  ['postponed-work-is-forgotten', 'fenced-locks', smallEntries],
   ['lease-outlives-its-cluster', 'recovery-drill', replaced('empty')],
   ['revision-outlives-its-cluster', 'recovery-drill', replaced('restore')],
   ['restore-rewinds-revisions', 'recovery-drill', restore],
