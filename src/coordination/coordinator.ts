@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 import type { ReadOptions, RequestOptions } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
-import { processName } from '../platform/process-name.ts';
+import { processName } from '../platform/node-machine.ts';
 import { checkedText, checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
 import { Connection, type CoordinationCluster, unpinned } from './connection.ts';
 import { Elections } from './elections.ts';

@@ -1,5 +1,5 @@
 import { BlockList, isIP } from 'node:net';
-import { networkInterfaces } from 'node:os';
+import { hostname, networkInterfaces } from 'node:os';
 
 /** Whether `host` is an IP address that no network interface of this machine has. False for a host name. */
 export function isRemoteIp(host: string): boolean {
@@ -18,3 +18,6 @@ export function isRemoteIp(host: string): boolean {
 }
 
 const familyOf = (ip: string): 'ipv4' | 'ipv6' => (isIP(ip) === 6 ? 'ipv6' : 'ipv4');
+
+/** Returns the host name and the process id, as in `web-1:4711`. */
+export const processName = (): string => `${hostname().slice(0, 64)}:${process.pid}`;
