@@ -21,7 +21,9 @@ export class Upgrades implements Extension {
   readonly #divergence: Divergence;
   readonly #trials: Trials | undefined;
   readonly #timers: RefusedTimers | undefined;
-  readonly #stamps: Stamps | undefined;
+  #stamps: Stamps | undefined;
+  /** The machines that a drill has given a new cluster. Another machine may then run either cluster. */
+  #replaced: readonly NodeId[] | null = null;
   readonly #stateMachines = new Map<NodeId, VersionedKv>();
 
   constructor(run: SimulatedRun) {
@@ -50,6 +52,11 @@ export class Upgrades implements Extension {
         this.#stamps ?? [],
       ].flat(),
       newStateMachine: (machine) => this.#newStateMachine(machine),
+      // The new cluster uses the indexes again that the former one had after its backup or its survivors.
+      onClusterReplaced: (machines) => {
+        this.#stamps &&= new Stamps();
+        this.#replaced = machines;
+      },
     };
   }
 
@@ -59,6 +66,7 @@ export class Upgrades implements Extension {
     const { digest = false, refusedTimersPerMille = 0 } = scenario.cluster.hooks ?? {};
     const timers = this.#timers;
     const stamps = this.#stamps;
+    const isChecked = this.#replaced?.includes(machine) ?? true;
     const stateMachine = new VersionedKv({
       versions: this.#rollout.versionsOf(machine),
       hasDigest: digest,
@@ -69,7 +77,7 @@ export class Upgrades implements Extension {
       onStamp:
         stamps &&
         ((meta) => {
-          const violation = stamps.onApply(meta);
+          const violation = isChecked ? stamps.onApply(meta) : null;
           if (violation !== null) report(stamps.name, `on ${machine}, ${violation}`);
         }),
       onWrongVersion: (message) => this.#rollout.report(`on ${machine}, ${message}`),
