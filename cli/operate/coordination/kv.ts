@@ -56,7 +56,13 @@ export function kvDelCommand(args: ArgumentsOf<typeof kvDel>, env: CliEnvironmen
       const { revision, deleted } = await (args.inPages && args.prefix !== undefined
         ? deleteInPages(kv, args.prefix, context)
         : kv.delete(selector, { ifRevision, signal }).catch((error: unknown) => {
-            if (!(error instanceof CoordinationRefused && error.reason === 'transaction-too-large' && args.prefix))
+            if (
+              !(
+                error instanceof CoordinationRefused &&
+                error.reason === 'transaction-too-large' &&
+                args.prefix
+              )
+            )
               throw error;
             throw new CoordinationRefused(
               error.reason,
