@@ -83,7 +83,7 @@ export class ReplicaLink {
   readonly id: NodeId;
   /** Set by the owner once it has accepted the connected replica as one of the client's cluster. */
   isAdmitted = false;
-  /** What the connected replica has announced. */
+  /** The latest notice from the connected replica. */
   notice: Notice = NO_NOTICE;
   readonly #settings: LinkSettings;
   readonly #owner: LinkOwner;

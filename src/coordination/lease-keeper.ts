@@ -69,7 +69,7 @@ export class LeaseKeeper {
    * the cluster waits at least ttl / (1 + r) of true time, and the holder at most its own delay / (1 - r).
    */
   readonly trustedShare: number;
-  /** Those that have not ended belong to the current cluster, so their ids are unique. */
+  /** The leases that have not ended belong to the current cluster, so their ids are unique. */
   readonly #held = new Map<number, HeldLease>();
   readonly #groups = new Map<number, RenewalGroup>();
   #openBatch: RenewalBatch | null = null;

@@ -30,6 +30,6 @@ export interface Clock {
 export interface SliceScheduler {
   /** Calls `resume` once, no earlier than `Clock.endOfTurn` would, with the milliseconds for which the job may run. */
   schedule(resume: (sliceMs: number) => void): void;
-  /** Ends a slice after this many steps, even if it has time left. This is for clocks that stand still while code runs. */
+  /** Ends a slice after this many steps, even if it has time left. This is for clocks that do not advance while code runs. */
   readonly stepsMax?: number | undefined;
 }

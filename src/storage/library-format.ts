@@ -37,7 +37,7 @@ export interface Versions {
 export interface Stamp {
   /** The leader's clock, in whole milliseconds since the Unix epoch. It goes back if a leader's clock is wrong. */
   readonly time: number;
-  /** 64 hexadecimal digits that nobody could predict before the entry was appended. Every call gets its own. */
+  /** 64 hexadecimal digits that were unpredictable before the entry was appended. Every call gets its own. */
   readonly seed: string;
 }
 

@@ -43,7 +43,7 @@ describe('Slices', () => {
     expect(await result).toBe(35);
   });
 
-  it('yields after `stepsMax` steps on a clock that stands still', () => {
+  it('yields after `stepsMax` steps on a clock that does not advance', () => {
     const slices = new Slices(eventLoop(() => ({ stepsMax: 3, schedule: () => {} })).clock);
     expect([slices.isOver(), slices.isOver(), slices.isOver()]).toEqual([false, false, true]);
     slices.begin();

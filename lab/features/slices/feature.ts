@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { integer } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 
-/** `cluster.slices`: makes the replicas' long work yield, which it never does on a clock that stands still. */
+/** `cluster.slices`: makes the replicas' long work yield, which it never does otherwise in virtual time. */
 export const slicesFeature: Feature = {
   name: 'slices',
   settings: {

@@ -26,7 +26,7 @@ export interface FoundTargets {
   readonly failures: readonly (DialledReplica & { readonly error: KontikiError | null })[];
 }
 
-/** What one server says about itself. */
+/** One server's description of itself. */
 interface Identity extends Omit<Target, 'endpoints'> {
   /** Present only for a host. See `HostReport`. */
   readonly origins?: readonly string[];
@@ -121,7 +121,7 @@ const distinct = (servers: readonly DialledReplica[]): DialledReplica[] => [
   ...new Map(servers.map(({ id, address }) => [keyOf({ id, address }), { id, address }])).values(),
 ];
 
-/** A founder that has lost its disk may bootstrap again. Its endpoint is not stale, because `main` still lists it. */
+/** An initial member that has lost its disk may bootstrap again. Its endpoint is not stale, because `main` still lists it. */
 function isStray({ endpoints, listed }: Target, main: Target): boolean {
   const isSmaller = endpoints.length < main.endpoints.length && listed.length < main.listed.length;
   return (

@@ -18,7 +18,7 @@ export interface Notice {
 export type LongQueries = 'none' | 'some' | 'all';
 
 export const NOTICE_ID = 0;
-/** What holds for a replica that has sent no notice. */
+/** The defaults for a replica that has sent no notice. */
 export const NO_NOTICE: Notice = { longQueries: 'none', takesPriority: false };
 
 /** On the wire, the notice has one byte for each field. The first is an index into this list. */

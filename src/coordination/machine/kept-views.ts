@@ -22,7 +22,7 @@ interface View {
 }
 
 const VIEWS_MAX = 1024;
-/** What all views together may keep in memory beyond one copy of the store, in old values and again in tree nodes. */
+/** The memory limit of all views beyond one copy of the store. It applies to old values and to tree nodes separately. */
 const EXTRA_BYTES_MAX = 256 * 1024 * 1024;
 /** The size of the tree nodes that one change copies, and of those of a whole tree per key. Both are estimates. */
 const NODE_BYTES = { perChange: 1024, perKey: 32 };

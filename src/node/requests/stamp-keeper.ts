@@ -4,7 +4,7 @@ import { encodeStampRecord } from '../../storage/library-format.ts';
 import { newStamp, type StampSource } from '../state/time/stamp-table.ts';
 
 /**
- * Stands in for the Raft core when the leader proposes a batch, and puts a stamp record before the batch, in the same
+ * Wraps the Raft core when the leader proposes a batch, and puts a stamp record before the batch, in the same
  * append. Batches of the same term and millisecond share a record.
  */
 export class StampKeeper implements Pick<Raft, 'propose'> {

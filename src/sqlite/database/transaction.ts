@@ -37,7 +37,7 @@ export interface TransactionSettings {
 
 const LOCAL = { consistency: 'local' } as const;
 
-/** It keeps its writes, so that it can continue on another replica, and proposes them as one command. */
+/** A transaction keeps its writes, so that it can continue on another replica, and proposes them as one command. */
 export class Transaction implements SqlTransaction {
   readonly #link: ClusterLink;
   readonly #held: HeldTicket;
