@@ -15,6 +15,7 @@ import { FailureIsFinal } from './premises/failure-is-final.ts';
 import { LogJustified } from './premises/log-justified.ts';
 import { ReadConfirmed } from './premises/read-confirmed.ts';
 import { ReadIndex } from './premises/read-index.ts';
+import { RefusalConfirmed } from './premises/refusal-confirmed.ts';
 import { StalenessBound } from './premises/staleness-bound.ts';
 import { VoteJustified } from './premises/vote-justified.ts';
 import { CoreInvariants } from './raft/core-invariants.ts';
@@ -73,6 +74,7 @@ export function premiseCheckers(scenario: Scenario, history: History): Checker[]
     new LogJustified(),
     new ReadIndex(staysWithinDrift(timeline, cluster.clockDriftPerMille ?? 0)),
     new ReadConfirmed(isTimed),
+    new RefusalConfirmed(hasTrueClocks(scenario)),
     new FailureIsFinal(history, (payload) => codec.decode(payload)),
     ...(hasTrueClocks(scenario) ? [new StalenessBound()] : []),
   ];

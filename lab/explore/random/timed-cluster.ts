@@ -6,6 +6,7 @@ import { CheckerSet } from '../../checkers/checker-set.ts';
 import { DamageRemembered } from '../../checkers/durability/damage-remembered.ts';
 import { LogJustified } from '../../checkers/premises/log-justified.ts';
 import { ReadConfirmed } from '../../checkers/premises/read-confirmed.ts';
+import { RefusalConfirmed } from '../../checkers/premises/refusal-confirmed.ts';
 import { StalenessBound } from '../../checkers/premises/staleness-bound.ts';
 import { VoteJustified } from '../../checkers/premises/vote-justified.ts';
 import { CoreInvariants } from '../../checkers/raft/core-invariants.ts';
@@ -49,6 +50,7 @@ export class TimedCluster implements Surroundings {
       new VoteJustified(true),
       new LogJustified(),
       new ReadConfirmed(true),
+      new RefusalConfirmed(true),
       new StalenessBound(RATE_MIN),
       new LeaseExclusive(),
       new MessagesHandled(),
@@ -81,21 +83,21 @@ export class TimedCluster implements Surroundings {
   perform(text: string): { readonly replica?: TimedReplica; readonly outcome?: Outcome } {
     const [verb = '', id = '', ...words] = text.split(' ');
     const replica = this.replicas.find((one) => one.id === id);
-    if (replica !== undefined && TimedReplica.actionNames.includes(verb))
+    if (replica !== undefined && TimedReplica.accepts(verb, words, this.replicas))
       return this.#after(replica, replica.take(verb, words));
     const isDelivery = verb === 'deliver' || verb === 'duplicate';
     const envelope = isDelivery
       ? this.find(text).find((one) => text === `${verb} ${messageText(one)}`)
       : undefined;
     if (envelope !== undefined) return this.deliver(envelope, verb === 'duplicate');
-    if (verb === 'wait' && /^\d+$/.test(id)) this.nowMs += Number(id);
+    if (verb === 'wait' && /^\d{1,9}$/.test(id)) this.nowMs += Number(id);
     else if (text === 'heal') this.#heal();
     else {
       const deliveries = this.network.slice(-20).map((one) => `deliver ${messageText(one)}`);
       throw new ImpossibleStep(text, [
         'wait MS',
         'heal',
-        `${TimedReplica.actionNames.join('|')} REPLICA`,
+        `${TimedReplica.actionNames.join('|')} REPLICA ARGUMENTS`,
         ...deliveries,
       ]);
     }

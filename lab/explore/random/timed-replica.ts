@@ -109,6 +109,21 @@ export class TimedReplica extends Replica {
 
   static readonly actionNames = Object.keys(this.#actions);
 
+  /** Returns whether a step of a trace is valid. A wrong argument would otherwise be reported as a bug in the core. */
+  static accepts(action: string, words: readonly string[], replicas: readonly TimedReplica[]): boolean {
+    const id = `(${replicas.map((one) => one.id).join('|')})`;
+    const patterns: Record<string, string> = {
+      change: `( (add|learn|remove|promote|demote|replace|update) ${id})+`,
+      transfer: `( ${id})?`,
+      repair: ` ${id}`,
+      'abandon-repair': `( ${id})?`,
+      stall: ' (storage|state-machine)',
+    };
+    if (!TimedReplica.actionNames.includes(action)) return false;
+    const pattern = patterns[action] ?? '( [0-9]{1,4}){0,2}';
+    return new RegExp(`^${pattern}$`).test(['', ...words].join(' '));
+  }
+
   readonly #cluster: Surroundings;
   readonly #traits: Traits;
   #offsetMs = 0;
@@ -194,8 +209,8 @@ export class TimedReplica extends Replica {
 
   protected override send(envelope: Envelope): void {
     const { message } = envelope;
-    if (message.kind === 'JoinAnswer' && message.answer !== 'boot-went-back') return;
-    this.#cluster.network.push(envelope);
+    if (message.kind !== 'JoinAnswer' || message.answer === 'boot-went-back')
+      this.#cluster.network.push(envelope);
     this.observe({ kind: 'sent', envelope });
   }
 
