@@ -166,8 +166,13 @@ export class TimedCluster implements Surroundings {
         if (state.repairing && state.leader !== null) this.act('abandon-repair', id);
       }
     }
-    // A change that ended meanwhile may need a damaged disk for its quorum (docs/reference/guarantees.md).
-    if (lack !== null && this.canRecover())
+    // An unfinished change that lost its leader may need a lost or damaged disk (docs/reference/guarantees.md).
+    const commitIndex = Math.max(...this.replicas.map(({ state }) => state.commitIndex));
+    const isChanging = this.replicas.some(
+      ({ state }) => (state.configurations.at(-1)?.index ?? 0) > commitIndex,
+    );
+    const isExcused = isChanging && this.leader === undefined && !this.canRecover();
+    if (lack !== null && !isExcused)
       this.failure ??= { checker: 'recovery', message: `${RECOVERY_MS} ms after the last fault, ${lack}` };
   }
 

@@ -6,6 +6,12 @@ import type { RaftState } from '../../raft/state.ts';
 import type { WaitingBoot } from '../base/replica-handle.ts';
 import { quorumOf } from './quorum-status.ts';
 
+/** A damaged replica does not campaign, so it cannot tell which members would respond. */
+const DAMAGED =
+  'the disk of this replica lost entries, so it cannot lead, and votes only for a candidate that is known to have them. ' +
+  'Start every member that is down. If that elects no leader, stop them all, and give their directories and those of ' +
+  'recently removed members to `kontiki recover`';
+
 /**
  * Explains why reads are not being granted, for error messages. `running` is null while the storage is being
  * reopened.
@@ -56,6 +62,7 @@ export function whyNoLeader(running: WaitingBoot | null): string {
   // fix.
   if (!reachable && missing.every(({ id }) => runsAsOtherIncarnation(state, id)))
     return describeLoneSurvivor(state);
+  if (state.hardState.missing !== undefined) return DAMAGED;
   const silent = missing.map(({ id }) => {
     const addresses = listed.filter((member) => member.id === id).map(({ address }) => address);
     return `${id} at ${addresses.join(' or ')}`;

@@ -8,7 +8,9 @@ import { commitRecoveredPosition } from '../log/committed-position.ts';
 import type { ConfigurationEntry, Index, Term, TermRun } from '../log/entry.ts';
 import { extendUncached, termAt } from '../log/log.ts';
 import { emitConfigurationChanged, setMissing, truncateStorageToLogEnd } from '../log/log-changes.ts';
+import { isVoter } from '../membership/configuration.ts';
 import { cancelRead, requestRead } from '../reads/waiting-reads.ts';
+import type { RaftState } from '../state.ts';
 
 /**
  * Recovery of a replica whose disk lost entries that it may have acknowledged (docs/internals/decisions/0010). Its log
@@ -107,6 +109,30 @@ export function resolveMissingEnd(context: Context, readId: RequestId, index: In
   state.endAsked = null;
   if (state.hardState.missing !== undefined) setMissing(state, { term: state.hardState.term, index });
   return true;
+}
+
+/**
+ * Limits the acknowledgement of a replica that needs the current leader to determine where its log ended. Until that
+ * end is durable, the replica does not acknowledge an uncommitted configuration that makes or keeps it a voter. A
+ * leader that is no longer a voter steps down once the configuration is committed (dissertation 4.2.2). If the new
+ * majority needed this replica, which would then vote for no candidate, no successor could be elected.
+ *
+ * Acknowledging less is always safe: to the leader it looks like a slow disk, so the commit rule (paper 5.4.2) only
+ * waits longer. The wait ends, because a leader appends a configuration only after it has committed an entry of its
+ * term, and can then answer the ReadIndex request with heartbeats alone (dissertation 6.4). A configuration of an
+ * earlier term is not held back, because the leader's first commit may need this acknowledgement.
+ */
+export function limitAcknowledgement(state: RaftState, matchIndex: Index): Index {
+  const { hardState, durable, configurations, commitIndex, log, self } = state;
+  const isEndUnknown = ({ missing }: HardState): boolean =>
+    missing?.index === null && missing.term === hardState.term;
+  const latest = configurations[configurations.length - 1];
+  if (latest === undefined || latest.index <= commitIndex || latest.index > matchIndex) return matchIndex;
+  const mustWait =
+    (isEndUnknown(hardState) || isEndUnknown(durable.hardState)) &&
+    termAt(log, latest.index) === hardState.term &&
+    isVoter(latest.configuration, self);
+  return mustWait ? latest.index - 1 : matchIndex;
 }
 
 /**

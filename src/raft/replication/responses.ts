@@ -5,6 +5,7 @@ import { acknowledgeableIndex, isVoteDurable } from '../log/durability-rules.ts'
 import { failsOverFast } from '../options.ts';
 import { stampNow } from '../reads/freshness.ts';
 import type { RaftState } from '../state.ts';
+import { limitAcknowledgement } from './damage.ts';
 
 /**
  * Sends the vote requests, votes and acknowledgements that were waiting for a disk write, once the term, vote
@@ -25,8 +26,9 @@ export function sendDurableResponses(context: Context): void {
 function acknowledge(context: Context): void {
   const { state } = context;
   const { acknowledgement } = state.owed;
-  const matchIndex = acknowledgeableIndex(state);
-  if (acknowledgement === null || matchIndex === null) return;
+  const durableIndex = acknowledgeableIndex(state);
+  if (acknowledgement === null || durableIndex === null) return;
+  const matchIndex = state.lostEntries ? limitAcknowledgement(state, durableIndex) : durableIndex;
   const { leader, round, saidMatchIndex, appendOwed } = acknowledgement;
   const { verifiedIndex } = state;
   const { term } = state.hardState;

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { MissingEntries } from '../../../src/raft/effect.ts';
 import type { Message } from '../../../src/raft/message.ts';
 import { isPastMissing, missingAtStart } from '../../../src/raft/replication/damage.ts';
+import { ChangingCluster } from '../changing-cluster.ts';
 import type { Cluster } from '../cluster.ts';
 import { clusterWithLeader, without } from '../cluster-with-leader.ts';
 import { command } from '../sample-log.ts';
@@ -320,3 +321,21 @@ describe('a replica whose disk lost entries', () => {
     expect(cluster.replica('n2').disk.hardState).not.toHaveProperty('missing');
   });
 });
+
+test.each(['remove', 'demote'])(
+  'a change to %s the leader waits for a damaged voter that the new majority needs',
+  (verb) => {
+    const cluster = new ChangingCluster('abc');
+    cluster.elect('a');
+    cluster.propose('a', 'lost');
+    cluster.run(200);
+    cluster.crash('b');
+    cluster.damage('b', 3, 3, true);
+    cluster.start('b');
+    cluster.change('a', { [verb]: ['a'] });
+    cluster.run(500, ({ message }) => message.kind !== 'ReadIndexRequest');
+    expect(cluster.core('a').state.role).toBe('leader');
+    cluster.runUntil(() => ['b', 'c'].some((id) => cluster.core(id).state.role === 'leader'));
+    expect(cluster.outcome('a')).toBe('completed');
+  },
+);
