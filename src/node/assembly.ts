@@ -97,6 +97,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       transport,
       clock,
       random: platform?.random ?? nodeRandom(),
+      releasedBy: new Map(),
       observer,
       isHosted: hostingOf(options) !== undefined,
       storageStallMs: options.storageStallMs ?? 2 * raft.electionTimeoutMaxMs,

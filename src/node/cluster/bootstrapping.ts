@@ -1,7 +1,7 @@
 import type { BootstrapWaiting, DifferingList } from '../../common/status/bootstrap.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { Timer } from '../../platform/timer.ts';
-import type { GroupId, NodeId, ReplicaId } from '../../raft/identity.ts';
+import type { ClusterId, GroupId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
 import type {
   BootstrapAnswer,
@@ -29,6 +29,8 @@ export interface BootstrappingSettings {
   readonly clock: Clock;
   readonly raft: RaftOptions;
   readonly transport: Pick<Transport, 'callers' | 'callsAgainWithinMs'>;
+  /** See `ClusterStartupSettings`. */
+  readonly releasedBy?: ReadonlyMap<ClusterId, NodeId>;
 }
 
 export interface BootstrappingActions {
@@ -65,10 +67,11 @@ export class Bootstrapping {
   #stopped = false;
 
   constructor(settings: BootstrappingSettings, actions: BootstrappingActions) {
-    this.#waitTimer = new Timer(settings.clock);
+    const { transport, clock, raft, releasedBy } = settings;
+    this.#waitTimer = new Timer(clock);
     this.#settings = settings;
     this.#actions = actions;
-    this.#detector = new ExistingClusterDetector(settings.transport, settings.clock, settings.raft);
+    this.#detector = new ExistingClusterDetector(transport, clock, raft, releasedBy);
   }
 
   /**

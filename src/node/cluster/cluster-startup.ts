@@ -29,6 +29,11 @@ export interface ClusterStartupSettings extends DiagnosticsSettings {
   readonly transport: Pick<Transport, 'setIdentity' | 'callers' | 'callsAgainWithinMs' | 'whyUnreachable'>;
   readonly raft: RaftOptions;
   readonly random: Random;
+  /**
+   * The clusters whose ids this node has given up, each with the bootstrap coordinator that told it to. The map
+   * outlives a boot, because giving up an id wipes the storage.
+   */
+  readonly releasedBy: Map<ClusterId, NodeId>;
 }
 
 /**
@@ -73,7 +78,11 @@ export class ClusterStartup implements BootService {
           actions.emit('joining', { from, answer, leader });
         },
         retired: () => actions.stop(Retired.replaced(boot.self)),
-        bootRolledBack: actions.wipeAndReopen,
+        bootRolledBack: (coordinator) => {
+          const { clusterId } = boot.core.state;
+          if (coordinator !== null && clusterId !== null) settings.releasedBy.set(clusterId, coordinator);
+          actions.wipeAndReopen();
+        },
         removed: () => {
           actions.stopAfterDrain(new Removed());
           actions.emit('removed', { configuration: latestConfiguration(boot.core.state) });

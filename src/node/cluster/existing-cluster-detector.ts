@@ -4,6 +4,7 @@ import { type ClusterId, type NodeId, type ReplicaId, sameMember } from '../../r
 import type { Envelope, Message } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import type { Transport } from '../../transport/contract.ts';
+import { isCreatedBy } from './cluster-id.ts';
 
 type CallerSource = Pick<Transport, 'callers' | 'callsAgainWithinMs'>;
 
@@ -36,16 +37,28 @@ export function reportsEmptyLog(message: Message): boolean {
  * remembered for as long as this process runs. A peer that only connected, and sent no message, is dropped
  * once another server without a cluster has taken its id. That peer's data is gone, and if it had any, it or
  * its leader would have sent this replica a message within an election timeout.
+ *
+ * The creator of a cluster is ignored once a bootstrap coordinator with the same id has released this replica
+ * from that cluster. The coordinator answered a request that named the cluster, so it runs in the creator's
+ * place, and whatever still arrives from the creator was delayed. Had it arrived in time, the replica would
+ * have discarded it with its old incarnation. Every other member of that cluster still counts.
  */
 export class ExistingClusterDetector {
   /** The time by which an existing cluster that lists this replica will have made contact. */
   readonly waitUntil: number;
   readonly #transport: CallerSource;
   readonly #clock: Clock;
+  readonly #releasedBy: ReadonlyMap<ClusterId, NodeId> | undefined;
   readonly #known = new Map<NodeId, KnownPeer>();
   readonly #emptyPeers = new Map<NodeId, ReplicaId>();
 
-  constructor(transport: CallerSource, clock: Clock, { electionTimeoutMaxMs }: RaftOptions) {
+  constructor(
+    transport: CallerSource,
+    clock: Clock,
+    { electionTimeoutMaxMs }: RaftOptions,
+    releasedBy?: ReadonlyMap<ClusterId, NodeId>,
+  ) {
+    this.#releasedBy = releasedBy;
     this.#transport = transport;
     this.#clock = clock;
     // If the transport does not report incoming connections, an existing cluster can be detected only by its
@@ -91,6 +104,7 @@ export class ExistingClusterDetector {
   }
 
   #record(member: ReplicaId, clusterId: ClusterId, sentMessage: boolean): void {
+    if (this.#releasedBy?.get(clusterId) === member.id && isCreatedBy(member.incarnation, clusterId)) return;
     const emptyPeer = this.#emptyPeers.get(member.id);
     if (emptyPeer !== undefined && sameMember(emptyPeer, member)) return;
     const sentBefore = this.#known.get(member.id)?.sentMessage === true;

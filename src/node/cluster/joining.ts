@@ -39,8 +39,10 @@ export interface JoiningActions {
   /**
    * Called when the answer to a join request shows that this replica's disk was copied or rolled back. The
    * storage must be wiped, and the replica must take a new incarnation.
+   *
+   * @param coordinator - The sender if it has no cluster, and so releases this replica from an abandoned one.
    */
-  bootRolledBack(): void;
+  bootRolledBack(coordinator: string | null): void;
   /** Called when this replica learns that it has been removed from the cluster. */
   removed(): void;
   /** Called when the list of peers to contact has changed. */
@@ -134,8 +136,8 @@ export class Joining {
     if (!this.#requesting && message.answer !== 'boot-went-back') return;
     // A sender without a cluster id is a bootstrap coordinator, which uses this answer to make replicas wipe
     // the id of a cluster that never started (see `BootstrapCoordinator`). Obey it only if the log is empty.
-    if (message.answer === 'boot-went-back' && envelope.clusterId === null && !hasEmptyLog(this.#state))
-      return;
+    const coordinator = envelope.clusterId === null ? envelope.from.id : null;
+    if (message.answer === 'boot-went-back' && coordinator !== null && !hasEmptyLog(this.#state)) return;
     this.#actions.answered(envelope.from.id, message);
     const { leader } = message;
     const isNewLeader = leader?.id !== this.#leader?.id || leader?.address !== this.#leader?.address;
@@ -144,7 +146,7 @@ export class Joining {
       if (this.#hints !== NO_HINTS) this.#setHints();
     }
     if (message.answer === 'retired') this.#actions.retired();
-    else if (message.answer === 'boot-went-back') this.#actions.bootRolledBack();
+    else if (message.answer === 'boot-went-back') this.#actions.bootRolledBack(coordinator);
     else if (message.answer === 'waiting-for-operator' && wasRemoved(this.#state) && !this.#wasJustAdded())
       this.#actions.removed();
   }
