@@ -17,7 +17,11 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     '(true &&',
   ],
   'due-snapshot-lost-at-restart': ['src/node/state/snapshots/snapshot-taker.js', 'this.#count(at, 0);', ';'],
-  'late-heartbeat-blocks-bootstrap': ['lab/world/simulated/late-contact.js', 'restart(replica);', ';'],
+  'late-heartbeat-blocks-bootstrap': [
+    'src/node/cluster/cluster-startup.js',
+    'settings.releasedBy.set(clusterId, coordinator);',
+    ';',
+  ],
   'leader-loses-its-snapshot-file': [
     'src/node/runtime/effect-runner.js',
     'this.#replaceIfLost(snapshot, error)',

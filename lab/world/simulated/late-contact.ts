@@ -19,7 +19,10 @@ const PATIENCE_MS = 5_000;
  */
 export class LateContact {
   readonly #options: LateContactOptions;
-  /** The current incarnation on each machine, and whether its storage was opened without a cluster id. */
+  /**
+   * The current incarnation on each machine, and whether it started without a cluster id. One that has just been released
+   * from a cluster does not count as empty, because it must ignore the lost server without help.
+   */
   readonly #servers = new Map<NodeId, { readonly incarnation: Incarnation; readonly isEmpty: boolean }>();
   readonly #lost = new Set<Incarnation>();
   readonly #contacted = new Set<NodeId>();
@@ -38,7 +41,9 @@ export class LateContact {
     const { observation } = world;
     if (observation.kind === 'opened') {
       const { incarnation, clusterId } = observation.identity;
-      this.#servers.set(replica, { incarnation, isEmpty: clusterId === null });
+      const isReleased =
+        server !== undefined && server.incarnation !== incarnation && !this.#lost.has(server.incarnation);
+      this.#servers.set(replica, { incarnation, isEmpty: clusterId === null && !isReleased });
     }
     if (observation.kind !== 'received' || server?.isEmpty !== true || this.#contacted.has(replica)) return;
     const { from, to } = observation.envelope;

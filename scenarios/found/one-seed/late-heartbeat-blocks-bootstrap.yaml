@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # The bootstrap node loses the only copy of the first entry, and the others abandon its cluster. One of its heartbeats then arrives
-# late. The empty receiver must assume that this cluster exists, and blocks the next bootstrap until an operator restarts it
+# late. The empty receiver once took that for an existing cluster, and blocked the next bootstrap
 # (docs/internals/identity.md). Seed 2 has that timing. Its run ends as undecided when the second cluster is created, because the
 # checkers follow only one. With some other seeds the first entry itself arrives late, and a restart does not unblock the bootstrap.
 name: late-heartbeat-blocks-bootstrap

@@ -14,9 +14,10 @@ const wiped: WorldObservation = { atMs: 0, replica: 'n1', kind: 'wiped' };
 const released = opened('n2', 'new', null);
 
 test.each([
-  ['an empty replica that a lost server contacts', [wiped, released, heartbeat], false, ['n2']],
-  ['no replica once an entry is committed', [wiped, released, heartbeat], true, []],
-  ['no replica that a living server contacts', [released, heartbeat], false, []],
+  ['a restarted replica that a lost server contacts', [wiped, released, released, heartbeat], false, ['n2']],
+  ['no replica that remembers its release', [wiped, released, heartbeat], false, []],
+  ['no replica once an entry is committed', [wiped, released, released, heartbeat], true, []],
+  ['no replica that a living server contacts', [released, released, heartbeat], false, []],
   ['no replica that was contacted before it gave up the cluster', [wiped, heartbeat, released], false, []],
 ])('the operator restarts %s', (_, events, commitsMeanwhile, expected) => {
   const restarted: string[] = [];
