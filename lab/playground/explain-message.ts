@@ -109,7 +109,7 @@ function voteRefusalReason(
     return `It is already in term ${state.term} (paper 5.1)`;
   }
   if (state.inVoteHoldOff)
-    return "It has just started, and a leader's lease may still depend on it not voting (dissertation 6.4.1)";
+    return 'It has just started, and a read lease may still depend on it not voting (dissertation 6.4.1)';
   if (state.hasRecentLeader)
     return 'It had contact with a leader within the election timeout (dissertation 4.2.3)';
   const hasVoted = request.term === state.term && state.votedFor !== null && state.votedFor !== candidate;

@@ -41,7 +41,7 @@ export interface StateBefore {
   /** Whether the replica is the leader, or had contact with one so recently that it refuses to vote. */
   readonly hasRecentLeader: boolean;
   /**
-   * Whether the replica started so recently that it refuses to vote, because a leader's lease from before the
+   * Whether the replica started so recently that it refuses to vote, because a read lease from before the
    * restart may still be valid.
    */
   readonly inVoteHoldOff: boolean;

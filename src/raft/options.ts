@@ -4,7 +4,7 @@ import { formatValue } from './option-validation.ts';
 export interface RaftOptions {
   /**
    * The minimum election timeout, in milliseconds. It is also how long a follower refuses to vote after a
-   * heartbeat, which leader leases rely on.
+   * heartbeat, which read leases rely on.
    *
    * A restarted replica honours that hold-off by not voting for this long after it starts. Restarting with a
    * smaller value can therefore cut short a hold-off given under the larger one. If you use lease reads,

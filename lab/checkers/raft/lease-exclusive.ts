@@ -4,7 +4,7 @@ import { holdsLease } from '../../../src/raft/reads/lease.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
 
 /**
- * Checks that leader leases do not overlap with a newer leader. A lease that lasts too long causes a stale
+ * Checks that read leases do not overlap with a newer leader. A lease that lasts too long causes a stale
  * read only if a client reads at exactly that moment, so this checker inspects the lease directly: at each
  * step of a leader that considers its lease valid, no later term may have a leader.
  *

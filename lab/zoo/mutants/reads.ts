@@ -1,6 +1,6 @@
 import type { Mutant } from '../mutant.ts';
 
-/** Bugs in linearizable reads and leader leases. */
+/** Bugs in linearizable reads and read leases. */
 export const readMutants: readonly Mutant[] = [
   {
     name: 'clock-back-and-the-lease-stays',

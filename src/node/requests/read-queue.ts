@@ -222,7 +222,7 @@ export class ReadQueue<Query, Answer> {
 
   /**
    * Records the read index that the Raft core granted to one batch of reads. Batches requested earlier keep
-   * waiting for their own grant, because this one may rest on a leader lease, which is not enough for reads
+   * waiting for their own grant, because this one may rest on a read lease, which is not enough for reads
    * that asked for confirmation by a quorum.
    */
   granted(readId: RequestId, index: Index): void {

@@ -242,7 +242,7 @@ export class Replica implements ReplicaHandle {
 
   /**
    * Returns the current time, to pass to the Raft core with an input. First tells the core of any jump of the
-   * wall clock, such as after a suspension of the machine, because a leader lease may have expired during
+   * wall clock, such as after a suspension of the machine, because a read lease may have expired during
    * that time.
    */
   #now(core: Raft): number {

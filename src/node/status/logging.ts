@@ -238,5 +238,5 @@ function describeClockAnomaly({ anomaly, byMs }: RaftNodeEvents['clock-anomaly']
       : byMs < 0
         ? 'the wall clock was set back by'
         : 'the machine was suspended, or the wall clock was set forward, by';
-  return `${cause} ${duration}: any leader lease ends, and the hold-off on voting for another leader restarts`;
+  return `${cause} ${duration}: any read lease ends, and the hold-off on voting for another leader restarts`;
 }

@@ -47,7 +47,7 @@ export function holdOffEnd({ options }: RaftState, sentAt: number, holdOffMs: nu
 }
 
 /**
- * Ends the leader's lease after a clock anomaly, because the leader can no longer tell when the followers'
+ * Ends the read lease after a clock anomaly, because the leader can no longer tell when the followers'
  * promises not to vote expire.
  */
 export function dropLease(state: RaftState): void {

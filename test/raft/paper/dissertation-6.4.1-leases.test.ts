@@ -27,7 +27,7 @@ function leaderWithHoldOff(promiseMs: number, options = {}): Single {
 
 const dropAll = (): boolean => false;
 
-describe('leader leases, which use clocks to serve reads with fewer messages (dissertation 6.4.1)', () => {
+describe('read leases, which use clocks to serve reads with fewer messages (dissertation 6.4.1)', () => {
   test('the lease starts when the heartbeat round is sent, and lasts as long as followers promise not to vote, minus clock drift', () => {
     const n1 = leaderWithHoldOff(500);
     const sentAt = n1.state.rounds[0]?.sentAt ?? 0;
