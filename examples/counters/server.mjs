@@ -93,7 +93,7 @@ const server = createServer(async (request, response) => {
     if (!['GET', 'POST'].includes(request.method))
       return response.writeHead(405, { allow: 'GET, POST' }).end();
     const value = request.method === 'POST' ? await node.propose(command) : await node.read(name);
-    response.end(`${value}\n`);
+    response.end(`${typeof value === 'object' ? JSON.stringify(value) : value}\n`);
   } catch (error) {
     response.statusCode = error instanceof CommandRefused ? 409 : 503;
     // If `outcomeKnown` is false, the command may have been applied, so retrying it could apply it twice.

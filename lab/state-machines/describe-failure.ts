@@ -12,6 +12,7 @@ export interface Effort {
 }
 
 const COMMANDS_SHOWN = 30;
+const LINES_OF_SMALL_CASE = 20;
 
 /**
  * Builds the report of a bug that a single state machine reproduces without a cluster.
@@ -85,12 +86,15 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
   const tried = [`${sequences} sequences of commands`, ...(clusters === 0 ? [] : [`${clusters} clusters`])];
   const times = shrinks === null ? '' : `, shrunk ${shrinks} times`;
   return [
-    `${rules[fault.kind]} This rule was violated:`,
+    `This rule was violated: ${rules[fault.kind]}`,
     `  ${abbreviate(fault.message)}`,
     '',
     where,
     ...lines.map((line) => `  ${line}`),
     '',
+    ...(lines.length > LINES_OF_SMALL_CASE
+      ? ['A replay with a larger `timeMs` may find a smaller case.']
+      : []),
     `Found after ${tried.join(' and ')}${times}. To reproduce: underFaults({ ..., replay: '${replay}' })`,
   ].join('\n');
 }

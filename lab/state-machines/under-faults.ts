@@ -123,8 +123,10 @@ class Trials {
   #warnings(): string[] {
     const { families, scenario } = this.#search;
     const { coverage, isPersistent } = this.#subject;
+    const { runs, timeMs } = this.#options;
     return warningsOf(this.#tried, coverage, {
-      clusters: this.#options.runs !== 0,
+      clusters: runs !== 0,
+      runs: timeMs === undefined ? (runs ?? 0) : 0,
       faults: (scenario?.timeline ?? families).length > 0,
       resumes: isPersistent && scenario === null && families.some((family) => RESTARTING.includes(family)),
       isPersistent,

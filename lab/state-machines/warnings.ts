@@ -16,6 +16,8 @@ export interface Coverage {
 /** The work that the options asked for. */
 export interface Intent {
   readonly clusters: boolean;
+  /** The option `runs`, unless `timeMs` is given too: its author then expects either limit to end the test. */
+  readonly runs: number;
   readonly faults: boolean;
   /** Whether the state machine is persistent, and its replicas are to crash. */
   readonly resumes: boolean;
@@ -27,7 +29,7 @@ const COMMANDS_MIN = 30;
 
 /** Returns the reasons why a test that passed has shown little. */
 export function warningsOf(
-  { sequences, commands, faults }: Omit<UnderFaultsReport, 'seed' | 'warnings'>,
+  { sequences, clusters, commands, faults }: Omit<UnderFaultsReport, 'seed' | 'warnings'>,
   { accepted, refused, crashedChanges, resumes, waitsInVain }: Coverage,
   intent: Intent,
 ): string[] {
@@ -41,6 +43,7 @@ export function warningsOf(
       intent.clusters && commands < COMMANDS_MIN,
       `the clusters committed fewer than ${COMMANDS_MIN} commands: raise \`timeMs\` or \`runs\``,
     ],
+    [clusters < intent.runs, `only ${clusters} of ${intent.runs} clusters ran in time: set \`timeMs\``],
     [intent.clusters && intent.faults && faults === 0, 'no fault was injected: raise `timeMs`'],
     [
       intent.clusters && intent.resumes && resumes === 0,

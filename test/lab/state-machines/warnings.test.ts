@@ -12,11 +12,12 @@ const figures = {
   resumes: 1,
   waitsInVain: false,
 };
-const everything = { clusters: true, faults: true, resumes: true, isPersistent: true };
+const everything = { clusters: true, runs: 1, faults: true, resumes: true, isPersistent: true };
 
 it.each([
   [{ sequences: 2 }, /command sequences/, null],
   [{ commands: 29 }, /fewer than 30 commands/, { clusters: false }],
+  [{ clusters: 0 }, /only 0 of 1 clusters/, { runs: 0 }],
   [{ faults: 0 }, /no fault/, { faults: false }],
   [{ resumes: 0 }, /no replica restarted/, { resumes: false }],
   [{ crashedChanges: 0 }, /visible change/, { isPersistent: false }],
