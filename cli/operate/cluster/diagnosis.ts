@@ -230,7 +230,9 @@ function notesOf(view: ClusterView, reference: NodeStatus, members: readonly Mem
   const health = healthOf(reference, members);
   if (health.toleratesNoFailure) {
     const advice =
-      'A cluster needs three healthy voters to survive one. On hosts, run `kontiki hosts replicas 3`.';
+      voters >= 3
+        ? 'Bring back or replace the members that are not healthy.'
+        : 'A cluster needs three healthy voters to survive one. On hosts, run `kontiki hosts replicas 3`.';
     notes.push(finding('no-fault-tolerance', null, 'The cluster tolerates no failure.', advice));
   }
   for (const zone of health.criticalZones((id) => members.find((one) => one.id === id)?.status?.zone)) {

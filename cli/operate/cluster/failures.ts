@@ -39,7 +39,7 @@ export interface Failure {
 /** The reasons for which a call did not reach a cluster that could serve it, with the advice for each. */
 const UNAVAILABLE: ReadonlyMap<string | null, string> = new Map([
   ['timed-out', 'Run `kontiki status` to see which members answer, or raise --timeout.'],
-  ['not-trusted', 'Check --ca, --cert and --key, and the ids in --endpoints.'],
+  ['not-trusted', 'Check --ca, --cert and --key (or KONTIKI_CERTS), and the ids in --endpoints.'],
   ['not-admin', 'Pass an admin certificate and its key with --cert and --key.'],
   ['not-secure', 'Pass --ca, --cert and --key, or open the members with `serveAdmin: { insecure: true }`.'],
   ['not-enabled', 'See docs/reference/admin.md.'],
