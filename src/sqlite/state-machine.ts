@@ -193,6 +193,7 @@ export class Sqlite<Command, Result, Query, Answer>
         );
         try {
           new LibraryState(staged.writer).replace({ position, records });
+          staged.leaveWalMode();
         } finally {
           await staged.close();
         }

@@ -207,6 +207,17 @@ export class WalDatabase {
     });
   }
 
+  /**
+   * Call it last before `close` if the file will be renamed. A driver may keep a closed connection until its
+   * statements are garbage-collected, and SQLite shares one WAL index among a process's connections to an inode. The
+   * next connection would then update the index of the old name, and other processes would never see its commits.
+   */
+  leaveWalMode(): void {
+    this.closeReader(this.#pin);
+    if (prepare(this.#writer, 'PRAGMA journal_mode = DELETE').get()?.journal_mode !== 'delete')
+      throw new Error(`SQLite could not checkpoint ${this.#path}`);
+  }
+
   /** Rolls back the open transaction, and ends the snapshots and digests in progress with an error. */
   async close(): Promise<void> {
     this.#isClosed = true;

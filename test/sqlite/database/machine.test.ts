@@ -101,3 +101,15 @@ it('gives the commands of the first format their recorded results', async () => 
   const text = JSON.stringify(results, (_, value) => (typeof value === 'bigint' ? `${value}n` : value));
   expect(text).toBe(String(await goldenFile('sql-database/commands-1.txt', () => text)));
 });
+
+it('shows a query process the writes that follow a restore', async () => {
+  const { first, client, restart } = await sqlCluster({ migrations: ['CREATE TABLE t (v)'] });
+  await client().execute('INSERT INTO t VALUES (0)');
+  await first.snapshot();
+  await restart(0, { directory: temporaryFolder() });
+  const db = client();
+  for (const count of [2, 3]) {
+    await db.execute('INSERT INTO t VALUES (0)');
+    expect(await valuesOf(db, 'SELECT count(*) FROM t')).toEqual([[count]]);
+  }
+});
