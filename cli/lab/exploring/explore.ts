@@ -42,14 +42,13 @@ export async function exploreCommand(
     env.print(request.scopes.map(describe).join('\n'));
     return exitCode.ok;
   }
+  if (request.replay !== null) return replayTrace(request.replay, request.mutant, env);
   return interruptible(env, async (signal) => {
     const run = { ...request, env, signal };
     if (args.zoo) return findMutants(run);
     const explorer = request.mutant === null ? thisBuild : await mutatedExplorer(request.mutant);
     if (request.random !== null) return exploreAtRandom(explorer, request.random, run);
-    return request.replay === null
-      ? exploreScopes(explorer, run)
-      : replayTrace(explorer, request.replay, env);
+    return exploreScopes(explorer, run);
   });
 }
 
@@ -179,11 +178,21 @@ function confirm(explorer: Explorer, scope: Scope, { steps, checker, message }: 
   );
 }
 
-function replayTrace(
-  explorer: Explorer,
+/** A replay never yields, so a signal handler could not run. It has none, and a signal ends the process at once. */
+async function replayTrace(
   { scope, steps }: NonNullable<Run['replay']>,
+  mutant: string | null,
   env: CliEnvironment,
-): ExitCode {
+): Promise<ExitCode> {
+  // An interruption must wait until the mutated copy of the build has been deleted.
+  const explorer = await interruptible(env, async (signal) => {
+    const loaded = mutant === null ? thisBuild : await mutatedExplorer(mutant);
+    // Node drops a pending signal with its handler. The event loop polls for signals between these two turns.
+    await scheduler.yield();
+    await scheduler.yield();
+    return signal.aborted ? null : loaded;
+  });
+  if (explorer === null) return exitCode.interrupted;
   const { text, failure, impossible } = explorer.replay(scope, steps);
   env.print(`${text}\n`);
   if (impossible !== null) {

@@ -74,6 +74,22 @@ describe('kontiki explore', () => {
     expect(code).toBe(0);
   });
 
+  test('a replay leaves signals their default action, and honours one that came before it began', async () => {
+    const args = ['--replay', traceFile('scope elections\ntimeout n1\n')];
+    const machine = testMachine();
+    const listening: boolean[] = [];
+    machine.print = () => listening.push(machine.listening());
+    await explore(args, machine);
+    expect(listening).toEqual([false, false]);
+
+    const interrupted = testMachine();
+    interrupted.onInterrupt = (callback) => {
+      const pending = setImmediate(callback);
+      return () => clearImmediate(pending);
+    };
+    expect((await explore(args, interrupted)).code).toBe(130);
+  });
+
   test('names the possible steps if a trace has an impossible one', async () => {
     const { code, err } = await explore(['--replay', traceFile('scope elections\npersist n1\n')]);
     expect(err).toContain('the step "persist n1" is not possible; these are:\n  timeout n1\n');
