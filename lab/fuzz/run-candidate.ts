@@ -43,14 +43,20 @@ export async function runCandidate({ scenario, seed }: CandidateRequest): Promis
     Error.stackTraceLimit = stackTraceLimit;
   });
   const { violation, virtualMs, injections } = result;
-  const isInconclusive = violation?.undecided === true;
+  const injected = injections.filter(({ what }) => !what.includes(': skipped'));
+  // Each step of the parsed timeline is one fault. It may be skipped or reported as missed, but never both.
+  const missedSteps = missed.length + injections.length - injected.length;
+  const isInconclusive =
+    violation === null
+      ? missedSteps > 0 && missedSteps === scenario.timeline.length
+      : violation.undecided === true;
   return {
     violation: isInconclusive ? null : violation,
     isInconclusive,
     virtualMs,
     digest: result.digest,
-    injected: injections.map(({ what }) => /^[^:]*/.exec(what)?.[0] ?? what),
-    missed: missed.length + injections.filter(({ what }) => what.includes(': skipped')).length,
+    injected: injected.map(({ what }) => /^[^:]*/.exec(what)?.[0] ?? what),
+    missed: missedSteps,
     situations: takeSituations(),
   };
 }

@@ -106,5 +106,11 @@ it('a missed fault makes a fuzzer run inconclusive only if no other was injected
     missed: 1,
     isInconclusive: true,
   });
+  const skipped = scenarioWith('{at: 0ms, for: 10ms, unmount: n1}');
+  expect(await runCandidate({ scenario: skipped, seed: 1 })).toMatchObject({
+    injected: [],
+    missed: 1,
+    isInconclusive: true,
+  });
   expect((await runScenario(scenario, { seed: 1, tellsSteps: false })).verdict).toBe('undecided');
 });
