@@ -39,7 +39,8 @@ export const coordinationFeature: Feature = {
       ],
       'a transaction reads its own write': [
         "if (step[0] === 'get')\n        return",
-        'keys.uncommittedChanges > 0',
+        // Only a put of this transaction has a revision that the store has not reached.
+        'keys.range(step[1], step[2], step[3])[1].some((item) => item.modRevision > keys.revision)',
       ],
       'a write is fenced off': [
         "if (condition[0] === 'lock')\n        return",
