@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { MissingEntries } from '../../../src/raft/effect.ts';
-import type { Message } from '../../../src/raft/message.ts';
+import type { Envelope, Message } from '../../../src/raft/message.ts';
 import { isPastMissing, missingAtStart } from '../../../src/raft/replication/damage.ts';
 import { ChangingCluster } from '../changing-cluster.ts';
 import type { Cluster } from '../cluster.ts';
@@ -320,6 +320,28 @@ describe('a replica whose disk lost entries', () => {
     expect(missingOf(cluster, 'n2')).toBeUndefined();
     expect(cluster.replica('n2').disk.hardState).not.toHaveProperty('missing');
   });
+});
+
+test.each([
+  ['is down', 'abc', () => true, false],
+  [
+    'never learns where its log ended',
+    'abc',
+    ({ message }: Envelope) => message.kind !== 'ReadIndexRequest',
+    true,
+  ],
+  ['is needed for the old majority', 'ab', () => true, true],
+])('a damaged voter that %s can be removed', (_, voters, passes, isRunning) => {
+  const cluster = new ChangingCluster(voters);
+  cluster.elect('a');
+  cluster.propose('a', 'lost');
+  cluster.run(200);
+  cluster.crash('b');
+  cluster.damage('b', 3, 3, true);
+  if (isRunning) cluster.start('b');
+  cluster.change('a', { remove: ['b'] });
+  cluster.runUntil(() => cluster.outcome('a') !== undefined, passes);
+  expect(cluster.outcome('a')).toBe('completed');
 });
 
 test.each(['remove', 'demote'])(
