@@ -17,6 +17,7 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     '(true &&',
   ],
   'due-snapshot-lost-at-restart': ['src/node/state/snapshots/snapshot-taker.js', 'this.#count(at, 0);', ';'],
+  'idle-leader-wakes-in-the-past': ['src/node/runtime/replica.js', 'core.tick(this.#now(core));', ';'],
   'late-heartbeat-blocks-bootstrap': [
     'src/node/cluster/cluster-startup.js',
     'settings.releasedBy.set(clusterId, coordinator);',

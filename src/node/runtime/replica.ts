@@ -340,6 +340,8 @@ export class Replica implements ReplicaHandle {
 
   #takeEffects(running: RunningBoot): void {
     const { core } = running.boot;
+    // `takeEffects` can end quiescence, and the timers must then not start from the time of an old input.
+    if (core.state.rests) core.tick(this.#now(core));
     if (!this.#parts.queue.isEmpty && !running.agreement.holdsProposals) this.#flushProposals(running);
     this.#parts.reads.flush();
     // Subscribers on the followers wait for the events that the leader has just emitted.
