@@ -13,7 +13,10 @@ export function loadDriver(name: string): Connect {
     const loaded = requireModule(name) as Driver & { DatabaseSync?: Driver; connect?: Connect };
     const Database = loaded.DatabaseSync ?? loaded;
     if (typeof (loaded.connect ?? Database) !== 'function') throw new Error('it exports no connect(path)');
-    return loaded.connect ?? ((path) => new Database(path));
+    if (loaded.connect !== undefined) return loaded.connect;
+    // better-sqlite3 loads its native code, which may not have been built, only for its first connection.
+    new Database(':memory:').close();
+    return (path) => new Database(path);
   } catch (error) {
     const advice =
       name === DEFAULT_DRIVER ? '; on Node 20, install better-sqlite3 and name it as the driver' : '';

@@ -6,6 +6,7 @@ import { CommandRefused } from 'kontiki';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectSqlite, sqliteDriverName } from '../../../bench/support/sqlite-driver.ts';
 import { forkModule } from '../../../src/platform/node-processes.ts';
+import { loadDriver } from '../../../src/sqlite/database/driver-module.ts';
 import { LEASE_MS } from '../../../src/sqlite/database/protocol.ts';
 import { WriteLock } from '../../../src/sqlite/database/write-lock.ts';
 import { temporaryFolder } from '../../support/folders.ts';
@@ -120,6 +121,19 @@ describe('SqlClient', () => {
     expect(await valuesOf(db, 'SELECT count(*) FROM t')).toEqual([[5]]);
     expect(leader.status()).toMatchObject({ role: 'leader', term });
   });
+});
+
+it.each([
+  [
+    'has no native code',
+    'module.exports = class { constructor() { throw new Error("no bindings"); } }',
+    'no bindings',
+  ],
+  ['is some other module', 'exports.other = 1', 'it exports no connect(path)'],
+])('refuses a driver that %s', (_, source, cause) => {
+  const driver = join(temporaryFolder(), 'driver.cjs');
+  writeFileSync(driver, source);
+  expect(() => loadDriver(driver)).toThrow(`driver: cannot load ${driver}: ${cause}`);
 });
 
 describe('query processes', () => {
