@@ -26,8 +26,11 @@ export interface Diagnosis {
 /** A server that waits to be added repeats its request every few seconds. After this time it is taken to be gone. */
 const NEWCOMER_MS_MAX = 10_000;
 
+/** The commands in an advice that act on one group. */
+const GROUP_COMMAND = /(?<=`kontiki (?:member|repair|upgrade) [^`]*)`/g;
+
 /** @param nowMs - The wall-clock time, against which certificates are checked. */
-export function diagnose(view: ClusterView, nowMs: number): Diagnosis {
+export function diagnose(view: ClusterView, nowMs: number, group?: string): Diagnosis {
   const members = view.members.filter(({ membership }) => membership !== 'none');
   const outage = outageOf(view, members);
   const consistency = members
@@ -39,7 +42,19 @@ export function diagnose(view: ClusterView, nowMs: number): Diagnosis {
     ...members.flatMap((member) => problemsOf(member, view, nowMs)),
   ];
   const health = outage !== null ? 'unavailable' : problems.length > 0 ? 'degraded' : 'healthy';
-  return { health, problems, notes: view.reference === null ? [] : notesOf(view, view.reference, members) };
+  const notes = view.reference === null ? [] : notesOf(view, view.reference, members);
+  return {
+    health,
+    problems: problems.map((one) => inGroup(one, group)),
+    notes: notes.map((one) => inGroup(one, group)),
+  };
+}
+
+/** Adds `--group` to the commands of the advice, which would otherwise act on the default group when they are copied. */
+export function inGroup(found: Finding, group: string | undefined): Finding {
+  if (group === undefined) return found;
+  const word = /^[\w./-]+$/.test(group) ? group : `'${group.replaceAll("'", "'\\''")}'`;
+  return { ...found, advice: found.advice.replace(GROUP_COMMAND, () => ` --group ${word}\``) };
 }
 
 /** Describes a `diverged` verdict. */
@@ -242,7 +257,12 @@ function notesOf(view: ClusterView, reference: NodeStatus, members: readonly Mem
     );
   }
   const common = Math.min(...members.map(({ status }) => status?.versions.supported.stateMachine.max ?? 0));
-  if (common > versions.active.stateMachine) {
+  const trier = members.find(({ status }) => status?.versions.failedTrial?.version === common);
+  if (trier !== undefined) {
+    const message = `On ${trier.id}, ${trier.status?.versions.failedTrial?.message}.`;
+    const advice = `Deploy a corrected migration, or correct the data and run \`kontiki upgrade ${common}\`.`;
+    notes.push(finding('migration-failed', trier.id, message, advice));
+  } else if (common > versions.active.stateMachine) {
     const message = `Every member supports version ${common}, but version ${versions.active.stateMachine} is active.`;
     notes.push(finding('upgradable', null, message, `To activate it, run \`kontiki upgrade ${common}\`.`));
   }

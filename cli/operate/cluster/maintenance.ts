@@ -8,7 +8,7 @@ import { integerOption } from '../../option-values.ts';
 import { adminCommand } from './admin-command.ts';
 import { type SavedBackup, withBackupFile } from './backup-file.ts';
 import type { backup, check, repair, snapshot, transferLeader, upgrade } from './commands.ts';
-import { divergenceOf } from './diagnosis.ts';
+import { divergenceOf, inGroup } from './diagnosis.ts';
 import { formatBytes } from './formats.ts';
 
 export function transferLeaderCommand(
@@ -67,7 +67,7 @@ const describeBackup = ({ file, bytes, group, index }: SavedBackup): string =>
   `Wrote and verified ${file}: ${formatBytes(bytes)}, group ${group} at index ${formatCount(index)}.`;
 
 export function checkCommand(args: ArgumentsOf<typeof check>, env: CliEnvironment): Promise<ExitCode> {
-  return adminCommand('check', args, env, async (admin, { output, signal }) => {
+  return adminCommand('check', args, env, async (admin, { connection, output, signal }) => {
     output.step('comparing the members');
     const result = await admin.checkConsistency({ signal });
     switch (result.verdict) {
@@ -75,7 +75,7 @@ export function checkCommand(args: ArgumentsOf<typeof check>, env: CliEnvironmen
         output.result(result, [`All members agree: ${result.reason}.`]);
         return exitCode.ok;
       case 'diverged': {
-        const { message, advice } = divergenceOf(result);
+        const { message, advice } = inGroup(divergenceOf(result), connection.group);
         output.result(result, [message, advice]);
         return exitCode.degraded;
       }

@@ -40,7 +40,7 @@ export function statusCommand(args: ArgumentsOf<typeof status>, env: CliEnvironm
         const found = await admin.status({ signal, timeoutMs });
         const view = clusterViewOf(found);
         const diagnosis = withConflict(
-          diagnose(view, clock.wall()),
+          diagnose(view, clock.wall(), connection.group),
           context.conflict ?? found.conflict ?? null,
         );
         const json = {

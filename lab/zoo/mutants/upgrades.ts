@@ -165,7 +165,7 @@ export const upgradeMutants: readonly Mutant[] = [
     description: 'Automatic activation keeps trying a migration that has failed.',
     source: 'docs/reference/state-machines.md#versions',
     file: AGREEMENT,
-    edits: [{ find: 'this.#parts.versions.failedTrial = version;', plant: '' }],
+    edits: [{ find: 'this.#parts.versions.failedTrial = { version, message: error.message };', plant: '' }],
   },
   {
     name: 'dry-run-activates',

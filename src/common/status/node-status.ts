@@ -125,6 +125,8 @@ export interface VersionStatus {
   readonly active: ActiveVersions;
   /** The versions that this replica's code supports. */
   readonly supported: Support;
+  /** Present if a migration has failed its trial on this replica, until that version is active or the replica restarts. */
+  readonly failedTrial?: { readonly version: number; readonly message: string };
 }
 
 /** The versions that one replica's code supports. */

@@ -31,8 +31,8 @@ export class AppliedVersions {
   readonly stamps = new StampTable();
   /** True until this replica has applied a command, or has taken over a state that may contain one. */
   isNew = true;
-  /** The version whose migration has last failed its trial on this replica, or 0. */
-  failedTrial = 0;
+  /** The migration that has last failed its trial on this replica. */
+  failedTrial = { version: 0, message: '' };
   readonly #hooks: StateMachineHooks;
   readonly #support: Support;
   readonly #supportWithStamps: Support;

@@ -41,7 +41,13 @@ export function statusOf({
     commitIndex: last?.commitIndex ?? 0,
     appliedIndex: applier.appliedIndex,
     sessions: sessions.applied.table.size,
-    versions: { active: { ...versions.active }, supported: versions.support },
+    versions: {
+      active: { ...versions.active },
+      supported: versions.support,
+      ...(versions.failedTrial.version > versions.active.stateMachine && {
+        failedTrial: versions.failedTrial,
+      }),
+    },
     lastIndex: last?.log.lastIndex ?? 0,
     durableIndex: last?.durable.index ?? 0,
     floorIndex: last?.log.floorIndex ?? 0,

@@ -65,9 +65,12 @@ describe('a migration that fails its trial', () => {
     await cluster.settle(cluster.leader.transferLeadership(cluster.follower.id));
     await cluster.sleep(5000);
     expect(events).toMatchObject([{ version: 2, error: failed }]);
+    const { failedTrial } = cluster.leader.status().versions;
+    expect(failedTrial).toEqual({ version: 2, message: expect.stringContaining('duplicate email') });
     isFixed = true;
     await cluster.settle(cluster.leader.activateVersion(2));
     expect(trials()).toHaveLength(3);
+    expect(cluster.leader.status().versions).not.toHaveProperty('failedTrial');
   });
 });
 

@@ -259,7 +259,7 @@ export class VersionAgreement implements BootService {
   get #isAutomatic(): boolean {
     const { versions, settings } = this.#parts;
     const isWanted = settings.versionActivation === 'automatic' || versions.wantsHighest;
-    return isWanted && versions.failedTrial <= versions.active.stateMachine;
+    return isWanted && versions.failedTrial.version <= versions.active.stateMachine;
   }
 
   /** Whether the next activation has stamps. A new cluster does without optional ones if a member lacks them. */
@@ -402,7 +402,7 @@ export class VersionAgreement implements BootService {
         },
       );
       const calls = this.#callsFor(poll);
-      this.#parts.versions.failedTrial = version;
+      this.#parts.versions.failedTrial = { version, message: error.message };
       for (const call of calls) call.fail(error);
       if (calls.length === 0) this.#actions.emit('activation-failed', { version, error });
     }

@@ -118,14 +118,14 @@ describe('the diagnosis', () => {
   );
 
   /** Diagnoses a healthy cluster on day 100, after changing the status of its first `count` members. */
-  function diagnoseWith(change: Partial<NodeStatus>, count = 1) {
+  function diagnoseWith(change: Partial<NodeStatus>, count = 1, group?: string) {
     const members = statuses.map((status, at) => ({
       id: status.id,
       address: status.id,
       status: at < count ? { ...status, ...change } : status,
       error: null,
     }));
-    return diagnose(clusterViewOf({ members }), 100 * DAY_MS);
+    return diagnose(clusterViewOf({ members }), 100 * DAY_MS, group);
   }
 
   const validUntil = (day: number): Partial<NodeStatus> => ({
@@ -194,5 +194,21 @@ describe('the diagnosis', () => {
     const versions = { active: { format: 1, stateMachine: 1, index: 0 }, supported };
     expect(diagnoseWith({ versions }, 2).notes).toEqual([]);
     expect(diagnoseWith({ versions }, 3).notes).toMatchObject([{ kind: 'upgradable' }]);
+  });
+
+  it.each([
+    ['sql', 'sql'],
+    ["it's $HOME", "'it'\\''s $HOME'"],
+  ])('reports a failed migration, and names the group %s in its advice', (group, word) => {
+    const supported = { format: { min: 1, max: 2 }, stateMachine: { min: 1, max: 2 } };
+    const failedTrial = { version: 2, message: 'duplicate email' };
+    const versions = { active: { format: 1, stateMachine: 1, index: 0 }, supported, failedTrial };
+    expect(diagnoseWith({ versions }, 3, group).notes).toMatchObject([
+      {
+        kind: 'migration-failed',
+        message: expect.stringContaining('duplicate email'),
+        advice: expect.stringContaining(`\`kontiki upgrade 2 --group ${word}\`.`),
+      },
+    ]);
   });
 });
