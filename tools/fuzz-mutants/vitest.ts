@@ -73,7 +73,13 @@ export function vitestIn(folder: string, signal: AbortSignal): RunTests {
     });
     signal.throwIfAborted();
     const events = (output.match(/^\{"state":.*\}$/gm) ?? []).map((line): TestEvent => JSON.parse(line));
-    const passed = events.filter((one) => one.state === 'passed' && !('name' in one)).map(({ file }) => file);
+    // After a failure, Vitest skips the remaining tests of the other files, and still reports those files as passed.
+    const incomplete = new Set(
+      events.filter((one) => 'name' in one && one.state !== 'passed').map(({ file }) => file),
+    );
+    const passed = events
+      .filter((one) => one.state === 'passed' && !('name' in one) && !incomplete.has(one.file))
+      .map(({ file }) => file);
     const reached = readFileSync(reachedFile, 'utf8').match(/\S+/g) ?? [];
     if (code === 0) return { passed, failed: undefined, reached };
     const file = events.at(-1)?.file ?? files[0] ?? '';
