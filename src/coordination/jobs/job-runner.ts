@@ -205,7 +205,9 @@ export class JobRunner {
           ? `the occurrence of ${dateOf(from)}`
           : `${number} occurrences from ${dateOf(from)} to ${dateOf(to)}`;
       const why =
-        reason === 'missed' ? 'too late to run (catchUpMax, lateMaxMs)' : 'due during a run (overlap)';
+        reason === 'missed'
+          ? 'too late to run (see the options catchUpMax and lateMaxMs)'
+          : 'due during a run (overlap)';
       this.#skip(reason, `skips ${which}: ${why}`, from, to, count);
     }
     let claim = record.current;
