@@ -9,10 +9,10 @@ import { fileURLToPath } from 'node:url';
 import { SetupError } from './setup-error.ts';
 import { updateWindowsCheckout } from './windows-checkout.ts';
 
-const NODE_VERSION = '20.20.0';
+const NODE_VERSION = '22.22.2';
 const USAGE = `Usage: npm run wine [-- COMMAND [ARGUMENT...]]
 
-Without a command, runs the storage conformance suite and a three-process cluster under Wine.
+Without a command, runs the platform check (storage, SQLite, coordination and the service) under Wine.
 COMMAND is node, npm, npx or the path of a Windows program. npm and npx run in .kontiki/wine, a copy of
 the working tree with the packages for Windows, and need Wine 9 or later.
 

@@ -1,19 +1,22 @@
 /**
  * Checks the library on the system that runs this file: the storage conformance suite with both backends, the
- * offline functions, and a cluster of three processes. It needs nothing but Node and the build.
+ * offline functions, and clusters of three processes. It needs only Node, the build and an SQLite driver.
  */
 
 import { deepStrictEqual, ok, rejects } from 'node:assert/strict';
 import { createWriteStream } from 'node:fs';
-import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { adoptGroup } from '../../src/host/adopt-group.ts';
 import { RaftHost, RaftNode } from '../../src/index.ts';
+import { exportDatabase, importDatabase, SqlClient, sqlDatabase } from '../../src/sqlite/index.ts';
 import { fileStorage, recoverCluster, restoreBackup, storageConformance } from '../../src/storage/index.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
 import { checkCluster } from './cluster-check.ts';
+import { checkService } from './service-check.ts';
+import { driver } from './service-module.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'kontiki-platform-'));
 const newFolder = (): Promise<string> => mkdtemp(join(root, 'case é '));
@@ -119,13 +122,34 @@ async function checkOfflineFunctions(): Promise<void> {
   deepStrictEqual(await readdir(made), []);
 }
 
-console.log(`Node ${process.version} on ${process.platform}`);
+/** The second round imports the file that the first has exported. */
+async function checkImportAndExport(): Promise<void> {
+  let file = join(await newFolder(), 'dump.sql');
+  await writeFile(file, 'CREATE TABLE visits (n); INSERT INTO visits VALUES (0)');
+  for (const expected of [1, 2]) {
+    const folder = await newFolder();
+    const [out, backup] = [join(folder, 'out'), join(folder, 'backup')];
+    await importDatabase({ file, out, members, driver });
+    const stateMachine = sqlDatabase({ directory: join(folder, 'sql'), driver });
+    await using node = await RaftNode.open({ ...placeOf(join(out, 'a')), stateMachine });
+    await node.waitForLeader();
+    const { rows } = await new SqlClient(node).execute('UPDATE visits SET n = n + 1 RETURNING n');
+    deepStrictEqual(rows[0]?.n, expected);
+    await pipeline(await node.backup(), createWriteStream(backup));
+    file = join(folder, 'exported.db');
+    await exportDatabase({ backup, out: file, driver });
+  }
+}
+
+console.log(`Node ${process.version} on ${process.platform}, with ${driver}`);
 await checkConformance('files');
 await checkConformance('level');
 for (const [name, body] of [
   ['Groups with similar and reserved names keep their own state', checkGroupNames],
   ['A backup is restored, recovered, and moved into a host', checkOfflineFunctions],
+  ['An SQL database is imported and exported', checkImportAndExport],
   ['Three processes on disk and TCP', async () => checkCluster(await newFolder())],
+  ['Three services with SQLite and coordination', async () => checkService(await newFolder())],
 ] as const) {
   console.log(name);
   await check(name, body);
