@@ -163,9 +163,12 @@ export class Lifecycle {
   async #openAgain(ended: Boot, forget: Incarnation | null): Promise<void> {
     const { storage, transport } = this.#settings;
     const { applier } = this.#parts;
+    const { clusterId } = ended.instance.identity;
     await ended.instance.close().catch(() => {});
     await applier.idle();
-    const boot = await this.#reopener.open(() => openBoot(storage, this.#settings, applier, forget));
+    const boot = await this.#reopener.open(() =>
+      openBoot(storage, this.#settings, applier, forget, clusterId),
+    );
     if (boot === null) return;
     if (this.#replica.stopped !== undefined) {
       await boot.instance.close().catch(() => {});

@@ -54,6 +54,7 @@ type BootApplier = Pick<Applier<unknown, unknown>, 'appliedIndex' | 'isTorn' | '
  *
  * @param forget - An incarnation that the cluster no longer accepts as a member, or null. That incarnation's
  *   data is wiped from the storage, and the replica continues as a new server.
+ * @param formerCluster - The cluster id that the storage had before it failed, or null at the first opening.
  * @throws Retired if the state machine, which cannot be wiped, still holds state from a wiped or quarantined
  *   incarnation.
  * @throws StateMachineFailed, or any error from opening the storage.
@@ -63,6 +64,7 @@ export async function openBoot(
   settings: BootSettings,
   applier: BootApplier,
   forget: Incarnation | null,
+  formerCluster: ClusterId | null = null,
 ): Promise<Boot> {
   const { id, onSpace } = settings;
   const { persistent = null } = applier;
@@ -81,6 +83,7 @@ export async function openBoot(
     if (forget !== null && (applier.appliedIndex > 0 || applier.isTorn)) {
       throw Retired.wentBack({ id: settings.id, incarnation: forget });
     }
+    if (applier.appliedIndex > 0 || applier.isTorn) refuseOtherCluster(instance.identity, formerCluster);
     await refuseHostedLog(instance, settings.group);
     const snapshots = instance.snapshots(settings.group);
     persistent?.use(instance);
@@ -139,6 +142,16 @@ export async function openBoot(
     await instance.close().catch(() => {});
     throw error;
   }
+}
+
+/** Throws if a reopened storage belongs to another cluster, whose entries would be applied on top of this one's state. */
+function refuseOtherCluster({ id, clusterId }: StorageIdentity, former: ClusterId | null): void {
+  if (former === null || clusterId === null || clusterId === former) return;
+  throw new StorageRefused(
+    'other-cluster',
+    `the storage of ${id} was reopened after a failure, and now belongs to cluster ${clusterId} instead of ${former}; ` +
+      'check which volume or directory it uses, and restart the process',
+  );
 }
 
 /**

@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { hooks, snapshotPolicy } from '../../../src/index.ts';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
+import { memoryNetwork } from '../../../src/transport/index.ts';
 import { HeldStorage } from '../held-storage.ts';
 import { Total } from '../nodes.ts';
 import { wrapInstance } from '../wrap-instance.ts';
@@ -348,6 +349,24 @@ describe('a running persistent state machine', () => {
       expect([machine.total, ...['open', 'restore', 'close'].map((call) => machine.count(call))]).toEqual([
         15, 1, 0, 0,
       ]);
+    }));
+
+  it("is left unchanged, and its replica stops, if the reopened storage is another cluster's", () =>
+    run({ size: 1, storage: () => new HeldStorage() }, async (cluster, server) => {
+      const [own, foreign] = [server.storage as HeldStorage, memoryStorage()];
+      const transport = memoryNetwork({ clock: cluster.clock }).transport('a');
+      const other = await cluster.open('a', { ...cluster.options, storage: foreign, transport });
+      await other.waitForLeader();
+      for (let count = 0; count < 10; count += 1) await other.propose(100);
+      await other.close();
+      await cluster.add(3);
+      own.holding = true;
+      server.node.propose(1).catch(() => {});
+      await cluster.until(() => own.waiting > 0);
+      own.open = (request) => foreign.open(request);
+      own.failAll();
+      await cluster.sleep(5000);
+      expect([server.machine.total, server.failure]).toMatchObject([3, { reason: 'other-cluster' }]);
     }));
 
   it('is isolated after a restart if its stored state has diverged, and is repaired durably', () =>
