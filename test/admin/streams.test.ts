@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { resultOf } from '../../src/client/admin/admin-servers.ts';
 import { connectAdmin } from '../../src/client/index.ts';
 import { RaftHost } from '../../src/index.ts';
 import { ACK_WITHIN_MS } from '../../src/node/serving/admin/admin-call.ts';
@@ -252,4 +253,13 @@ describe('a host', () => {
       await admin.close();
       await expect(sibling.status()).rejects.toMatchObject({ name: 'Closed' });
     }));
+});
+
+it('a call is released if the function that receives its data throws', async () => {
+  async function* call() {
+    yield* [1, 2];
+  }
+  const values = call();
+  await expect(resultOf(values, () => JSON.parse(''))).rejects.toThrow(SyntaxError);
+  expect(await values.next()).toMatchObject({ done: true });
 });

@@ -1,9 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { stopPhases } from '../../src/client/hosts/drain.ts';
 import { layoutOf } from '../../src/client/hosts/layout.ts';
 import { planLeaderBalance, planLeaderDrain } from '../../src/client/hosts/leader-plan.ts';
 import { planEvacuation, planRebalance } from '../../src/client/hosts/member-plan.ts';
 import type { Plan } from '../../src/client/hosts/plan.ts';
+import { nodeRandom } from '../../src/platform/node-random.ts';
 import { answersOf, type Sketch } from './placement-layouts.ts';
 
 const never = () => false;
@@ -129,4 +131,19 @@ describe('planLeaderDrain', () => {
     const plan = planLeaderDrain(layout('abc', ['bac'], 'c'), 'a');
     expect(messagesOf(plan)).toEqual([expect.stringMatching(/too few of its voters/)]);
   });
+});
+
+it('a drain repeats a mark that was not acknowledged, and replaces one that the host has lost', () => {
+  const marks = { stops: [], isRetiring: false };
+  const unmarked = layoutOf(answersOf([...'abc'], ['abc']).map((answer) => ({ ...answer, marks })));
+  const [, mark] = stopPhases('c', nodeRandom());
+  const [first, repeated, later] = [false, true, false].map((isAcknowledged) => {
+    const marking = mark?.(unmarked, never).marking;
+    marking?.onStart?.();
+    if (isAcknowledged) marking?.onDone?.();
+    return marking?.change;
+  });
+  expect(first).toEqual({ action: 'stop', token: expect.stringMatching(/^[0-9a-f]{16}$/) });
+  expect(repeated).toEqual(first);
+  expect(later).not.toEqual(first);
 });

@@ -59,20 +59,29 @@ it('a subscription continues without a gap or duplicate through lost messages, a
     await virtual.client.close();
   }));
 
-it('a filtered subscription can move after the history has turned over', () =>
-  withStreams(
-    () => ({ stateMachine: new Emitter(16) }),
-    async ({ cluster, leader, follower }) => {
-      const virtual = new VirtualClient(cluster, ids);
-      const subscription = virtual.client.subscribe<Numbered>('numbers', { keys: { from: 'k3', to: 'k4' } });
-      await subscription.ready();
-      for (let count = 0; count < 50; count += 1) await leader.propose(0);
-      virtual.reachOnly([follower.id]);
-      await leader.propose(3);
-      expect((await subscription.next()).value.cursor.sequence).toBe(51);
-      await virtual.client.close();
-    },
-  ));
+it.each([{ historyEvents: 16 }, { historyBytes: 16 * 1024 }])(
+  'a filtered subscription can move after a history of %j has turned over',
+  (limit) =>
+    withStreams(
+      () => ({
+        stateMachine: Object.assign(new Emitter(undefined, 1024), {
+          [hooks]: { events: { numbers: limit } },
+        }),
+      }),
+      async ({ cluster, leader, follower }) => {
+        const virtual = new VirtualClient(cluster, ids);
+        const subscription = virtual.client.subscribe<Numbered>('numbers', {
+          keys: { from: 'k3', to: 'k4' },
+        });
+        await subscription.ready();
+        for (let count = 0; count < 50; count += 1) await leader.propose(0);
+        virtual.reachOnly([follower.id]);
+        await leader.propose(3);
+        expect((await subscription.next()).value.cursor.sequence).toBe(51);
+        await virtual.client.close();
+      },
+    ),
+);
 
 it('a client checks its idle connections only while it has a subscription', () =>
   withStreams(defaults, async ({ cluster, sleep }) => {
@@ -216,6 +225,31 @@ it('events do not fill the channel of a client that does not read, and follow wh
     const shipments = answers.flatMap((answer) => (answer.kind === 'events' ? answer.shipments : []));
     const ofLast = shipments.filter(({ id }) => id === 9).flatMap(({ events }) => events);
     expect(ofLast.map(({ sequence }) => sequence)).toEqual([9, 19, 29]);
+  }));
+
+it('a subscription with a backlog does not starve the others of its client', () =>
+  withChannel(new Emitter(100, 10 * KiB), async (node, channel, sleep) => {
+    channel.messageBytesMax = 16 * KiB;
+    channel.subscribe(1);
+    channel.subscribe(2, 'last/9');
+    await sleep(10);
+    channel.take();
+    await proposeAll(node, numbers(1, 9));
+    const ids: number[] = [];
+    for (await sleep(200); channel.queue.length > 0; await sleep(200))
+      for (const answer of channel.take())
+        if (answer.kind === 'events')
+          ids.push(...answer.shipments.flatMap(({ id, events }) => events.map(() => id)));
+    expect(ids).toHaveLength(10);
+    expect(ids.slice(0, 5)).toContain(2);
+  }));
+
+it('a request whose client has disconnected is not answered', () =>
+  withChannel(new Emitter(), async (_node, channel, sleep) => {
+    channel.read(1);
+    channel.close('gone');
+    await sleep(10);
+    expect(channel.take()).toEqual([]);
   }));
 
 it('answers that keep the channel full do not starve events', () => {

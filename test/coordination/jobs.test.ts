@@ -14,6 +14,7 @@ class Fleet {
   readonly #origin: number;
   readonly #wall: () => number;
   schedule: string | number = 1000;
+  ttlMs = TTL_MS;
   options: JobOptions = {};
   handler: JobHandler = () => {};
 
@@ -39,7 +40,7 @@ class Fleet {
   }
 
   start(name: string, offsetMs = 0) {
-    const user = this.cluster.user(name, { ttlMs: TTL_MS });
+    const user = this.cluster.user(name, { ttlMs: this.ttlMs });
     const wall = user.clock.forProcess(user.process).wall();
     user.clock.jumpWall(Math.round((this.#wall() - wall + offsetMs) * 1000));
     const handler: JobHandler = (run) => {
@@ -52,7 +53,7 @@ class Fleet {
       onError,
       ...this.options,
     });
-    return { ...user, job };
+    return Object.assign(user, { job });
   }
 
   timeOf(date: Date): number {
@@ -281,6 +282,28 @@ describe('a job', () => {
       timers.push(user.clock.timersOf(user.process));
     }
     expect(timers[1]).toBe(timers[0]);
+  });
+
+  it('reports a lasting refusal once, and again if it returns', async () => {
+    const fleet = await Fleet.ready();
+    const user = fleet.start('a');
+    const refusal = Promise.reject(new Error('not allowed'));
+    refusal.catch(() => {});
+    const counts: number[] = [];
+    for (const afterRead of [refusal, refusal, null, refusal]) {
+      user.afterRead = afterRead;
+      await fleet.cluster.sleep(3000);
+      counts.push(fleet.problems.splice(0).filter(({ reason }) => reason === 'refused').length);
+    }
+    expect(counts.map((count) => count > 0)).toEqual([true, false, false, true]);
+  });
+
+  it('polls quickly for the votes on each new occurrence, however long its lease is', async () => {
+    const fleet = Object.assign(await Fleet.ready(), { ttlMs: 30_000 });
+    fleet.start('a');
+    await fleet.until(10_500);
+    expect(fleet.times).toEqual(seconds(1, 10));
+    expect(Math.max(...fleet.runs.map(({ at, startedAt }) => startedAt - at))).toBeLessThan(100);
   });
 
   it('reports that its record was deleted, and continues', async () => {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { KeptViews } from '../../src/coordination/machine/kept-views.ts';
 import { Machine } from './machine.ts';
 
@@ -32,6 +32,16 @@ describe('the kept revision of a listing', () => {
       return key;
     });
     expect(keys).toEqual([...'abcd']);
+  });
+
+  it('is charged for the revisions that were undone to create it', () => {
+    const keep = vi.spyOn(KeptViews.prototype, 'keep');
+    onTestFinished(() => keep.mockRestore());
+    const machine = new Machine({ historyRevisions: 10 });
+    const [, old = 0] = [...'abcde'].map((key) => machine.put(key));
+    // The second listing shares the tree of the first.
+    for (const _listing of [1, 2]) machine.query('range', '', null, 1, old);
+    expect(keep.mock.calls.map(([{ age }]) => age)).toEqual([3, 0]);
   });
 
   it('counts the tree nodes that writes have copied', () => {

@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
 import { type CoordinationQuery, Coordinator, coordination } from '../../src/coordination/index.ts';
+import { LIMITS } from '../../src/coordination/protocol.ts';
+import { WatchIterator } from '../../src/coordination/watches/watch-iterator.ts';
 import { Compacted, ForeignCursor, InvalidOptions, ReadFailed } from '../../src/index.ts';
 import { Cluster, collect } from './cluster.ts';
 import { Machine } from './machine.ts';
@@ -68,11 +70,41 @@ it('mistakes that would widen or weaken a write are refused before anything is p
   ];
   await cluster.settle(Promise.all(calls.map((call) => expect(call).rejects.toThrow(InvalidOptions))));
   expect(proposed).toEqual([]);
-  expect(() => new Coordinator(cluster.leader, { ttlMs: 10 })).toThrow(InvalidOptions);
   expect(() => coordination({ historyRevisions: 0 })).toThrow(InvalidOptions);
 });
 
+it('a coordinator accepts its options up to their limits, and names one that is beyond them', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  const { ttlMinMs, ttlMaxMs, ownerBytes } = LIMITS;
+  for (const [name, valid, invalid] of [
+    ['ttlMs', [ttlMinMs, ttlMaxMs], [ttlMinMs - 1, ttlMaxMs + 1, 1000.5]],
+    ['clockDriftMaxRatio', [0, 0.25], [-0.01, 0.26, '0.1']],
+    ['watchersMax', [1], [0, 1.5]],
+    ['owner', ['x'.repeat(ownerBytes)], ['é'.repeat(ownerBytes), 1]],
+    ['ttl', [], [1000]],
+  ] as const) {
+    for (const value of valid)
+      await cluster.settle(cluster.user('n1', { [name]: value }).coordinator.close());
+    for (const value of invalid) expect(() => cluster.user('n1', { [name]: value })).toThrow(`${name}: `);
+  }
+  expect(() => new Coordinator({} as never)).toThrow(InvalidOptions);
+});
+
 describe('a watch', () => {
+  it('delivers every item in order if each must wait for a later turn', async () => {
+    const events = [[1, 2], [], [3]].values();
+    const iterator = new WatchIterator<number[], number>({
+      turns: { admit: () => false, wait: setImmediate } as never,
+      isClosed: () => false,
+      next: async () => events.next(),
+      itemsOf: (event) => event,
+      close: () => {},
+      throwIfFailed: () => {},
+    });
+    const { items, ended } = collect(iterator);
+    expect([await ended, items]).toEqual([null, [1, 2, 3]]);
+  });
+
   it('equals the log, deletions included, while each replica in turn is killed and restored', async () => {
     const cluster = await Cluster.ready();
     const { kv } = cluster.user('writer').coordinator;

@@ -79,6 +79,18 @@ describe('a mirror', () => {
     expect([...mirror.keys()]).toEqual(['a', 'c']);
   });
 
+  it('reloads as promptly after many interruptions as after the first', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const { kv } = cluster.user('reader').coordinator;
+    const mirror = await cluster.settle(kv.mirror(''));
+    for (let round = 1; round <= 7; round += 1) {
+      await cluster.recreate();
+      await cluster.settle(kv.put('round', round));
+      await cluster.sleep(300);
+      expect(mirror.get('round')).toBe(round);
+    }
+  });
+
   it('keeps its contents and reports the error while its client refuses a new cluster', async () => {
     const cluster = await Cluster.ready(['n1']);
     const { kv } = cluster.user('reader', {}, 'fail').coordinator;

@@ -3,6 +3,8 @@ import { clusterViewOf } from '../../cli/operate/cluster/cluster-view.ts';
 import { diagnose } from '../../cli/operate/cluster/diagnosis.ts';
 import { releaseCommand, replicasCommand } from '../../cli/operate/hosts/hosts.ts';
 import { connectAdmin } from '../../src/client/index.ts';
+import { REGISTRY } from '../../src/storage/log-records.ts';
+import { RawCalls } from '../admin/raw-calls.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { outcomeOf } from '../support/cli.ts';
 import type { SimulatedHosts } from '../support/simulated-hosts.ts';
@@ -76,7 +78,7 @@ it('neither a drain nor a removal counts a voter whose disk hangs', async () => 
 });
 
 it('an operation refuses ids with which it would do nothing', async () => {
-  const { cluster, world, hosts } = await started('abcd', 1);
+  const { cluster, world, hosts } = await started('abcde', 1);
   const connection = cluster.connection('careless operator');
   const misspelled = connectAdmin({ ...connection, members: ['a=a', 'x=x'], requestTimeoutMs: 200 }).hosts;
   for (const operation of [
@@ -92,6 +94,17 @@ it('an operation refuses ids with which it would do nothing', async () => {
   await expect(world.settle(empty.rebalance())).rejects.toMatchObject({ reason: 'unknown-member' });
   await world.settle(hosts.replace('c', 'd'));
   await world.settle(hosts.replace('c', 'd'));
+  // Only the latest replacement of a host may be repeated.
+  await world.settle(hosts.replace('d', 'c'));
+  await world.settle(hosts.replace('c', 'e'));
+  await expect(world.settle(hosts.replace('c', 'd'))).rejects.toMatchObject({ reason: 'unknown-member' });
+});
+
+it('a host refuses to place or delete its registry of groups', async () => {
+  const { cluster, world } = await started('abc', 1);
+  using raw = new RawCalls(cluster.connection('operator'));
+  for (const operation of ['hosts.place', 'hosts.delete'])
+    await expect(world.settle(raw.call(operation, {}, REGISTRY))).rejects.toThrow('is reserved');
 });
 
 it('hosts replicas shrinks only when asked to, grows over the zones, and notes the risks', async () => {

@@ -51,7 +51,7 @@ function quiescentGroups() {
   };
   ticks(2);
   for (const replica of replicas.values()) replica.checks = 0;
-  return { ...groups, ticks };
+  return { ...groups, ticks, coordinator, replicaOf };
 }
 
 it('a host does not poll an idle (quiescent) group until the group signals activity', () => {
@@ -61,6 +61,14 @@ it('a host does not poll an idle (quiescent) group until the group signals activ
   hasty.notifyWoken();
   ticks(1);
   expect([hasty.checks > 0, patient.checks]).toEqual([true, 0]);
+});
+
+it('a group that opens later becomes quiescent without having signalled activity', () => {
+  const { coordinator, replicaOf, ticks } = quiescentGroups();
+  const late = replicaOf(500);
+  coordinator.watch('late', late);
+  ticks(1, ['hasty', 'patient', 'late']);
+  expect(late.isQuiescent).toBe(true);
 });
 
 it("an idle (quiescent) group wakes as soon as a heartbeat from its peer's host no longer lists it", () => {

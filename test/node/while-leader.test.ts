@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Closed, type Leadership } from '../../src/index.ts';
 import { defaultRaftOptions } from '../../src/raft/options.ts';
 import { HostWorld } from '../host/world.ts';
+import { stillHeld } from '../support/garbage.ts';
 import { type Node, Total } from './nodes.ts';
 import { withStreams } from './subscriptions/streams.ts';
 
@@ -78,6 +79,20 @@ it('work that returns runs once per leadership, and work that throws rejects the
     await Promise.all([leader.close(), ended]);
     expect(runs).toBe(1);
   }));
+
+it('a node keeps nothing of a call that has ended', async () => {
+  const world = new HostWorld();
+  const [node] = (await world.bootstrap('group', [await world.host('a')])) as [Node];
+  const call = async (): Promise<WeakRef<object>> => {
+    const controller = new AbortController();
+    await world.settle(node.whileLeader(() => controller.abort('done'), { signal: controller.signal }));
+    return new WeakRef(controller.signal);
+  };
+  const held = new Map([['signal', await call()]]);
+  // The simulator keeps cleared timers until they would have been due.
+  await world.advance(30_000);
+  expect([await stillHeld(held, 0), node.status().role]).toEqual([[], 'leader']);
+});
 
 describe('with checkQuorum: false', () => {
   const raft = { checkQuorum: false };

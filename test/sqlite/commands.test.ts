@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { connectSqlite, type RawConnection } from '../../bench/support/sqlite-driver.ts';
 import { thrownBy } from '../support/failures.ts';
 import { DrivenMachine } from './driven-machine.ts';
+import { interceptedConnect } from './intercepted-connect.ts';
 
 /** Returns the message with which the call is refused, and fails if it has another outcome. */
 function refusalOf(call: () => unknown, label?: string): string {
@@ -320,4 +321,18 @@ it('names every invalid option', () => {
   expect(() => sqliteStateMachine({ directory: '', migrations: [''], versionMin: 2 } as never)).toThrow(
     /directory: .*connect: .*apply: .*query: .*versionMin: expected an integer from 1 to 1/s,
   );
+});
+
+it('a short statement is prepared once, but a very long one is not kept', async () => {
+  const prepared: string[] = [];
+  const connect = interceptedConnect((sql, prepare) => {
+    prepared.push(sql);
+    return prepare(sql);
+  });
+  const driven = await DrivenMachine.open({ connect });
+  const [short, long] = ["SELECT 'x'", `SELECT '${'x'.repeat(100_000)}'`];
+  for (const sql of [short, long]) driven.apply(sql);
+  prepared.length = 0;
+  for (const sql of [short, long]) driven.apply(sql);
+  expect([short, long].map((sql) => prepared.includes(sql))).toEqual([false, true]);
 });

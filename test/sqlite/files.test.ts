@@ -2,8 +2,10 @@ import { copyFileSync, readdirSync, readFileSync, statSync, truncateSync, writeF
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { StateDamaged } from 'kontiki';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
+import { nodeDisk } from '../../src/platform/files/node-disk.ts';
+import { WalDatabase } from '../../src/sqlite/wal-database.ts';
 import { goldenFile } from '../golden-file.ts';
 import { bytesOf } from '../support/chunks.ts';
 import { temporaryFolder } from '../support/folders.ts';
@@ -25,6 +27,17 @@ async function withValues(...values: number[]): Promise<DrivenMachine> {
   const driven = await DrivenMachine.open();
   await driven.exec(`INSERT INTO t (v) VALUES ${values.map((value) => `(${value})`).join()}`);
   return driven;
+}
+
+async function bareDatabase() {
+  const path = join(temporaryFolder(), 'state.db');
+  const database = await WalDatabase.open(nodeDisk(), path, connectSqlite);
+  onTestFinished(() => database.close());
+  const write = (sql: string) => {
+    database.writer.exec(`BEGIN; ${sql}; COMMIT`);
+    return database.checkpointIfDue();
+  };
+  return { database, path, write };
 }
 
 describe('opening', () => {
@@ -148,6 +161,14 @@ describe('checkpoints', () => {
     const target = await DrivenMachine.open();
     await target.restore(chunks);
     expect(target.values()).toEqual([1, 2]);
+  });
+
+  it('resume after a snapshot that has failed', async () => {
+    const { database, path, write } = await bareDatabase();
+    const chunks = database.snapshot(() => Promise.reject(new Error('corrupt')));
+    await expect(bytesOf(chunks)).rejects.toThrow('corrupt');
+    await write(BALLAST);
+    expect(statSync(path).size).toBeGreaterThan(4 * MIB);
   });
 
   it('resume after a snapshot that is closed before its first chunk', async () => {
@@ -300,6 +321,15 @@ describe('the digest', () => {
       await expect(reopened.digest()).rejects.toThrow('malformed');
     },
   );
+
+  it('learns how much the WAL has grown since it began, so that it can speed up', async () => {
+    const { database, write } = await bareDatabase();
+    await database.read(async ({ walGrowthBytes }) => {
+      expect(walGrowthBytes()).toBe(0);
+      await write('CREATE TABLE a AS SELECT zeroblob(100000)');
+      expect(walGrowthBytes()).toBeGreaterThan(100_000);
+    });
+  });
 
   it('yields to the event loop, and excludes the commands that are applied meanwhile', async () => {
     const driven = await DrivenMachine.open();

@@ -33,6 +33,7 @@ describe.runIf(isSupported)('a command under the second rules', () => {
   it.for([
     ["SELECT datetime('now', 'localtime')", /localtime/],
     ["CREATE INDEX i ON t (date(v)); INSERT INTO t (v) VALUES ('now')", /an index/],
+    ["CREATE TABLE g (v VARCHAR(9), day AS (date(v))); INSERT INTO g VALUES ('now')", /a generated column/],
     ['BEGIN; INSERT INTO t (v) VALUES (1)', /no COMMIT/],
     ['RELEASE kontiki', /not allowed/],
     ['PRAGMA user_version = 5', /not allowed/],

@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { hooks, snapshotPolicy } from '../../../src/index.ts';
+import { defaultRaftOptions } from '../../../src/raft/options.ts';
 import { memoryStorage, type Storage, StorageFailed } from '../../../src/storage/index.ts';
 import { bytesOf } from '../../support/chunks.ts';
 import type { Node } from '../nodes.ts';
@@ -9,6 +10,23 @@ import { consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones, withLedger
 const snapshots = snapshotPolicy({ entries: 10, keepEntries: 0 });
 
 describe('the default comparison', () => {
+  it('reports every eighth heartbeat under load, and dates its last agreement while a member is away', () =>
+    withLedgers(Ledger, {}, async (cluster, leader, away) => {
+      const { heartbeatIntervalMs } = defaultRaftOptions;
+      const writeFor = async (heartbeats: number): Promise<void> => {
+        for (const amount of ones(heartbeats))
+          await Promise.all([cluster.write(amount), cluster.sleep(heartbeatIntervalMs)]);
+      };
+      await writeFor(8);
+      cluster.sent.length = 0;
+      await writeFor(16);
+      // Each of three members reports to two others, twice.
+      expect(cluster.sent.filter(consistencyMessageIn).length).toBeLessThanOrEqual(3 * 2 * 2);
+      await cluster.stop((away as Node).id);
+      await writeFor(24);
+      expect(leader.status().consistency.agreedMsAgo).toBeGreaterThanOrEqual(16 * heartbeatIntervalMs);
+    }));
+
   it('agrees without appending an entry, and then sends nothing', () =>
     withLedgers(Ledger, {}, async (cluster, leader) => {
       const { lastIndex } = leader.status();

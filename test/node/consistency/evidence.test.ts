@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Comparison } from '../../../src/node/peers/consistency/comparison.ts';
-import { type Dispute, Disputes } from '../../../src/node/peers/consistency/disputes.ts';
+import { type Dispute, Disputes, sideOf } from '../../../src/node/peers/consistency/disputes.ts';
 import { Evidence, SUMMARY_REFUSALS } from '../../../src/node/peers/consistency/evidence.ts';
 import { encodeMessage, parseMessage } from '../../../src/node/peers/consistency/messages.ts';
 import { type Configuration, emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
@@ -65,6 +65,14 @@ describe('the minority', () => {
     const disputes = new Disputes();
     for (const dispute of all.map(disputeOf)) disputes.merge(dispute);
     expect([...disputes.minority(configuration)].map(([id]) => id).join('')).toBe(expected);
+  });
+
+  it("counts a repaired member on its source's side, but only in disputes that the snapshot covers", () => {
+    const comparison = new Comparison(run);
+    for (const at of [0, 1, 2]) comparison.disputes.merge(disputeOf('xxyx', at));
+    comparison.startRun({ ...run, run: 2, restoredAt: 2 }, member('a'));
+    comparison.evaluate(member('c'), configuration, 0);
+    expect(comparison.disputes.all.map((dispute) => sideOf(dispute, 'c/i'))).toEqual(['x', 'x', null]);
   });
 
   it('is drawn from a bounded number of disputes, which includes the earliest', () => {

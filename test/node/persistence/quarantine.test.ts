@@ -171,7 +171,10 @@ describe('the Level adapter', () => {
     }
     expect(await persistence.open()).toBeNull();
     await store('last');
-    await expect(persistence.quarantine?.()).rejects.toMatchObject({ reason: 'quarantine-full' });
+    await expect(persistence.quarantine?.()).rejects.toMatchObject({
+      reason: 'quarantine-full',
+      message: expect.stringMatching(/3 earlier ones .*quarantined-1, .*quarantined-2, .*quarantined-3/),
+    });
     expect([await value(), await valueIn(sublevel.sublevel('quarantined-2'))]).toEqual(['last', 'value 2']);
   });
 

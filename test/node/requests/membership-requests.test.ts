@@ -1,7 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MembershipRefused, OutcomeUnknown } from '../../../src/common/errors.ts';
 import { MembershipRequests } from '../../../src/node/requests/membership-requests.ts';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 describe('a membership change that gets no answer from the Raft core', () => {
   it('is refused while no core is running', async () => {
@@ -27,3 +28,22 @@ describe('a membership change that gets no answer from the Raft core', () => {
     }
   });
 });
+
+it('an exception from onProgress is reported as uncaught, and the change completes', () =>
+  VirtualCluster.play(async (cluster) => {
+    const { leader, followers } = await cluster.bootstrap(['a', 'b']);
+    const uncaught = new Set<unknown>();
+    const spy = vi.spyOn(globalThis, 'queueMicrotask').mockImplementation((callback) => {
+      Promise.resolve()
+        .then(callback)
+        .catch((error) => uncaught.add(error));
+    });
+    onTestFinished(() => spy.mockRestore());
+    const error = new Error('a bug');
+    const onProgress = (): never => {
+      throw error;
+    };
+    const { voters } = await leader.changeMembership({ demote: [followers[0].id] }, { onProgress });
+    await cluster.close();
+    expect([voters.length, [...uncaught]]).toEqual([1, [error]]);
+  }));

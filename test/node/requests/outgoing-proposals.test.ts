@@ -1,12 +1,13 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { Instruments } from '../../../src/node/base/instruments.ts';
 import { OutgoingProposals } from '../../../src/node/requests/outgoing-proposals.ts';
 import type { QueuedProposal } from '../../../src/node/requests/queued-proposal.ts';
 import type { PendingRequests } from '../../../src/node/state/pending-requests.ts';
 import { ManualClock } from '../manual-clock.ts';
 
-it('only the proposals that wait to be forwarded count as queued bytes', () => {
-  const pending = { startCachingOutcomes: () => {} } as PendingRequests;
+it('only the proposals that wait to be forwarded count as queued bytes, and only a batch starts the outcome cache', () => {
+  const startCachingOutcomes = vi.fn();
+  const pending = { startCachingOutcomes } as unknown as PendingRequests;
   const instruments = new Instruments({ id: 'n1', group: 'default' }, new ManualClock());
   const outgoing = new OutgoingProposals(1, pending, instruments, () => {});
   const proposal = (bytes: number, settled = false) =>
@@ -19,4 +20,7 @@ it('only the proposals that wait to be forwarded count as queued bytes', () => {
   expect(outgoing.bytes).toBe(301);
   outgoing.returnToQueue();
   expect(outgoing.bytes).toBe(0);
+  // No answer follows an empty batch, so nothing would stop the cache from growing.
+  expect(outgoing.next()).toEqual([]);
+  expect(startCachingOutcomes).toHaveBeenCalledTimes(1);
 });

@@ -219,6 +219,19 @@ describe('the session clock kept in the log', () => {
 });
 
 describe('eviction from the replicated table of client sessions', () => {
+  it.each([true, false])(
+    'makes no room for results that a lower limit drops (after a sweep: %s)',
+    (sweeps) => {
+      const driver = new TableDriver();
+      for (const record of [open(), open(), open(), send(3, 1), send(1, 1), send(2, 1), send(3, 1)])
+        driver.apply(record);
+      // The driver sweeps before entry 8, but not before entry 9.
+      if (!sweeps) driver.apply(time(0));
+      driver.apply(open(0, { sessionsMax: 2, resultBytesMax: 6 }));
+      expect(driver.apply(send(3, 1))).toBe('refused result-dropped');
+    },
+  );
+
   it('removes the least recently active session, not the oldest', () => {
     const driver = new TableDriver();
     for (let i = 0; i < 3; i += 1) driver.apply(open());

@@ -238,17 +238,25 @@ describe('snapshots sent by the leader', () => {
     leader.on('snapshot-transfer', ({ peer, phase }) => phases.push(`${peer} ${phase}`));
     const stateMachine = new Total();
     const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
+    const countedFrom = new Set<number>();
     const restarted = await nodes.open({
       ...options(away.id),
       id: away.id,
       bootstrap: { members },
       stateMachine,
+      snapshots: {
+        due: ({ index, entriesSince }) => {
+          if (index > 50) countedFrom.add(index - entriesSince);
+          return false;
+        },
+      },
     });
     const installed = next(restarted, 'snapshot-installed');
     expect(await installed).toMatchObject({ index: 50 });
     await until(() => restarted.status().appliedIndex === leader.status().appliedIndex);
     expect(stateMachine.total).toBe(57);
     expect(stateMachine.restored).toBe(1);
+    expect([...countedFrom], 'the policy counts from the received snapshot').toEqual([50]);
     expect(restarted.metrics()).toMatchObject({
       raft_snapshots_installed_total: 1,
       raft_snapshot_receiving: 0,

@@ -65,6 +65,15 @@ describe('a disk write watched by the stall detector (StallWatch)', () => {
     expect(clock.timersSet).toBe(0);
   });
 
+  it('is not reported if stop() is called between the timer and the end of its turn', () => {
+    const { clock, watch, events } = setUp();
+    watch.writeBegun();
+    clock.advance(100);
+    watch.stop();
+    clock.endTurn();
+    expect([events, clock.timersSet]).toEqual([[], 0]);
+  });
+
   it('shares one timer with all other writes', () => {
     const { clock, watch, pass } = setUp();
     for (let i = 0; i < 50; i += 1) {

@@ -221,3 +221,19 @@ it('invalid hooks are all reported', () => {
     'timedSince',
   ]);
 });
+
+it('the longest delay is half of the largest safe integer', () => {
+  const set = (delayMs: number) => () => started().run(({ timers }) => timers.set('a', delayMs));
+  expect(set(Number.MAX_SAFE_INTEGER / 2)).not.toThrow();
+  expect(set(2 ** 52)).toThrow('expected a delay');
+});
+
+it('stored timers are loaded in one step each, so that many do not block the event loop', () => {
+  const { state, run } = started();
+  run(({ timers }) => {
+    for (let number = 0; number < 10; number += 1) timers.set(`timer ${number}`, 1000);
+  });
+  const { timers } = started().state;
+  expect([...timers.load(state.timers.freeze())].length).toBeGreaterThanOrEqual(10);
+  expect(timers.size).toBe(10);
+});

@@ -1,5 +1,8 @@
-import { describe, expect, it } from 'vitest';
-import { CommandRefused, type Migration, type StateMachineHooks } from '../../../src/index.ts';
+import { describe, expect, it, vi } from 'vitest';
+import { CommandRefused, hooks, type Migration, type StateMachineHooks } from '../../../src/index.ts';
+import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
+import { Total } from '../nodes.ts';
 import { AlarmCluster } from '../time/alarm-cluster.ts';
 import { Deployment } from './deployment.ts';
 
@@ -122,6 +125,35 @@ describe('a trial', () => {
     expect([trials().length, active()]).toEqual([1, [1, 1, 1]]);
     await cluster.settle(cluster.leader.activateVersion(2));
     expect(trials()).toHaveLength(2);
+  });
+
+  it('that has not started is called off if a member restarts, until that member reports again', () => {
+    const tryMigrate = vi.fn();
+    let deployed = 1;
+    const cluster = new VirtualCluster(() =>
+      Object.assign(new Total(), {
+        [hooks]: { versions: { min: 1, max: deployed }, migrate() {}, tryMigrate },
+      }),
+    );
+    return cluster.play(async () => {
+      await cluster.bootstrap(['a', 'b', 'c']);
+      deployed = 2;
+      for (const id of cluster.ids) await cluster.start(id);
+      await cluster.settle();
+      // Without the followers' confirmations, the trial waits for an election timeout before it starts.
+      const onTrial = vi.fn().mockImplementationOnce(() => {
+        cluster.fate = (message) => (extensionIn(message) === null ? 1 : 0);
+      });
+      const activation = cluster.leader.activateVersion(2, { onTrial, timeoutMs: 30_000 });
+      await cluster.until(() => onTrial.mock.calls.length > 0);
+      await cluster.start(cluster.followers[0].id);
+      await cluster.sleep(3000);
+      expect(tryMigrate).not.toHaveBeenCalled();
+      cluster.fate = () => 1;
+      await activation;
+      expect(tryMigrate).toHaveBeenCalledTimes(1);
+      await cluster.close();
+    });
   });
 
   it('that ends after its leader was deposed activates nothing', async () => {

@@ -1,16 +1,23 @@
-import { once } from 'node:events';
+import { createHook } from 'node:async_hooks';
+import { EventEmitter, once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { CommandRefused } from 'kontiki';
+import { SqlClient } from 'kontiki/sqlite';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectSqlite, sqliteDriverName } from '../../../bench/support/sqlite-driver.ts';
 import { forkModule } from '../../../src/platform/node-processes.ts';
+import { ClusterLink } from '../../../src/sqlite/database/cluster-link.ts';
 import { loadDriver } from '../../../src/sqlite/database/driver-module.ts';
 import { LEASE_MS } from '../../../src/sqlite/database/protocol.ts';
+import { QueryPool } from '../../../src/sqlite/database/query-pool.ts';
 import { WriteLock } from '../../../src/sqlite/database/write-lock.ts';
+import { ManualClock } from '../../node/manual-clock.ts';
 import { temporaryFolder } from '../../support/folders.ts';
+import { stillHeld } from '../../support/garbage.ts';
 import { electedAmong } from '../../support/replicas.ts';
+import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { until } from '../../support/waiting.ts';
 import { sqlCluster, valuesOf } from './sql-cluster.ts';
 
@@ -18,6 +25,34 @@ const migrations = ['CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE)'];
 const ENDLESS = 'WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n';
 
 describe('SqlClient', () => {
+  it('refuses an invalid option by its name, and an argument that is no cluster', () => {
+    const invalid = {
+      intMode: 'int',
+      consistency: 'any',
+      busyTimeoutMs: 0,
+      idleTimeoutMs: 2 ** 30,
+      timeoutMs: 1.5,
+      platform: 1,
+      timeout: 1,
+    };
+    for (const [name, value] of Object.entries(invalid))
+      expect(() => new SqlClient({ propose() {} } as never, { [name]: value })).toThrow(`${name}: `);
+    expect(() => new SqlClient({} as never)).toThrow('expected a RaftNode');
+  });
+
+  it('does not give up a command in flight when the next one cannot be encoded', () =>
+    VirtualCluster.play(async (cluster) => {
+      const { leader } = await cluster.bootstrap(['a', 'b']);
+      const session = await leader.session();
+      const link = new ClusterLink({ session: async () => session } as never, cluster.clock, undefined);
+      await link.propose(1 as never);
+      const inFlight = link.propose(2 as never);
+      await expect(link.propose(Symbol() as never)).rejects.toThrow();
+      expect(session.unanswered).toEqual([2]);
+      await inFlight;
+      await cluster.close();
+    }));
+
   it.each([0, 'remote'] as const)('returns rows, counts and error codes as libSQL does (%s)', async (on) => {
     const { client } = await sqlCluster({ migrations });
     const db = client(on);
@@ -137,6 +172,33 @@ it.each([
 });
 
 describe('query processes', () => {
+  it('leave no promise in the pool once they have ended', async () => {
+    const fork = () => {
+      const child = new EventEmitter();
+      return Object.assign(child, { kill: () => child.emit('exit', 0) }) as never;
+    };
+    const pool = new QueryPool({
+      driver: '',
+      path: '',
+      timeoutMs: 1,
+      processesMax: 1,
+      clock: new ManualClock(),
+      fork,
+    });
+    const created = new Map<string, WeakRef<object>>();
+    const hook = createHook({
+      init: (id, _type, _trigger, promise) => created.set(`${id}`, new WeakRef(promise)),
+    });
+    hook.enable();
+    void pool.run([], false, undefined);
+    hook.disable();
+    await pool.stop();
+    expect(created.size).toBeGreaterThan(0);
+    expect(await stillHeld(created, 0)).toEqual([]);
+    // This use keeps the pool itself alive during the collection.
+    await pool.stop();
+  });
+
   it('answer the right query although others send messages, and although their group is signalled', async () => {
     const driver = join(temporaryFolder(), 'driver.cjs');
     const real = createRequire(import.meta.url).resolve(sqliteDriverName);

@@ -19,7 +19,7 @@ it('imports a file, runs SQL and exports a plain file from the command line', as
   const folder = temporaryFolder();
   const [source, data, exported] = [join(folder, 'in.db'), join(folder, 'data'), join(folder, 'out.db')];
   const original = connectSqlite(source);
-  original.exec(`PRAGMA journal_mode = WAL; ${DUMP}`);
+  original.exec(`PRAGMA journal_mode = WAL; ${DUMP} UPDATE notes SET rowid = 7`);
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const imported = await kontiki(
     'sql-import',
@@ -73,7 +73,12 @@ it('imports a file, runs SQL and exports a plain file from the command line', as
       .all()
       .map(({ sql }) => sql),
   ).toEqual([SCHEMA]);
-  expect(copy.prepare('SELECT count(*) AS n FROM notes').get()?.n).toBe(2);
+  expect(
+    copy
+      .prepare('SELECT rowid AS id FROM notes ORDER BY 1')
+      .all()
+      .map(({ id }) => id),
+  ).toEqual([7, 8]);
   expect(copy.prepare('PRAGMA user_version').get()?.user_version).toBe(1);
 });
 
