@@ -1,8 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { Coordinator, coordination } from '../../src/coordination/index.ts';
 import { KEY_STREAM } from '../../src/coordination/protocol.ts';
-import { hooks } from '../../src/index.ts';
+import { Compacted, hooks } from '../../src/index.ts';
 import { rejectionOf } from '../support/failures.ts';
 import { Cluster, collect } from './cluster.ts';
 
@@ -81,6 +81,26 @@ describe('watches', () => {
       { revision: 12, changes: listing.map(([key, value]) => ({ type: 'put', key, value, revision: 12 })) },
       { revision: 13, changes: [{ key: 'a', value: 'later' }] },
     ]);
+  });
+
+  it.each([
+    ['continue after their listing if the history has lost only what it reflects', 2, [2, 3], 'running'],
+    ['fail after their listing if the history has lost a later change', 3, [2], expect.any(Compacted)],
+  ])('%s', async (_, compacted, revisions, end) => {
+    const cluster = await Cluster.ready(['n1']);
+    const { kv } = cluster.user('n1').coordinator;
+    await cluster.settle(kv.put('a', 'listed'));
+    const lost = cluster.world.simulation.sleep(500).then(() => Promise.reject(new Compacted(1, compacted)));
+    const subscribe = cluster.leader.subscribe.bind(cluster.leader);
+    vi.spyOn(cluster.leader, 'subscribe').mockImplementationOnce((...args) =>
+      Object.assign(subscribe(...args), { next: () => lost }),
+    );
+    const { items, ended } = collect(kv.watch({ initial: true }).revisions());
+    await cluster.sleep(100);
+    await cluster.settle(kv.put('a', 'later'));
+    await cluster.sleep(1000);
+    expect(items.map(({ revision }) => revision)).toEqual(revisions);
+    expect(await Promise.race([ended, 'running'])).toEqual(end);
   });
 
   it.each(['client', 'n1'])(

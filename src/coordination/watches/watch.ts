@@ -72,6 +72,8 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
   #pin = unpinned();
   #listing: WatchedRevision<Value> | null = null;
   #listedRevision = 0;
+  /** Whether the subscription is known to have reached the revision of the listing, if there is one. */
+  #isPastListing = false;
   /** The event that was requested during the listing, and is not part of it. */
   #pendingEvent: Promise<NextEvent> | null = null;
 
@@ -134,7 +136,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     return new WatchIterator<Delivery<KeyEvent> | WatchedRevision<Value>, Item>({
       turns: this.#connection.turns,
       isClosed: () => this.#isClosed || this.#connection.isClosed,
-      next: () => this.#subscription?.next() ?? this.#first(),
+      next: () => (this.#isPastListing ? this.#subscription?.next() : undefined) ?? this.#first(),
       itemsOf: (next) => {
         if (!('event' in next)) return itemsOf(next);
         // The subscription began before the listing, which may already reflect the event.
@@ -157,7 +159,30 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     if (listing !== null) return { done: false, value: listing };
     this.#subscription = subscription;
     this.#pendingEvent = null;
-    return pending !== null && !this.#isClosed ? pending : subscription.next();
+    try {
+      const next = await (pending !== null && !this.#isClosed ? pending : subscription.next());
+      this.#isPastListing = next.done === true || next.value.cursor.sequence >= this.#listedRevision;
+      return next;
+    } catch (error) {
+      if (!(error instanceof Compacted) || error.compactedSequence > this.#listedRevision) throw error;
+      // The subscription began before the listing, and has lost only events that the listing reflects.
+      this.#isPastListing = true;
+      this.#subscription = this.#subscribe();
+      return this.#subscription.next();
+    }
+  }
+
+  #subscribe(): Subscription<KeyEvent> {
+    const after = this.#after;
+    const [from, to] = this.#bounds;
+    const options = {
+      after: after === undefined ? undefined : cursorOf(this.#pin, after),
+      keys: { from, to: to ?? undefined },
+      signal: this.#open.signal,
+      timeoutMs: this.#timeoutMs,
+      [sharesEvents]: true,
+    };
+    return this.#connection.cluster.subscribe<KeyEvent>(KEY_STREAM, options);
   }
 
   async #start(list: List<Value> | null): Promise<Subscription<KeyEvent>> {
@@ -166,15 +191,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
     const options = { signal, consistency: 'linearizable', timeoutMs } as const;
     const after = this.#after;
     if (after !== undefined) await this.#throughOutages(() => this.#checkStart(after, options), timeoutMs);
-    const [from, to] = this.#bounds;
-    const subscribeOptions = {
-      after: after === undefined ? undefined : cursorOf(this.#pin, after),
-      keys: { from, to: to ?? undefined },
-      signal,
-      timeoutMs,
-      [sharesEvents]: true,
-    };
-    const subscription = this.#connection.cluster.subscribe<KeyEvent>(KEY_STREAM, subscribeOptions);
+    const subscription = this.#subscribe();
     const { cluster } = await subscription.ready();
     if (list === null) return subscription;
     this.#pin = { clusterId: cluster };
