@@ -4,6 +4,7 @@ import { withAim } from '../generators/aims.ts';
 import { hasStep, type ScenarioDocument, type Settings, type StepDocument } from '../generators/document.ts';
 import { type Family, families, pick, themes, timingFaults } from '../generators/families.ts';
 import { driftPercent, restrictToFaultModel } from '../generators/fault-model.ts';
+import { withServiceableLimits } from '../generators/generate-limits.ts';
 import { generateStep, generateSteps, type StepLimits } from '../generators/generate-steps.ts';
 import { withLikelyTriggers } from '../generators/triggers.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
@@ -70,7 +71,8 @@ function generateWith(random: SimulatedRandom, plan: Plan): ScenarioDocument {
   const extended = withSparesUsed(random, extend(random, plan, generateBase(random, plan), 'generate'));
   const aim = plan.isSmall && extended.cluster.replicas >= 3 ? plan.wanted[0]?.aim : undefined;
   const aimed = aim && random.chance(AIMED_PER_MILLE) ? withAim(random, extended, aim) : extended;
-  return withLikelyTriggers(random, extend(random, plan, restrictToFaultModel(aimed), 'generateLast'));
+  const complete = extend(random, plan, restrictToFaultModel(aimed), 'generateLast');
+  return withServiceableLimits(withLikelyTriggers(random, complete));
 }
 
 /** Adds a membership change to a scenario that has spares but none, as when a feature has dropped most steps. */

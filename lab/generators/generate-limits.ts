@@ -60,6 +60,22 @@ export function withMemoryBounds(_random: SimulatedRandom, document: ScenarioDoc
   return { ...document, expect: { ...document.expect, 'memory-bounded': true } };
 }
 
+/** Raises the limits under which a cluster cannot serve the scenario's workload (docs/reference/guarantees.md). */
+export function withServiceableLimits(document: ScenarioDocument): ScenarioDocument {
+  const { workload } = document;
+  let cluster: Settings = document.cluster;
+  // These workloads write until every member has caught up, so each snapshot would be outdated on arrival.
+  const { snapshotPinnedEntriesMax } = Object(Object(cluster.options).raft);
+  if (snapshotPinnedEntriesMax !== undefined && ('coordination' in workload || 'calls' in workload))
+    cluster = withValue(cluster, ['options', 'raft', 'snapshotPinnedEntriesMax'], 1_000);
+  // Job instances that keep evicting each other's sessions cannot renew their leases. One more has a wrong date.
+  const { jobs } = Object(workload.coordination);
+  const { max } = Object(cluster.sessions);
+  if (jobs !== undefined && max !== undefined)
+    cluster = withValue(cluster, ['sessions', 'max'], max + jobs + 1);
+  return { ...document, cluster: { ...document.cluster, ...cluster } };
+}
+
 function withValue(settings: Settings, [key = '', ...rest]: readonly string[], value: unknown): Settings {
   return { ...settings, [key]: rest.length === 0 ? value : withValue(Object(settings[key]), rest, value) };
 }

@@ -1,7 +1,7 @@
 /** The module that the service's worker loads: a counter on `sqliteStateMachine`, and frequent snapshots. */
 
 import { createRequire, isBuiltin } from 'node:module';
-import { snapshotPolicy } from '../../src/index.ts';
+import { type StateMachine, snapshotPolicy } from '../../src/index.ts';
 import { sqliteStateMachine } from '../../src/sqlite/index.ts';
 
 export const driver =
@@ -9,7 +9,9 @@ export const driver =
 
 export const node = () => ({ snapshots: snapshotPolicy({ entries: 20, keepEntries: 5 }) });
 
-export function machine({ directory }: { readonly directory: string }) {
+export function machine({ directory }: { readonly directory: string }): {
+  stateMachine: StateMachine<number, unknown, unknown, unknown>;
+} {
   const loaded = createRequire(import.meta.url)(driver);
   const stateMachine = sqliteStateMachine({
     directory,

@@ -29,15 +29,12 @@ export function withCoordination(random: SimulatedRandom, document: ScenarioDocu
   const hasSmallLimits = /"(uncommitted|pending-requests|pendingRequestsMax|sessionWindow)"/.test(
     JSON.stringify(document),
   );
-  // The participants write until the end. With few pinned entries, every snapshot would be outdated on arrival.
-  const { snapshotPinnedEntriesMax, ...raft } = Object(Object(cluster.options).raft);
-  const options = { ...Object(cluster.options), ...(snapshotPinnedEntriesMax !== undefined && { raft }) };
-  const unpinned = 'options' in cluster ? { ...cluster, options } : cluster;
+  const options = Object(cluster.options);
   const node = { ...options.node, subscriptionsMax: pick(random, [1, 2, 4]) };
   const rate = Math.min(Number(workload['operations-per-second']), 10);
   const coordinated = {
     ...document,
-    cluster: random.chance(200) ? { ...cluster, options: { ...options, node } } : unpinned,
+    cluster: random.chance(200) ? { ...cluster, options: { ...options, node } } : cluster,
     // The participants take the place of some of the key-value load.
     workload: {
       ...workload,
