@@ -32,7 +32,7 @@ workload:
   calls: {per-second: 10, kinds: [snapshot, backup, transfer, update, probe, misuse], admin: true}
   outside: all
 expect: {telemetry: true, recovery-within: 30s}
-duration: 5s
+duration: 8s
 timeline:
   - {at: 0ms, upgrade: {on: all, do: deploy, version: 3}}
   - {at: 0ms, for: 3966ms, crash: n1}
