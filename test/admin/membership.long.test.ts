@@ -194,6 +194,28 @@ describe('a retry', () => {
       }
     }));
 
+  it('neither claims to have removed a wiped server that was readmitted meanwhile, nor removes it', () =>
+    AdminWorld.play(async (world) => {
+      const { admin, leader, followers } = await world.start(undefined, () => ({
+        raft: { replacement: 'approved' },
+      }));
+      const { id } = followers[0];
+      await followers[0].close();
+      world.cluster.remove(followers[0]);
+      await world.join(id);
+      // The first attempt is refused, and its answers are lost until the readmission is complete.
+      world.breaksAt = (operation) => operation === 'changeMembership';
+      const removal = admin.changeMembership({ remove: [id] }, { expected: '0.0' }).catch((error) => error);
+      while (world.callsOf('changeMembership') === 0) await leader.propose(1);
+      await leader.changeMembership({ replace: [{ id }] });
+      world.breaksAt = () => false;
+      expect(await removal).toMatchObject({
+        name: 'OutcomeUnknown',
+        message: expect.stringContaining(`${id} is a member again`),
+      });
+      expect(votersOf(leader.status().configuration)).toContain(id);
+    }));
+
   it('does not claim that a change had no effect if a later one has overwritten it', () =>
     AdminWorld.play(async (world) => {
       const { admin, leader } = await world.start();

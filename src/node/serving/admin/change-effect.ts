@@ -34,6 +34,16 @@ export function hasTakenEffect(change: RequestedChange, before: Configuration, n
   return isReflected(change, before, now) && !isReflected(change, before, before);
 }
 
+/** Returns an id that `change` takes out of the cluster, and that `now` lists nevertheless. */
+export function remainingId(change: RequestedChange, now: Configuration): NodeId | undefined {
+  const { remove = [], replace = [] } = change;
+  const joining = joiningIds(change);
+  return [...remove, ...replace].map(idOf).find((id) => !joining.includes(id) && lists(members(now), id));
+}
+
+const joiningIds = ({ add = [], replace = [] }: RequestedChange): NodeId[] =>
+  [...add, ...replace.map(({ id, by }) => by ?? { id })].map(idOf);
+
 function isReflected(change: RequestedChange, before: Configuration, now: Configuration): boolean {
   const { add = [], promote = [], demote = [], remove = [], replace = [], update = [] } = change;
   // Incarnations are compared, so that a retry never removes a server that has taken over the id since.
@@ -62,11 +72,11 @@ const textOf = (metadata: Member['metadata'] = {}): string => JSON.stringify(Obj
 
 /** Whether `now` differs from `before` at most by the learners that an unfinished attempt at `change` added. */
 export function differsOnlyByAttempt(
-  { add = [], replace = [] }: RequestedChange,
+  change: RequestedChange,
   before: Configuration,
   now: Configuration,
 ): boolean {
-  const added = [...add, ...replace.map(({ id, by }) => by ?? { id })].map(idOf);
+  const added = joiningIds(change);
   const isLeftover = (learner: Member): boolean =>
     added.includes(learner.id) && !before.learners.some((one) => sameMember(one, learner));
   const learners = now.learners.filter((learner) => !isLeftover(learner));

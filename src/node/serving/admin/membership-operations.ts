@@ -24,7 +24,7 @@ import { changedAddressCheck } from '../../cluster/address-checks.ts';
 import { validateChange } from '../../requests/validate-change.ts';
 import type { AdminCall } from './admin-call.ts';
 import type { AdminTarget } from './admin-target.ts';
-import { differsOnlyByAttempt, hasTakenEffect, votersAfter } from './change-effect.ts';
+import { differsOnlyByAttempt, hasTakenEffect, remainingId, votersAfter } from './change-effect.ts';
 
 /**
  * What the leader reported before a call's first attempt. A client sends it with a retry if an earlier attempt may
@@ -44,7 +44,16 @@ export async function changeMembership(target: AdminTarget, call: AdminCall): Pr
   };
   if (before === undefined) return submit(expected);
   for (let now = await settledConfiguration(target, call); ; ) {
-    if (hasTakenEffect(change, before, now)) return now;
+    if (hasTakenEffect(change, before, now)) {
+      // The member may have left only because its wiped server was readmitted. The operator must not take that
+      // server for removed, and a retry must not remove it either.
+      const id = remainingId(change, now);
+      if (id === undefined) return now;
+      throw new MembershipRefused(
+        'configuration-changed',
+        `${id} is a member again, with a new storage; repeat the change if that server is to leave too`,
+      );
+    }
     const isAsExpected = expected === before.id && differsOnlyByAttempt(change, before, now);
     try {
       return await submit(isAsExpected ? now.id : expected);
