@@ -1,4 +1,4 @@
-import type { ReplicaId } from '../../raft/identity.ts';
+import type { ClusterId, ReplicaId } from '../../raft/identity.ts';
 import type { Position } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import type { Envelope } from '../../raft/message.ts';
@@ -28,6 +28,8 @@ export interface Boot {
   readonly resumedAt?: Position | null;
   /** The state that a persistent state machine holds although the storage is empty. */
   readonly orphan?: StateOrphaned | null;
+  /** The cluster whose entries the state machine applied in earlier boots. The replica must not enter another. */
+  readonly appliedCluster?: ClusterId | null;
 }
 
 /**

@@ -11,6 +11,7 @@ import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { BootstrapQuery, Envelope, JoinAnswer, JoinRequest, Message } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import { bootOf } from '../../raft/replication/boots.ts';
+import { StorageRefused } from '../../storage/errors.ts';
 import type { Peer, Transport } from '../../transport/contract.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { latestConfiguration } from '../base/leader.ts';
@@ -301,6 +302,7 @@ export class ClusterStartup implements BootService {
     const { core, instance } = this.#boot;
     const known = core.state.clusterId;
     const clusterId = known ?? newClusterId(this.#boot.self.incarnation, this.#settings.random);
+    if (this.#stopsInsteadOfEntering(clusterId)) return;
     // Persist the cluster id first, because without it entry 1 would belong to no cluster.
     const adopted = known === null ? instance.adoptCluster(clusterId) : Promise.resolve();
     this.#enter(adopted, clusterId, (now) => {
@@ -318,11 +320,26 @@ export class ClusterStartup implements BootService {
     if (this.#begun) return;
     this.#begun = true;
     this.#bootstrapping.stop();
+    if (this.#stopsInsteadOfEntering(clusterId)) return;
     const { core, instance } = this.#boot;
     this.#enter(instance.adoptCluster(clusterId), clusterId, (now) => {
       core.adoptCluster(now, clusterId);
       core.receive(now, invitation);
     });
+  }
+
+  /** A running replica whose storage was emptied may rejoin its cluster. Another's entries would corrupt its state. */
+  #stopsInsteadOfEntering(clusterId: ClusterId): boolean {
+    const { self, appliedCluster = null } = this.#boot;
+    if (appliedCluster === null || appliedCluster === clusterId) return false;
+    this.#actions.stop(
+      new StorageRefused(
+        'other-cluster',
+        `the storage of ${self.id} was empty when it was reopened after a failure, and was about to leave cluster ` +
+          `${appliedCluster} for another; check which volume or directory it uses, and restart the process`,
+      ),
+    );
+    return true;
   }
 
   #enter(durable: Promise<void>, clusterId: ClusterId, feedCore: (now: number) => void): void {

@@ -163,7 +163,7 @@ export class Lifecycle {
   async #openAgain(ended: Boot, forget: Incarnation | null): Promise<void> {
     const { storage, transport } = this.#settings;
     const { applier } = this.#parts;
-    const { clusterId } = ended.instance.identity;
+    const clusterId = ended.instance.identity.clusterId ?? ended.appliedCluster ?? null;
     await ended.instance.close().catch(() => {});
     await applier.idle();
     const boot = await this.#reopener.open(() =>

@@ -54,7 +54,7 @@ type BootApplier = Pick<Applier<unknown, unknown>, 'appliedIndex' | 'isTorn' | '
  *
  * @param forget - An incarnation that the cluster no longer accepts as a member, or null. That incarnation's
  *   data is wiped from the storage, and the replica continues as a new server.
- * @param formerCluster - The cluster id that the storage had before it failed, or null at the first opening.
+ * @param formerCluster - The cluster that the replica was in before its storage failed, or null at the first opening.
  * @throws Retired if the state machine, which cannot be wiped, still holds state from a wiped or quarantined
  *   incarnation.
  * @throws StateMachineFailed, or any error from opening the storage.
@@ -83,7 +83,8 @@ export async function openBoot(
     if (forget !== null && (applier.appliedIndex > 0 || applier.isTorn)) {
       throw Retired.wentBack({ id: settings.id, incarnation: forget });
     }
-    if (applier.appliedIndex > 0 || applier.isTorn) refuseOtherCluster(instance.identity, formerCluster);
+    const appliedCluster = applier.appliedIndex > 0 || applier.isTorn ? formerCluster : null;
+    refuseOtherCluster(instance.identity, appliedCluster);
     await refuseHostedLog(instance, settings.group);
     const snapshots = instance.snapshots(settings.group);
     persistent?.use(instance);
@@ -137,6 +138,7 @@ export async function openBoot(
       restoredFrom,
       resumedAt,
       orphan: persistent?.orphan ?? null,
+      appliedCluster,
     };
   } catch (error) {
     await instance.close().catch(() => {});

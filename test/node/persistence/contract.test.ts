@@ -369,6 +369,26 @@ describe('a running persistent state machine', () => {
       expect([server.machine.total, server.failure]).toMatchObject([3, { reason: 'other-cluster' }]);
     }));
 
+  it.each([
+    ['stops if it would start a new cluster', 1, 'other-cluster'],
+    ['rejoins its cluster', 3, undefined],
+  ] as const)('keeps its state if the reopened storage is empty, and its replica %s', (_, size, reason) =>
+    run({ size, storage: () => new HeldStorage() }, async (cluster, server) => {
+      const [own, empty] = [server.storage as HeldStorage, memoryStorage()];
+      const { clusterId } = server.node.status();
+      await cluster.add(3);
+      own.holding = true;
+      server.node.propose(0).catch(() => {});
+      await cluster.until(() => own.waiting > 0);
+      own.open = (request) => empty.open(request);
+      own.failAll();
+      await cluster.sleep(5000);
+      expect(server.machine.total).toBe(3);
+      if (reason === undefined) expect(server.node.status()).toMatchObject({ clusterId, notReady: null });
+      else expect([server.failure, server.node.status().clusterId]).toMatchObject([{ reason }, null]);
+    }),
+  );
+
   it('is isolated after a restart if its stored state has diverged, and is repaired durably', () =>
     run({}, async (cluster, leader, faulty) => {
       faulty.machine.total = 1_000;
