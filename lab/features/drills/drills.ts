@@ -233,7 +233,7 @@ export class Drills {
     const isEmpty = drill.action === 'empty';
     if (isEmpty) {
       for (const id of members) cluster.machine(id).setStartupFlags(() => ({ members }));
-      await runUnsampled(cluster.nowMs + DOWNTIME_MS, () => false);
+      await runUnsampled(cluster.network.queuesEmptyAtUs / 1000 + DOWNTIME_MS, () => false);
     }
     group.onClusterReplaced(cluster.members, created.last.index);
     const digestOf = (id: NodeId): ReturnType<CheckedGroup['stateMachineOf']> => group.stateMachineOf(id);

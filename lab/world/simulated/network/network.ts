@@ -186,6 +186,12 @@ export class SimulatedNetwork {
     return [...this.#links.values()].some((from) => [...from.values()].some(({ stalls }) => stalls > 0));
   }
 
+  /** The time at which the last frame that waits on a bandwidth-limited link will have been sent. */
+  get queuesEmptyAtUs(): number {
+    const links = [...this.#links.values()].flatMap((from) => [...from.values()]);
+    return Math.max(this.simulation.nowUs, ...links.flatMap(({ freeAtUs }) => Object.values(freeAtUs)));
+  }
+
   isCut(link: Link): boolean {
     return this.#link(link).cuts > 0;
   }
