@@ -63,6 +63,7 @@ export function withMemoryBounds(_random: SimulatedRandom, document: ScenarioDoc
 /** Raises the limits under which a cluster cannot serve the scenario's workload (docs/reference/guarantees.md). */
 export function withServiceableLimits(document: ScenarioDocument): ScenarioDocument {
   const { workload } = document;
+  let { network } = document;
   let cluster: Settings = document.cluster;
   // These workloads write until every member has caught up, so each snapshot would be outdated on arrival.
   const { snapshotPinnedEntriesMax } = Object(Object(cluster.options).raft);
@@ -73,7 +74,20 @@ export function withServiceableLimits(document: ScenarioDocument): ScenarioDocum
   const { max } = Object(cluster.sessions);
   if (jobs !== undefined && max !== undefined)
     cluster = withValue(cluster, ['sessions', 'max'], max + jobs + 1);
-  return { ...document, cluster: { ...document.cluster, ...cluster } };
+  // An aim may have added clients after the limit was chosen.
+  const { 'client-connections': connections } = Object(network.tcp);
+  if (connections < permanentConnections(document))
+    network = withValue(network, ['tcp', 'client-connections'], permanentConnections(document));
+  return { ...document, cluster: { ...document.cluster, ...cluster }, network };
+}
+
+/** Returns how many connections the workload's external clients keep open to each replica. */
+export function permanentConnections({ cluster, network, workload }: ScenarioDocument): number {
+  const { 'old-clients': old, 'stalled-clients': stalled = 0 } = Object(network.tcp);
+  const processes = Math.ceil(Number(workload.clients) / (workload.outside === 'half' ? 2 : 1));
+  // A client of protocol version 1001 needs a connection for each group.
+  const each = old === undefined ? 1 : Number(cluster.groups ?? 1);
+  return processes * each + stalled;
 }
 
 function withValue(settings: Settings, [key = '', ...rest]: readonly string[], value: unknown): Settings {

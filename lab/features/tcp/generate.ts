@@ -1,5 +1,6 @@
 import type { ScenarioDocument, Settings } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
+import { permanentConnections } from '../../generators/generate-limits.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 
 /** The share of scenarios, in thousandths, that run the production TCP transport. */
@@ -63,13 +64,8 @@ function withSmallFrames(document: ScenarioDocument): ScenarioDocument {
  * reconnects before the replica has noticed that its old connection is dead.
  */
 function withFewConnections(document: ScenarioDocument): ScenarioDocument {
-  const { cluster, network, workload } = document;
-  if (!('outside' in workload)) return document;
-  const { 'old-clients': old, 'stalled-clients': stalled = 0 } = Object(network.tcp);
-  const processes = Math.ceil(Number(workload.clients) / (workload.outside === 'half' ? 2 : 1));
-  // A client of protocol version 1001 needs a connection for each group.
-  const each = old === undefined ? 1 : Number(cluster.groups ?? 1);
-  return withTcpSettings(document, { 'client-connections': processes * each + stalled });
+  if (!('outside' in document.workload)) return document;
+  return withTcpSettings(document, { 'client-connections': permanentConnections(document) });
 }
 
 function withTcpSettings(document: ScenarioDocument, settings: Settings): ScenarioDocument {

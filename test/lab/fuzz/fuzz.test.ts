@@ -9,6 +9,7 @@ import { shrink } from '../../../lab/fuzz/shrink.ts';
 import { inlinePool, type WorkerPool } from '../../../lab/fuzz/worker-pool.ts';
 import type { ScenarioDocument, Settings, StepDocument } from '../../../lab/generators/document.ts';
 import { restrictToFaultModel } from '../../../lab/generators/fault-model.ts';
+import { withServiceableLimits } from '../../../lab/generators/generate-limits.ts';
 import { parseScenario } from '../../../lab/parser/parse.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 
@@ -37,6 +38,20 @@ function fakePool(
     close: () => Promise.resolve(),
   };
 }
+
+describe('a limit on client connections', () => {
+  it('is raised if the workload has gained clients since it was drawn', () => {
+    const limitFor = (tcp: Settings) => {
+      const workload = { clients: 6, outside: 'all' };
+      const document = { name: 'a', cluster: { replicas: 3 }, network: { tcp }, workload };
+      return Object(withServiceableLimits(document as unknown as ScenarioDocument).network.tcp)[
+        'client-connections'
+      ];
+    };
+    const limits = [{ 'client-connections': 1 }, { 'client-connections': 9 }, {}].map(limitFor);
+    expect(limits).toEqual([6, 9, undefined]);
+  });
+});
 
 describe('an inconclusive run', () => {
   it('is counted by the campaign, and is no finding', async () => {
