@@ -119,7 +119,8 @@ export class TcpNetwork implements Wiring {
     const { bufferBytes, resetsPerMille, oldClientsPerMille } = this.spec;
     const process = new SimulatedProcess(simulation, name);
     const clock = new SimulatedClock({ simulation, name }).forProcess(process);
-    const resolver = this.#resolverOf(process);
+    // A client that stalls during a lookup would never end it, and its link would count as stalled forever.
+    const resolver = stalls ? undefined : this.#resolverOf(process);
     const net = this.#stacks.forProcess({ process, bufferBytes, resetsPerMille, resolver, ...options });
     const isOld = simulation.random.stream(`protocol of ${name}`).chance(oldClientsPerMille);
     const settings = { clock, tls: null, net, ...dialTiming };
