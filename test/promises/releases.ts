@@ -10,6 +10,7 @@ const releases = {
   first: 'fe5a80743b67b0ce26755e26cffa323abc7d3a3e',
   second: '0c3e1e1d03ffde7c6e6a0600477957044f091116',
   third: 'a821399a490b482336222b99ecb8c64a3f3efbfd',
+  fourth: '777fe09dc2ca829d99dfa6fba5de6906d91aa8e8',
 } as const;
 
 export type ReleaseName = keyof typeof releases;
