@@ -1,6 +1,6 @@
 import { crc32 } from '../platform/checksum.ts';
-import { DeferredKeys } from './deferred-keys.ts';
 import { type Connect, defineFunction, prepare } from './driver.ts';
+import { DeferredKeys } from './rules/deferred-keys.ts';
 
 export interface DriverProbe {
   /** The version of SQLite, and a checksum of results that are known to differ between builds. */

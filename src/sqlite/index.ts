@@ -30,6 +30,6 @@ export {
 } from './database/statements.ts';
 export type { SqlTransaction } from './database/transaction.ts';
 export type { Connect, DriverConnection } from './driver.ts';
-export { readMigrations } from './migration-folder.ts';
+export { readMigrations } from './migrations/folder.ts';
 export type { SqliteOptions, SqlMigration } from './options.ts';
 export { type SqliteStateMachine, sqliteStateMachine } from './state-machine.ts';

@@ -2,15 +2,15 @@ import { refuseIfBlamed } from '../common/apply-outcome.ts';
 import { CommandRefused } from '../common/errors.ts';
 import type { StateCommit } from '../node/base/persistence.ts';
 import type { Stamp } from '../node/base/state-machine.ts';
-import { CascadingDrops } from './cascading-drops.ts';
 import { connectionOf, type SqlConnection } from './connection.ts';
-import { Determinism } from './determinism.ts';
 import { classifyError, type DriverConnection, type DriverStatement, prepare, quoteName } from './driver.ts';
-import { type Format, LibraryState } from './library-state.ts';
-import { SecondRules } from './second-rules.ts';
-import { queryRunner, SqlRunner, unlessRefused } from './sql-runner.ts';
-import { whyNotInCommand } from './statement-rules.ts';
-import type { WalDatabase } from './wal-database.ts';
+import { type Format, LibraryState } from './files/library-state.ts';
+import type { WalDatabase } from './files/wal-database.ts';
+import { CascadingDrops } from './rules/cascading-drops.ts';
+import { Determinism } from './rules/determinism.ts';
+import { SecondRules } from './rules/second-rules.ts';
+import { queryRunner, SqlRunner, unlessRefused } from './rules/sql-runner.ts';
+import { whyNotInCommand } from './rules/statement-rules.ts';
 
 /** The stamp of a schema that is built before the log has one. */
 export const PROVISIONAL_STAMP: Stamp = { time: 0, seed: '' };

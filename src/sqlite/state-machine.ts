@@ -23,13 +23,13 @@ import { messageOf } from '../platform/thrown-value.ts';
 import { connectionOf, type SqlConnection } from './connection.ts';
 import { classifyError, prepare } from './driver.ts';
 import { type DriverProbe, probeDriver } from './driver-probe.ts';
-import { FORMATS, LibraryState } from './library-state.ts';
-import { hasRows, logicalDigest } from './logical-digest.ts';
-import { checkSteps, runStep } from './migrations.ts';
+import { FORMATS, LibraryState } from './files/library-state.ts';
+import { hasRows, logicalDigest } from './files/logical-digest.ts';
+import { StateDirectory } from './files/state-directory.ts';
+import { WalDatabase } from './files/wal-database.ts';
+import { checkSteps, runStep } from './migrations/run-step.ts';
 import { OpenState, PROVISIONAL_STAMP, type Speculation } from './open-state.ts';
 import { type SqliteOptions, type SqlMigration, sqliteOptions } from './options.ts';
-import { StateDirectory } from './state-directory.ts';
-import { WalDatabase } from './wal-database.ts';
 
 /** A persistent state machine whose state is an SQLite database. The node opens and closes it. */
 export interface SqliteStateMachine<Command, Result, Query, Answer>

@@ -5,7 +5,7 @@ import { StateDamaged } from 'kontiki';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
 import { nodeDisk } from '../../src/platform/files/node-disk.ts';
-import { WalDatabase } from '../../src/sqlite/wal-database.ts';
+import { WalDatabase } from '../../src/sqlite/files/wal-database.ts';
 import { goldenFile } from '../golden-file.ts';
 import { bytesOf } from '../support/chunks.ts';
 import { temporaryFolder } from '../support/folders.ts';

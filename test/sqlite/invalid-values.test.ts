@@ -1,7 +1,7 @@
 import { CommandRefused } from 'kontiki';
 import { expect, it } from 'vitest';
 import { connectSqlite } from '../../bench/support/sqlite-driver.ts';
-import { statementsOf } from '../../src/sqlite/sql-text.ts';
+import { statementsOf } from '../../src/sqlite/rules/sql-text.ts';
 import { DrivenMachine } from './driven-machine.ts';
 import { isSupported, stamped } from './stamped-machine.ts';
 

@@ -13,7 +13,7 @@ import {
   SqlError,
   type Value,
 } from '../../../src/sqlite/index.ts';
-import { statementsOf } from '../../../src/sqlite/sql-text.ts';
+import { statementsOf } from '../../../src/sqlite/rules/sql-text.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';

@@ -1,6 +1,6 @@
 import type { Mutant } from '../mutant.ts';
 
-const DATABASE = 'src/sqlite/wal-database.js';
+const DATABASE = 'src/sqlite/files/wal-database.js';
 
 /** Bugs in the SQLite adapter. They are test-only, because SQLite does not write through the simulated disk. */
 export const sqliteMutants: readonly Mutant[] = [
@@ -33,7 +33,7 @@ export const sqliteMutants: readonly Mutant[] = [
     description: 'An I/O error refuses one command on one replica, instead of stopping that replica.',
     source: 'rqlite #536',
     testOnly: true,
-    file: 'src/sqlite/sql-runner.js',
+    file: 'src/sqlite/rules/sql-runner.js',
     edits: [{ find: "classifyError(error) === 'statement'", plant: "classifyError(error) !== 'damage'" }],
   },
   {
@@ -81,7 +81,7 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
     description: "SQL's time functions read the clock of the replica instead of the stamp.",
     source: 'Raft paper, section 2: state machines are deterministic',
     testOnly: true,
-    file: 'src/sqlite/determinism.js',
+    file: 'src/sqlite/rules/determinism.js',
     edits: [{ find: 'new Date(this.#stamp?.time ?? 0)', plant: 'new Date()' }],
   },
   {

@@ -10,7 +10,7 @@ import {
   isOptions,
   type OptionTable,
 } from '../../raft/option-validation.ts';
-import { statementsOf } from '../sql-text.ts';
+import { statementsOf } from '../rules/sql-text.ts';
 import { ClusterLink, resultsOf, type SqlCluster } from './cluster-link.ts';
 import type { Answer, MigrationStep, SqlCommand, Ticket, WireResult, WireStatement } from './protocol.ts';
 import {

@@ -13,14 +13,14 @@ import { removeFolder } from '../../storage/offline/folder-tree.ts';
 import { type NewCluster, writeNewCluster } from '../../storage/offline/new-cluster.ts';
 import { type NewMember, refuseBadMembers } from '../../storage/offline/new-members.ts';
 import { buildStaged } from '../../storage/offline/staging.ts';
-import { ROWID_MAX } from '../determinism.ts';
 import { type Connect, type DriverConnection, prepare, quoteName } from '../driver.ts';
-import { FORMATS } from '../library-state.ts';
+import { FORMATS } from '../files/library-state.ts';
+import { decodeSnapshot } from '../files/snapshot-format.ts';
+import { APPLICATION_ID, WalDatabase } from '../files/wal-database.ts';
 import { OpenState } from '../open-state.ts';
-import { decodeSnapshot } from '../snapshot-format.ts';
-import { statementsOf } from '../sql-text.ts';
-import { ROLLBACK_MARK, whyNotUnderSecondRules, withoutRollback } from '../statement-rules.ts';
-import { APPLICATION_ID, WalDatabase } from '../wal-database.ts';
+import { ROWID_MAX } from '../rules/determinism.ts';
+import { statementsOf } from '../rules/sql-text.ts';
+import { ROLLBACK_MARK, whyNotUnderSecondRules, withoutRollback } from '../rules/statement-rules.ts';
 import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
 
 interface FileOptions {

@@ -16,7 +16,7 @@ import { onAbort } from '../../platform/on-abort.ts';
 import { anInteger, expecting, isText, type OptionTable } from '../../raft/option-validation.ts';
 import type { SqlConnection } from '../connection.ts';
 import type { Connect } from '../driver.ts';
-import { FORMATS } from '../library-state.ts';
+import { FORMATS } from '../files/library-state.ts';
 import type { Speculation } from '../open-state.ts';
 import { type SqliteOptions, sqliteOptions } from '../options.ts';
 import { Sqlite, type SqlitePlatform, type SqliteStateMachine } from '../state-machine.ts';

@@ -3,7 +3,7 @@ import { endWithParent } from '../../platform/node-processes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { connectionOf } from '../connection.ts';
 import { classifyError } from '../driver.ts';
-import { queryRunner } from '../sql-runner.ts';
+import { queryRunner } from '../rules/sql-runner.ts';
 import { loadDriver } from './driver-module.ts';
 import type { Answer, WireResult, WireStatement } from './protocol.ts';
 import { failureOf, runStatements } from './run-statements.ts';

@@ -1,8 +1,8 @@
 // Converts between the statements and results of libSQL's interface and those that are sent.
 import type { ReadConsistency } from '../../common/requests/read-options.ts';
 import { formatValue } from '../../raft/option-validation.ts';
-import { statementsOf } from '../sql-text.ts';
-import { kindOf } from '../statement-rules.ts';
+import { statementsOf } from '../rules/sql-text.ts';
+import { kindOf } from '../rules/statement-rules.ts';
 import {
   type Failure,
   fromWire,

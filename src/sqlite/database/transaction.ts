@@ -1,5 +1,5 @@
 import { Timer } from '../../platform/timer.ts';
-import { statementsOf } from '../sql-text.ts';
+import { statementsOf } from '../rules/sql-text.ts';
 import { type ClusterLink, type HeldTicket, resultsOf } from './cluster-link.ts';
 import type { Answer, TransactionWrite, WireResult, WireStatement } from './protocol.ts';
 import {

@@ -9,7 +9,7 @@ import type { ChildProcess } from '../../../src/platform/node-processes.ts';
 import { connectionOf } from '../../../src/sqlite/connection.ts';
 import type { WireStatement } from '../../../src/sqlite/database/protocol.ts';
 import { failureOf, runStatements } from '../../../src/sqlite/database/run-statements.ts';
-import { queryRunner } from '../../../src/sqlite/sql-runner.ts';
+import { queryRunner } from '../../../src/sqlite/rules/sql-runner.ts';
 
 /** Returns the platform of a `Database`, and `release`, which closes what a killed process has left open. */
 export function sqlPlatform(process: SimulatedProcess) {

@@ -1,5 +1,5 @@
-import { CommandRefused } from '../common/errors.ts';
-import { type DriverConnection, prepare, quoteName } from './driver.ts';
+import { CommandRefused } from '../../common/errors.ts';
+import { type DriverConnection, prepare, quoteName } from '../driver.ts';
 import { isWord, type ParsedStatement } from './sql-text.ts';
 
 /** The columns whose rows a foreign key deletes or changes when their parent is dropped. */

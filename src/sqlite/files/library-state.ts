@@ -1,9 +1,9 @@
-import { StateDamaged } from '../common/errors.ts';
-import type { StateCommit, StatePosition, StoredState } from '../node/base/persistence.ts';
-import { unsupportedFormat } from '../node/state/persistence/unsupported-format.ts';
-import { crc32 } from '../platform/checksum.ts';
-import { type DriverConnection, type DriverStatement, prepare } from './driver.ts';
-import { EMPTY_BLOB } from './sql-runner.ts';
+import { StateDamaged } from '../../common/errors.ts';
+import type { StateCommit, StatePosition, StoredState } from '../../node/base/persistence.ts';
+import { unsupportedFormat } from '../../node/state/persistence/unsupported-format.ts';
+import { crc32 } from '../../platform/checksum.ts';
+import { type DriverConnection, type DriverStatement, prepare } from '../driver.ts';
+import { EMPTY_BLOB } from '../rules/sql-runner.ts';
 
 /**
  * The version of the database's format. `PRAGMA user_version` is taken: it counts the user's migrations. A

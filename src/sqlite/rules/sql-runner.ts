@@ -1,15 +1,15 @@
-import { CommandRefused } from '../common/errors.ts';
-import { bufferOf } from '../platform/buffer-of.ts';
-import { messageOf } from '../platform/thrown-value.ts';
-import { formatValue } from '../raft/option-validation.ts';
-import type { RowShape, RunResult, SqlColumn, SqlParameters, SqlValue } from './connection.ts';
+import { CommandRefused } from '../../common/errors.ts';
+import { bufferOf } from '../../platform/buffer-of.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import { formatValue } from '../../raft/option-validation.ts';
+import type { RowShape, RunResult, SqlColumn, SqlParameters, SqlValue } from '../connection.ts';
 import {
   classifyError,
   type DriverConnection,
   type DriverValue,
   extendedCodeOf,
   lacksCode,
-} from './driver.ts';
+} from '../driver.ts';
 import { type ArrayStatement, ExactQueries, plainStatement } from './exact-queries.ts';
 import { sortsByRank } from './ranked-search.ts';
 import { isSymbol, isWord, type ParsedStatement, statementsOf } from './sql-text.ts';

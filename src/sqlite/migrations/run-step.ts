@@ -1,10 +1,10 @@
-import { CommandRefused, StateMachineFailed } from '../common/errors.ts';
-import { messageOf } from '../platform/thrown-value.ts';
-import type { SqlConnection } from './connection.ts';
-import { type Connect, type DriverConnection, quoteName } from './driver.ts';
-import type { SqlMigration } from './options.ts';
-import { statementsOf } from './sql-text.ts';
-import { isIgnored, kindOf, whyNotInCommand, whyNotUnderSecondRules } from './statement-rules.ts';
+import { CommandRefused, StateMachineFailed } from '../../common/errors.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import type { SqlConnection } from '../connection.ts';
+import { type Connect, type DriverConnection, quoteName } from '../driver.ts';
+import type { SqlMigration } from '../options.ts';
+import { statementsOf } from '../rules/sql-text.ts';
+import { isIgnored, kindOf, whyNotInCommand, whyNotUnderSecondRules } from '../rules/statement-rules.ts';
 
 const SYNTAX_ERROR = /syntax error$|^unrecognized token|^incomplete input/;
 const QUOTED_LENGTH_MAX = 200;

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { quarantineFiles } from '../node/state/persistence/quarantine.ts';
-import { type DirectoryLock, type Disk, nullWhenMissing } from '../platform/disk.ts';
-import { createMarkerFile, fileSizeOf } from '../platform/files/node-file-probes.ts';
-import { messageOf } from '../platform/thrown-value.ts';
+import { quarantineFiles } from '../../node/state/persistence/quarantine.ts';
+import { type DirectoryLock, type Disk, nullWhenMissing } from '../../platform/disk.ts';
+import { createMarkerFile, fileSizeOf } from '../../platform/files/node-file-probes.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
 import { decodeSnapshot } from './snapshot-format.ts';
 import { APPLICATION_ID, foreignDatabase } from './wal-database.ts';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { InvalidOptions } from '../common/errors.ts';
-import { listFolder, readTextFile } from '../platform/files/node-file-probes.ts';
+import { InvalidOptions } from '../../common/errors.ts';
+import { listFolder, readTextFile } from '../../platform/files/node-file-probes.ts';
 
 /**
  * Reads the steps for the option `migrations` from a folder: in the order of drizzle-kit's `meta/_journal.json` if

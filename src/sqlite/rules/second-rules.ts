@@ -1,8 +1,14 @@
-import { CommandRefused } from '../common/errors.ts';
-import { messageOf } from '../platform/thrown-value.ts';
+import { CommandRefused } from '../../common/errors.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import {
+  type DriverConnection,
+  type DriverStatement,
+  extendedCodeOf,
+  prepare,
+  quoteName,
+} from '../driver.ts';
 import { DeferredKeys } from './deferred-keys.ts';
 import { DATE_FUNCTIONS, type Determinism, ROWID_MAX } from './determinism.ts';
-import { type DriverConnection, type DriverStatement, extendedCodeOf, prepare, quoteName } from './driver.ts';
 import { sortsByRank, withoutRankSorter } from './ranked-search.ts';
 import { type RunnerRole, unlessRefused } from './sql-runner.ts';
 import { isSymbol, isWord, type ParsedStatement, statementsOf, type Token } from './sql-text.ts';

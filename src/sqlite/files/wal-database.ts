@@ -1,8 +1,8 @@
 import { dirname } from 'node:path';
-import type { Disk, DiskFile } from '../platform/disk.ts';
-import { fileSizeOf } from '../platform/files/node-file-probes.ts';
-import { messageOf } from '../platform/thrown-value.ts';
-import { type Connect, classifyError, type DriverConnection, prepare, quoteName } from './driver.ts';
+import type { Disk, DiskFile } from '../../platform/disk.ts';
+import { fileSizeOf } from '../../platform/files/node-file-probes.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import { type Connect, classifyError, type DriverConnection, prepare, quoteName } from '../driver.ts';
 import { encodeSnapshot, type SnapshotPart } from './snapshot-format.ts';
 
 /** The size of the WAL at which it is copied into the database file. SQLite's default is about the same. */

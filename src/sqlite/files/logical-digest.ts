@@ -1,8 +1,14 @@
-import type { Clock } from '../platform/clock.ts';
-import { sha256 } from '../platform/digest.ts';
-import { Slices } from '../platform/slices.ts';
-import { sleep } from '../platform/timer.ts';
-import { type DriverConnection, type DriverRow, type DriverStatement, prepare, quoteName } from './driver.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { sha256 } from '../../platform/digest.ts';
+import { Slices } from '../../platform/slices.ts';
+import { sleep } from '../../platform/timer.ts';
+import {
+  type DriverConnection,
+  type DriverRow,
+  type DriverStatement,
+  prepare,
+  quoteName,
+} from '../driver.ts';
 import type { ReadView } from './wal-database.ts';
 
 /** The length of a slice. It is short, because commands wait for it. */

@@ -1,7 +1,7 @@
-import { CommandRefused } from '../common/errors.ts';
-import type { Stamp } from '../node/base/state-machine.ts';
-import { bufferOf } from '../platform/buffer-of.ts';
-import { shake256 } from '../platform/digest.ts';
+import { CommandRefused } from '../../common/errors.ts';
+import type { Stamp } from '../../node/base/state-machine.ts';
+import { bufferOf } from '../../platform/buffer-of.ts';
+import { shake256 } from '../../platform/digest.ts';
 import {
   type DriverConnection,
   type DriverStatement,
@@ -9,7 +9,7 @@ import {
   defineFunction,
   prepare,
   quoteName,
-} from './driver.ts';
+} from '../driver.ts';
 
 /**
  * The greatest rowid that a command may choose. After the greatest 64-bit rowid, SQLite picks random ones, or with
