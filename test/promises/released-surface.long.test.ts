@@ -1,14 +1,16 @@
 import { readFile } from 'node:fs/promises';
 import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
 import type { Metrics } from 'kontiki';
+import { coordinatorMetricCatalogue } from 'kontiki/coordination';
 import * as opentelemetry from 'kontiki/opentelemetry';
+import { MemberFailed } from 'kontiki/service';
 import { expect, it, type TestContext } from 'vitest';
 import { current, type Library, releaseFolder } from './libraries.ts';
 
-// The exports, defaults and metrics of the second and third releases are still there (docs/promises.md). Additions are
+// The exports, defaults and metrics of the releases after the first are still there (docs/promises.md). Additions are
 // fine.
 
-const releases = ['second', 'third'] as const;
+const releases = ['second', 'third', 'fourth'] as const;
 
 const mainOf = async (name: (typeof releases)[number], context: TestContext): Promise<Library> =>
   import(`${await releaseFolder(name, context)}/dist/src/index.js`);
@@ -42,6 +44,14 @@ it.for(releases)('%s: Raft options have their defaults, and metrics their shapes
   expect(current.defaultRaftOptions).toMatchObject(defaultRaftOptions);
   const definitions = Object.entries(metricCatalogue).map(([name, { help: _, ...rest }]) => [name, rest]);
   expect(current.metricCatalogue).toMatchObject(Object.fromEntries(definitions));
+});
+
+it("fourth: the coordinator's metrics have their shapes, and the service's error its code", async (context) => {
+  const release = await import(`${await releaseFolder('fourth', context)}/dist/src/coordination/index.js`);
+  const before: typeof coordinatorMetricCatalogue = release.coordinatorMetricCatalogue;
+  const definitions = Object.entries(before).map(([name, { help: _, ...rest }]) => [name, rest]);
+  expect(coordinatorMetricCatalogue).toMatchObject(Object.fromEntries(definitions));
+  expect(new MemberFailed('')).toMatchObject({ code: 'KONTIKI_MEMBER_FAILED', outcomeKnown: false });
 });
 
 class Reader extends MetricReader {

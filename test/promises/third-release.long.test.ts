@@ -4,11 +4,12 @@ import { pipeline } from 'node:stream/promises';
 import type { Admin, Client } from 'kontiki/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { eventually } from '../node/nodes.ts';
+import { fourthRelease } from './fourth-workloads.ts';
 import { WorkloadCluster } from './third-cluster.ts';
 import { current, type FullLibrary, thirdRelease, type WorkloadName, workloads } from './third-workloads.ts';
 
 // Replicas, hosts, clients, coordinators and admin clients of the third release work with current ones
-// (docs/promises.md).
+// (docs/promises.md). In the cases for 0.3.0, that release takes the place of `third`.
 
 interface Side {
   readonly kontiki: FullLibrary;
@@ -103,10 +104,17 @@ it.for([
   { what: 'hosts', tls: false, activatedBy: { sqlite: 'n1', level: 'n3', coordination: null } },
   { what: 'SQLite nodes with TLS', tls: true, activatedBy: { sqlite: 'n3' } },
   { what: 'Level nodes', tls: false, activatedBy: { level: 'n1' } },
+  {
+    what: 'hosts of 0.3.0 with TLS',
+    tls: true,
+    activatedBy: { sqlite: 'n1', level: 'n3', coordination: null },
+    release: fourthRelease,
+  },
+  { what: 'SQLite nodes of 0.3.0', tls: false, activatedBy: { sqlite: 'n3' }, release: fourthRelease },
 ])(
   '$what are upgraded one at a time, activate a version while mixed, and are downgraded',
-  async ({ tls, activatedBy }, context) => {
-    const third = await thirdRelease(context);
+  async ({ tls, activatedBy, release = thirdRelease }, context) => {
+    const third = await release(context);
     const leaders = new Map(Object.entries(activatedBy) as [WorkloadName, string | null][]);
     const cluster = await WorkloadCluster.create({ groups: [...leaders.keys()], tls });
     await Promise.all(cluster.ids.map((id) => cluster.start(id, third, 1)));
@@ -167,47 +175,58 @@ async function mixedHosts(third: FullLibrary): Promise<{ cluster: WorkloadCluste
   return { cluster, group: new Group(cluster, 'coordination', third) };
 }
 
-it('coordinators of both versions exclude each other, across leaders of both versions', async (context) => {
-  const { cluster, group } = await mixedHosts(await thirdRelease(context));
-  const coordinatorOf = ({ kontiki, client }: Side) => {
-    const coordinator = new kontiki.Coordinator<number>(client, { ttlMs: 60_000 });
-    onTestFinished(() => coordinator.close());
-    return coordinator;
-  };
-  const [older, newer] = [coordinatorOf(group.third), coordinatorOf(group.current)];
-  await group.lead('n2');
-  for (const [holder, waiter, leader] of [
-    [older, newer, 'n1'],
-    [newer, older, 'n2'],
-  ] as const) {
-    const lease = await holder.leases.grant();
-    const leadership = await holder.elections.campaign('job', 'holder', { lease });
-    const next = waiter.locks.request('job', ({ token }) => token);
-    await vi.waitUntil(async () => (await holder.locks.query('job')).pending.length === 1, {
-      timeout: 10_000,
-    });
-    await group.lead(leader);
+const releases = [
+  ['0.2.0', thirdRelease],
+  ['0.3.0', fourthRelease],
+] as const;
 
-    await lease.renew();
-    await holder.kv.put('fenced', 1, { ifLock: leadership });
-    expect(await waiter.elections.leader('job')).toMatchObject({ value: 'holder', token: leadership.token });
-    await leadership.resign();
-    expect(await next).toBeGreaterThan(leadership.token);
-    const stale = { name: 'job', token: leadership.token };
-    await expect(waiter.kv.put('fenced', 2, { ifLock: stale })).rejects.toMatchObject({
-      reason: 'condition-failed',
-    });
+it.for(releases)(
+  '%s: coordinators exclude each other under leaders of both versions',
+  async ([, release], context) => {
+    const { cluster, group } = await mixedHosts(await release(context));
+    const coordinatorOf = ({ kontiki, client }: Side) => {
+      const coordinator = new kontiki.Coordinator<number>(client, { ttlMs: 60_000 });
+      onTestFinished(() => coordinator.close());
+      return coordinator;
+    };
+    const [older, newer] = [coordinatorOf(group.third), coordinatorOf(group.current)];
+    await group.lead('n2');
+    for (const [holder, waiter, leader] of [
+      [older, newer, 'n1'],
+      [newer, older, 'n2'],
+    ] as const) {
+      const lease = await holder.leases.grant();
+      const leadership = await holder.elections.campaign('job', 'holder', { lease });
+      const next = waiter.locks.request('job', ({ token }) => token);
+      await vi.waitUntil(async () => (await holder.locks.query('job')).pending.length === 1, {
+        timeout: 10_000,
+      });
+      await group.lead(leader);
 
-    const { id } = await holder.leases.grant({ ttlMs: 100, keepAlive: false });
-    await vi.waitUntil(async () => (await waiter.leases.get(id)) === null, { timeout: 10_000 });
-  }
-  await group.expectAgreement({ third: 'n2', current: 'n1' });
-  expectSameOutcomes(cluster);
-  expect(cluster.problems).toEqual([]);
-});
+      await lease.renew();
+      await holder.kv.put('fenced', 1, { ifLock: leadership });
+      expect(await waiter.elections.leader('job')).toMatchObject({
+        value: 'holder',
+        token: leadership.token,
+      });
+      await leadership.resign();
+      expect(await next).toBeGreaterThan(leadership.token);
+      const stale = { name: 'job', token: leadership.token };
+      await expect(waiter.kv.put('fenced', 2, { ifLock: stale })).rejects.toMatchObject({
+        reason: 'condition-failed',
+      });
 
-it('admin clients of each version operate hosts of the other', async (context) => {
-  const { cluster, group } = await mixedHosts(await thirdRelease(context));
+      const { id } = await holder.leases.grant({ ttlMs: 100, keepAlive: false });
+      await vi.waitUntil(async () => (await waiter.leases.get(id)) === null, { timeout: 10_000 });
+    }
+    await group.expectAgreement({ third: 'n2', current: 'n1' });
+    expectSameOutcomes(cluster);
+    expect(cluster.problems).toEqual([]);
+  },
+);
+
+it.for(releases)('%s: admin clients operate hosts of the other version', async ([, release], context) => {
+  const { cluster, group } = await mixedHosts(await release(context));
   await group.write('n1');
   for (const [{ admin, kontiki }, member, from] of [
     [group.third, 'n1', 'n2'],
@@ -238,6 +257,8 @@ it('admin clients of each version operate hosts of the other', async (context) =
 
     const drained = await admin.hosts.drain(member);
     expect(drained.hosts).toContainEqual(expect.objectContaining({ id: member, leaders: 0 }));
+    // From 0.3.0 on, a drain leaves a mark, which would block the next one.
+    if (release === fourthRelease) await admin.hosts.release(member);
     expect((await admin.hosts.list()).groups.map(({ name }) => name)).toEqual(['coordination', 'level']);
     const save = (old: AsyncIterable<Uint8Array>) => pipeline(old, createWriteStream(`${backup}.old`));
     expect(await admin.repairState({ member, from, save })).toMatchObject({ from });

@@ -12,12 +12,14 @@ import { testMachine } from '../lab/cli/test-machine.ts';
 // The commands, scenario files, error codes and defaults that the third release added are still there
 // (docs/promises.md). released-surface.long.test.ts checks its exports and metrics.
 
-const read = (file: string): string =>
-  readFileSync(new URL(`../fixtures/a821399/${file}`, import.meta.url), 'utf8');
+/** The commands and scenario files of 0.3.0 are recorded in the same way. */
+const commits = ['a821399', '777fe09'];
 
-it('the command line has its commands, flags and exit codes', async () => {
+const read = (file: string): string => readFileSync(new URL(`../fixtures/${file}`, import.meta.url), 'utf8');
+
+it.each(commits)('the command line has the commands, flags and exit codes of %s', async (commit) => {
   const recorded: { exitCode: object; commands: Record<string, string[]> } = JSON.parse(
-    read('commands.json'),
+    read(`${commit}/commands.json`),
   );
   expect(exitCode).toMatchObject(recorded.exitCode);
   for (const [command, flags] of Object.entries(recorded.commands)) {
@@ -31,8 +33,8 @@ it('the command line has its commands, flags and exit codes', async () => {
   }
 });
 
-it('scenario files that the third release accepts are accepted', () => {
-  for (const text of read('scenarios.jsonl').trimEnd().split('\n'))
+it.each(commits)('scenario files that %s accepts are accepted', (commit) => {
+  for (const text of read(`${commit}/scenarios.jsonl`).trimEnd().split('\n'))
     expect(() => parseScenario(text), text).not.toThrow();
 });
 

@@ -1,0 +1,49 @@
+import type { RaftHost } from 'kontiki';
+import type { Admin } from 'kontiki/client';
+import { type Service, type ServiceOptions, start } from 'kontiki/service';
+import type { Connect } from 'kontiki/sqlite';
+import { onTestFinished, type TestContext } from 'vitest';
+import { releaseFolder } from './libraries.ts';
+import { type FullLibrary, current as full, type Node, type Outcomes } from './third-workloads.ts';
+
+// The libraries that run the applications in test/fixtures/777fe09, and the types of that script.
+
+export type ServiceLibrary = FullLibrary & { readonly start: typeof start };
+
+export const current: ServiceLibrary = { ...full, start };
+
+export async function fourthRelease(context: TestContext): Promise<ServiceLibrary> {
+  const folder = await releaseFolder('fourth', context);
+  const paths = ['', 'client/', 'storage/', 'transport/', 'coordination/', 'level/', 'sqlite/', 'service/'];
+  const modules = await Promise.all(paths.map((path) => import(`${folder}/dist/src/${path}index.js`)));
+  return Object.assign({ name: 'fourth' }, ...modules);
+}
+
+export function closedLater<Closable extends { close(): unknown }>(closable: Closable): Closable {
+  onTestFinished(async () => void (await closable.close()));
+  return closable;
+}
+
+export const fixtures = `${import.meta.dirname}/../fixtures/777fe09`;
+
+interface Workloads {
+  openReplica(
+    kontiki: ServiceLibrary,
+    workload: string,
+    folder: string,
+    options: { connect: Connect; driver: string },
+  ): Promise<{ node: Node; outcomes: Outcomes; contents(): Promise<object> }>;
+  /** The option `migrations` is the number of migrations that the member is deployed with. */
+  startService(
+    kontiki: ServiceLibrary,
+    folder: string,
+    options: ServiceOptions & { driver: string; migrations: number },
+  ): Promise<Service>;
+  writeService(service: Service, round: number): Promise<void>;
+  readService(service: Service): Promise<{ keys: unknown[]; stamps: unknown[] }>;
+  openHosts(kontiki: ServiceLibrary, folder: string): Promise<[Admin, ...RaftHost[]]>;
+}
+
+export const { openReplica, startService, writeService, readService, openHosts }: Workloads = await import(
+  `${fixtures}/workloads.mjs`
+);
