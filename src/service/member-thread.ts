@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
+import { type MessagePort, Worker } from 'node:worker_threads';
 import { Closed, InvalidOptions } from '../common/errors.ts';
 import type { Clock } from '../platform/clock.ts';
 import { codeOf, messageOf } from '../platform/thrown-value.ts';
@@ -11,6 +11,7 @@ import { MemberFailed, unpackErrors } from './errors.ts';
 import { serveMember } from './member.ts';
 import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
 import type { MemberModule, ServiceOptions } from './options.ts';
+import type { Port, ServicePlatform } from './platform.ts';
 import type { MemberSettings } from './settings.ts';
 
 export interface MemberOwner {
@@ -42,7 +43,8 @@ const WORKER_SCRIPT = `import('node:worker_threads').then(async ({ workerData: {
 export class MemberThread {
   readonly #clock: Clock;
   readonly #owner: MemberOwner;
-  readonly #ports = new MessageChannel();
+  readonly #platform: ServicePlatform;
+  readonly #ports: ReturnType<ServicePlatform['channel']>;
   readonly #questions = new Map<number, (answer: Answers[keyof Answers] | null) => void>();
   #lastQuestion = 0;
   #isClosed = false;
@@ -52,8 +54,10 @@ export class MemberThread {
   #onEnded: (() => void) | null = null;
   #ended: Promise<void> = Promise.resolve();
 
-  constructor(clock: Clock, owner: MemberOwner) {
-    this.#clock = clock;
+  constructor(platform: ServicePlatform, owner: MemberOwner) {
+    this.#platform = platform;
+    this.#clock = platform.clock;
+    this.#ports = platform.channel();
     this.#owner = owner;
     this.#ports.port1.on('message', (message: FromMember) => this.#onMessage(unpackErrors(message)));
   }
@@ -61,7 +65,9 @@ export class MemberThread {
   /** @throws MemberFailed if the worker cannot start, and otherwise what `RaftHost.open` throws. */
   async open(settings: MemberSettings, options: ServiceOptions): Promise<Opened> {
     const port = this.#ports.port2;
-    if (options.thread === 'main') serveMember(port, settings, loadModule(settings, options));
+    if (this.#platform.startMember) this.#platform.startMember(port, settings);
+    else if (options.thread === 'main')
+      serveMember(port as MessagePort, settings, loadModule(settings, options));
     else {
       const entry = installedEntry();
       const script = entry === null ? (await import('./embedded.ts')).memberScript : null;
@@ -77,7 +83,7 @@ export class MemberThread {
   }
 
   readonly dial: Dial = (_to, { group }, owner) => {
-    const { port1, port2: port } = new MessageChannel();
+    const { port1, port2: port } = this.#platform.channel();
     this.#post({ kind: 'dial', group, port }, [port]);
     return new PortChannel(port1, owner);
   };
@@ -121,7 +127,7 @@ export class MemberThread {
 
   #startWorker(workerData: object, resourceLimits: ServiceOptions['resourceLimits']): void {
     try {
-      const transferList = [this.#ports.port2];
+      const transferList = [this.#ports.port2 as MessagePort];
       this.#worker = new Worker(WORKER_SCRIPT, { eval: true, workerData, transferList, resourceLimits });
     } catch (error) {
       throw unavailable(error);
@@ -160,7 +166,7 @@ export class MemberThread {
     for (const settle of this.#questions.values()) settle(null);
   }
 
-  #post(message: ToMember, transfer: MessagePort[] = []): void {
+  #post(message: ToMember, transfer: Port[] = []): void {
     this.#ports.port1.postMessage(message, transfer);
   }
 }

@@ -20,6 +20,7 @@ import { ServedClients } from '../transport/served-clients.ts';
 import { packErrors } from './errors.ts';
 import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
 import { type MemberModule, type ServiceGroup, suppliedOptions } from './options.ts';
+import type { MemberPlatform, Port } from './platform.ts';
 import type { MemberSettings } from './settings.ts';
 
 /**
@@ -27,12 +28,24 @@ import type { MemberSettings } from './settings.ts';
  * the module and the replicas use the same copy of Kontiki.
  */
 export function serveMember(port: MessagePort, settings: MemberSettings, module: MemberModule): void {
-  void new Member(port, settings, module).run();
+  void new Member(port, settings, module, nodePlatform).run();
 }
 
+const nodePlatform: MemberPlatform = {
+  fileStorage,
+  sqlDatabase,
+  transport: tcpTransport,
+  subscribe(listener) {
+    const onMessage = (message: unknown): void => listener(message as EventMessage);
+    channels.event.subscribe(onMessage);
+    return () => channels.event.unsubscribe(onMessage);
+  },
+};
+
 /** A `RaftHost` that reports to the application's thread, and serves its clients, through a message port. */
-class Member {
-  readonly #port: MessagePort;
+export class Member {
+  readonly #port: Port;
+  readonly #platform: MemberPlatform;
   readonly #settings: MemberSettings;
   readonly #module: MemberModule;
   readonly #groups: ServiceGroup[] = ['default'];
@@ -45,13 +58,19 @@ class Member {
   readonly #alone = new Set<string>();
   #host: RaftHost | null = null;
 
-  constructor(port: MessagePort, settings: MemberSettings, module: MemberModule) {
+  constructor(port: Port, settings: MemberSettings, module: MemberModule, platform: MemberPlatform) {
+    this.#platform = platform;
     this.#port = port;
     this.#settings = settings;
     this.#module = module;
     if (settings.sql !== null) this.#groups.push('sql');
     if (module.machine !== undefined) this.#groups.push('machine');
     for (const group of this.#groups) this.#added.add(group);
+  }
+
+  /** Null until the host has opened. */
+  get host(): RaftHost | null {
+    return this.#host;
   }
 
   async run(): Promise<void> {
@@ -63,7 +82,7 @@ class Member {
       }),
     );
     // Listeners on the nodes would miss the events of their opening.
-    channels.event.subscribe(this.#onEvent);
+    const unsubscribe = this.#platform.subscribe(this.#onEvent);
     try {
       this.#post({ kind: 'opened', ...(await this.#open()) });
       await closeRequested;
@@ -71,7 +90,7 @@ class Member {
       this.#post({ kind: 'failed', error });
     }
     await this.#host?.close();
-    channels.event.unsubscribe(this.#onEvent);
+    unsubscribe();
     this.#post({ kind: 'closed' });
   }
 
@@ -103,8 +122,9 @@ class Member {
       id,
       zone,
       logger,
-      storage: fileStorage({ directory: join(directory, 'raft') }),
-      transport: this.#withLocalClients(tcpTransport({ listen, tls }), isServed),
+      platform: this.#platform.host,
+      storage: this.#platform.fileStorage({ ...this.#settings.storage, directory: join(directory, 'raft') }),
+      transport: this.#withLocalClients(this.#platform.transport({ listen, tls }), isServed),
       serveAdmin: isServed && { insecure: tls === undefined || insecure },
       initialGroups: this.#groups.map((name) => ({ name, members })),
       groups: async (name) => {
@@ -142,9 +162,13 @@ class Member {
     const { stateMachine, ...common } = { ...node, ...this.#module.node?.(group), ...own };
     const problems = suppliedOptions('module', common);
     if (problems.length > 0) throw new InvalidOptions(problems);
-    if (group === 'default') return { ...coordination(), ...common };
+    if (group === 'default') return { ...coordination({ platform: this.#platform.host }), ...common };
     if (group === 'sql') {
-      const database = sqlDatabase({ ...sql, directory, migrations: stepsOf(sql?.migrations) });
+      const database = this.#platform.sqlDatabase({
+        ...sql,
+        directory,
+        migrations: stepsOf(sql?.migrations),
+      });
       return { versionActivation: 'automatic', ...common, stateMachine: database };
     }
     if (stateMachine === undefined)
@@ -180,7 +204,7 @@ class Member {
     return transport;
   }
 
-  #accept(group: string, port: MessagePort): void {
+  #accept(group: string, port: Port): void {
     // The client learns the cluster id from the replica, so the welcome needs only the member's id.
     const identity = { id: this.#settings.id, clusterId: null } as TransportIdentity;
     const reached = this.#clients.connect(group, { address: identity.id, identity });
@@ -221,8 +245,7 @@ class Member {
     return this.#alone.has(group);
   }
 
-  readonly #onEvent = (message: unknown): void => {
-    const { id, group, name, event } = message as EventMessage;
+  readonly #onEvent = ({ id, group, name, event }: EventMessage): void => {
     if (id !== this.#settings.id) return;
     this.#post({ kind: 'event', group, name, event: packErrors(event) });
     if (name === 'joining' || name === 'state-orphaned') this.#added.delete(group);

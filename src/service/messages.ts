@@ -1,9 +1,9 @@
-import type { MessagePort } from 'node:worker_threads';
 import type { Metrics } from '../metrics/catalogue.ts';
 import { ChannelEnd } from '../transport/channel-end.ts';
 import type { ChannelOwner, ClientWelcome } from '../transport/client-channel.ts';
 import { clientProtocolVersion } from '../transport/client-handshake.ts';
 import type { ServiceGroup } from './options.ts';
+import type { Port } from './platform.ts';
 
 /** The questions that the application's thread can ask of its member, with their answers. */
 export interface Answers {
@@ -14,7 +14,7 @@ export interface Answers {
 
 export type ToMember =
   | { readonly kind: 'ask'; readonly id: number; readonly question: keyof Answers }
-  | { readonly kind: 'dial'; readonly group: string; readonly port: MessagePort }
+  | { readonly kind: 'dial'; readonly group: string; readonly port: Port }
   | { readonly kind: 'close' };
 
 export interface Opened {
@@ -47,10 +47,10 @@ export class PortChannel extends ChannelEnd {
   readonly version = clientProtocolVersion;
   /** The client's limits on pending calls and on unread events already bound what a port holds. */
   readonly queuedBytes = 0;
-  readonly #port: MessagePort;
+  readonly #port: Port;
 
   /** @param owner - Null on the replica's end, whose first message is its welcome. */
-  constructor(port: MessagePort, owner: (ChannelOwner & { opened(welcome: ClientWelcome): void }) | null) {
+  constructor(port: Port, owner: (ChannelOwner & { opened(welcome: ClientWelcome): void }) | null) {
     super(owner);
     this.#port = port;
     port.on('message', (message: Uint8Array | ClientWelcome) => {

@@ -10,9 +10,11 @@ import {
   expecting,
   isOptions,
   isText,
+  nested,
   type OptionTable,
 } from '../raft/option-validation.ts';
 import type { SqlClientOptions, SqlDatabaseOptions } from '../sqlite/index.ts';
+import { type FileStorageOptions, storageOptions } from '../storage/disk/file-storage.ts';
 import type { TlsOptions } from '../transport/index.ts';
 
 /** The groups of a service: coordination, the SQL database, and the application's own state machine. */
@@ -82,6 +84,8 @@ export interface ServiceOptions {
   readonly module?: string | URL | MemberModule | undefined;
   /** Options for the nodes of all groups, such as `raft`. They cannot contain functions; see `module`. */
   readonly node?: NodeOptions | undefined;
+  /** The options of `fileStorage`, such as `codec` for compression. `backend` and `shards` are fixed at the first start. */
+  readonly storage?: Omit<FileStorageOptions, 'directory' | 'platform' | 'doors'> | undefined;
   /** The options of the coordinator, which runs on the application's thread. */
   readonly coordinator?: CoordinatorOptions | undefined;
   /** Where the replicas run. Default: `worker`. */
@@ -133,6 +137,8 @@ const crossing = andThen(anObject, (name, value) => {
 /** Jest has a URL class of its own, so `instanceof` is not enough. */
 export const isUrl = (value: unknown): value is URL => isOptions(value) && typeof value.href === 'string';
 
+const supplied: Check = (name) => [`${name}: the service sets this option itself`];
+
 export const serviceOptions: OptionTable<ServiceOptions> = {
   endpoints: expecting('a list of ID=HOST:PORT', (value) => [value].flat().every(isText)),
   id: aText,
@@ -148,6 +154,12 @@ export const serviceOptions: OptionTable<ServiceOptions> = {
       ? []
       : [`${name}: expected the path or URL of a module, because functions cannot reach the worker`],
   node: crossing,
+  storage: nested<Partial<FileStorageOptions>>('an object', {
+    ...(storageOptions as OptionTable<Partial<FileStorageOptions>>),
+    directory: supplied,
+    platform: supplied,
+    doors: supplied,
+  }),
   coordinator: anObject,
   thread: expecting("'worker' or 'main'", (value) => value === 'worker' || value === 'main'),
   resourceLimits: anObject,

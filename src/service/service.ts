@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { inspect } from 'node:util';
+import { MessageChannel } from 'node:worker_threads';
 import type { CoordinatorMetricsSource, MetricsSource } from '../adapters/metrics-source.ts';
 import { Client } from '../client/client.ts';
 import { clientSettings } from '../client/options.ts';
@@ -7,7 +8,10 @@ import { Closed, InvalidOptions } from '../common/errors.ts';
 import type { Anything } from '../common/requests/read-options.ts';
 import { Coordinator } from '../coordination/index.ts';
 import type { RaftHostEvents, RaftNodeEvents } from '../index.ts';
+import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
+import { processName } from '../platform/node-machine.ts';
+import { nodeRandom } from '../platform/node-random.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { sleep } from '../platform/timer.ts';
 import { SqlClient } from '../sqlite/index.ts';
@@ -15,6 +19,7 @@ import { type MemberFailed, unpackErrors } from './errors.ts';
 import { loadModule, MemberThread } from './member-thread.ts';
 import type { Answers, Opened } from './messages.ts';
 import type { ServiceGroup, ServiceOptions } from './options.ts';
+import type { ServicePlatform } from './platform.ts';
 import { type MemberSettings, memberSettings } from './settings.ts';
 
 /** The answer to a probe. Send `status` as the HTTP status, and `reason` as the body. */
@@ -63,6 +68,9 @@ export function start<Value = unknown>(options: ServiceOptions = {}): Promise<Se
   return Service.start(options);
 }
 
+/** Like `start`, but on another platform. It is not public, so the class assigns it. */
+export let startOn: <Value>(platform: ServicePlatform, options: ServiceOptions) => Promise<Service<Value>>;
+
 type AnyClient = Client<Anything, Anything, Anything, Anything>;
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 const POLL_INTERVAL_MS = 20;
@@ -80,7 +88,8 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
   readonly jobs: Coordinator['jobs'];
   readonly #options: ServiceOptions;
   readonly #logger: NonNullable<ServiceOptions['logger']>;
-  readonly #clock = nodeClock();
+  readonly #platform: ServicePlatform;
+  readonly #clock: Clock;
   readonly #member: MemberThread;
   readonly #clients = new Map<ServiceGroup, AnyClient>();
   #sql: SqlClient | null = null;
@@ -89,11 +98,19 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
   #failure: MemberFailed | null = null;
   #closing: Promise<void> | null = null;
 
+  static {
+    startOn = (platform, options) => Service.#start(platform, options);
+  }
+
   /** The same as the function `start`. */
-  static async start<Value>(options: ServiceOptions): Promise<Service<Value>> {
-    const settings = memberSettings(options, process.env);
+  static start<Value>(options: ServiceOptions): Promise<Service<Value>> {
+    return Service.#start(nodePlatform(), options);
+  }
+
+  static async #start<Value>(platform: ServicePlatform, options: ServiceOptions): Promise<Service<Value>> {
+    const settings = memberSettings(options, platform.variables);
     options.signal?.throwIfAborted();
-    const service = new Service<Value>(settings, options);
+    const service = new Service<Value>(settings, options, platform);
     const stopListening = onAbort(options.signal, () => void service.close());
     try {
       await service.#open(settings);
@@ -110,12 +127,14 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
     }
   }
 
-  private constructor(settings: MemberSettings, options: ServiceOptions) {
+  private constructor(settings: MemberSettings, options: ServiceOptions, platform: ServicePlatform) {
     super();
+    this.#platform = platform;
+    this.#clock = platform.clock;
     this.id = settings.id;
     this.#options = options;
     this.#logger = options.logger ?? defaultLogger();
-    this.#member = new MemberThread(this.#clock, {
+    this.#member = new MemberThread(platform, {
       onReport: (report) => {
         if (report.kind === 'log') this.#logger[report.level](unpackErrors(report.fields), report.text);
         else
@@ -128,7 +147,11 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
       onFailed: (error) => this.#fail(error),
     });
     try {
-      this.coordinator = new Coordinator(this.#connect('default'), options.coordinator);
+      this.coordinator = new Coordinator(this.#connect('default'), {
+        platform,
+        ...options.coordinator,
+        owner: options.coordinator?.owner ?? platform.processName,
+      });
     } catch (error) {
       void this.#closeMember();
       throw error;
@@ -215,7 +238,8 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
     // The listener stays, because `npm start` repeats a Ctrl-C. It comes first, so that it sees a `once` of the application.
     for (const signal of options.handleSignals ? SIGNALS : [])
       process.prependListener(signal, this.#onSignal);
-    if (settings.sql !== null) this.#sql = new SqlClient(this.#connect('sql'), options.sql?.client);
+    if (settings.sql !== null)
+      this.#sql = new SqlClient(this.#connect('sql'), { platform: this.#platform, ...options.sql?.client });
     this.#opened = await this.#member.open(settings, options);
     const { address, groups, hasCodecs } = this.#opened;
     if (this.#closing !== null) throw new Closed();
@@ -248,7 +272,7 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
     const link = {
       members,
       group,
-      platform: { dial: this.#member.dial },
+      platform: { clock: this.#clock, random: this.#platform.random, dial: this.#member.dial },
       reconnect: { fromMs: 10, toMs: 100 },
     };
     const settings = clientSettings({ ...codecs, ...link, requestTimeoutMs, pendingRequestsMax });
@@ -298,6 +322,14 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
     for (const signal of SIGNALS) process.off(signal, this.#onSignal);
   }
 }
+
+const nodePlatform = (): ServicePlatform => ({
+  clock: nodeClock(),
+  random: nodeRandom(),
+  variables: process.env,
+  processName: processName(),
+  channel: () => new MessageChannel(),
+});
 
 const healthOf = (problem: string | null): Health =>
   problem === null ? { ok: true, status: 200, reason: 'ok' } : { ok: false, status: 503, reason: problem };

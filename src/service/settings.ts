@@ -21,6 +21,7 @@ export interface MemberSettings {
   readonly certs: Readonly<Record<'ca' | 'cert' | 'key', string>> | null;
   readonly insecure: boolean;
   readonly sql: { readonly migrations?: string | readonly string[] | undefined } | null;
+  readonly storage?: ServiceOptions['storage'];
   readonly node: ServiceOptions['node'];
   /** The URL of the application's module. */
   readonly module: string | null;
@@ -108,6 +109,7 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
     certs: certs === undefined ? null : certificateFiles(certs, id, problems),
     insecure: isOn('insecure'),
     sql: options.sql === undefined ? null : sqlSettings(options.sql),
+    storage: options.storage,
     node: options.node,
     module: moduleUrl(options.module),
   };

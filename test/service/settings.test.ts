@@ -67,6 +67,10 @@ it.each([
   [{ sql: { migrations: ['SELECT 1', () => {}] } }, 'sql.migrations.1: a function'],
   [{ module: { machine() {} } }, 'module: expected the path or URL of a module'],
   [{ node: { join: { seeds: [] } } }, 'node.join: the service sets this option itself'],
+  [{ storage: { codec: 'lz4' } }, 'storage.codec: found "lz4"'],
+  [{ storage: { shards: 0 } }, 'storage.shards: found 0'],
+  [{ storage: { compression: 'gzip' } }, 'storage.compression: no such option'],
+  [{ storage: { directory: 'data' } }, 'storage.directory: the service sets this option itself'],
   [{ members: [] }, 'members: no such option'],
 ])('the options %o are refused', (options, problem) => {
   expect(() => memberSettings(options as never, {})).toThrow(problem);

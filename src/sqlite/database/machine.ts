@@ -64,8 +64,13 @@ export type SqlDatabase = SqliteStateMachine<SqlCommand, unknown, SqlQuery, unkn
  * @throws InvalidOptions if an option is invalid, or the driver cannot be loaded.
  */
 export function sqlDatabase(options: SqlDatabaseOptions): SqlDatabase {
+  return sqlDatabaseOn({}, options);
+}
+
+/** Like `sqlDatabase`, but on another platform. */
+export function sqlDatabaseOn(platform: DatabasePlatform, options: SqlDatabaseOptions): SqlDatabase {
   assertOptions(options, databaseOptions);
-  return new Database(options);
+  return new Database(options, platform);
 }
 
 type Work = (db: SqlConnection) => unknown;
@@ -87,7 +92,7 @@ interface Served {
 const REPLAY_MS_MAX = 5000;
 
 /** The parts that a simulation replaces. */
-interface DatabasePlatform extends SqlitePlatform {
+export interface DatabasePlatform extends SqlitePlatform {
   readonly connect?: Connect;
   readonly fork?: PoolSettings['fork'];
 }

@@ -260,7 +260,7 @@ function refuseMismatch(
   }
 }
 
-const storageOptions: OptionTable<FileStorageOptions> = {
+export const storageOptions: OptionTable<FileStorageOptions> = {
   directory: required(andThen(expecting('a path', isText), validateDirectoryName)),
   backend: expecting('"files" or "level"', (name) => name === 'files' || name === 'level'),
   codec: andThen(

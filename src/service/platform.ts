@@ -1,0 +1,39 @@
+import type { EventMessage } from '../node/base/channels.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { Random } from '../platform/random.ts';
+import type { sqlDatabase } from '../sqlite/index.ts';
+import type { fileStorage } from '../storage/index.ts';
+import type { TlsOptions, Transport } from '../transport/index.ts';
+import type { MemberSettings } from './settings.ts';
+
+/** As much of a `MessagePort` as a service uses. */
+export interface Port {
+  postMessage(message: unknown, transfer?: readonly unknown[]): void;
+  on<Message>(event: 'message' | 'close', listener: (message: Message) => void): unknown;
+  close(): void;
+}
+
+/** All that the application's thread of a service needs of its machine. The lab replaces it. */
+export interface ServicePlatform {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** The environment variables. */
+  readonly variables: Readonly<Record<string, string | undefined>>;
+  /** Names the process as the holder of a lock. */
+  readonly processName: string;
+  /** Returns a new pair of ports. The first stays on this thread, and the second goes to the member. */
+  channel(): { readonly port1: Port; readonly port2: Port };
+  /** Starts the member, in place of a worker thread. */
+  readonly startMember?: (port: Port, settings: MemberSettings) => void;
+}
+
+/** All that the member's thread needs of its machine. The lab replaces it. */
+export interface MemberPlatform {
+  /** The clock and randomness of the host and its state machines. Default: the real ones. */
+  readonly host?: { readonly clock: Clock; readonly random: Random };
+  readonly fileStorage: typeof fileStorage;
+  readonly sqlDatabase: typeof sqlDatabase;
+  transport(options: { readonly listen: string; readonly tls: (() => TlsOptions) | undefined }): Transport;
+  /** Passes the events of all nodes on this thread to `listener`, until the returned function is called. */
+  subscribe(listener: (message: EventMessage) => void): () => void;
+}

@@ -1,0 +1,18 @@
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { temporaryFolder } from '../support/folders.ts';
+import { started } from './support.ts';
+
+it('the storage of a service compresses its log, and keeps its number of shards', async () => {
+  const [directory, value] = [temporaryFolder(), 'compressible '.repeat(1000)];
+  const first = await started({ directory, storage: { codec: 'gzip', shards: 2 } });
+  await first.kv.put('key', value);
+  await first.close();
+  const paths = readdirSync(directory, { recursive: true }).map((name) => join(directory, String(name)));
+  expect(paths.filter((path) => statSync(path).isFile() && readFileSync(path).includes(value))).toEqual([]);
+
+  await expect(started({ directory })).rejects.toThrow('was created with backend files and 2 shards');
+  const second = await started({ directory, storage: { shards: 2 } });
+  expect((await second.kv.get('key'))?.value).toBe(value);
+});
