@@ -6,7 +6,8 @@ import { ShadowStateChecker, ShadowStates } from './shadow-state.ts';
 export interface CheckerResult {
   readonly name: string;
   readonly property: string;
-  readonly passed: boolean;
+  /** Null if the checker examined nothing, or if its final check did not run. */
+  readonly passed: boolean | null;
 }
 
 /** A checker with its bound `observe` method. Looking the method up on thirty classes in turn is slow. */
@@ -29,6 +30,9 @@ export class CheckerSet {
   readonly #byObservationKind = new Map<Observation['kind'], readonly Subscriber[]>();
   readonly #violations: Violation[] = [];
   readonly #shadows = new ShadowStates();
+  /** The checkers that have received an event from a replica. */
+  readonly #reached = new Set<Checker>();
+  #isFinished = false;
 
   constructor(checkers: readonly Checker[]) {
     this.#all = checkers;
@@ -65,6 +69,7 @@ export class CheckerSet {
    * @returns The first violation found, or null.
    */
   finish(atMs: number): Violation | null {
+    this.#isFinished = true;
     let first: Violation | null = null;
     for (const { checker } of this.#active) {
       const finding = checker.finish?.(atMs) ?? null;
@@ -77,7 +82,11 @@ export class CheckerSet {
 
   results(): CheckerResult[] {
     const failed = new Set(this.#violations.map(({ checker }) => checker));
-    return this.#all.map(({ name, property }) => ({ name, property, passed: !failed.has(name) }));
+    return this.#all.map((checker) => {
+      const { name, property, hasExamined = this.#reached.has(checker) } = checker;
+      const isChecked = hasExamined && (this.#isFinished || checker.finish === undefined);
+      return { name, property, passed: failed.has(name) ? false : isChecked || null };
+    });
   }
 
   /**
@@ -91,6 +100,7 @@ export class CheckerSet {
     if (watching === undefined) {
       watching = this.#active.filter(({ checker }) => checker.watches?.includes(kind) ?? true);
       this.#byObservationKind.set(kind, watching);
+      for (const { checker, observe } of watching) if (observe !== undefined) this.#reached.add(checker);
     }
     return watching;
   }

@@ -83,6 +83,11 @@ export interface Checker {
    * machine itself, such as crashes and disk wipes, are always delivered.
    */
   readonly watches?: readonly Observation['kind'][];
+  /**
+   * Whether the run has given the checker anything to judge. If not, it is reported as not checked instead of passed.
+   * Default: whether it has received an event in `watches`.
+   */
+  readonly hasExamined?: boolean;
   observe?(observation: WorldObservation): Finding;
   /** Runs the final check. Called after the run, when all faults are healed and the cluster is idle. */
   finish?(atMs: number): Finding;

@@ -10,7 +10,7 @@ export interface ReportedViolation extends internal.Violation {
 export type Violation = Omit<ReportedViolation, 'message'> & { readonly message?: string };
 
 /** Checks one property, such as election safety, against each event observed in a test cluster. */
-export interface Checker extends Omit<internal.Checker, 'observe' | 'finish'> {
+export interface Checker extends Omit<internal.Checker, 'observe' | 'finish' | 'hasExamined'> {
   observe(observation: internal.WorldObservation): Violation | null;
   /** Runs the final check. Called after the run, when all faults are healed and the cluster is idle. */
   finish(atMs: number): Violation | null;

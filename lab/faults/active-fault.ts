@@ -9,6 +9,26 @@ export interface ActiveFault {
   readonly what: string;
   /** Ends the fault. Does nothing for an instantaneous fault. */
   heal(): void;
+  /** Returns why the fault has changed nothing so far, or null if it has taken effect. */
+  whyNoEffect(): string | null;
+}
+
+/** A fault that a feature has injected. The caller adds the description. */
+export type FaultHandle = Omit<ActiveFault, 'what'>;
+
+/** Returns the handle of a fault that takes effect at once. */
+export function effective(heal: () => void = () => {}): FaultHandle {
+  return { heal, whyNoEffect: () => null };
+}
+
+/** Returns the handle of a fault that could not be carried out. */
+export function skipped(why: string): FaultHandle {
+  return { heal: () => {}, whyNoEffect: () => why };
+}
+
+/** Returns a `whyNoEffect` that gives `why` until one of the watched effects has occurred. */
+export function unlessAny(watches: readonly (() => boolean)[], why: string): ActiveFault['whyNoEffect'] {
+  return () => (watches.some((hasOccurred) => hasOccurred()) ? null : why);
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { Random } from '../../src/platform/random.ts';
+import type { NodeId } from '../../src/raft/identity.ts';
 import { describeFeatureFault } from '../scenario/fault-traits.ts';
-import type { ActiveFault, InjectableFault, Targets } from './active-fault.ts';
+import { type ActiveFault, effective, type InjectableFault, skipped, type Targets } from './active-fault.ts';
 import { injectClockFault, injectDiskFault, injectStateMachineFault } from './machine.ts';
 import { injectNetworkFault, injectPartition } from './network.ts';
 import {
@@ -59,12 +60,20 @@ export function injectFault(
     case 'state-machine':
       return injectStateMachineFault(fault, on, world);
     case 'hand-over':
-      for (const id of on) world.transferLeadership(id);
-      return { what: `hand-over: to ${on.join(', ')}`, heal: () => {} };
+      return injectTransfer(on, world);
     default:
       return {
         what: `${describeFeatureFault(fault)} ${on.join(', ')}`,
-        heal: world.injectFeatureFault?.(fault, targets) ?? (() => {}),
+        ...(world.injectFeatureFault?.(fault, targets) ?? skipped('this run does not support it')),
       };
   }
+}
+
+function injectTransfer(on: readonly NodeId[], world: World): ActiveFault {
+  const what = `hand-over: to ${on.join(', ')}`;
+  const leader = world.leader();
+  for (const id of on) world.transferLeadership(id);
+  if (leader === null) return { what, ...skipped('there was no leader') };
+  const hasSuccessor = on.some((id) => id !== leader && world.replicas.includes(id));
+  return { what, ...(hasSuccessor ? effective() : skipped('the target was the leader, or not a voter')) };
 }

@@ -6,8 +6,11 @@ import type {
   RotTarget,
   StateMachineFaultSpec,
 } from '../scenario/scenario.ts';
-import { type ActiveFault, healAll } from './active-fault.ts';
+import { type ActiveFault, effective, healAll, skipped, unlessAny } from './active-fault.ts';
+import type { Effect } from './effects.ts';
 import type { World } from './world.ts';
+
+const NO_COMMAND = 'the state machine received no command';
 
 /**
  * Injects a disk fault: a number of EIO failures, bit rot, or a disk that hangs, is slow or is full until the
@@ -19,13 +22,20 @@ export function injectDiskFault(fault: DiskFaultSpec, on: readonly NodeId[], wor
       const { operation, times } = fault;
       for (const id of on) world.machine(id).failDisk(operation, times);
       const which = times === 1 ? `next ${operation}` : `next ${times} ${operation}s`;
-      return { what: `disk: the ${which} of ${on.join(', ')} fails`, heal: () => {} };
+      return {
+        what: `disk: the ${which} of ${on.join(', ')} fails`,
+        heal: () => {},
+        whyNoEffect: unlessAny(watch(on, world, `${operation}-failed`, times), `no ${operation} followed`),
+      };
     }
     case 'rots': {
       const { what, places } = fault;
-      for (const id of on) world.rotDisk(id, what, places);
+      const damaged = on.filter((id) => world.rotDisk(id, what, places));
       const where = EXTENTS[places] ?? `${places} locations in`;
-      return { what: `disk: ${where} the ${NAMES[what]} of ${on.join(', ')} hit by bit rot`, heal: () => {} };
+      return {
+        what: `disk: ${where} the ${NAMES[what]} of ${on.join(', ')} hit by bit rot`,
+        ...(damaged.length > 0 ? effective() : skipped('there was no such data yet')),
+      };
     }
     case 'fills': {
       const { bytesLeft } = fault;
@@ -33,18 +43,21 @@ export function injectDiskFault(fault: DiskFaultSpec, on: readonly NodeId[], wor
       return {
         what: `disk: ${on.join(', ')} ${left}`,
         heal: healAll(on.map((id) => world.machine(id).fillDisk(bytesLeft))),
+        whyNoEffect: unlessAny(watch(on, world, 'disk-full'), 'no replica ran short of space'),
       };
     }
     case 'hangs':
       return {
         what: `disk: ${on.join(', ')} hangs`,
         heal: healAll(on.map((id) => world.machine(id).hangDisk())),
+        whyNoEffect: unlessAny(watch(on, world, 'disk-delayed'), 'the disk was not used'),
       };
     case 'slows': {
       const { latency } = fault;
       return {
         what: `disk: ${on.join(', ')} takes ${latency.fromMs}..${latency.toMs} ms`,
         heal: healAll(on.map((id) => world.machine(id).slowDisk(latency))),
+        whyNoEffect: unlessAny(watch(on, world, 'disk-delayed'), 'the disk was not used'),
       };
     }
   }
@@ -81,15 +94,24 @@ export function injectStateMachineFault(
     case 'throws': {
       const { times } = fault;
       for (const id of on) world.machine(id).failStateMachine(times);
-      return { what: `${prefix} throws${times === 1 ? '' : ` ${times} times`}`, heal: () => {} };
+      return {
+        what: `${prefix} throws${times === 1 ? '' : ` ${times} times`}`,
+        heal: () => {},
+        whyNoEffect: unlessAny(watch(on, world, 'apply-failed', times), NO_COMMAND),
+      };
     }
     case 'hangs':
-      return { what: `${prefix} hangs`, heal: healAll(on.map((id) => world.machine(id).hangStateMachine())) };
+      return {
+        what: `${prefix} hangs`,
+        heal: healAll(on.map((id) => world.machine(id).hangStateMachine())),
+        whyNoEffect: unlessAny(watch(on, world, 'apply-delayed'), NO_COMMAND),
+      };
     case 'slows': {
       const { latency } = fault;
       return {
         what: `${prefix} takes ${latency.fromMs}..${latency.toMs} ms for each command`,
         heal: healAll(on.map((id) => world.machine(id).slowStateMachine(latency))),
+        whyNoEffect: unlessAny(watch(on, world, 'apply-delayed'), NO_COMMAND),
       };
     }
   }
@@ -112,9 +134,13 @@ export function injectClockFault(
   ].filter((part) => part !== null);
   return {
     what: `clock: ${on.join(', ')} ${parts.join(', ')}`,
-    heal: () => {
+    ...effective(() => {
       for (const id of on) world.machine(id).jumpClock(-offsetMs);
       restoreRate();
-    },
+    }),
   };
+}
+
+function watch(on: readonly NodeId[], world: World, effect: Effect, times = 0): (() => boolean)[] {
+  return on.map((id) => world.machine(id).effects.watch(effect, times));
 }

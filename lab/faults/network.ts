@@ -2,8 +2,9 @@ import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Fault, PartitionShape } from '../scenario/scenario.ts';
 import type { DurationRange } from '../scenario/values/duration-range.ts';
-import type { ActiveFault, Targets } from './active-fault.ts';
-import type { Link, World } from './world.ts';
+import { type ActiveFault, type Targets, unlessAny } from './active-fault.ts';
+import type { Effect } from './effects.ts';
+import type { Link, LinkDegradation, World } from './world.ts';
 
 /**
  * Injects a network partition, in the shape that `fault` specifies (for example a bridge or a ring), until
@@ -12,39 +13,41 @@ import type { Link, World } from './world.ts';
 export function injectPartition(
   fault: PartitionShape & { readonly flap?: DurationRange },
   targets: Targets,
-  target: World,
+  world: World,
   random: Random,
 ): ActiveFault {
   const { flap } = fault;
-  if (flap === undefined) return partitionByShape(fault, targets, target, random);
-  const cuts: Link[] = [];
-  const world: Partitionable = {
-    replicas: target.replicas,
-    machineIds: target.machineIds,
-    cut: (links) => {
-      cuts.push(...links);
-      return () => {};
-    },
+  const { what, links } = partitionByShape(fault, targets, world, random);
+  const whyNoEffect = unlessAny(watch(links, world, 'link-blocked'), 'nothing was sent over these links');
+  if (flap === undefined) return { what, whyNoEffect, heal: world.cut(links) };
+  return {
+    what: `${what}, flapping every ${flap.fromMs}..${flap.toMs} ms`,
+    whyNoEffect,
+    heal: world.flap(links, flap),
   };
-  const { what } = partitionByShape(fault, targets, world, random);
-  return { what: `${what}, flapping every ${flap.fromMs}..${flap.toMs} ms`, heal: target.flap(cuts, flap) };
 }
 
-type Partitionable = Pick<World, 'replicas' | 'machineIds' | 'cut'>;
+/** The links that a partition cuts, with its description. */
+interface Cut {
+  readonly what: string;
+  readonly links: readonly Link[];
+}
 
-function partitionByShape(
-  fault: PartitionShape,
-  targets: Targets,
-  world: Partitionable,
-  random: Random,
-): ActiveFault {
+/** A link that the world cannot observe is assumed to carry messages. */
+function watch(links: readonly Link[], world: World, effect: Effect): (() => boolean)[] {
+  return links.map((link) => world.effectsOn?.(link).watch(effect) ?? (() => true));
+}
+
+function partitionByShape(fault: PartitionShape, targets: Targets, world: World, random: Random): Cut {
   switch (fault.shape) {
     case 'cut-off':
-      return cutOff(fault.direction, targets, world);
+      return fault.groups === undefined
+        ? cutOff(fault.direction, targets, world)
+        : split(fault.groups, world);
     case 'bridge':
       return bridge(targets.on, world, random);
     case 'ring':
-      return ring(targets.on, world);
+      return ring(targets.on);
   }
 }
 
@@ -55,8 +58,8 @@ function partitionByShape(
 function cutOff(
   direction: Extract<PartitionShape, { shape: 'cut-off' }>['direction'],
   { on, from }: Targets,
-  world: Partitionable,
-): ActiveFault {
+  world: World,
+): Cut {
   const others = from ?? world.replicas.filter((id) => !on.includes(id));
   // Also cut the links to spare machines that are not members yet, so that a member added during the
   // partition cannot reach the targets either.
@@ -67,38 +70,49 @@ function cutOff(
       ...(direction === 'outgoing' || other === inside ? [] : [{ from: other, to: inside }]),
     ]),
   );
+  const otherSide = others.join() === on.join() ? 'each other' : others.join(', ');
   const directionText = direction === 'both' ? '' : `, ${direction} only`;
   return {
-    what: `partition: ${on.join(', ')} cut off from ${others.join(', ')}${directionText}`,
-    heal: world.cut(links),
+    what: `partition: ${on.join(', ')} cut off from ${otherSide}${directionText}`,
+    links,
   };
+}
+
+/** Cuts all links between different groups. The machines that no group names form one more group. */
+function split(groups: readonly (readonly NodeId[])[], { machineIds, replicas }: World): Cut {
+  const groupOf = (id: NodeId): number => groups.findIndex((group) => group.includes(id));
+  const links = machineIds.flatMap((from) =>
+    machineIds.filter((to) => groupOf(from) !== groupOf(to)).map((to) => ({ from, to })),
+  );
+  const sides = [...groups, replicas.filter((id) => groupOf(id) < 0)].filter((side) => side.length > 0);
+  return { what: `partition: ${sides.map((side) => side.join(', ')).join(' | ')}`, links };
 }
 
 /**
  * Creates a bridge partition: the voters outside `on` are split into two random halves, as equal as possible,
  * that cannot reach each other, while the replica in `on` still reaches both.
  */
-function bridge(on: readonly NodeId[], world: Partitionable, random: Random): ActiveFault {
+function bridge(on: readonly NodeId[], world: World, random: Random): Cut {
   const left = world.replicas.filter((id) => !on.includes(id));
   const right: NodeId[] = [];
   while (right.length < left.length) right.push(...left.splice(random.integer(0, left.length), 1));
-  const heal = world.cut(left.flatMap((one) => right.flatMap((other) => bothWays(one, other))));
+  const links = left.flatMap((one) => right.flatMap((other) => bothWays(one, other)));
   return {
     what: `partition: a bridge, ${left.join(', ')} | ${on.join(', ')} | ${right.join(', ')}`,
-    heal,
+    links,
   };
 }
 
 /**
  * Partitions the replicas into a ring, in the order of `on`, so that each reaches only its two neighbours.
  */
-function ring(on: readonly NodeId[], world: Partitionable): ActiveFault {
+function ring(on: readonly NodeId[]): Cut {
   const isNeighbour = (one: number, other: number): boolean =>
     Math.abs(one - other) === 1 || Math.abs(one - other) === on.length - 1;
   const links = on.flatMap((one, at) =>
     on.flatMap((other, otherAt) => (otherAt <= at || isNeighbour(at, otherAt) ? [] : bothWays(one, other))),
   );
-  return { what: `partition: a ring, ${on.join(' - ')} -`, heal: world.cut(links) };
+  return { what: `partition: a ring, ${on.join(' - ')} -`, links };
 }
 
 function bothWays(one: NodeId, other: NodeId): Link[] {
@@ -136,5 +150,19 @@ export function injectNetworkFault(
   return {
     what: `network: ${parts.join(', ')} ${where}`,
     heal,
+    whyNoEffect: unlessAny(
+      effectsOf(fault).flatMap((effect) => watch(links, world, effect)),
+      'no message was affected',
+    ),
   };
+}
+
+/** Loss and duplication affect only the messages that they hit. All other settings affect every message. */
+function effectsOf({ latency, bytesPerSecond, lossPerMille, duplicatePerMille }: LinkDegradation): Effect[] {
+  if (latency !== null || bytesPerSecond != null || lossPerMille === 0 || duplicatePerMille === 0)
+    return ['message-degraded'];
+  const effects: Effect[] = [];
+  if (lossPerMille !== null) effects.push('message-lost');
+  if (duplicatePerMille !== null) effects.push('message-duplicated');
+  return effects;
 }

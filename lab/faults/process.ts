@@ -1,6 +1,6 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Fault } from '../scenario/scenario.ts';
-import { type ActiveFault, healAll } from './active-fault.ts';
+import { type ActiveFault, effective, healAll, skipped } from './active-fault.ts';
 import type { World } from './world.ts';
 
 /**
@@ -18,7 +18,7 @@ export function injectCrash(
     if (fault.moves === true) world.move(id);
   }
   const moves = fault.moves === true ? ', to start at another address' : '';
-  return { what: `${fault.power ? 'power cut' : 'crash'}: ${on.join(', ')}${moves}`, heal };
+  return { what: `${fault.power ? 'power cut' : 'crash'}: ${on.join(', ')}${moves}`, ...effective(heal) };
 }
 
 /**
@@ -28,17 +28,25 @@ export function injectCrash(
 export function injectClose(on: readonly NodeId[], world: World): ActiveFault {
   const heal = healAll(on.map((id) => world.keepDown(id)));
   for (const id of on) world.close(id);
-  return { what: `close: ${on.join(', ')}`, heal };
+  return { what: `close: ${on.join(', ')}`, ...effective(heal) };
 }
 
 /** Pauses the replicas' processes, as SIGSTOP does. */
 export function injectPause(on: readonly NodeId[], world: World): ActiveFault {
-  return { what: `pause: ${on.join(', ')}`, heal: healAll(on.map((id) => world.machine(id).pause())) };
+  const isAlive = on.some((id) => world.machine(id).livedSince(Number.POSITIVE_INFINITY));
+  return {
+    what: `pause: ${on.join(', ')}`,
+    heal: healAll(on.map((id) => world.machine(id).pause())),
+    whyNoEffect: () => (isAlive ? null : 'no process was running'),
+  };
 }
 
 /** Suspends the replicas' machines, as closing a laptop's lid does. */
 export function injectSuspend(on: readonly NodeId[], world: World): ActiveFault {
-  return { what: `suspend: ${on.join(', ')}`, heal: healAll(on.map((id) => world.machine(id).suspend())) };
+  return {
+    what: `suspend: ${on.join(', ')}`,
+    ...effective(healAll(on.map((id) => world.machine(id).suspend()))),
+  };
 }
 
 /**
@@ -52,12 +60,18 @@ export function injectWipe(
   world: World,
 ): ActiveFault {
   const heal = healAll(on.map((id) => world.keepDown(id)));
+  const wasUsed = on.some((id) => world.machine(id).livedSince(0));
   for (const id of on) world.wipe(id, { joins });
-  return { what: `wipe: ${on.join(', ')}${joins ? ', to rejoin as a new server' : ''}`, heal };
+  return {
+    what: `wipe: ${on.join(', ')}${joins ? ', to rejoin as a new server' : ''}`,
+    heal,
+    whyNoEffect: () => (wasUsed ? null : 'the disk had never been used'),
+  };
 }
 
 /** Restarts the target replicas without their data directories, as if their volumes had not been mounted. */
 export function injectUnmount(on: readonly NodeId[], world: World): ActiveFault {
   const heal = world.unmount?.(on) ?? null;
-  return { what: `unmount: ${heal === null ? 'skipped on ' : ''}${on.join(', ')}`, heal: heal ?? (() => {}) };
+  const why = 'another unmount was active, or no member would have kept a trace of the cluster';
+  return { what: `unmount: ${on.join(', ')}`, ...(heal === null ? skipped(why) : effective(heal)) };
 }

@@ -3,8 +3,8 @@ import type { Metadata } from '../../src/raft/membership/configuration.ts';
 import type { FeatureFault } from '../scenario/fault-traits.ts';
 import type { DiskOperation, RotPlaces, RotTarget } from '../scenario/scenario.ts';
 import type { DurationRange } from '../scenario/values/duration-range.ts';
-
-import type { Targets } from './active-fault.ts';
+import type { FaultHandle, Targets } from './active-fault.ts';
+import type { Effects } from './effects.ts';
 
 /** The effect of a network fault on a link. A null field leaves that property unchanged. */
 export interface LinkDegradation {
@@ -45,9 +45,9 @@ export interface World {
   degrade(links: readonly Link[], degradation: LinkDegradation): () => void;
   /**
    * Simulates bit rot on a replica's disk: corrupts the durable data of the kind of file that `what` names,
-   * at `places` locations or (with `'all'`) everywhere. The replica need not be running.
+   * at `places` locations or (with `'all'`) everywhere. The replica need not be running. Returns whether any data changed.
    */
-  rotDisk(replica: NodeId, what: RotTarget, places: RotPlaces): void;
+  rotDisk(replica: NodeId, what: RotTarget, places: RotPlaces): boolean;
   /** Asks the leader, once, to transfer leadership to this replica. */
   transferLeadership(replica: NodeId): void;
   /**
@@ -80,8 +80,10 @@ export interface World {
    * then calls `onDone`. Only one change may be in progress at a time.
    */
   changeMembership(change: ResolvedChange, onDone: () => void): void;
-  /** Injects the fault until the returned function is called. A world without this method skips such faults. */
-  injectFeatureFault?(fault: FeatureFault, targets: Targets): () => void;
+  /** Injects the fault of a feature. A world without this method skips such faults. */
+  injectFeatureFault?(fault: FeatureFault, targets: Targets): FaultHandle | undefined;
+  /** Returns what faults did to a link. A world that cannot observe its links lacks this method. */
+  effectsOn?(link: Link): Effects;
 }
 
 /**
@@ -89,6 +91,7 @@ export interface World {
  * clocks and process.
  */
 export interface FaultableMachine {
+  readonly effects: Effects;
   /** Whether a process was alive on this machine at any time since `atMs`. A death at exactly `atMs` counts. */
   livedSince(atMs: number): boolean;
   /** Fails the next `times` reads, writes or syncs on the disk. */

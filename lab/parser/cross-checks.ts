@@ -185,13 +185,13 @@ function checkShape(path: Path, shape: PartitionShape, size: ClusterSize): Contr
         ? requireReplicas(3)
         : [{ path: at, expected: 'one replica between the two halves, such as leader, one follower or n1' }];
     case 'cut-off': {
-      const { on, from } = shape;
-      if (from === null) {
-        return maxSelected(on, replicas) < replicas
-          ? []
-          : [{ path: at, expected: 'at least one replica on the other side of the partition' }];
-      }
-      return checkOtherSide(path, { on, from }, size);
+      const { on, from, groups = [] } = shape;
+      if (groups.length > 1) return [];
+      const expected = 'at least one replica on the other side of the partition';
+      if (size.machines === 1 && (from === null || from === on)) return [{ path: at, expected }];
+      if (from !== null) return checkOtherSide(path, { on, from }, size);
+      const hint = 'to cut the replicas off from each other, write `all` or [[n1], [n2], [n3]]';
+      return maxSelected(on, replicas) < replicas ? [] : [{ path: at, expected: `${expected}; ${hint}` }];
     }
   }
 }

@@ -61,20 +61,28 @@ const partitionSettings = section({
   .meta({ anyOf: [{ required: ['on'] }, { required: ['shape'] }] });
 
 const partition = z
-  .union(
-    [
-      partitionTarget.transform((target) =>
-        typeof target === 'string' ? partitionOf({ shape: target }) : partitionOf({ on: target }),
-      ),
-      partitionSettings.transform(partitionOf),
-    ],
-    { error: 'a selector such as leader, a shape such as bridge, or a mapping with `on` or `shape`' },
-  )
+  .union([partitionTarget.transform(partitionOfShorthand), partitionSettings.transform(partitionOf)], {
+    error: 'a selector such as leader, a shape such as bridge, or a mapping with `on` or `shape`',
+  })
   .describe(
-    'Partitions the network: cuts the selected replicas off from some or all others, or cuts links to form a shape.',
+    'Partitions the network: cuts the selected replicas off from some or all others, or cuts links to form a shape. `all` cuts every replica off from every other, and `[[n1, n2], [n3], [n4]]` lists the sides.',
   );
 
 type PartitionSettings = z.output<typeof partitionSettings>;
+
+function partitionOfShorthand(target: z.output<typeof partitionTarget>): Fault {
+  if (typeof target === 'string') return partitionOf({ shape: target });
+  if (target.kind !== 'groups') return partitionOf({ on: target });
+  const { ids, groups } = target;
+  return {
+    kind: 'partition',
+    shape: 'cut-off',
+    on: { kind: 'ids', ids },
+    from: null,
+    direction: 'both',
+    groups,
+  };
+}
 
 function partitionOf({ flap, ...shape }: PartitionSettings): Fault {
   return { kind: 'partition', ...shapeOf(shape), ...(flap === undefined ? {} : { flap }) };
@@ -88,7 +96,8 @@ function shapeOf({ on, from, direction, shape }: PartitionSettings): PartitionSh
   return {
     shape: 'cut-off',
     on: on ?? { kind: 'all' },
-    from: from ?? null,
+    // `all` leaves no other side, so it can only mean that the replicas are cut off from each other.
+    from: from ?? (on?.kind === 'all' ? on : null),
     direction: direction ?? 'both',
   };
 }

@@ -3,7 +3,14 @@ import { ScenarioError, type ScenarioProblem } from '../scenario/problems.ts';
 import type { Scenario, TimelineStep } from '../scenario/scenario.ts';
 import { type Path, type Position, readYaml, type YamlDocument } from '../scenario/yaml-document.ts';
 import { crossChecks } from './cross-checks.ts';
-import { describeFound, explainIssue, flattenIssues, formatPath, valueAt } from './explain-issues.ts';
+import {
+  describeFound,
+  explainIssue,
+  type FlatIssue,
+  flattenIssues,
+  formatPath,
+  valueAt,
+} from './explain-issues.ts';
 import { readPartially } from './read-partially.ts';
 import { scenarioSchema } from './schema.ts';
 
@@ -55,6 +62,8 @@ export function scenarioOf(value: unknown, file: string): Scenario {
 function readScenario(document: YamlDocument, problems: ScenarioProblem[], file: string): Scenario {
   const checked = scenarioSchema.safeParse(document.value);
   const issues = checked.success ? [] : flattenIssues(checked.error.issues);
+  const quoted = issues.filter((issue) => isQuotedNumber(document.value, issue));
+  if (quoted.length > 0) return readScenario(withNumbers(document, quoted), problems, file);
   for (const issue of issues) problems.push(...explainIssue(document, issue));
   for (const contradiction of crossChecks(readPartially(document.value, issues))) {
     problems.push(explainContradiction(document, contradiction));
@@ -74,6 +83,20 @@ function readScenario(document: YamlDocument, problems: ScenarioProblem[], file:
       })
       .sort((a, b) => a.atMs - b.atMs),
   };
+}
+
+/** Templates and environment variables often leave a number in quotes. */
+function isQuotedNumber(root: unknown, { path, issue }: FlatIssue): boolean {
+  const found = valueAt(root, path);
+  const expectsNumber = issue.code === 'invalid_type' && issue.expected === 'number';
+  return expectsNumber && typeof found === 'string' && /^\d+(\.\d+)?$/.test(found);
+}
+
+function withNumbers(document: YamlDocument, quoted: readonly FlatIssue[]): YamlDocument {
+  const value = structuredClone(document.value);
+  for (const { path } of quoted)
+    Reflect.set(Object(valueAt(value, path.slice(0, -1))), path.at(-1) ?? '', Number(valueAt(value, path)));
+  return { ...document, value };
 }
 
 function explainContradiction(document: YamlDocument, contradiction: Contradiction): ScenarioProblem {

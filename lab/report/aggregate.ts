@@ -27,6 +27,7 @@ export function formatAggregate(
   if (first === undefined) return '';
   const violated = results.filter((result) => result.verdict === 'violated');
   const undecided = results.filter((result) => result.verdict === 'undecided');
+  const ineffective = countWithoutEffect(results);
   const worst = violated[0] ?? undecided[0];
   return [
     `${titleOf(results, style)}  ${style.strong(first.scenario)}  ${seedsLine(results)}`,
@@ -34,9 +35,19 @@ export function formatAggregate(
     ...(violated.length === 0 ? [] : row('violated with', [seedList(violated)], style)),
     ...(undecided.length === 0 ? [] : row('undecided with', [seedList(undecided)], style)),
     ...row('faults', [`${rangeOf(results, (result) => result.injections.length)} per run`], style),
+    ...row(
+      'had no effect',
+      ineffective === 0 ? [] : [`${formatCounted(ineffective, 'fault')} in all`],
+      style,
+    ),
     ...row('leaders elected', [`${rangeOf(results, (result) => result.leaders.length)} per run`], style),
     ...row('operations', [operationsLine(sumOperations(results))], style),
-    ...row('longest unavailable', [unavailableLine(results)], style),
+    ...row(
+      'could not commit',
+      spreadOf(results.flatMap((result) => result.longestCommitStallMs ?? [])),
+      style,
+    ),
+    ...row('longest unavailable', spreadOf(results.map((result) => result.longestUnavailableMs)), style),
     ...row('ran', [ranLine(results, tookMs)], style),
     ...row('not supported', [...new Set(results.flatMap(({ notExpressed = [] }) => notExpressed))], style),
     ...row(
@@ -59,6 +70,27 @@ export function formatAggregate(
   ].join('\n');
 }
 
+/** Formats the runs of one scenario as one line of a table, whose column of names is `nameWidth` wide. */
+export function formatBriefly(results: readonly RunResult[], nameWidth: number, style: Style): string {
+  const stallMs = results.reduce((most, result) => Math.max(most, result.longestCommitStallMs ?? 0), 0);
+  const ineffective = countWithoutEffect(results);
+  const faults = formatCounted(
+    total(results, ({ injections }) => injections.length),
+    'fault',
+  );
+  return [
+    titleOf(results, style),
+    style.strong((results[0]?.scenario ?? '').padEnd(nameWidth)),
+    ...(results.length > 1 ? [seedsLine(results)] : []),
+    `could not commit for ${formatMoment(stallMs).padStart(8)}`,
+    ineffective === 0 ? faults : `${faults}, and ${formatCount(ineffective)} that had no effect`,
+  ].join('  ');
+}
+
+function countWithoutEffect(results: readonly RunResult[]): number {
+  return total(results, ({ withoutEffect = [] }) => withoutEffect.length);
+}
+
 function seedsLine(results: readonly RunResult[]): string {
   const seeds = results.map((result) => result.seed);
   return `${formatCounted(seeds.length, 'seed')}, ${seeds[0]} to ${seeds.at(-1)}`;
@@ -75,10 +107,11 @@ function seedList(results: readonly RunResult[]): string {
   return `${results.length === 1 ? 'seed' : 'seeds'} ${listed.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }
 
-function unavailableLine(results: readonly RunResult[]): string {
-  const sorted = results.map((result) => result.longestUnavailableMs).sort((a, b) => a - b);
+function spreadOf(durationsMs: readonly number[]): string[] {
+  if (durationsMs.length === 0) return [];
+  const sorted = durationsMs.toSorted((a, b) => a - b);
   const at = (index: number): string => formatMoment(sorted[index] ?? 0);
-  return `${at(0)} to ${at(sorted.length - 1)}, median ${at(Math.floor((sorted.length - 1) / 2))}`;
+  return [`${at(0)} to ${at(sorted.length - 1)}, median ${at(Math.floor((sorted.length - 1) / 2))}`];
 }
 
 function longestUnavailable(results: readonly RunResult[], first: RunResult): RunResult {

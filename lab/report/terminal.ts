@@ -23,14 +23,34 @@ export function formatVerdict(result: RunResult, style: Style): string {
       result.injections.length === 0 ? ['nothing'] : injectionLines(result.injections),
       style,
     ),
+    ...row(
+      'had no effect',
+      injectionLines(
+        (result.withoutEffect ?? []).map((one) => ({ ...one, what: `${one.what}, but ${one.why}` })),
+      ),
+      style,
+    ),
     ...row('leaders', leaderLines(result.leaders), style),
     ...row('operations', [operationsLine(result.operations)], style),
-    ...row('longest unavailable', [formatMoment(result.longestUnavailableMs)], style),
+    ...row(
+      'could not commit',
+      result.longestCommitStallMs === undefined
+        ? []
+        : [`${formatMoment(result.longestCommitStallMs)} at most`],
+      style,
+    ),
+    ...row(
+      'longest unavailable',
+      [`${formatMoment(result.longestUnavailableMs)} for clients, including their timeouts`],
+      style,
+    ),
     ...row('checkers', [checkersLine(result)], style),
+    ...row('not checked', namesInLines(result.notChecked ?? []), style),
     ...row('ran', [ranLine(result)], style),
     ...row('not supported', result.notExpressed ?? [], style),
     ...row('files kept in', result.kept ? [result.kept] : [], style),
     ...(result.world === undefined ? row('digest', [result.digest], style) : []),
+    ...row('last steps', traceLines(result), style),
     ...row(result.world === undefined ? 'replay' : 'rerun', [rerunCommand(result)], style),
     '',
   ].join('\n');
@@ -44,20 +64,31 @@ export function titleOf(results: readonly RunResult[], style: Style): string {
 }
 
 /**
- * Formats the violation's message, the violated property, and the last steps before it. Returns no lines if
+ * Formats the violation's message and the violated property. Returns no lines if
  * the run passed.
  */
 function formatViolation(result: RunResult, style: Style): string[] {
-  const { violation, trace } = result;
+  const { violation } = result;
   if (violation === null) return [];
   const property = result.checkers.find((checker) => checker.name === violation.checker)?.property;
-  const steps = trace.length === 0 ? ['none were recorded'] : trace;
   return [
     ...row(violation.undecided ? 'undecided' : 'violation', [style.bad(violation.message)], style),
     ...row('found by', [`${violation.checker}, at ${formatMoment(violation.atMs)}`], style),
     ...(property === undefined ? [] : row('property', [property], style)),
-    ...(violation.undecided ? [] : row('last steps', steps, style)),
   ];
+}
+
+function traceLines({ violation, trace }: RunResult): readonly string[] {
+  if (violation === null || violation.undecided) return [];
+  return trace.length === 0 ? ['none were recorded'] : trace;
+}
+
+const NAMES_PER_LINE = 4;
+
+function namesInLines(names: readonly string[]): string[] {
+  return Array.from({ length: Math.ceil(names.length / NAMES_PER_LINE) }, (_, line) =>
+    names.slice(line * NAMES_PER_LINE, (line + 1) * NAMES_PER_LINE).join(', '),
+  );
 }
 
 export function operationsLine(operations: RunResult['operations']): string {

@@ -352,6 +352,8 @@ export type PartitionShape =
       readonly on: Selector;
       readonly from: Selector | null;
       readonly direction: 'both' | 'outgoing' | 'incoming';
+      /** Divides `on` into groups that are also cut off from each other. */
+      readonly groups?: readonly (readonly NodeId[])[];
     }
   /**
    * The selected replica reaches all others, which are split into two halves that cannot reach each other.

@@ -159,6 +159,24 @@ export const selector = z
       'Selects the replicas to inject a fault into. They are chosen when the fault starts, and listed in the results.',
   });
 
+/** The schema of one side of a partition (`[n1, n2]`), or of several (`[[n1, n2], [n3]]`). */
+const partitionSides = z
+  .array(
+    z.union([z.string().meta({ pattern: replicaIdPattern }), idList(selectorExpected)], {
+      error: 'a replica id such as n1',
+    }),
+    { error: selectorExpected },
+  )
+  .transform((items, context) => {
+    const ids = unwrap(parseReplicaIds(items.flat()), context);
+    const groups = items.filter((item) => typeof item !== 'string');
+    if (groups.length === 0) return { kind: 'ids' as const, ids };
+    if (groups.length < items.length)
+      context.addIssue({ code: 'custom', message: 'every side as a list, such as [[n1, n2], [n3]]' });
+    return { kind: 'groups' as const, ids, groups };
+  })
+  .meta({ minItems: 1, uniqueItems: true });
+
 /**
  * The schema of the short form of a partition fault: the replicas to cut off (`partition: leader`), or the
  * name of a shape (`partition: ring`).
@@ -169,7 +187,7 @@ export const partitionTarget = z.union(
       pattern: `${selectorPattern}|^(${partitionShapes.join('|')})$`,
       examples: [...selectorWords, 'n1', ...partitionShapes],
     }),
-    idList(selectorExpected).transform((ids) => ({ kind: 'ids' as const, ids })),
+    partitionSides,
   ],
   { error: partitionExpected },
 );

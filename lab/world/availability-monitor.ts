@@ -8,6 +8,7 @@ import {
   isQuorumEnough,
   isServiceExpected,
   ServiceObligations,
+  serviceChecker,
 } from '../checkers/liveness/service-obligations.ts';
 import { findUnsettled } from '../checkers/liveness/settling.ts';
 import type { FiredStep } from '../scenario/scenario.ts';
@@ -54,6 +55,11 @@ export class AvailabilityMonitor {
 
   onInject(fired: FiredStep): void {
     this.#bounds.onInject(fired);
+  }
+
+  /** Whether the run gave this monitor no occasion to check the named property. */
+  hasSkipped(property: string): boolean {
+    return property === serviceChecker ? !this.#owesService : this.#bounds.unchecked.has(property);
   }
 
   /**

@@ -2,7 +2,9 @@ import { MembershipRefused, Removed, Retired, StateMachineFailed } from '../../s
 import type { Observation } from '../../src/node/base/observation.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import { type Configuration, type Member, membersWithId } from '../../src/raft/membership/configuration.ts';
+import { isQuorum } from '../../src/raft/membership/quorum.ts';
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
+import { healAll } from '../faults/active-fault.ts';
 import { newcomersOf } from '../faults/membership.ts';
 import type { Link, LinkDegradation, ResolvedChange, World } from '../faults/world.ts';
 import { idsUpTo } from '../scenario/checks/membership-checks.ts';
@@ -17,6 +19,7 @@ import {
   settledConfiguration,
 } from './admin-calls.ts';
 import { GroupView } from './group-view.ts';
+import { addUntilHealed } from './holds.ts';
 import type { Machine, MachineHooks, StartupFlags } from './machine.ts';
 import { Operator } from './operator.ts';
 import { Supervisor } from './supervisor.ts';
@@ -71,6 +74,8 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   awaitsTrial: (replica: NodeId) => boolean = () => false;
   readonly #operator: Operator;
   readonly #supervisor: Supervisor;
+  /** The links of each active partition. */
+  readonly #cuts: (readonly Link[])[] = [];
   /** The initial members. */
   readonly bootstrapIds: readonly NodeId[];
   /**
@@ -220,7 +225,17 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   }
 
   cut(links: readonly Link[]): () => void {
-    return this.#options.links.cut(links);
+    return healAll([this.#options.links.cut(links), addUntilHealed(this.#cuts, links)]);
+  }
+
+  /** Whether a leader is running, and no partition separates it from a quorum of running replicas. */
+  get leaderHasQuorum(): boolean {
+    const leader = this.leader();
+    if (leader === null || this.configuration === null) return false;
+    const cuts = this.#cuts.flat().filter(({ from, to }) => from === leader || to === leader);
+    const isReached = (id: NodeId): boolean =>
+      this.machine(id).running && !cuts.some(({ from, to }) => from === id || to === id);
+    return isQuorum(this.configuration, ({ id }) => id === leader || isReached(id));
   }
 
   flap(links: readonly Link[], turn: DurationRange): () => void {
@@ -236,12 +251,13 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
    * commit: the disk may hold the only copy of the log's first entry (the initial configuration), which no
    * peer could then repair.
    */
-  rotDisk(replica: NodeId, what: RotTarget, places: RotPlaces): void {
-    if (this.bootstrapIds.length > 1 && !this.hasCommitted) return;
+  rotDisk(replica: NodeId, what: RotTarget, places: RotPlaces): boolean {
+    if (this.bootstrapIds.length > 1 && !this.hasCommitted) return false;
     const damagedCount = this.machine(replica).rotDisk(what, places);
-    if (damagedCount === 0) return;
+    if (damagedCount === 0) return false;
     if (holdsDurableState(what)) this.#durableStateRotted.add(replica);
     this.#options.onMachineEvent({ atMs: this.nowMs, replica, kind: 'rotted', what, places: damagedCount });
+    return true;
   }
 
   transferLeadership(replica: NodeId): void {
@@ -345,6 +361,9 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
 
   #onObservation(replica: NodeId, observation: Observation): void {
     this.observe(replica, observation);
+    // The state of another build may lack `stall`.
+    if (observation.kind === 'step' && observation.state.stall?.diskNearlyFull)
+      this.machine(replica).effects.note('disk-full');
     // Restart a stopped replica in a separate event, so that it can first finish reporting its own events to
     // the observer.
     if (observation.kind === 'stopped' && this.#needsRestart(replica, observation.error)) {

@@ -1,4 +1,5 @@
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
+import type { CheckerResult } from '../checkers/checker-set.ts';
 import { DamageRepaired } from '../checkers/durability/damage-repaired.ts';
 import { LowDiskSpace } from '../checkers/liveness/low-disk-space.ts';
 import { SnapshotResumed } from '../checkers/liveness/snapshot-resumed.ts';
@@ -12,6 +13,7 @@ import { latenciesOf } from '../workload/latencies.ts';
 import { AvailabilityMonitor } from './availability-monitor.ts';
 import { blameDrift } from './blame-drift.ts';
 import { expectationsOf, staleRead } from './expectations.ts';
+import { CommitStalls } from './results/commit-stalls.ts';
 import { type Injection, type RunResult, verdictOf } from './results/run-result.ts';
 import type { GroupUnderTest, Stage, StageHooks } from './stage.ts';
 import { Timeline } from './timeline.ts';
@@ -81,6 +83,9 @@ export class ScenarioRun<AnyStage extends Stage> {
   #loadBeganAt = 0;
   /** The end of the scenario's fault timeline, when all faults that were still active were healed. */
   #loadEndedAt = 0;
+  readonly #stalls = new CommitStalls();
+  /** Whether the run has reached the end of its final checks. */
+  #isComplete = false;
 
   constructor(scenario: Scenario, options: PlayOptions, makeStage: (hooks: StageHooks) => AnyStage) {
     this.#scenario = scenario;
@@ -92,6 +97,7 @@ export class ScenarioRun<AnyStage extends Stage> {
         this.#timeline.observe(observation);
         options.observe?.(observation);
       },
+      measure: (observation) => this.#stalls.observe(observation),
       checkers: [
         ...(scenario.expect.storageReopened ? [storageReopened] : []),
         ...(scenario.expect.stepsAside ? [lowDiskSpace] : []),
@@ -130,7 +136,11 @@ export class ScenarioRun<AnyStage extends Stage> {
           if (fillsDisk(fault)) lowDiskSpace.onInject(fired.on);
         });
       },
-      onInjection: options.onInjection,
+      onInjection: (injection) => {
+        const [hasQuorum, atMs] = [cluster.leaderHasQuorum, stage.nowMs];
+        stage.notifyCheckers(() => this.#stalls.onFaultsChanged(hasQuorum, atMs));
+        options.onInjection?.(injection);
+      },
       onMissed: (step, why, withinMs) => {
         const message = `the fault on line ${step.line} ${why}`;
         this.#missed.push({ message, atMs: stage.nowMs, withinMs });
@@ -236,6 +246,8 @@ export class ScenarioRun<AnyStage extends Stage> {
   async #runFinalChecks(): Promise<void> {
     const stage = this.stage;
     if (stage.violation !== null) return;
+    const endedAtMs = this.#nowMs;
+    stage.notifyCheckers(() => this.#stalls.stop(endedAtMs));
     const found = this.#checkStaleRead(await stage.finish());
     if (found !== null) stage.found(found);
     const evidence = {
@@ -246,6 +258,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     for (const monitor of this.#monitors) monitor.runFinalChecks(evidence);
     const vacuous = this.#findVacuousRun();
     await stage.checkIdleCluster?.();
+    this.#isComplete = stage.violation === null;
     if (vacuous !== null) stage.found(vacuous);
   }
 
@@ -283,7 +296,9 @@ export class ScenarioRun<AnyStage extends Stage> {
 
   /** Returns the times at which a fault started or ended. */
   #faultChangeTimes(): number[] {
-    const injected = this.#timeline.injections.flatMap(({ atMs, healedAtMs }) =>
+    const { injections, withoutEffect } = this.#timeline;
+    const started = [...injections, ...withoutEffect].sort((a, b) => a.atMs - b.atMs);
+    const injected = started.flatMap(({ atMs, healedAtMs }) =>
       healedAtMs === null ? [atMs] : [atMs, healedAtMs],
     );
     return [...injected, ...(this.stage.repairedAtMs ?? [])];
@@ -298,9 +313,25 @@ export class ScenarioRun<AnyStage extends Stage> {
     });
   }
 
+  /** Returns the verdicts on the properties that have no `Checker`. */
+  #judgeExpectations(): CheckerResult[] {
+    const { features, violation } = this.stage;
+    // A property that depends on a fault was tested only if that fault took effect.
+    const tested = expectationsOf({ ...this.#scenario, timeline: this.#timeline.effectiveSteps }, features);
+    const isChecked = (name: string): boolean =>
+      this.#isComplete &&
+      tested.some((one) => one.name === name) &&
+      this.#monitors.some((monitor) => !monitor.hasSkipped(name));
+    return expectationsOf(this.#scenario, features).map((one) => ({
+      ...one,
+      passed: violation?.checker === one.name ? false : isChecked(one.name) || null,
+    }));
+  }
+
   /** The part of the run's result that is common to simulated and real-process runs. */
   get outcome(): Outcome {
-    const { clients, cluster, violation, results, features } = this.stage;
+    const { clients, cluster, violation } = this.stage;
+    const results = [...this.stage.results, ...this.#judgeExpectations()];
     const histories = this.#groups.map((group) => group.clients.history);
     const counts = histories.map((history) => history.counts());
     const sum = (ended: keyof OperationCounts): number =>
@@ -310,6 +341,7 @@ export class ScenarioRun<AnyStage extends Stage> {
       file: this.#scenario.file,
       verdict: verdictOf(violation),
       injections: this.#timeline.injections,
+      withoutEffect: this.#timeline.withoutEffect,
       leaders: cluster.leaderships,
       operations: {
         attempted: sum('attempted'),
@@ -318,14 +350,10 @@ export class ScenarioRun<AnyStage extends Stage> {
         unknown: sum('unknown') + sum('running'),
       },
       latencies: latenciesOf(histories.flatMap(({ operations }) => operations)),
+      longestCommitStallMs: this.#stalls.longestMs(this.#nowMs),
       longestUnavailableMs: longestOutage(clients.history.operations, this.#nowMs)?.durationMs ?? 0,
-      checkers: [
-        ...results,
-        ...expectationsOf(this.#scenario, features).map((one) => ({
-          ...one,
-          passed: violation?.checker !== one.name,
-        })),
-      ],
+      checkers: results.flatMap(({ passed, ...one }) => (passed === null ? [] : [{ ...one, passed }])),
+      notChecked: results.filter(({ passed }) => passed === null).map(({ name }) => name),
       violation: violation && { ...violation, sentence: violation.message },
       shown: this.#shown,
     };

@@ -21,6 +21,8 @@ export interface StageHooks {
   readonly checkers: readonly Checker[];
   /** Called with each event that is observed in a replica or on its machine, as soon as it is available. */
   readonly observe: (observation: WorldObservation) => void;
+  /** Called with every event when the checkers see it. On real processes, `observe` gets only some of them. */
+  readonly measure?: ((observation: WorldObservation) => void) | undefined;
 }
 
 /**

@@ -28,6 +28,7 @@ interface InjectedFault {
   injection: Injection;
   /** Ends the fault. Null if there is nothing left to heal. */
   heal: (() => void) | null;
+  whyNoEffect: () => string | null;
 }
 
 export interface TimelineOptions {
@@ -74,9 +75,26 @@ export class Timeline {
     this.#options = options;
   }
 
-  /** The faults injected so far, in order. */
+  /** The faults that have taken effect so far, in order. */
   get injections(): Injection[] {
-    return this.#injections.map(({ injection }) => injection);
+    return this.#effective.map(({ injection }) => injection);
+  }
+
+  /** The steps of the scenario that caused `injections`. */
+  get effectiveSteps(): TimelineStep[] {
+    return this.#effective.map(({ step }) => step);
+  }
+
+  /** The faults that have started, but have changed nothing so far. */
+  get withoutEffect(): (Injection & { readonly why: string })[] {
+    return this.#injections.flatMap(({ injection, whyNoEffect }) => {
+      const why = whyNoEffect();
+      return why === null ? [] : [{ ...injection, why }];
+    });
+  }
+
+  get #effective(): InjectedFault[] {
+    return this.#injections.filter(({ whyNoEffect }) => whyNoEffect() === null);
   }
 
   /**
@@ -159,12 +177,18 @@ export class Timeline {
         const { on } = targets;
         const atMs = nowMs();
         this.#options.onInject({ step, on, atMs });
-        const { what, heal } = injectFault(fault, targets, world, random);
+        const { what, heal, whyNoEffect } = injectFault(fault, targets, world, random);
         const momentary = whyEndsByItself(fault) !== null;
         const injected: InjectedFault = {
           step,
           injection: { atMs, healedAtMs: null, what, on },
           heal: momentary ? null : heal,
+          whyNoEffect: () => {
+            if (on.length === 0) return 'no replica was selected';
+            const actsOnProcess = needsProcess(fault) || fault.kind === 'clock';
+            const hasRun = on.some((id) => world.machine(id).livedSince(atMs));
+            return actsOnProcess && !hasRun ? 'no process was running' : whyNoEffect();
+          },
         };
         this.#record(injected);
         if (momentary) this.#lastHealedAtMs = atMs;
@@ -200,8 +224,13 @@ export class Timeline {
       const change = legalPart(requested, world);
       const atMs = nowMs();
       if (change === null) {
-        const what = `membership: skipped, because it was not valid to ${describeChange(requested) || 'make any change'}`;
-        this.#record({ step, injection: { atMs, healedAtMs: atMs, what, on: [] }, heal: null });
+        const what = `membership: ${describeChange(requested) || 'any change'}`;
+        this.#record({
+          step,
+          injection: { atMs, healedAtMs: atMs, what, on: [] },
+          heal: null,
+          whyNoEffect: () => 'the change was not valid',
+        });
         this.#waiting -= 1;
         next();
         return;
@@ -212,6 +241,7 @@ export class Timeline {
         step,
         injection: { atMs, healedAtMs: null, what: `membership: ${describeChange(change)}`, on },
         heal: null,
+        whyNoEffect: () => null,
       };
       this.#record(injected);
       world.changeMembership(change, () => {
@@ -254,6 +284,9 @@ export class Timeline {
     const { heal, step } = injected;
     if (heal === null) return;
     injected.heal = null;
+    // Later effects belong to other faults.
+    const why = injected.whyNoEffect();
+    injected.whyNoEffect = () => why;
     const { on, atMs } = injected.injection;
     const { world, onMissed, nowMs } = this.#options;
     if (needsProcess(step.fault) && !on.some((id) => world.machine(id).livedSince(atMs))) {

@@ -1,4 +1,4 @@
-import { formatAggregate } from '../../../lab/report/aggregate.ts';
+import { formatAggregate, formatBriefly } from '../../../lab/report/aggregate.ts';
 import type { RecordedRun } from '../../../lab/report/page/page.ts';
 import { replayCommand } from '../../../lab/report/replay.ts';
 import { type Style, style } from '../../../lab/report/style.ts';
@@ -62,11 +62,12 @@ async function runAll(
   const progressLine = new ProgressLine(env);
   const results: RunResult[] = [];
   const nextRun = runsInOrder(request, world, progressLine, env, signal);
+  progressLine.begin(describeRequest(request));
   for (const scenario of request.scenarios) {
-    const finished = await finishedRuns(scenario, request.seeds, nextRun, progressLine, world);
+    const finished = await finishedRuns(scenario, request.seeds, nextRun, world);
     progressLine.clear();
     results.push(...finished.runs.map(({ result }) => result));
-    if (finished.runs.length > 0) printForUser(`${formatRuns(finished.runs, palette)}\n`);
+    if (finished.runs.length > 0) printForUser(`${formatRuns(finished.runs, request, palette)}\n`);
     if (finished.stopped === 'interrupted') return interrupted(request, results, env);
     if (finished.stopped !== null) {
       env.printError(`${finished.stopped}\n`);
@@ -96,12 +97,9 @@ async function finishedRuns(
   scenario: Scenario,
   seeds: readonly number[],
   nextRun: () => Promise<FinishedRun | null>,
-  progressLine: ProgressLine,
   world: ChosenWorld,
 ): Promise<{ runs: FinishedRun[]; stopped: string | null }> {
   const finished: FinishedRun[] = [];
-  const many = seeds.length > 1 ? `, ${formatCount(seeds.length)} seeds` : '';
-  progressLine.begin(`running ${scenario.name}, seed ${seeds[0]}${many}`);
   for (const seed of seeds) {
     try {
       const run = await nextRun();
@@ -137,8 +135,20 @@ function describeFailure(scenario: Scenario, seed: number, error: unknown, world
   );
 }
 
-function formatRuns(runs: readonly FinishedRun[], palette: Style): string {
+function describeRequest({ scenarios, seeds }: RunRequest): string {
+  const what = scenarios.length > 1 ? `${scenarios.length} scenarios` : scenarios[0]?.name;
+  const many = seeds.length > 1 ? `, ${formatCount(seeds.length)} seeds` : '';
+  return `running ${what}, seed ${seeds[0]}${many}`;
+}
+
+/** Formats the runs of one scenario. Among several scenarios, one that passed in full gets a single line. */
+function formatRuns(runs: readonly FinishedRun[], { scenarios }: RunRequest, palette: Style): string {
   const results = runs.map(({ result }) => result);
+  if (
+    scenarios.length > 1 &&
+    results.every(({ verdict, notExpressed = [] }) => verdict === 'passed' && notExpressed.length === 0)
+  )
+    return formatBriefly(results, Math.max(...scenarios.map(({ name }) => name.length)), palette);
   const [only] = results;
   return only !== undefined && results.length === 1
     ? formatVerdict(only, palette)

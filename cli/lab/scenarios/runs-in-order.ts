@@ -30,9 +30,13 @@ export function runsInOrder(
   env: CliEnvironment,
   signal: AbortSignal,
 ): () => Promise<FinishedRun | null> {
-  const ahead = jobs === 1 ? 1 : jobs * RUNS_AHEAD_PER_JOB;
+  // Scenarios differ greatly in length, so a long one must not hold back the others.
+  const ahead = jobs === 1 ? 1 : Math.max(jobs * RUNS_AHEAD_PER_JOB, scenarios.length);
   const aborted = once(signal, 'abort').then(() => null);
   const inProgress: Promise<FinishedRun>[] = [];
+  // In a log, the lines of short scenarios show the progress by themselves.
+  const isQuiet =
+    env.terminalColumns === null && scenarios.length > 1 && seeds.length === 1 && world.time === 'virtual';
   let started = 0;
   const startNext = (): void => {
     const position = started % seeds.length;
@@ -44,12 +48,14 @@ export function runsInOrder(
     const running = world.runner(scenario, {
       seed,
       signal,
-      onProgress: ({ virtualMs, operations }) =>
-        progressLine.update(
-          () =>
-            `running ${scenario.name}, seed ${seed}${counter}: ${formatMoment(virtualMs)} of ${world.time} time, ` +
-            `${formatCounted(operations, 'operation')}`,
-        ),
+      onProgress: isQuiet
+        ? undefined
+        : ({ virtualMs, operations }) =>
+            progressLine.update(
+              () =>
+                `running ${scenario.name}, seed ${seed}${counter}: ${formatMoment(virtualMs)} of ${world.time} time, ` +
+                `${formatCounted(operations, 'operation')}`,
+            ),
     });
     const run = running.then((result) => ({ result, endedAtMs: env.now() }));
     // If this run rejects, the error is reported later, when its result is awaited. Until then, prevent an

@@ -49,11 +49,11 @@ export async function demoCommand(_args: unknown, env: CliEnvironment): Promise<
   });
 }
 
-function formatSummary({ operations, longestUnavailableMs, checkers }: RunResult): string {
+function formatSummary({ operations, longestCommitStallMs = 0, checkers }: RunResult): string {
   return `
 ${formatCount(operations.acknowledged)} of ${formatCount(operations.attempted)} operations were acknowledged, and \
-none of those was lost. The cluster was unavailable for
-at most ${(longestUnavailableMs / 1000).toFixed(1)} s at a time. ${checkers.length} checkers examined every step and \
+none of those was lost. The cluster could not commit for
+at most ${(longestCommitStallMs / 1000).toFixed(1)} s at a time. ${checkers.length} checkers examined every step and \
 found no violation.
 `;
 }

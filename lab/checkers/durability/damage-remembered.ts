@@ -18,6 +18,7 @@ export class DamageRemembered extends ShadowStateChecker implements Checker {
   readonly property =
     'A replica that lost acknowledged entries does not campaign, and votes only for candidates at least as up to date as its lost log (paper 5.4.1).';
   readonly watches = ['received', 'sent'] as const;
+  hasExamined = false;
   /** The last log position of each candidate that requested a vote, keyed by voter, candidate and term. */
   readonly #candidacies = new Map<string, LogPosition>();
 
@@ -38,6 +39,7 @@ export class DamageRemembered extends ShadowStateChecker implements Checker {
   #checkSent(replica: NodeId, { to, message }: Envelope): string | null {
     const lost = this.shadows.of(replica)?.lost;
     if (!lost) return null;
+    this.hasExamined = true;
     const missing = `while it is missing entries that it held up to entry ${lost.lastIndex} of term ${lost.lastTerm}`;
     if (message.kind === 'RequestVote') return `${replica} campaigned in term ${message.term} ${missing}`;
     if (message.kind !== 'VoteResponse' || !message.granted) return null;

@@ -23,6 +23,7 @@ export class DurableBeforeSend extends ShadowStateChecker implements Checker {
   readonly property =
     'Votes and acknowledgements are durable before they are sent to another replica (paper, figure 2).';
   readonly watches = ['opened', 'sent', 'step'] as const;
+  hasExamined = false;
   readonly #leading = new Map<NodeId, Term>();
 
   /** The state on which later verdicts depend, for `kontiki explore`. */
@@ -46,6 +47,7 @@ export class DurableBeforeSend extends ShadowStateChecker implements Checker {
         return null;
       }
       case 'sent':
+        this.hasExamined = true;
         return this.#checkSent(replica, observation.envelope);
       default:
         return null;

@@ -34,6 +34,7 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
   readonly property =
     'A reopened storage holds every write it acknowledged, and no state it never had (paper, figure 2).';
   readonly watches = ['opened', 'received'] as const;
+  hasExamined = false;
   /**
    * The machines whose replica may discard its storage, because the cluster has notified it, since that
    * storage was last opened, that it is no longer accepted as a member.
@@ -89,6 +90,7 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
   #checkOpened(replica: NodeId, { identity, recovered, appliedIndex }: Opened): string | null {
     const shadow = this.shadows.of(replica);
     if (!shadow || this.#rolledBack.has(replica)) return null;
+    this.hasExamined = true;
     const { incarnation } = identity;
     if (shadow.identity.incarnation === incarnation) {
       const { damage, covered } = recovered;

@@ -32,6 +32,7 @@ export class RestartReplay extends ShadowStateChecker implements Checker {
   readonly property =
     'A restarted replica replays its log to the saved committed position before it answers a local read (docs/internals/decisions/0023).';
   readonly watches = ['opened', 'step', 'stopped'] as const;
+  hasExamined = false;
   readonly #readLocally: LocalRead;
   /** The replicas whose state machine is running. One that only reopens its storage does not replay. */
   readonly #running = new Set<NodeId>();
@@ -68,6 +69,7 @@ export class RestartReplay extends ShadowStateChecker implements Checker {
     this.#running.add(replica);
     this.#restarts.delete(replica);
     if (position === undefined) return null;
+    this.hasExamined = true;
     const { index, term } = position;
     const isInLog = new LogTerms(recovered).termAt(index) === term;
     if (isRestart) this.#restarts.set(replica, { position, isInLog, isRead: false });

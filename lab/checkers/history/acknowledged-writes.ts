@@ -22,6 +22,7 @@ export class AcknowledgedWrites implements Checker {
   readonly name = 'acknowledged-writes';
   readonly property = 'No acknowledged write is lost, and none is applied twice.';
   readonly watches = ['opened', 'applied', 'restored', 'stopped'] as const;
+  hasExamined = false;
   readonly #history: History;
   readonly #decode: (payload: Uint8Array) => unknown;
   /** The entries that each running state machine has applied, by replica. */
@@ -65,6 +66,7 @@ export class AcknowledgedWrites implements Checker {
       if (outcome.kind === 'failed' && index !== undefined)
         return `${describeOperation(operation)} was reported as having no effect, but was applied as entry ${index}`;
       if (outcome.kind !== 'ok') continue;
+      this.hasExamined = true;
       const lost = this.#explainLoss(call.value);
       if (lost !== null) {
         return `${describeOperation(operation)} was acknowledged at ${outcome.atMs} ms and is lost: ${lost}`;

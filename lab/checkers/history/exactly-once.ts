@@ -61,6 +61,10 @@ export class ExactlyOnce implements Checker {
     this.#options = options;
   }
 
+  get hasExamined(): boolean {
+    return this.#effects.size > 0;
+  }
+
   observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica' || world.observation.kind !== 'applied') return null;
     return this.#checkApplied(world.replica, world.observation);

@@ -51,6 +51,12 @@ export class Linearizability implements Checker {
     this.#history = history;
   }
 
+  get hasExamined(): boolean {
+    return this.#history.operations.some(
+      ({ call, outcome }) => outcome?.kind === 'ok' && !(call.kind === 'read' && call.isLocal),
+    );
+  }
+
   finish(atMs: number): Violation | null {
     const found = checkLinearizable(this.#history.operations);
     if (found === null) return null;

@@ -27,6 +27,12 @@ export class MonotonicReads implements Checker {
     this.#history = history;
   }
 
+  get hasExamined(): boolean {
+    return this.#history.operations.some(
+      ({ call, outcome }) => outcome?.kind === 'ok' && call.kind === 'read' && call.isLocal,
+    );
+  }
+
   finish(): Violation | null {
     const { operations } = this.#history;
     const { indexOfValue, nextWrite } = indexWrites(operations);

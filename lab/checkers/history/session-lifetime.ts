@@ -27,6 +27,7 @@ export class SessionLifetime implements Checker {
   readonly name = 'session-lifetime';
   readonly property = 'A session does not expire before it has been idle for its timeout.';
   readonly watches = ['write', 'applied'] as const;
+  hasExamined = false;
   /** When each session entry that no replica has applied yet was first written, by its position. */
   readonly #writtenAtMs = new Map<string, number>();
   /** The open sessions, by the index of the entry that opened them. */
@@ -55,6 +56,7 @@ export class SessionLifetime implements Checker {
     const early = record.kind === 'malformed' ? null : this.#advanceClock(record.stampMs, atMs);
     if (early !== null) return `entry ${entry.index} ${early}`;
     if (record.kind === 'open') {
+      this.hasExamined = true;
       if (this.#sessions.size >= record.sessionsMax) this.#sessions.forEach(excuse);
       const { timeoutMs, timeStepMaxMs } = record;
       const lifetimeMs = timeoutMs - timeStepMaxMs;

@@ -21,6 +21,8 @@ type Schedule = (delayMs: number, label: string, callback: () => void) => void;
 export class LeadershipBounds {
   static readonly newLeader = 'new-leader-within';
   static readonly stepDown = 'step-down-within';
+  /** The names of the bounds that no fault has tested yet. */
+  readonly unchecked = new Set<string>([LeadershipBounds.newLeader, LeadershipBounds.stepDown]);
   readonly #leaders: Leaders;
   readonly #expect: Expectations;
   readonly #schedule: Schedule;
@@ -44,8 +46,8 @@ export class LeadershipBounds {
    */
   onInject({ step, on, atMs }: FiredStep): void {
     const leader = this.#leaders.leader();
-    if (leader === null || !on.includes(leader)) return;
-    const others = this.#leaders.replicas.filter((id) => !on.includes(id));
+    if (leader === null || !(on.includes(leader) || 'groups' in step.fault)) return;
+    const others = largestSideWithout(leader, this.#leaders.replicas, step.fault, on);
     if (2 * others.length <= this.#leaders.replicas.length) return;
     const { fault } = step;
     const { kind } = fault;
@@ -56,6 +58,7 @@ export class LeadershipBounds {
     const { newLeaderWithinMs, stepDownWithinMs } = this.#expect;
     if (newLeaderWithinMs !== null && lasts(newLeaderWithinMs)) {
       this.#schedule(newLeaderWithinMs, LeadershipBounds.newLeader, () => {
+        this.unchecked.delete(LeadershipBounds.newLeader);
         const elected = this.#leaders.leaderships.some((l) => l.term > term && others.includes(l.replica));
         if (elected) return;
         this.#onViolation({
@@ -70,6 +73,7 @@ export class LeadershipBounds {
     }
     if (stepDownWithinMs !== null && lasts(stepDownWithinMs) && kind === 'partition') {
       this.#schedule(stepDownWithinMs, LeadershipBounds.stepDown, () => {
+        this.unchecked.delete(LeadershipBounds.stepDown);
         if (this.#leaders.termLedBy(leader) !== term) return;
         this.#onViolation({
           checker: LeadershipBounds.stepDown,
@@ -97,4 +101,15 @@ function disablesLeader(fault: Fault): boolean {
     default:
       return ['crash', 'close', 'pause', 'suspend', 'wipe'].includes(fault.kind);
   }
+}
+
+type Side = readonly NodeId[];
+
+/** Returns the largest set of voters that a fault leaves connected to each other, but separates from the leader. */
+function largestSideWithout(leader: NodeId, voters: Side, fault: Fault, on: Side): Side {
+  const groups = 'groups' in fault ? (fault.groups ?? []) : [];
+  const sides = [...groups, voters.filter((id) => !on.includes(id))]
+    .filter((side) => !side.includes(leader))
+    .map((side) => side.filter((id) => voters.includes(id)));
+  return sides.reduce<Side>((largest, side) => (side.length > largest.length ? side : largest), []);
 }

@@ -40,6 +40,10 @@ export class LowDiskSpace implements Checker {
     this.#fills.push({ on, noticed: false });
   }
 
+  get hasExamined(): boolean {
+    return this.#fills.length > 0;
+  }
+
   observe(world: WorldObservation): string | null {
     const { replica } = world;
     if (world.kind !== 'replica' || !this.#fills.some(({ on }) => on.includes(replica))) return null;

@@ -16,6 +16,10 @@ export class StorageReopened implements Checker {
     for (const id of on) this.#stages.set(id, 'injected');
   }
 
+  get hasExamined(): boolean {
+    return this.#stages.size > 0;
+  }
+
   observe(world: WorldObservation): string | null {
     const stage = this.#stages.get(world.replica);
     if (stage === undefined || world.kind !== 'replica') return null;

@@ -16,6 +16,7 @@ export class FailureIsFinal implements Checker {
   readonly property =
     'A command is reported as having no effect only when no entry that holds it can still commit.';
   readonly watches = ['write', 'applied'] as const;
+  hasExamined = false;
   readonly #history: Pick<History, 'operations'>;
   readonly #decode: (payload: Uint8Array) => unknown;
   /** The entries that hold each command, by the value that it writes. */
@@ -48,6 +49,7 @@ export class FailureIsFinal implements Checker {
     for (const operation of this.#history.operations) {
       const { call, outcome } = operation;
       if (call.kind === 'read' || outcome?.kind !== 'failed') continue;
+      this.hasExamined = true;
       const entries = this.#entries.get(call.value);
       const last = entries && this.#applied.findLast(({ atMs }) => atMs <= outcome.atMs);
       const open = entries?.find(

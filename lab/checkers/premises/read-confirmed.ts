@@ -62,6 +62,7 @@ export class ReadConfirmed extends ShadowStateChecker implements Checker {
   readonly property =
     'A read is granted only after a quorum has confirmed the leader since the request, or under its lease (dissertation 6.4).';
   readonly watches = ['opened', 'step', 'sent', 'received', 'read-requested', 'read-granted'] as const;
+  hasExamined = false;
   readonly #isTimed: boolean;
   readonly #boots = new Map<NodeId, Boot>();
   #order = 0;
@@ -166,6 +167,7 @@ export class ReadConfirmed extends ShadowStateChecker implements Checker {
     const log = this.shadows.of(replica)?.issued;
     // A sole voter can grant a read before its first step is observed.
     if (state === null || log === undefined) return null;
+    this.hasExamined = true;
     const fault = (why: string): string =>
       `${replica} granted ${name} at index ${index} in term ${term}, but ${why}`;
     const request = boot.requests.get(name);

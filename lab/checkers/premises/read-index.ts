@@ -11,6 +11,7 @@ export class ReadIndex implements Checker {
   readonly name = 'read-index';
   readonly property = 'A read covers every entry that was committed before it began (dissertation 6.4).';
   readonly watches = ['step', 'read-requested', 'read-granted', 'read-called', 'read-answered'] as const;
+  hasExamined = false;
   readonly #checksLeases: boolean;
   #commitIndex: Index = 0;
   /** For each pending read, the highest index that was committed anywhere when it began. */
@@ -38,6 +39,7 @@ export class ReadIndex implements Checker {
     const read = nameOf(replica, seen.readId);
     const committed = this.#reads.get(read) ?? 0;
     this.#reads.delete(read);
+    this.hasExamined ||= committed > 0;
     if (seen.index >= committed) return null;
     const verb = seen.kind === 'read-granted' ? 'granted' : 'answered';
     return `read ${read} was ${verb} at index ${seen.index}, but entry ${committed} was committed before it was requested`;

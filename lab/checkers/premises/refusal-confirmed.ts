@@ -32,6 +32,7 @@ export class RefusalConfirmed implements Checker {
   readonly property =
     'A leader refuses a newcomer only if a quorum has recently confirmed it (docs/internals/identity.md).';
   readonly watches = ['opened', 'step', 'sent', 'received'] as const;
+  hasExamined = false;
   readonly #isTimed: boolean;
   readonly #boots = new Map<NodeId, Boot>();
 
@@ -70,6 +71,7 @@ export class RefusalConfirmed implements Checker {
     const isRefusal = message.answer === 'retired' || message.answer === 'waiting-for-operator';
     if (!isRefusal || message.leader?.id !== from.id || state === null || askedAtMs === undefined)
       return null;
+    this.hasExamined = true;
     const sinceMs = this.#isTimed ? askedAtMs - AGE_MAX * state.options.electionTimeoutMinMs : -Infinity;
     const confirming = new Set([identityKey(from)]);
     for (const [member, sentAtMs] of boot.acknowledged) if (sentAtMs >= sinceMs) confirming.add(member);

@@ -14,6 +14,7 @@ export class StalenessBound implements Checker {
   readonly property =
     'A replica has applied every entry that was committed longer ago than its staleness bound.';
   readonly watches = ['received', 'step'] as const;
+  hasExamined = false;
   readonly #rateMin: number;
   /** Each increase of the highest commit index in the cluster. */
   readonly #commits = [{ atMs: Number.NEGATIVE_INFINITY, index: 0 as Index }];
@@ -35,6 +36,7 @@ export class StalenessBound implements Checker {
     if (freshness.proven === null || appliedIndex >= highest || this.#receivedAtMs.get(replica) !== atMs)
       return null;
     const boundMs = now - freshness.proven.at;
+    this.hasExamined = true;
     const sinceMs = atMs - boundMs / this.#rateMin - ROUNDING_MS;
     const due = this.#commits.findLast((commit) => commit.atMs < sinceMs);
     if (due === undefined || appliedIndex >= due.index) return null;

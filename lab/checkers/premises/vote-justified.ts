@@ -35,6 +35,7 @@ export class VoteJustified extends ShadowStateChecker implements Checker {
   readonly property =
     'A replica votes only for an up-to-date candidate, and not while it has promised not to (paper 5.4.1, dissertation 6.4.1).';
   readonly watches = ['sent', 'received', 'step'] as const;
+  hasExamined = false;
   readonly #isTimed: boolean;
   readonly #voters = new Map<NodeId, Voter>();
 
@@ -94,6 +95,7 @@ export class VoteJustified extends ShadowStateChecker implements Checker {
       else if (last !== null && isLessUpToDate(last, this.#lastOn(replica)))
         fault = `its own log is ahead of the candidate's, which ends with entry ${last.index} of term ${last.term}`;
     } else return null;
+    this.hasExamined = true;
     const { term, untilMs } = voter.promise;
     if (message.term > term && atMs < untilMs)
       fault ??= `it had promised the leader of term ${term} not to vote for another ${Math.ceil(untilMs - atMs)} ms`;

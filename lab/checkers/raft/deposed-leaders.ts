@@ -20,6 +20,7 @@ export class DeposedLeaders implements Checker {
   readonly name = 'deposed-leaders';
   readonly property = 'A leader that gets no responses from a quorum steps down (dissertation 6.2).';
   readonly watches = ['step'] as const;
+  hasExamined = false;
   #latestTerm: Term = 0;
   /**
    * For each leader that a newer leader has replaced: its term, clock reading and count of clock anomalies
@@ -41,6 +42,7 @@ export class DeposedLeaders implements Checker {
       return null;
     }
     const since = this.#deposedSince.get(replica);
+    this.hasExamined = true;
     if (since?.term !== term || since.anomalies !== clockAnomalies) {
       this.#deposedSince.set(replica, { term, now, anomalies: clockAnomalies });
       return null;

@@ -16,6 +16,7 @@ export class LeaseExclusive implements Checker {
   readonly property =
     'No other leader is elected while a leader holds a valid read lease (dissertation 6.4.1).';
   readonly watches = ['step'] as const;
+  hasExamined = false;
   #latest: { readonly term: Term; readonly leader: NodeId } | null = null;
   readonly #steps = new Map<NodeId, Step>();
 
@@ -25,6 +26,7 @@ export class LeaseExclusive implements Checker {
     const isCurrent = this.#hasCurrentTime(world.replica, { atMs: world.atMs, now: state.now });
     if (state.role !== 'leader') return null;
     const { term } = state.hardState;
+    this.hasExamined ||= this.#latest !== null && term !== this.#latest.term;
     if (this.#latest === null || term > this.#latest.term) {
       this.#latest = { term, leader: world.replica };
     } else if (term < this.#latest.term && isCurrent && holdsLease(state)) {

@@ -15,6 +15,7 @@ export class MessageSizes implements Checker {
   readonly property =
     'Entries and snapshots are sent in as few messages as the size limits allow, and no fewer.';
   readonly watches = ['sent', 'step'] as const;
+  hasExamined = false;
   /** The messages with entries or data that each replica has sent since its last step. */
   readonly #sent = new Map<NodeId, Envelope[]>();
 
@@ -29,6 +30,7 @@ export class MessageSizes implements Checker {
         this.#sent.set(replica, [...(sent ?? []), envelope]);
     } else if (observation.kind === 'step' && sent !== undefined) {
       this.#sent.delete(replica);
+      this.hasExamined = true;
       for (const [at, envelope] of sent.entries()) {
         const problem = findWrongSize(envelope, sent.slice(at + 1, at + 3), observation.state.options);
         if (problem !== null) return `${replica} sent ${envelope.to.id} ${problem}`;

@@ -25,6 +25,7 @@ export class MessagesHandled implements Checker {
   readonly property =
     'A replica acts on each message at once, or reports it as dropped, and sends nothing once it has stopped (paper, figure 2).';
   readonly watches = ['opened', 'received', 'sent', 'raft-event', 'step', 'stopped'] as const;
+  hasExamined = false;
   /** The turn is null after the replica has stopped. */
   readonly #turns = new Map<NodeId, Turn | null>();
   readonly #trials = new TrialWaits();
@@ -58,6 +59,7 @@ export class MessagesHandled implements Checker {
       this.#turns.set(replica, newTurn(hasClusterId));
       for (const envelope of turn.hadClusterId ? turn.received : []) {
         const { from, message } = envelope;
+        this.hasExamined = true;
         const omission = turn.droppedFrom.includes(from.id) ? null : findOmission(envelope, turn.sent, state);
         if (omission !== null)
           return `${replica} received a ${message.kind} from ${from.id}, but ${omission}`;

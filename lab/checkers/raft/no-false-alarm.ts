@@ -10,7 +10,8 @@ export class NoFalseAlarm implements Checker {
   readonly name = 'no-false-alarm';
   readonly property =
     'Replicas with equal states never report that they have diverged (docs/reference/consistency.md).';
-  readonly watches = ['alarm'] as const;
+  // Any applied entry could cause an alarm, so it counts as examined.
+  readonly watches = ['alarm', 'applied'] as const;
 
   observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica' || world.observation.kind !== 'alarm') return null;

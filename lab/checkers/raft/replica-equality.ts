@@ -26,6 +26,7 @@ export class ReplicaEquality implements Checker {
   readonly name = 'replica-equality';
   readonly property = 'Replicas that applied the same index have the same state (paper 2, 5.3).';
   readonly watches = ['applied', 'restored'] as const;
+  hasExamined = false;
   readonly #digestOf: (replica: NodeId) => StateDigest | null;
   readonly #digests = new Map<Index, StateDigest & { readonly firstBy: NodeId }>();
 
@@ -70,6 +71,7 @@ export class ReplicaEquality implements Checker {
       this.#digests.set(appliedIndex, { appliedIndex, digest, content, firstBy: replica });
       return null;
     }
+    this.hasExamined = true;
     const differ = `${replica} and ${known.firstBy} have different states after entry ${appliedIndex}`;
     if (known.digest !== digest) return `${differ} (digests ${digest} and ${known.digest})`;
     if (known.content !== content) return `${differ} (contents ${content} and ${known.content})`;

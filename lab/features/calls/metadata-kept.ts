@@ -14,6 +14,7 @@ export class MetadataKept implements Checker {
   readonly name = 'metadata-kept';
   readonly property = 'No membership change drops the metadata of a member that stays.';
   readonly watches = ['applied'] as const;
+  hasExamined = false;
   #index: Index = 0;
   #members: readonly Member[] = [];
 
@@ -29,6 +30,7 @@ export class MetadataKept implements Checker {
         listed.some((one) => sameMember(one, before) && one.metadata === undefined),
     );
     const since = this.#index;
+    this.hasExamined ||= this.#members.some(({ metadata }) => metadata !== undefined);
     this.#index = entry.index;
     this.#members = listed;
     return lost === undefined

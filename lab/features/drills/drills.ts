@@ -5,6 +5,7 @@ import { CoreInvariants } from '../../checkers/raft/core-invariants.ts';
 import { ElectionSafety } from '../../checkers/raft/election-safety.ts';
 import { ReplicaEquality } from '../../checkers/raft/replica-equality.ts';
 import { StateMachineSafety } from '../../checkers/raft/state-machine-safety.ts';
+import type { FaultHandle } from '../../faults/active-fault.ts';
 import type { Drill } from '../../scenario/feature-specs.ts';
 import { allAgree, describeMembers } from '../../world/agreement.ts';
 import type { CheckedGroup, GroupDriver } from '../../world/simulated/checked-group.ts';
@@ -68,7 +69,18 @@ export class Drills {
   }
 
   /** Takes the data for a drill from these machines. */
-  begin(drill: Drill, on: readonly NodeId[]): void {
+  begin(drill: Drill, on: readonly NodeId[]): FaultHandle {
+    const copiesBefore = this.#copies.length;
+    this.#takeData(drill, on);
+    const hasCopied = this.#copies.length > copiesBefore;
+    return {
+      heal: () => {},
+      whyNoEffect: () =>
+        hasCopied || this.#rebuild?.drill === drill ? null : 'it got no data, or a later drill replaced it',
+    };
+  }
+
+  #takeData(drill: Drill, on: readonly NodeId[]): void {
     const group = this.#run.group(drill.group ?? firstGroup);
     const { name, replicas } = group;
     const former = this.#records.get(group);
@@ -105,13 +117,16 @@ export class Drills {
         const { value } = await operator.run(copy.disk, (platform) =>
           findFalseVerdict(platform, copy, group, former),
         );
+        former.hasExamined = true;
         if (value !== null) throw new Error(value);
       }
       for (const { directory, disk } of this.#torn) {
         const { value } = await operator.run(disk, (platform) => findFalseDamage(platform, directory));
         if (value !== null) throw new Error(value);
       }
-      if (rebuild !== null) await this.#replaceCluster(rebuild, operator);
+      if (rebuild === null) return;
+      rebuild.former.hasExamined = true;
+      await this.#replaceCluster(rebuild, operator);
     } catch (error) {
       const violation = { checker: drillChecker.name, message: messageOf(error), atMs: cluster.nowMs };
       if (!isOver()) this.#run.group(firstGroup).found(violation);

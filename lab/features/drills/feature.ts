@@ -36,9 +36,7 @@ export const drillsFeature: Feature = {
     return {
       servesClients: drills !== undefined,
       drive: (group) => drills?.drive(group),
-      inject(fault, { on }): undefined {
-        if (fault.kind === 'drill') drills?.begin(fault, on);
-      },
+      inject: (fault, { on }) => (fault.kind === 'drill' ? drills?.begin(fault, on) : undefined),
       async checkDirectories() {
         const random = simulation.random.stream('scrub');
         const damage = await findUnscrubbed(scenario, cluster, random, (atMs) => runUntil(atMs, () => false));

@@ -34,6 +34,7 @@ export class FormerCluster extends ShadowStateChecker implements Checker {
   readonly name = drillChecker.name;
   readonly property = drillChecker.property;
   readonly watches = ['write', 'applied'] as const;
+  hasExamined = false;
   /** The last entry that any replica has applied. */
   applied: LogPosition = { index: 0, term: 0 };
   readonly #digestOf: DigestOf;

@@ -13,6 +13,7 @@ export class FreshReplica implements Checker {
   readonly property =
     'A replica that was removed from its host returns with an empty log and a new incarnation (docs/reference/groups.md).';
   readonly watches = ['opened', 'persisted'] as const;
+  hasExamined = false;
   readonly #current = new Map<NodeId, Incarnation>();
   readonly #used = new Set<Incarnation>();
   readonly #removed = new Set<NodeId>();
@@ -32,6 +33,7 @@ export class FreshReplica implements Checker {
     const { lastIndex, hardState } = observation.recovered;
     this.#current.set(replica, incarnation);
     if (!this.#removed.delete(replica)) return null;
+    this.hasExamined = true;
     if (lastIndex > 0 || hardState.term > 0)
       return `${replica} was removed, but returned in term ${hardState.term} with a log that ends at ${lastIndex}`;
     if (clusterId !== null) return `${replica} was removed, but returned as a member of its old cluster`;

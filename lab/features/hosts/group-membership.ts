@@ -1,6 +1,7 @@
 import { MembershipRefused, Removed } from '../../../src/common/errors.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Violation } from '../../checkers/checker.ts';
+import { effective, type FaultHandle, skipped } from '../../faults/active-fault.ts';
 import { MIN_VOTERS } from '../../faults/legal-change.ts';
 import type { ResolvedChange } from '../../faults/world.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
@@ -74,9 +75,10 @@ export class GroupMembership<Command, Result, Query, Answer> {
    * Removes or demotes a voter. The change is reversed once it is complete and the returned function has been
    * called. Does nothing during another change, or if the group has too few voters.
    */
-  begin(action: 'leave' | 'demote', id: NodeId): () => void {
+  begin(action: 'leave' | 'demote', id: NodeId): FaultHandle {
     const { replicas: voters, hasCommitted } = this.#options.replicas();
-    if (this.#isChanging || !hasCommitted || voters.length < MIN_VOTERS) return () => {};
+    if (this.#isChanging || !hasCommitted || voters.length < MIN_VOTERS)
+      return skipped('the group could not spare a voter');
     this.#isChanging = true;
     let heal = (): void => {};
     const healed = new Promise<void>((resolve) => {
@@ -85,7 +87,7 @@ export class GroupMembership<Command, Result, Query, Answer> {
     void (action === 'leave' ? this.#leave(id, healed) : this.#demote(id, healed)).then(() => {
       this.#isChanging = false;
     });
-    return heal;
+    return effective(heal);
   }
 
   /** Returns whether a change explains why a replica stopped. Such a replica is not opened again as it is. */

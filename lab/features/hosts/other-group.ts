@@ -1,7 +1,7 @@
 import type { Observation } from '../../../src/node/base/observation.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import { endsProcess, type Violation, type WorldObservation } from '../../checkers/checker.ts';
-import { healAll } from '../../faults/active-fault.ts';
+import { effective, type FaultHandle, healAll, skipped, unlessAny } from '../../faults/active-fault.ts';
 import type { GroupAction } from '../../scenario/feature-specs.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { KvResult } from '../../workload/history.ts';
@@ -102,15 +102,27 @@ export class OtherGroup implements AdditionalGroup {
   }
 
   /** Injects a fault into the group's replicas on these machines, until the returned function is called. */
-  disrupt(action: GroupAction, on: readonly NodeId[]): () => void {
+  disrupt(action: GroupAction, on: readonly NodeId[]): FaultHandle {
     // A membership change cannot follow the group into a new generation, so the two exclude each other.
-    if (action === 'recreate') return this.membership.isChanging ? () => {} : this.#recreate();
+    if (action === 'recreate')
+      return this.membership.isChanging
+        ? skipped('a membership change was in progress')
+        : effective(this.#recreate());
     if (action === 'leave' || action === 'demote')
-      return on[0] === undefined || this.#reopen !== null ? () => {} : this.membership.begin(action, on[0]);
+      return on[0] === undefined || this.#reopen !== null
+        ? skipped('the group was being recreated')
+        : this.membership.begin(action, on[0]);
     const faults = on.map((id) => this.#faultsOn(id));
-    if (action === 'fail-snapshots') return healAll(faults.map((one) => one.failSnapshots()));
+    if (action === 'fail-snapshots')
+      return {
+        heal: healAll(faults.map((one) => one.failSnapshots())),
+        whyNoEffect: unlessAny(
+          faults.map(({ effects }) => effects.watch('name-failed')),
+          'no snapshot file was used',
+        ),
+      };
     if (action === 'remove') for (const id of on) this.#remove(id, () => {});
-    return healAll(faults.map((one) => one.keepClosed()));
+    return effective(healAll(faults.map((one) => one.keepClosed())));
   }
 
   #recreate(): () => void {

@@ -24,6 +24,7 @@ export class Quiescence implements Checker {
   readonly property =
     'A quiescent replica wakes by itself when its leader, or one of its followers, is gone (docs/reference/groups.md).';
   readonly watches = ['step', 'write-failed', 'stopped'] as const;
+  hasExamined = false;
   readonly #options: QuiescenceOptions;
   /** The live state of each running replica. */
   readonly #states = new Map<NodeId, RaftState>();
@@ -56,6 +57,7 @@ export class Quiescence implements Checker {
     for (const machine of this.#states.keys()) {
       const peer = this.#lostPeerOf(machine);
       if (peer === null) continue;
+      this.hasExamined = true;
       const sinceMs = this.#abandonedAtMs.get(machine) ?? nowMs;
       this.#abandonedAtMs.set(machine, sinceMs);
       if (nowMs - sinceMs > wakesWithinMs)

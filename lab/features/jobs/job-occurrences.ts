@@ -37,6 +37,10 @@ export class JobOccurrences implements Checker {
     this.#retriesMax = retriesMax;
   }
 
+  get hasExamined(): boolean {
+    return this.attempts.length > 0;
+  }
+
   finish(): Finding {
     const attempts = this.attempts.toSorted((a, b) => a.token - b.token);
     for (const [at, attempt] of attempts.entries()) {

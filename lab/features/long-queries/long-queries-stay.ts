@@ -19,6 +19,7 @@ export class LongQueriesStay implements Checker {
   readonly name = 'long-queries-stay';
   readonly property = 'A long query is resent only once its replica is gone (docs/guide/clients.md).';
   readonly watches = ['stopped'] as const;
+  hasExamined = false;
   readonly #isLong: (query: Numbered) => boolean;
   readonly #declaration: true | ((query: Numbered) => boolean);
   readonly #isChecked: boolean;
@@ -72,6 +73,7 @@ export class LongQueriesStay implements Checker {
   #onRun(call: number, replica: NodeId): void {
     const first = this.#ranOn.get(call);
     this.#ranOn.set(call, replica);
+    this.hasExamined = true;
     if (first !== undefined && this.#isRunning(first))
       this.#finding ??= `the long query of read ${call} ran on ${replica}, although ${first} had run it and was still running`;
   }

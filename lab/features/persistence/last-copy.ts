@@ -26,6 +26,7 @@ export class LastCopy extends ShadowStateChecker implements Checker {
   readonly property =
     'Kontiki never deletes the last copy of an acknowledged write, and bootstraps no cluster over a stored state (docs/reference/deletions.md).';
   readonly watches = ['opened', 'write', 'applied'] as const;
+  hasExamined = false;
   readonly #machineIds: readonly NodeId[];
   readonly #statesOf: (machine: NodeId) => StateCopies | undefined;
   readonly #writes: LogPosition[] = [];
@@ -81,6 +82,7 @@ export class LastCopy extends ShadowStateChecker implements Checker {
     if (before === null || before.identity.incarnation === incarnation) return null;
     if (putAside !== undefined) {
       this.#quarantinedStorages.push(before);
+      this.hasExamined = true;
       return null;
     }
     const write = this.#writes.findLast(({ index, term }) => before.holds(index, term));
@@ -101,6 +103,7 @@ export class LastCopy extends ShadowStateChecker implements Checker {
   /** Only the last write of a removed copy is checked, because a copy of that write has the earlier ones too. */
   #checkRemoval(write: LogPosition | undefined, removal: string, removed?: ShadowState): string | null {
     if (write === undefined || write.index <= this.#replacement.index) return null;
+    this.hasExamined = true;
     const { index, term } = write;
     const storages = [...this.#machineIds.map((id) => this.shadows.of(id)), ...this.#quarantinedStorages];
     const states = this.#machineIds.flatMap((id) => this.#statesOf(id) ?? []);

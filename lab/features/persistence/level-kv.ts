@@ -13,6 +13,7 @@ import {
   hooks,
   type Migration,
   type StateMachine,
+  type StateMachineHooks,
   type TimedMeta,
 } from '../../../src/node/base/state-machine.ts';
 import type { Timer } from '../../../src/node/base/timed-hooks.ts';
@@ -21,6 +22,7 @@ import { ContentDigest, startDigest } from '../../workload/digest.ts';
 import type { KvResult } from '../../workload/history.ts';
 import { isRefused, type KvCommand, type KvQuery, type KvStateMachine } from '../../workload/kv.ts';
 import type { KvSnapshot } from '../../workload/kv-snapshot.ts';
+import { everyHook } from '../../world/simulated/every-hook.ts';
 import {
   type Corruption,
   type VersionedHeader as Header,
@@ -63,7 +65,7 @@ const SCAN_EVERY = 4;
  * and snapshots read only the database. Each command also verifies that the database agrees with the model.
  */
 export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvResult> {
-  readonly [hooks]: NonNullable<StateMachine<never, never, never, never>[typeof hooks]>;
+  readonly [hooks]: StateMachineHooks;
   /** If set, it is called in the next command just before a read, and may make that read fail. */
   beforeNextRead: (() => void) | null = null;
   readonly #model: KvStateMachine;
@@ -75,7 +77,8 @@ export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvRes
     this.#model = model;
     this.#versioned = model instanceof VersionedKv ? model : null;
     this.#database = database;
-    const { versions, migrate, tryMigrate, digest, timers, events } = this.#versioned?.[hooks] ?? {};
+    const given = this.#versioned?.[hooks] ?? {};
+    const { versions, migrate, tryMigrate, digest, timers, events } = given;
     this.#level = levelStateMachine({
       database: database.level,
       destroy: () => database.destroy(),
@@ -103,14 +106,23 @@ export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvRes
     });
     const level = this.#level[hooks];
     const digestOfLevel = async (): Promise<string> => `${this.#corruption.id},${await level.digest?.()}`;
-    const { migrate: _, tryMigrate: __, digest: ___, ...others } = level;
-    this[hooks] = {
-      ...others,
+    this[hooks] = everyHook<StateMachineHooks>({
+      versions,
+      startsAtHighestVersion: given.startsAtHighestVersion,
+      stamps: given.stamps,
+      environment: given.environment,
+      longQueries: given.longQueries,
+      digestIsConcurrent: level.digestIsConcurrent,
+      querySignal: level.querySignal,
+      timers: level.timers,
+      events: level.events,
+      timedSince: level.timedSince,
+      clusterChanged: level.clusterChanged,
       persistence: this.#observed(level.persistence as Persistence),
-      ...(versions && level.migrate && { versions, migrate: level.migrate }),
-      ...(tryMigrate && level.tryMigrate && { tryMigrate: level.tryMigrate }),
-      ...(digest && { digest: digestOfLevel }),
-    };
+      migrate: versions && level.migrate,
+      tryMigrate: tryMigrate && level.tryMigrate,
+      digest: digest && digestOfLevel,
+    });
   }
 
   /** The model counts refused commands too, so a refusal is recorded in a second transaction. */

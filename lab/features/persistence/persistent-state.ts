@@ -40,6 +40,7 @@ export class PersistentState implements Checker {
   readonly property =
     'A restart continues exactly where the stored state ends, and the log outlives every unsynced commit (docs/reference/persistence.md).';
   readonly watches = ['opened', 'applied', 'snapshot-stored', 'write', 'stopped'] as const;
+  hasExamined = false;
   readonly #options: PersistentStateOptions;
   readonly #lives = new Map<NodeId, Life>();
   /** The state after each entry, as the first replica that applied it had it. */
@@ -84,6 +85,7 @@ export class PersistentState implements Checker {
 
   #checkResumed(replica: NodeId, index: Index): string | null {
     if (index === 0) return null;
+    this.hasExamined = true;
     const resumed = `${replica} continued after entry ${index}`;
     const stored = this.#options.storedOf(replica).index;
     if (stored !== index) return `${resumed}, but its database has the position ${stored}`;
@@ -99,6 +101,7 @@ export class PersistentState implements Checker {
   }
 
   #checkCompaction(replica: NodeId, floorIndex: Index): string | null {
+    this.hasExamined = true;
     const { durableIndex } = this.#options.storedOf(replica);
     if (floorIndex <= durableIndex) return null;
     return `${replica} compacted its log up to entry ${floorIndex}, but its database is synced only up to entry ${durableIndex}`;

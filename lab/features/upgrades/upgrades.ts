@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
-import type { Targets } from '../../faults/active-fault.ts';
+import { effective, type FaultHandle, skipped, type Targets } from '../../faults/active-fault.ts';
 import type { FeatureFault } from '../../scenario/fault-traits.ts';
 import { hasFault } from '../../scenario/fault-traits.ts';
 import type { CheckedGroup, GroupDriver } from '../../world/simulated/checked-group.ts';
@@ -87,11 +87,12 @@ export class Upgrades implements Extension {
     return stateMachine;
   }
 
-  inject(step: FeatureFault, { on, from }: Targets): undefined {
-    if (step.kind !== 'upgrade' && step.kind !== 'consistency') return;
+  inject(step: FeatureFault, { on, from }: Targets): FaultHandle | undefined {
+    if (step.kind !== 'upgrade' && step.kind !== 'consistency') return undefined;
+    const handle = this.#handleOf(step, { on, from });
     if (step.action === 'corrupt' || step.action === 'misapply') {
       this.#divergence.corrupt(on, step.action === 'misapply');
-      return;
+      return handle;
     }
     for (const id of on) {
       const source = from?.find((other) => other !== id);
@@ -101,6 +102,15 @@ export class Upgrades implements Extension {
       else if (step.action === 'check') void this.#divergence.check(id);
       else if (source !== undefined) void this.#divergence.repair(id, source);
     }
+    return handle;
+  }
+
+  /** A deploy also changes a machine that is down. Every other step needs a running replica. */
+  #handleOf({ action }: FeatureFault, { on, from }: Targets): FaultHandle {
+    const running = on.filter((id) => this.#run.cluster.machine(id).node !== null);
+    if (action !== 'deploy' && running.length === 0) return skipped('no replica was running');
+    const hasSource = running.some((id) => from?.some((other) => other !== id));
+    return action === 'repair' && !hasSource ? skipped('a replica cannot repair itself') : effective();
   }
 
   explainsStop(machine: NodeId, error: unknown): boolean {

@@ -49,8 +49,8 @@ function renderRun({ result, recording }: RecordedRun): string {
   return `<main>
 <h1>${escapeHtml(`${result.scenario}, seed ${result.seed}`)} ${badge(result)}</h1>
 ${renderViolation(result, timeline)}
-<p>Operations: ${escapeHtml(operationsLine(result.operations))}. The longest unavailability was ${formatMoment(result.longestUnavailableMs)}. To reproduce: <code>${escapeHtml(again)}</code></p>
-${renderEvents(result, timeline)}
+<p>Operations: ${escapeHtml(operationsLine(result.operations))}. ${describeStall(result)}The longest unavailability was ${formatMoment(result.longestUnavailableMs)}. To reproduce: <code>${escapeHtml(again)}</code></p>
+${renderOmissions(result)}${renderEvents(result, timeline)}
 <section id="run" tabindex="0" aria-label="Timeline of the run. Arrow keys pan, plus and minus zoom, and comma and full stop go to the previous and next step.">
 <p class="tools">${buttons}</p>
 <canvas role="img" aria-describedby="seen"></canvas>
@@ -162,6 +162,19 @@ const headings = [
   'longest unavailable',
   'command',
 ];
+
+function describeStall({ longestCommitStallMs: ms }: RunResult): string {
+  return ms === undefined ? '' : `The cluster could not commit for at most ${formatMoment(ms)}. `;
+}
+
+/** Renders the faults and checkers that the run did not exercise. */
+function renderOmissions({ withoutEffect = [], notChecked = [] }: RunResult): string {
+  const lines = withoutEffect.map(
+    ({ atMs, what, why }) => `Had no effect at ${formatMoment(atMs)}: ${what}, but ${why}.`,
+  );
+  if (notChecked.length > 0) lines.push(`Not checked: ${notChecked.join(', ')}.`);
+  return lines.map((line) => element('p', {}, escapeHtml(line))).join('');
+}
 
 /** Renders the table of all runs, with violated runs first. */
 function renderRunTable(results: readonly RunResult[], recorded: RunResult | null): string {

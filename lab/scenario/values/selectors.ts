@@ -32,7 +32,7 @@ const replicaId = new RegExp(replicaIdPattern);
  * later, once the whole scenario is parsed.
  */
 export function parseSelector(text: string): Parsed<Selector> {
-  const words = text.trim().split(/\s+/).join(' ');
+  const words = text.trim().toLowerCase().split(/\s+/).join(' ');
   if (
     words === 'leader' ||
     words === 'minority' ||
@@ -64,7 +64,7 @@ export const partitionExpected = `${selectorExpected}; or a shape: ${partitionSh
 
 /** Parses the shorthand for a partition: a selector of the replicas to cut off, or the name of a shape. */
 export function parsePartition(text: string): Parsed<Selector | PartitionShapeName> {
-  const shape = partitionShapes.find((name) => name === text.trim());
+  const shape = partitionShapes.find((name) => name === text.trim().toLowerCase());
   if (shape !== undefined) return parsed(shape);
   const result = parseSelector(text);
   if (result.ok || !result.expected.startsWith(selectorExpected)) return result;
@@ -75,11 +75,13 @@ export const replicaIdsExpected = 'replica ids such as n4 or [n4, n5]';
 export const replacementsExpected = 'a mapping of replica ids to replica ids, such as {n1: n4}';
 
 export function parseReplicaId(text: string): Parsed<readonly NodeId[]> {
-  return replicaId.test(text.trim()) ? parsed([text.trim()]) : expected(replicaIdsExpected);
+  const id = text.trim().toLowerCase();
+  return replicaId.test(id) ? parsed([id]) : expected(replicaIdsExpected);
 }
 
 /** Validates a non-empty list of distinct replica ids, such as `[n1, n3]`. */
-export function parseReplicaIds(ids: readonly string[]): Parsed<readonly NodeId[]> {
+export function parseReplicaIds(given: readonly string[]): Parsed<readonly NodeId[]> {
+  const ids = given.map((id) => id.toLowerCase());
   if (ids.length === 0) return expected('at least one replica id, such as [n1]');
   return validateIds(ids, 'a list of replica ids such as [n1, n3]') ?? parsed([...ids]);
 }
@@ -88,7 +90,7 @@ export function parseReplicaIds(ids: readonly string[]): Parsed<readonly NodeId[
 export function parseReplacements(
   pairs: Readonly<Record<string, string>>,
 ): Parsed<readonly { readonly id: NodeId; readonly by: NodeId }[]> {
-  const replaced = Object.entries(pairs).map(([id, by]) => ({ id, by }));
+  const replaced = Object.entries(pairs).map(([id, by]) => ({ id: id.toLowerCase(), by: by.toLowerCase() }));
   if (replaced.length === 0) return expected(replacementsExpected);
   const ids = replaced.flatMap(({ id, by }) => [id, by]);
   return validateIds(ids, replacementsExpected) ?? parsed(replaced);

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { emptyConfiguration, members } from '../../../src/raft/membership/configuration.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
+
 import { SimulatedFailover } from '../../features/failover/simulated-failover.ts';
 import { TcpNetwork } from '../../features/tcp/tcp-network.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
@@ -183,7 +184,10 @@ class ClusterRun {
     extensions.push({
       inject: (step, { on }) => {
         if (step.kind === 'group') throw new RangeError(`there is no group ${step.group}`);
-        return this.#rollout.act(step, on);
+        this.#rollout.act(step, on);
+        return step.kind === 'upgrade' && step.action !== 'dry-run'
+          ? { heal: () => {}, whyNoEffect: () => null }
+          : undefined;
       },
     });
   }

@@ -65,7 +65,7 @@ export class Rollout {
     return this.#subject.hasPrevious && !this.#upgraded.has(machine) ? 'previous' : 'new';
   }
 
-  act(step: Fault, on: readonly NodeId[]): undefined {
+  act(step: Fault, on: readonly NodeId[]): void {
     if (step.kind !== 'upgrade') return;
     if (step.action === 'activate') this.activate(step.version);
     if (step.action !== 'deploy') return;

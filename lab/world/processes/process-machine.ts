@@ -4,6 +4,7 @@ import { StateMachineFailed } from '../../../src/common/errors.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../src/raft/message.ts';
+import { Effects } from '../../faults/effects.ts';
 import type { DiskOperation, RotPlaces, RotTarget, Scenario } from '../../scenario/scenario.ts';
 import type { DurationRange } from '../../scenario/values/duration-range.ts';
 import type { Machine, MachineHooks, OperatedNode, StartupFlags } from '../machine.ts';
@@ -72,6 +73,7 @@ const POLL_INTERVAL_MS = 100;
 
 /** A machine that runs its replica in an operating-system process, with its own directory and address. */
 export class ProcessMachine implements Machine {
+  readonly effects = new Effects();
   readonly id: NodeId;
   readonly #options: ProcessMachineOptions;
   readonly #random: SimulatedRandom;
@@ -393,6 +395,9 @@ export class ProcessMachine implements Machine {
         break;
       case 'seen':
         this.#onObservation(fromRecorded(report.observation));
+        break;
+      case 'effect':
+        this.effects.note(report.effect);
         break;
       case 'fault-fired':
         this.#faults.countDown(report.id);

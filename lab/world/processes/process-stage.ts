@@ -57,7 +57,16 @@ export class ProcessStage implements Stage {
   #violation: Violation | null = null;
   #ended: Promise<void> | null = null;
 
-  constructor({ scenario, seed, features, sandbox, buildsOf, observe, checkers }: ProcessStageOptions) {
+  constructor({
+    scenario,
+    seed,
+    features,
+    sandbox,
+    buildsOf,
+    observe,
+    measure,
+    checkers,
+  }: ProcessStageOptions) {
     const drivers = new Map<string, ProcessDriver>();
     const modules: Record<string, string> = {};
     this.#sandbox = sandbox;
@@ -154,10 +163,11 @@ export class ProcessStage implements Stage {
       if (driver !== undefined) drivers.set(name, driver);
       if (driver?.replicaModule !== undefined) modules[name] = driver.replicaModule;
     }
-    this.features = features;
+    this.features = features.filter(({ name }) => drivers.has(name));
     this.drivers = [...drivers.values()];
     this.checker = new RunChecker({
       log: this.#log,
+      measure,
       scenario,
       history: this.clients.history,
       checkers: [...this.drivers.flatMap((driver) => driver.checkers ?? []), ...checkers],

@@ -49,6 +49,8 @@ export class ReplicaPlatform {
       rangeUs(scenario.cluster.applyLatency ?? { fromMs: 0, toMs: 0 }),
     );
     this.#send = send;
+    for (const faults of [this.#disk, this.#stateMachine])
+      faults.onEffect = (effect) => send({ kind: 'effect', effect });
     this.routing = new Routing(routes, (address) => send({ kind: 'no-route', address }));
   }
 
@@ -105,8 +107,7 @@ export class ReplicaPlatform {
       case 'slowStateMachine':
         return this.#stateMachine.slow(rangeUs(fault.latency));
       case 'failStateMachine':
-        // Make the state machine throw. Unlike an injected disk failure, a throw needs no message to the test
-        // runner: it stops the replica, which the runner observes anyway.
+        // The runner counts a throw down when it sees the replica stop.
         this.#stateMachine.throwNext(fault.times);
         return () => {};
     }

@@ -36,7 +36,10 @@ export interface RunResult {
   readonly events: number;
   readonly virtualMs: number;
   readonly wallMs: number;
+  /** The faults that took effect. */
   readonly injections: readonly Injection[];
+  /** The faults that started but changed nothing, such as a failing read on a disk that was never read. */
+  readonly withoutEffect?: readonly (Injection & { readonly why: string })[];
   /** Every observed election of a leader, in order. */
   readonly leaders: readonly { readonly atMs: number; readonly replica: NodeId; readonly term: number }[];
   readonly operations: {
@@ -46,12 +49,21 @@ export interface RunResult {
     readonly unknown: number;
   };
   readonly latencies: Latencies;
+  /**
+   * The longest time in which the cluster could not commit. Unlike `longestUnavailableMs`, it does not depend on the
+   * clients' timeout. Absent in results from older versions.
+   */
+  readonly longestCommitStallMs?: number;
+  /** The longest time in which clients waited and no operation was acknowledged. */
   readonly longestUnavailableMs: number;
+  /** The checkers that reached a verdict. */
   readonly checkers: readonly {
     readonly name: string;
     readonly property: string;
     readonly passed: boolean;
   }[];
+  /** The names of the checkers that had nothing to examine, or that could not finish because the run ended early. */
+  readonly notChecked?: readonly string[];
   readonly violation: ReportedViolation | null;
   /** Periodic samples of each replica process's resource use. Absent for a simulated run. */
   readonly resources?: readonly ResourceSample[];

@@ -7,7 +7,7 @@ import { healAll } from '../../faults/active-fault.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
 import { eventsAtMost } from '../expectations.ts';
-import type { Driver, Stage } from '../stage.ts';
+import type { Driver, Stage, StageHooks } from '../stage.ts';
 import { CheckedGroup, type KvCluster } from './checked-group.ts';
 import { SimulatedCluster } from './cluster.ts';
 import { Simulation, SimulationFailed } from './engine/simulation.ts';
@@ -16,7 +16,7 @@ import { LateContact } from './late-contact.ts';
 import { firstGroup } from './program.ts';
 import { whyNotAtRest } from './rest-checks.ts';
 
-export interface CheckedClusterOptions {
+export interface CheckedClusterOptions extends Pick<StageHooks, 'measure'> {
   /** The scenario whose cluster and clients are set up. This class does not inject the scenario's faults. */
   readonly scenario: Scenario;
   readonly seed: number;
@@ -44,15 +44,26 @@ export class CheckedCluster implements Stage {
   readonly #first: CheckedGroup;
   readonly #lateContact: LateContact;
   readonly #observer: ((observation: WorldObservation) => void) | null;
+  readonly #measure: StageHooks['measure'];
   readonly #endsAtMs: number;
   readonly #eventsMax: number;
   #violation: Violation | null = null;
+  #wasAtRest = false;
   #foundAtMs: number | null = null;
   #foundIn: GroupId = firstGroup;
   #traceAtViolation: readonly string[] = [];
 
-  constructor({ scenario, seed, features = [], checkers = [], endsAtMs, observe }: CheckedClusterOptions) {
+  constructor({
+    scenario,
+    seed,
+    features = [],
+    checkers = [],
+    endsAtMs,
+    observe,
+    measure,
+  }: CheckedClusterOptions) {
     this.#observer = observe ?? null;
+    this.#measure = measure;
     this.#endsAtMs = endsAtMs ?? Number.POSITIVE_INFINITY;
     this.#eventsMax = scenario.expect.eventsAtMost ?? Number.POSITIVE_INFINITY;
     const simulation = new Simulation({ seed });
@@ -149,13 +160,16 @@ export class CheckedCluster implements Stage {
   }
 
   get results(): readonly CheckerResult[] {
-    const [first, ...others] = this.#groups.map(({ scenarioCheckers }) => scenarioCheckers.results());
-    const hasPassed = (name: string): boolean =>
-      others.every((results) => results.every((one) => one.name !== name || one.passed));
-    const all = [...(first ?? []), { ...clusterAtRest, passed: true }];
-    // Some checks report their violations directly, not through a group's checkers.
-    const reported = this.#violation?.checker;
-    return all.map((one) => ({ ...one, passed: one.passed && hasPassed(one.name) && one.name !== reported }));
+    const [first = [], ...others] = this.#groups.map(({ scenarioCheckers }) => scenarioCheckers.results());
+    const all = [...first, { ...clusterAtRest, passed: this.#wasAtRest || null }];
+    return all.map((one) => {
+      const verdicts = [one, ...others.flat().filter(({ name }) => name === one.name)].map(
+        ({ passed }) => passed,
+      );
+      // Some checks report their violations directly, not through a group's checkers.
+      const hasFailed = verdicts.includes(false) || one.name === this.#violation?.checker;
+      return { ...one, passed: hasFailed ? false : verdicts.includes(true) || null };
+    });
   }
 
   schedule(delayMs: number, label: string, callback: () => void): void {
@@ -241,6 +255,7 @@ export class CheckedCluster implements Stage {
     const whyNot = (): string | null => whyNotAtRest(scenario, this.cluster, this.#groups);
     await this.runUntil(this.nowMs + withinMs, () => whyNot() === null);
     const why = this.nowMs < this.#endsAtMs ? whyNot() : null;
+    this.#wasAtRest = !this.#isOver;
     this.#report(clusterAtRest.name, why && `${withinMs} ms after the last request, ${why}`);
   }
 
@@ -268,6 +283,7 @@ export class CheckedCluster implements Stage {
     this.#first.trace.observe(observation);
     if (this.#violation !== null) return;
     this.#observer?.(observation);
+    this.#measure?.(observation);
     if (observation.kind === 'replica' && observation.observation.kind === 'state-discarded')
       this.repairedAtMs.push(observation.atMs);
     this.#lateContact.observe(observation);

@@ -4,7 +4,7 @@ import type { StateMachine } from '../../../src/node/base/state-machine.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { RaftOptions } from '../../../src/raft/options.ts';
 import type { Transport } from '../../../src/transport/contract.ts';
-import type { Targets } from '../../faults/active-fault.ts';
+import type { FaultHandle, Targets } from '../../faults/active-fault.ts';
 import type { Link } from '../../faults/world.ts';
 import type { FeatureFault } from '../../scenario/fault-traits.ts';
 import type { SimulatedProcess } from './engine/process.ts';
@@ -22,8 +22,8 @@ export interface ClusterExtension<Command, Result, Query, Answer> {
   onProcessStart?(starting: StartingProcess): Partial<RaftHostOptions> | undefined;
   /** Returns the options in which the replicas of this process differ from the rest of the cluster. */
   raftOptions?(process: SimulatedProcess): Partial<RaftOptions>;
-  /** Called with every fault that belongs to a feature. Returns a function that heals it, if it lasts. */
-  inject?(fault: FeatureFault, targets: Targets): (() => void) | undefined;
+  /** Called with every fault that belongs to a feature. Returns undefined for the faults of other features. */
+  inject?(fault: FeatureFault, targets: Targets): FaultHandle | undefined;
   /** Called just before a partition cuts these links. */
   onCut?(links: readonly Link[]): void;
   /** Called when a `wipe` has erased the machine's Raft directory. */

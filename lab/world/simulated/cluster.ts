@@ -6,9 +6,9 @@ import type { Envelope } from '../../../src/raft/message.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
-import type { Targets } from '../../faults/active-fault.ts';
-import { healAll } from '../../faults/active-fault.ts';
-import type { LinkDegradation } from '../../faults/world.ts';
+import type { FaultHandle, Targets } from '../../faults/active-fault.ts';
+import type { Effects } from '../../faults/effects.ts';
+import type { Link, LinkDegradation } from '../../faults/world.ts';
 import type { FeatureFault } from '../../scenario/fault-traits.ts';
 import type { RotPlaces, RotTarget, Scenario } from '../../scenario/scenario.ts';
 import { usesClientProtocol } from '../../workload/external-clients.ts';
@@ -127,15 +127,20 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     this.restart(id);
   }
 
-  injectFeatureFault(fault: FeatureFault, targets: Targets): () => void {
-    return healAll(this.extensions.flatMap((one) => one.inject?.(fault, targets) ?? []));
+  injectFeatureFault(fault: FeatureFault, targets: Targets): FaultHandle | undefined {
+    return this.extensions.flatMap((one) => one.inject?.(fault, targets) ?? [])[0];
+  }
+
+  effectsOn(link: Link): Effects {
+    return this.network.effectsOn(link);
   }
 
   /** Does nothing until every group has committed an entry, for the same reason as with a single group. */
-  override rotDisk(replica: NodeId, what: RotTarget, places: RotPlaces): void {
-    if (!this.#groups.every((group) => group.hasCommitted())) return;
-    super.rotDisk(replica, what, places);
+  override rotDisk(replica: NodeId, what: RotTarget, places: RotPlaces): boolean {
+    if (!this.#groups.every((group) => group.hasCommitted())) return false;
+    const isDamaged = super.rotDisk(replica, what, places);
     this.#rotted.add(replica);
+    return isDamaged;
   }
 
   override wipe(replica: NodeId, options?: { joins: boolean }): void {

@@ -1,3 +1,4 @@
+import { Effects } from '../../faults/effects.ts';
 import { Holds } from '../holds.ts';
 
 /**
@@ -5,6 +6,7 @@ import { Holds } from '../holds.ts';
  * restarts still keeps the replica closed, and repeats a removal that it had not finished.
  */
 export class GroupFaults {
+  readonly effects = new Effects();
   /** Called when the replica has to be closed, removed or opened. The machine's current process sets it. */
   onChange: () => void = () => {};
   /** The number of disk operations of the current process that `failSnapshots` has failed. */

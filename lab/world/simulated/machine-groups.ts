@@ -57,6 +57,7 @@ export class MachineGroups {
         const faults = log === null ? undefined : this.#faults.get(groupOfLog(log));
         if (faults?.snapshotsFail !== true) return operation(path, ...rest);
         faults.failedOperations += 1;
+        faults.effects.note('name-failed');
         const label = `${process.name} access '${path}'`;
         return new Promise((_, reject) => {
           process.schedule(FAILURE_LATENCY_US, label, 'input', () => reject(deviceError('EIO', label)));

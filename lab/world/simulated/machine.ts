@@ -10,6 +10,7 @@ import { fileStorage } from '../../../src/storage/index.ts';
 import { REGISTRY } from '../../../src/storage/log-records.ts';
 import type { HostUsage } from '../../checkers/liveness/hosts-at-rest.ts';
 import { healAll } from '../../faults/active-fault.ts';
+import { Effects } from '../../faults/effects.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import type { ClusterSpec, DiskOperation, DiskSpec, RotPlaces, RotTarget } from '../../scenario/scenario.ts';
 import type { DurationRange } from '../../scenario/values/duration-range.ts';
@@ -73,6 +74,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
   readonly id: NodeId;
   readonly name: NodeId;
   readonly stateMachineFaults: StateMachineFaults;
+  readonly effects = new Effects();
   readonly groups: MachineGroups;
   /** Whether a replica has written to its log or hard state since the disk was last wiped. */
   hasWritten = false;
@@ -118,6 +120,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     );
     this.#rotRandom = random.stream('rot');
     this.groups = new MachineGroups(this.disk);
+    for (const source of [this.device, this.stateMachineFaults])
+      source.onEffect = (effect) => this.effects.note(effect);
   }
 
   /** The running replica. Null while the process is down or its storage is being opened. */

@@ -4,9 +4,11 @@ import {
   type StateMachine,
   type StateMachineHooks,
 } from '../../../src/node/base/state-machine.ts';
+import type { Effect } from '../../faults/effects.ts';
 import { type KvCommand, KvStateMachine } from '../../workload/kv.ts';
 import { addUntilHealed, Holds } from '../holds.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
+import { everyHook } from './every-hook.ts';
 
 /** The process in which a state machine runs. */
 export interface ApplyingProcess {
@@ -18,6 +20,8 @@ type Trial = () => void | Promise<void>;
 
 /** Injects faults into the state machines on one machine. The faults persist across process restarts. */
 export class StateMachineFaults {
+  /** Called whenever a fault affects an operation. */
+  onEffect: (effect: Effect) => void = () => {};
   /** Runs each call of the hook `tryMigrate`. */
   aroundTrial = (_migration: Migration, _process: ApplyingProcess, trial: Trial): void | Promise<void> =>
     trial();
@@ -91,35 +95,40 @@ export class StateMachineFaults {
   #wrapHooks(inner: StateMachineHooks, process: ApplyingProcess): StateMachineHooks {
     const delayed = <T>(call: () => T | Promise<T>): T | Promise<T> =>
       this.#beforeApply(process)?.then(call) ?? call();
-    const { versions, migrate, tryMigrate, digest, timers, events, clusterChanged, timedSince, persistence } =
-      inner;
-    return {
-      ...inner,
-      ...(versions && { versions }),
-      ...(migrate && { migrate: (migration) => delayed(() => migrate.call(inner, migration)) }),
-      ...(tryMigrate && {
-        tryMigrate: (migration) =>
-          this.aroundTrial(migration, process, () => delayed(() => tryMigrate.call(inner, migration))),
-      }),
-      ...(timers && { timers: { fire: (timer, meta) => delayed(() => timers.fire(timer, meta)) } }),
-      ...(events && { events }),
-      ...(clusterChanged && { clusterChanged: (meta) => delayed(() => clusterChanged.call(inner, meta)) }),
-      ...(timedSince && { timedSince }),
-      ...(persistence && { persistence }),
-      ...(digest && { digest: () => delayed(() => digest.call(inner)) }),
+    const { migrate, tryMigrate, digest, timers, clusterChanged } = inner;
+    return everyHook<StateMachineHooks>({
+      versions: inner.versions,
+      startsAtHighestVersion: inner.startsAtHighestVersion,
+      digestIsConcurrent: inner.digestIsConcurrent,
+      events: inner.events,
+      timedSince: inner.timedSince,
+      stamps: inner.stamps,
+      querySignal: inner.querySignal,
+      persistence: inner.persistence,
+      longQueries:
+        typeof inner.longQueries === 'function' ? inner.longQueries.bind(inner) : inner.longQueries,
+      environment: inner.environment?.bind(inner),
+      migrate: migrate && ((migration) => delayed(() => migrate.call(inner, migration))),
+      tryMigrate:
+        tryMigrate &&
+        ((migration) =>
+          this.aroundTrial(migration, process, () => delayed(() => tryMigrate.call(inner, migration)))),
+      timers: timers && { fire: (timer, meta) => delayed(() => timers.fire(timer, meta)) },
+      clusterChanged: clusterChanged && ((meta) => delayed(() => clusterChanged.call(inner, meta))),
       // A concurrent digest fixes its view of the state when it is called, so only its result can be delayed.
-      ...(digest &&
-        inner.digestIsConcurrent && {
-          digestIsConcurrent: true,
-          digest: async () => (await Promise.all([this.#beforeApply(process), digest.call(inner)]))[1],
-        }),
-    };
+      digest:
+        digest &&
+        (inner.digestIsConcurrent
+          ? async () => (await Promise.all([this.#beforeApply(process), digest.call(inner)]))[1]
+          : () => delayed(() => digest.call(inner))),
+    });
   }
 
   #takeThrow(): boolean {
     if (this.#pendingThrows === 0) return false;
     this.#pendingThrows -= 1;
     this.#thrown += 1;
+    this.onEffect('apply-failed');
     return true;
   }
 
@@ -129,6 +138,7 @@ export class StateMachineFaults {
    */
   #beforeApply(process: ApplyingProcess): Promise<void> | null {
     if (this.#takeThrow()) throw thrownValue(this.#random.stream(`throw ${this.#thrown}`));
+    if (!this.isHealthy) this.onEffect('apply-delayed');
     const label = `${process.name} applies`;
     const latency = this.#slowdowns.at(-1)?.latency ?? this.#latency;
     if (this.#hangs.held) {

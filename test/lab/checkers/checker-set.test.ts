@@ -49,7 +49,8 @@ test('a checker that reported a violation is not called again, while the other c
   expect([first.calls, second.calls, passing.calls]).toEqual([1, 1, 3]);
   expect(set.violations.map(({ checker }) => checker)).toEqual(['first', 'second']);
   expect(set.results().map(({ name, passed }) => [name, passed])).toEqual([
-    ['content', true],
+    // No replica has reported an event.
+    ['content', null],
     ['first', false],
     ['second', false],
   ]);

@@ -98,16 +98,16 @@ const run = async (timeline: string, seed = 1) =>
   );
 
 it('a membership change that is no longer valid when it is due is skipped without a violation', async () => {
-  const { violation, injections } = await run(
+  const { violation, injections, withoutEffect } = await run(
     '  - {at: 1s, membership: {remove: leader}}\n' +
       '  - {at: 3s, membership: {remove: [n1, n2, n3]}}\n' +
       '  - {at: 5s, membership: {promote: [n1, n2, n3]}}\n',
   );
   expect(violation).toBeNull();
-  expect(injections.map(({ what }) => what)).toEqual([
-    expect.stringMatching(/^membership: remove n\d$/),
-    'membership: skipped, because it was not valid to remove n1, n2, n3',
-    'membership: skipped, because it was not valid to promote n1, n2, n3',
+  expect(injections.map(({ what }) => what)).toEqual([expect.stringMatching(/^membership: remove n\d$/)]);
+  expect(withoutEffect?.map(({ what }) => what)).toEqual([
+    'membership: remove n1, n2, n3',
+    'membership: promote n1, n2, n3',
   ]);
 });
 

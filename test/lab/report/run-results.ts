@@ -21,6 +21,7 @@ export function passedRun(changes: Partial<RunResult> = {}): RunResult {
     ],
     operations: { attempted: 6000, acknowledged: 5871, failed: 17, unknown: 112 },
     latencies: { medianMs: 9.5, p99Ms: 31.25 },
+    longestCommitStallMs: 526,
     longestUnavailableMs: 1203,
     checkers: [
       {

@@ -532,8 +532,8 @@ describe('conflicting settings are reported', () => {
       '3:28: timeline[0].pause: found "4 random", expected at most 3 at random; the cluster has 3 replicas',
     ],
     [
-      'a partition that selects all replicas',
-      fault('partition: {on: all}'),
+      'a partition that selects all replicas of a cluster of one',
+      fault('partition: {on: all}', 1),
       '3:37: timeline[0].partition.on: found "all", expected at least one replica on the other side of the partition',
     ],
     [

@@ -23,6 +23,9 @@ export function coordinationCheckers(scenario: Scenario, history: CoordinationHi
     name: 'coordination-errors',
     property: 'The calls of a coordinator fail only with documented errors (docs/reference/coordination.md).',
     watches: [],
+    get hasExamined() {
+      return history.records.length > 0;
+    },
     finish: () =>
       history.findViolation(outcomes.name, (record) =>
         record.kind === 'misbehaved' ? `in the participant ${record.by}, ${record.message}` : null,

@@ -20,6 +20,10 @@ export class CoordinationHistory {
     return this.records.filter((record) => record.kind === 'transition');
   }
 
+  has(kind: CoordinationRecord['kind']): boolean {
+    return this.records.some((record) => record.kind === kind);
+  }
+
   /** Passes each record to `check`, and returns a violation for the first message that it returns. */
   findViolation(checker: string, check: (record: Timed) => string | null): Violation | null {
     for (const record of this.records) {

@@ -31,6 +31,10 @@ export class FencedLocks implements Checker {
     this.#history = history;
   }
 
+  get hasExamined(): boolean {
+    return this.#granted.size > 0;
+  }
+
   finish(): Finding {
     return this.#history.findViolation(this.name, (record) => {
       if (record.kind === 'lock-used') return this.#checkUse(record);

@@ -19,6 +19,10 @@ export class HoldersStop implements Checker {
     this.#history = history;
   }
 
+  get hasExamined(): boolean {
+    return this.#history.has('lock-used');
+  }
+
   finish(): Finding {
     let held = new Set<number>();
     const lostAtMs = new Map<number, number>();

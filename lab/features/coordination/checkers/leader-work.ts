@@ -21,6 +21,10 @@ export class LeaderWork implements Checker {
     this.#history = history;
   }
 
+  get hasExamined(): boolean {
+    return this.#history.has('leader-worked');
+  }
+
   finish(): Finding {
     const members = new Map<Term, NodeId>();
     /** For each term, the last of its entries that any replica has applied so far. */

@@ -23,6 +23,7 @@ export class LeaseExpiry implements Checker {
   readonly property =
     'No lease expires early in true time, or lives on through elections (docs/reference/state-machines.md#timers-and-events).';
   readonly watches = ['opened', 'write', 'raft-event'] as const;
+  hasExamined = false;
   readonly #history: CoordinationHistory;
   readonly #clocks: ClockBounds;
   /** When each replica last opened its storage or wrote to its log. */
@@ -57,6 +58,7 @@ export class LeaseExpiry implements Checker {
     return this.#history.findViolation(this.name, (record) => {
       if (record.kind !== 'transition') return null;
       const { cause, term, index, atMs } = record;
+      this.hasExamined ||= ledger.leases.size > 0;
       if ('fired' in cause) {
         const lease = ledger.leases.get(Number(cause.fired));
         ledger.apply(record);

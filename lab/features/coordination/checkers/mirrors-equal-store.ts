@@ -26,6 +26,10 @@ export class MirrorsEqualStore implements Checker {
     this.#slowestRate = slowestRate;
   }
 
+  get hasExamined(): boolean {
+    return this.#history.has('mirror-read');
+  }
+
   finish(): Finding {
     return this.#history.findViolation(this.name, (record) => {
       if (record.kind === 'transition') return this.#apply(record);

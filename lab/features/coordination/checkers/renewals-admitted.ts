@@ -23,6 +23,10 @@ export class RenewalsAdmitted implements Checker {
     this.#hasOldClients = hasOldClients;
   }
 
+  get hasExamined(): boolean {
+    return this.#history.has('renewal');
+  }
+
   finish(): Finding {
     const refusals = new Map<string, number>();
     return this.#history.findViolation(this.name, (record) => {

@@ -39,6 +39,10 @@ export class WatchesEqualLog implements Checker {
     this.#historyRevisions = historyRevisions;
   }
 
+  get hasExamined(): boolean {
+    return this.#history.has('watch-delivered');
+  }
+
   finish(): Finding {
     return this.#history.findViolation(this.name, (record) => {
       if (record.kind === 'transition') return this.#apply(record);

@@ -28,6 +28,7 @@ export class MigrationTrials implements Checker {
   readonly property =
     'A migration is tried, invisibly, on the state that it will find (docs/reference/state-machines.md#versions).';
   readonly watches = ['step'] as const;
+  hasExamined = false;
   /** The number of trials that have failed. */
   failures = 0;
   readonly #timeoutMs: number;
@@ -86,6 +87,7 @@ export class MigrationTrials implements Checker {
   checkBegun(replica: NodeId, { from, term }: Migration, atMs: number): string | null {
     const life = this.#lives.get(replica) as Life;
     life.isTrying = true;
+    this.hasExamined = true;
     if (this.#isCalm && atMs > this.#disturbedAtMs + this.#timeoutMs)
       this.#calm = { replica, term, untilMs: Number.POSITIVE_INFINITY };
     const { failed, calls, lastCallEndedAtMs } = life;

@@ -39,6 +39,10 @@ export class RefusedTimers implements Checker {
     this.#nodeOf = nodeOf;
   }
 
+  get hasExamined(): boolean {
+    return this.#firedAt.size > 0;
+  }
+
   observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica') return null;
     const { replica, observation } = world;

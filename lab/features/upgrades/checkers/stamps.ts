@@ -15,6 +15,10 @@ export class Stamps implements Checker {
   readonly #seeds = new Map<string, Index>();
   #firstIndex = Number.POSITIVE_INFINITY;
 
+  get hasExamined(): boolean {
+    return this.#seeds.size > 0;
+  }
+
   /** Returns the violation, or null. */
   onApply({ index, stamp }: ApplyMeta): string | null {
     const text = stamp === undefined ? 'none' : `${stamp.time} ${stamp.seed}`;

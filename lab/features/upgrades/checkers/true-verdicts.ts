@@ -44,6 +44,7 @@ export class TrueVerdicts implements Checker {
   readonly property =
     'Replicas report agreement only if they agree, and blame and isolate only a minority (docs/reference/consistency.md).';
   readonly watches = ['opened', 'applied', 'restored', 'alarm', 'sent'] as const;
+  hasExamined = false;
   /** The machines whose state the lab has changed. */
   readonly corrupted = new Set<NodeId>();
   hasAnyRestored = false;
@@ -61,6 +62,7 @@ export class TrueVerdicts implements Checker {
   /** Call this after changing the replica's state. */
   onCorrupted(replica: NodeId): void {
     this.corrupted.add(replica);
+    this.hasExamined = true;
     this.#record(replica, this.#pastOf(replica).appliedIndex);
   }
 
@@ -98,6 +100,7 @@ export class TrueVerdicts implements Checker {
     configuration: Configuration,
   ): string | null {
     if (verdict !== 'agreed') return null;
+    this.hasExamined = true;
     const states = members(configuration).map(({ id }) => ({
       id,
       held: [...(this.#pastOf(id).heldAt.get(index ?? -1) ?? [])],

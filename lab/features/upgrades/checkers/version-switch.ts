@@ -79,6 +79,10 @@ export class VersionSwitch implements Checker {
     return [...members(currentConfiguration(state)), ...changed].map(({ id }) => id);
   }
 
+  get hasExamined(): boolean {
+    return this.highestWritten > 1;
+  }
+
   observe(world: WorldObservation): string | null {
     const { replica, atMs } = world;
     if (endsProcess(world)) this.#endLife(replica, atMs);

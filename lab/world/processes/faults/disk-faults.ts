@@ -1,6 +1,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Disk, DiskFile } from '../../../../src/platform/disk.ts';
+import type { Effect } from '../../../faults/effects.ts';
 import type { DiskOperation } from '../../../scenario/scenario.ts';
 import type { DurationRange } from '../../../scenario/values/duration-range.ts';
 import { addUntilHealed, Holds } from '../../holds.ts';
@@ -19,6 +20,8 @@ export interface DiskFaultsOptions {
 
 /** Wraps the real disk so that it can be made to fail, hang, slow down or fill up. */
 export class DiskFaults {
+  /** Called whenever a fault affects an operation. */
+  onEffect: (effect: Effect) => void = () => {};
   readonly #options: DiskFaultsOptions;
   readonly #slowdowns: { readonly latency: DurationRange }[] = [];
   readonly #failures: { readonly operation: DiskOperation; times: number; readonly onFailure: () => void }[] =
@@ -87,6 +90,7 @@ export class DiskFaults {
       const isLimited = this.#capacities.length > 0;
       if (isLimited && growth > 0 && bytesIn(this.#options.directory) + growth > this.#capacity) {
         for (const { onFailure } of this.#capacities) onFailure();
+        this.onEffect('disk-full');
         throw deviceError('ENOSPC', `write '${path}'`);
       }
       size = Math.max(size, end);
@@ -133,15 +137,18 @@ export class DiskFaults {
     failure.times -= 1;
     if (failure.times === 0) this.#failures.splice(this.#failures.indexOf(failure), 1);
     failure.onFailure();
+    this.onEffect(`${operation}-failed`);
     throw deviceError('EIO', `${operation}, injected by the lab`);
   }
 
   #released(): Promise<void> {
+    this.onEffect('disk-delayed');
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
   #delay(operation: DiskOperation | null): Promise<void> | undefined {
     const slowdown = this.#slowdowns.at(-1);
+    if (slowdown !== undefined) this.onEffect('disk-delayed');
     const latency = slowdown?.latency ?? this.#options.latency;
     // Reads are delayed only by a slow-disk fault, not by the normal disk latency, because recently written
     // data comes from the page cache.

@@ -1,6 +1,7 @@
 import type { NodeStatus } from '../../../../src/common/status/node-status.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../../src/raft/message.ts';
+import type { Effect } from '../../../faults/effects.ts';
 import type { DiskOperation, Scenario } from '../../../scenario/scenario.ts';
 import type { DurationRange } from '../../../scenario/values/duration-range.ts';
 import type { RecordedObservation } from '../recording/observation-record.ts';
@@ -99,6 +100,8 @@ export type ReplicaMessage =
   | { readonly kind: 'final-checks-done' }
   /** An injected disk fault made one operation fail. */
   | { readonly kind: 'fault-fired'; readonly id: number }
+  /** A fault has affected an operation. */
+  | { readonly kind: 'effect'; readonly effect: Effect }
   /**
    * The replica tried to dial an address that has no fault-injecting proxy. A direct connection would have
    * bypassed the injected partitions.

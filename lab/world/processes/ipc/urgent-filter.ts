@@ -18,8 +18,8 @@ export class UrgentFilter {
       case 'raft-event':
         return observation.event.kind !== 'commit-advanced' && observation.event.kind !== 'message-dropped';
       case 'step': {
-        const { role, hardState, configurations } = observation.state;
-        const step = `${role} ${hardState.term} ${configurations.at(-1)?.configuration.id}`;
+        const { role, hardState, configurations, stall } = observation.state;
+        const step = `${role} ${hardState.term} ${configurations.at(-1)?.configuration.id} ${stall?.diskNearlyFull}`;
         if (step === this.#lastStep) return false;
         this.#lastStep = step;
         return true;

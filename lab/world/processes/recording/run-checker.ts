@@ -20,6 +20,7 @@ const DELAYED_FRACTION_MAX = 0.2;
 
 export interface RunCheckerOptions {
   readonly log: RunLog;
+  readonly measure?: ((observation: WorldObservation) => void) | undefined;
   readonly scenario: Scenario;
   readonly history: History;
   /** Checkers to run in addition to the standard ones. */
@@ -44,6 +45,7 @@ export class RunChecker {
   readonly resources: ResourceSample[] = [];
   readonly #onFeatureRecord: RunCheckerOptions['onFeatureRecord'];
   readonly #log: RunLog;
+  readonly #measure: RunCheckerOptions['measure'];
   readonly #wasPaused: RunCheckerOptions['wasPaused'];
   readonly #trace = new StepTrace(TRACE_LINES);
   readonly #checkers: CheckerSet;
@@ -57,6 +59,7 @@ export class RunChecker {
 
   constructor({
     log,
+    measure,
     scenario,
     history,
     checkers,
@@ -66,6 +69,7 @@ export class RunChecker {
   }: RunCheckerOptions) {
     this.#onFeatureRecord = onFeatureRecord;
     this.#log = log;
+    this.#measure = measure;
     this.#perReplica = perReplica;
     this.#wasPaused = wasPaused;
     const digestOf = (machine: NodeId): StateDigest | null => this.#digests.get(machine) ?? null;
@@ -171,6 +175,7 @@ export class RunChecker {
 
   #observe(observation: WorldObservation): Violation | null {
     this.#trace.observe(observation);
+    this.#measure?.(observation);
     return this.#checkers.observe(observation);
   }
 }

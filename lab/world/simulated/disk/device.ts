@@ -1,4 +1,5 @@
 import type { DiskSpace } from '../../../../src/platform/disk.ts';
+import type { Effect } from '../../../faults/effects.ts';
 import { addUntilHealed, Holds } from '../../holds.ts';
 import type { ScheduledEvent } from '../engine/event-queue.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
@@ -66,6 +67,8 @@ export interface DeviceOperation<T> {
  * virtual time, and can be failed by an injected fault. Concurrent operations complete in any order.
  */
 export class SimulatedDevice {
+  /** Called whenever a fault affects an operation. */
+  onEffect: (effect: Effect) => void = () => {};
   readonly simulation: Simulation;
   /** The name of the machine. */
   readonly name: string;
@@ -159,6 +162,7 @@ export class SimulatedDevice {
    */
   fits(bytes: number): boolean {
     if (bytes <= this.freeBytes) return true;
+    this.onEffect('disk-full');
     this.#failed += 1;
     return false;
   }
@@ -195,7 +199,10 @@ export class SimulatedDevice {
         event: null,
         finish: () => {
           one.event = null;
-          if (this.#stalls.held) return;
+          if (this.#stalls.held) {
+            this.onEffect('disk-delayed');
+            return;
+          }
           this.#inFlight.delete(one);
           const settle =
             code === null ? attempt(operation, resolve, reject) : this.#fail(operation, code, reject);
@@ -234,6 +241,7 @@ export class SimulatedDevice {
 
   #sampleLatency(kinds: readonly DeviceOperationKind[]): number {
     const latency = this.#slowdowns.at(-1)?.latency ?? this.#latency;
+    if (this.#slowdowns.length > 0 && kinds.length > 0) this.onEffect('disk-delayed');
     let latencyUs = 0;
     for (const kind of kinds) {
       latencyUs += this.#latencyRandom.duration(kind === 'name' ? latency.write : latency[kind]);
@@ -250,6 +258,7 @@ export class SimulatedDevice {
     const fault = this.#faults.find((one) => kinds.includes(one.kind));
     if (fault === undefined) return null;
     fault.times -= 1;
+    this.onEffect(`${fault.kind}-failed`);
     if (fault.times === 0) this.#faults.splice(this.#faults.indexOf(fault), 1);
     return fault.code;
   }

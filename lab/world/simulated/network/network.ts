@@ -4,6 +4,7 @@ import type { ConnectResult } from '../../../../src/transport/channel-pair.ts';
 import type { TransportIdentity } from '../../../../src/transport/contract.ts';
 import type { Lane } from '../../../../src/transport/lane.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/transport/wire.ts';
+import { Effects } from '../../../faults/effects.ts';
 import type { Link } from '../../../faults/world.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import { checkRange, type RangeUs, type SimulatedRandom } from '../engine/random.ts';
@@ -193,7 +194,13 @@ export class SimulatedNetwork {
   }
 
   isCut(link: Link): boolean {
-    return this.#link(link).cuts > 0;
+    const { cuts, effects } = this.#link(link);
+    if (cuts > 0) effects.note('link-blocked');
+    return cuts > 0;
+  }
+
+  effectsOn(link: Link): Effects {
+    return this.#link(link).effects;
   }
 
   /** Whether a fault cuts or degrades the link. */
@@ -253,6 +260,7 @@ export class SimulatedNetwork {
     const { lossPerMille, duplicatePerMille } = state.quality;
     const lost = random.chance(lossPerMille);
     const duplicated = random.chance(duplicatePerMille);
+    noteEffects(state, lost, duplicated);
     if (state.cuts > 0) this.#stats.cut += 1;
     else if (lost) this.#stats.lost += 1;
     else {
@@ -271,6 +279,7 @@ export class SimulatedNetwork {
   transitUs(link: Link, bytes: number): number | null {
     const state = this.#link(link);
     const isLost = this.#random.chance(state.quality.lossPerMille);
+    noteEffects(state, isLost, false);
     const latencyUs = this.#random.duration(state.quality.latency);
     const leavesUs = isLost || state.cuts > 0 ? null : this.#queue(state, bytes, 'data');
     return leavesUs === null ? null : leavesUs + latencyUs;
@@ -306,6 +315,7 @@ export class SimulatedNetwork {
     }
     this.simulation.schedule(leavesUs + latencyUs, state.label, () => {
       if (state.cuts > 0) {
+        state.effects.note('link-blocked');
         this.#stats.cut += 1;
         return;
       }
@@ -333,6 +343,7 @@ export class SimulatedNetwork {
     if (state === undefined) {
       state = {
         label: `${from} -> ${to}`,
+        effects: new Effects(),
         cuts: 0,
         flaps: 0,
         stalls: 0,
@@ -354,6 +365,7 @@ const QUEUE_BYTES_MAX = 16 * 1024 * 1024;
 export const wireCodec: EnvelopeCodec = { encode: encodeEnvelope, decode: decodeEnvelope };
 
 interface LinkState {
+  readonly effects: Effects;
   readonly label: string;
   /** The number of active partitions of this link. Each overlapping fault counts once. */
   cuts: number;
@@ -393,4 +405,13 @@ function checkQuality(quality: LinkQuality): LinkQuality {
     }
   }
   return quality;
+}
+
+/** Records what the faults of a link do to one message. */
+function noteEffects({ cuts, overrides, effects }: LinkState, isLost: boolean, isDuplicated: boolean): void {
+  if (cuts > 0) effects.note('link-blocked');
+  if (cuts > 0 || overrides.length === 0) return;
+  effects.note('message-degraded');
+  if (isLost) effects.note('message-lost');
+  else if (isDuplicated) effects.note('message-duplicated');
 }

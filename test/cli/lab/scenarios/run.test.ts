@@ -55,8 +55,12 @@ describe('kontiki run', () => {
     const { runner, ran } = runnerWith();
     expect(await runCommand(runArguments([one, two]), env, runner)).toBe(0);
     expect(ran).toEqual(['one#1', 'two#1']);
-    const titles = stdoutOf(env).match(/^PASSED.*$/gm);
-    expect(titles).toEqual(['PASSED  one  seed 1', 'PASSED  two  seed 1', 'PASSED  all 2 scenarios']);
+    expect(stdoutOf(env).split('\n')).toEqual([
+      'PASSED  one  could not commit for  0.526 s  2 faults',
+      'PASSED  two  could not commit for  0.526 s  2 faults',
+      'PASSED  all 2 scenarios',
+      '',
+    ]);
   });
 
   it('exits with 1 on a violation, after completing the remaining runs', async () => {
@@ -384,8 +388,8 @@ describe('kontiki run, stopped early', () => {
     };
     expect(await runCommand(runArguments([one, two], { runs: '5', json }), env, stoppedAt)).toBe(130);
     expect(ran).toHaveLength(7);
-    expect(stdoutOf(env)).toContain('PASSED  one  5 seeds, 1 to 5\n');
-    expect(stdoutOf(env)).toContain('PASSED  two  2 seeds, 1 to 2\n');
+    expect(stdoutOf(env)).toContain('PASSED  one  5 seeds, 1 to 5 ');
+    expect(stdoutOf(env)).toContain('PASSED  two  2 seeds, 1 to 2 ');
     expect(stderrOf(env)).toMatch(/\nInterrupted after 7 of 10 runs\. Their results were written\.\n$/);
     expect(JSON.parse(readFileSync(json, 'utf8')).results).toHaveLength(7);
     expect(readdirSync(folder).sort()).toEqual(['one.yaml', 'results.json', 'two.yaml']);

@@ -19,7 +19,7 @@ timeline:
   - at: 2s
     crash: leader
     for: 2s
-  - {at: 2500ms, for: 1s, pause: one follower}
+  - {at: 2500ms, for: 1s, pause: n3}
 `;
 
 describe('the HTML report of a run', () => {

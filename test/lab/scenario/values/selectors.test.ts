@@ -42,7 +42,7 @@ describe('a replica selector in a scenario file', () => {
 
   it.each([
     ['leadr', `${selectorExpected}; did you mean leader?`],
-    ['Leader', `${selectorExpected}; did you mean leader?`],
+    ['Leadr', `${selectorExpected}; did you mean leader?`],
     ['folower', `${selectorExpected}; did you mean follower?`],
     ['everyone', selectorExpected],
     ['', selectorExpected],

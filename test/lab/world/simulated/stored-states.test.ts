@@ -43,7 +43,7 @@ it.each([
 
 it('an unmount of all members is skipped if they have no stored states', async () => {
   const { faults } = await run('replicas: 3', '{at: 500ms, for: 2s, unmount: all}');
-  expect(faults).toEqual(['unmount: skipped on n1, n2, n3']);
+  expect(faults).toEqual([]);
 });
 
 it('a recreated group bootstraps although its old states existed and its empty databases are damaged', async () => {
