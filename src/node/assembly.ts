@@ -150,6 +150,7 @@ export class NodeParts<Command, Result, Query, Answer> {
         midCommand: this.applier.midCommand || !this.versions.isSupported,
       }),
       (index, error) => emit('snapshot-failed', { index, origin: 'taken', error }),
+      () => this.versions.migrations?.view().snapshotIndex ?? 0,
     );
     this.reads = new ReadQueue(this, limits, stateMachine);
     this.consistency = new Consistency(this, options);

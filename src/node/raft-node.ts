@@ -307,7 +307,7 @@ export class RaftNode<Command, Result, Query, Answer>
     const { replica } = this.#parts;
     replica.refuseWhenStopped();
     const problems = validateVersion('version', version);
-    for (const name of ['dryRun', 'stamps'] as const)
+    for (const name of ['dryRun', 'stamps', 'journal'] as const)
       if (options[name] !== undefined && typeof options[name] !== 'boolean')
         problems.push(`${name}: expected true or false, found ${formatValue(options[name])}`);
     if (problems.length > 0) throw new InvalidOptions(problems);

@@ -22,6 +22,10 @@ import type { Entry, Index } from '../raft/log/entry.ts';
  * Once stamps are active, `format` is stored with the flag 0x100, so that releases without stamps refuse it, and an
  * activation ends with a stamp. A record of table 3 holds only a stamp: the time 8 (a double), and the seed 32.
  *
+ * The seven bits above that flag hold `commandFormat` minus 1, which releases without it refuse too. Such an activation
+ * can have content for the state machine, in the records of table 4 that directly precede it: 1 for the first part
+ * and 0 for the others, then the bytes of the part.
+ *
  * Neither is written before the first activation, so until then the cluster can return to an earlier release.
  */
 export interface Versions {
@@ -31,6 +35,11 @@ export interface Versions {
   readonly stateMachine: number;
   /** Present once commands have stamps. */
   readonly stamped?: true;
+  /**
+   * The version of the entries of an SQLite state machine, whose `stateMachine` counts migrations. Absent if it is 1.
+   * See docs/reference/migrations.md#formats.
+   */
+  readonly commandFormat?: number;
 }
 
 /** The wall-clock time and the randomness that the leader has recorded in the log. */
@@ -64,6 +73,7 @@ export const VERSION_MAX = 0xffff;
 
 export const VERSIONS_TABLE = 0;
 export const STAMP_TABLE = 3;
+export const CONTENT_TABLE = 4;
 export const SEED_BYTES = 32;
 
 export const SNAPSHOT_MAGIC = 'KTKS';
@@ -76,6 +86,7 @@ const RECORD_VERSION = 2;
 const RECORD_BYTES = 6;
 const STAMP_BYTES = 8 + SEED_BYTES;
 const STAMPED_FLAG = 0x100;
+const COMMAND_FORMAT_SHIFT = 9;
 const HEAD_BYTES = 13;
 const CONTENT_AT = HEAD_BYTES + 9;
 
@@ -107,6 +118,27 @@ export function parseActivation(payload: Uint8Array): Activation | null {
   return stamp && { ...versions, stamp };
 }
 
+/** A part of the content of the next activation. */
+export interface ContentPart {
+  readonly isFirst: boolean;
+  readonly bytes: Uint8Array;
+}
+
+/** Divides the content of an activation into records, so that no size limit of a message applies to it. */
+export function encodeContentRecords(content: Uint8Array, partBytes: number): Uint8Array[] {
+  const records: Uint8Array[] = [];
+  for (let at = 0; at < content.length; at += partBytes) {
+    const head = Uint8Array.of(RECORD_VERSION, CONTENT_TABLE, Number(at === 0));
+    records.push(Buffer.concat([head, content.subarray(at, at + partBytes)]));
+  }
+  return records;
+}
+
+export function parseContentRecord(payload: Uint8Array): ContentPart | null {
+  const isValid = payload[0] === RECORD_VERSION && payload[1] === CONTENT_TABLE && payload.length > 3;
+  return isValid ? { isFirst: payload[2] === 1, bytes: payload.subarray(3) } : null;
+}
+
 export function encodeStampRecord(stamp: Stamp): Uint8Array {
   return Buffer.concat([Uint8Array.of(RECORD_VERSION, STAMP_TABLE), encodeStamp(stamp)]);
 }
@@ -128,14 +160,16 @@ export function parseStamp(bytes: Uint8Array): Stamp | null {
   return Number.isSafeInteger(time) ? { time, seed: bufferOf(bytes).toString('hex', 8) } : null;
 }
 
-/** Returns the number that stores `format` and `stamped`. */
-export function storedFormatOf({ format, stamped }: Versions): number {
-  return stamped ? format | STAMPED_FLAG : format;
+/** Returns the number that stores `format`, `stamped` and `commandFormat`. */
+export function storedFormatOf({ format, stamped, commandFormat = 1 }: Versions): number {
+  return stamped ? format | STAMPED_FLAG | ((commandFormat - 1) << COMMAND_FORMAT_SHIFT) : format;
 }
 
 export function versionsOf(storedFormat: number, stateMachine: number): Versions {
-  const format = storedFormat & ~STAMPED_FLAG;
-  return format === storedFormat ? { format, stateMachine } : { format, stateMachine, stamped: true };
+  if ((storedFormat & STAMPED_FLAG) === 0) return { format: storedFormat, stateMachine };
+  const commandFormat = 1 + (storedFormat >> COMMAND_FORMAT_SHIFT);
+  const format = storedFormat % STAMPED_FLAG;
+  return { format, stateMachine, stamped: true, ...(commandFormat > 1 && { commandFormat }) };
 }
 
 /** Encodes the prefix up to the end of table 0. The other tables follow it, and take `otherTablesBytes`. */

@@ -2,7 +2,11 @@ import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import { parseSessionRecord } from '../../../src/common/sessions/session-record.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { encodeEntryPayload } from '../../../src/raft/log/entry-codec.ts';
-import { parseActivation, parseStampRecord } from '../../../src/storage/library-format.ts';
+import {
+  parseActivation,
+  parseContentRecord,
+  parseStampRecord,
+} from '../../../src/storage/library-format.ts';
 import type { FoundEntry } from '../../../src/storage/offline/found-entries.ts';
 import { parseTimeRecord } from '../../../src/storage/time-record.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
@@ -53,7 +57,9 @@ function formatContent(entry: Entry): string {
 function formatSession(payload: Uint8Array): string {
   const activated = parseActivation(payload);
   if (activated !== null)
-    return `activates state machine version ${activated.stateMachine}, format ${activated.format}${activated.stamped ? ', with stamps' : ''}`;
+    return `activates state machine version ${activated.stateMachine}, format ${activated.format}${activated.stamped ? ', with stamps' : ''}${activated.commandFormat ? `, command format ${activated.commandFormat}` : ''}`;
+  const part = parseContentRecord(payload);
+  if (part !== null) return `holds ${part.bytes.length} bytes of the migrations of the next activation`;
   const stamp = parseStampRecord(payload);
   if (stamp !== null) return `stamps the next commands with the time ${stamp.time}`;
   const time = parseTimeRecord(payload);

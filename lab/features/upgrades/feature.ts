@@ -20,7 +20,10 @@ export const upgradesFeature: Feature = {
   aim: atTrials,
   situations: {
     'src/node/peers/versions/version-agreement.js': {
-      'a trial of a migration fails': ['#onTried(poll, { failure', 'failure !== null'],
+      'a trial of a migration fails': [
+        '#onTried(poll, outcome, waitMs, stamp) {',
+        'outcome.failure !== null',
+      ],
       'a leader is deposed during a trial': [
         "if (role !== 'leader' || hardState.term !== this.#term)",
         'this.#trial !== null',

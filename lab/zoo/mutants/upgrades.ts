@@ -123,7 +123,7 @@ export const upgradeMutants: readonly Mutant[] = [
     description: 'A leader proposes an activation without a trial of its migration.',
     source: 'docs/reference/state-machines.md#versions',
     file: AGREEMENT,
-    edits: [{ find: "hasPassed ? 'none' : versions.migrationTo(version)", plant: "'none'" }],
+    edits: [{ find: "hasPassed ? 'none' : versions.migrationTo(version, poll.plan)", plant: "'none'" }],
   },
   {
     name: 'commands-pass-the-trial',

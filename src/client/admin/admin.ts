@@ -39,6 +39,8 @@ export interface AdminActivationOptions extends RequestOptions {
   readonly dryRun?: boolean | undefined;
   /** Also activates stamps, for which the version may be the active one. Default: false. */
   readonly stamps?: boolean | undefined;
+  /** Starts the journal of a `sqlDatabase` that has none. The version must then be the active one. Default: false. */
+  readonly journal?: boolean | undefined;
 }
 
 export interface AdminMemberOptions extends RequestOptions {
@@ -168,10 +170,11 @@ export class Admin implements AsyncDisposable {
 
   /** Switches the cluster to a later version of the state machine. The timeout is doubled if the migration is tried. */
   async activateVersion(version: number, options: AdminActivationOptions = {}): Promise<void> {
-    assertOptions(options, { dryRun: unchecked, stamps: unchecked, ...requestOptions });
+    assertOptions(options, { dryRun: unchecked, stamps: unchecked, journal: unchecked, ...requestOptions });
     // Earlier releases refuse these arguments, so they are sent only if they are needed.
     const dryRun = (options.dryRun ?? false) === false ? {} : { dryRun: options.dryRun };
     const stamps = (options.stamps ?? false) === false ? {} : { stamps: options.stamps };
+    const journal = (options.journal ?? false) === false ? {} : { journal: options.journal };
     let latest: NodeId = '';
     const trials = new Map<NodeId, { readonly retryOf: unknown }>();
     const plan: CallPlan = {
@@ -180,14 +183,16 @@ export class Admin implements AsyncDisposable {
       doublesTimeout: true,
       arguments: (_before, on) => {
         latest = on;
-        return { version, ...dryRun, ...stamps, ...trials.get(on) };
+        return { version, ...dryRun, ...stamps, ...journal, ...trials.get(on) };
       },
     };
     try {
       for await (const retryOf of this.#caller.call(plan, options)) trials.set(latest, { retryOf });
     } catch (error) {
-      if (error instanceof InvalidOptions && error.message.includes('stamps: no such option')) {
-        const why = `the leader, ${latest}, runs a release of Kontiki that has no stamps: upgrade every member first`;
+      const lacking =
+        error instanceof InvalidOptions && /(stamps|journal): no such option/.exec(error.message)?.[1];
+      if (lacking) {
+        const why = `the leader, ${latest}, runs a release of Kontiki that has no ${lacking}: upgrade every member first`;
         throw new ActivationRefused(why, [latest], { reason: 'unsupported-version' });
       }
       if (!(error instanceof InvalidOptions && error.message.includes('dryRun: no such option'))) throw error;

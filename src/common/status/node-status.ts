@@ -127,10 +127,26 @@ export interface VersionStatus {
   readonly supported: Support;
   /** Present if a migration has failed its trial on this replica, until that version is active or the replica restarts. */
   readonly failedTrial?: { readonly version: number; readonly message: string };
+  /** Present if the state machine is one of `kontiki/sqlite`. */
+  readonly migrations?: MigrationStatus;
+}
+
+/** How one member's migrations compare with those that its database has had. Equal texts have equal hashes. */
+interface MigrationStatus {
+  /** Whether the cluster keeps a journal. It is `unsupported` with `sqliteStateMachine`. */
+  readonly journal: 'active' | 'inactive' | 'unsupported';
+  /** In the order in which they ran. A step is verified if the log had its text. */
+  readonly applied: readonly { readonly name: string; readonly isVerified: boolean }[];
+  readonly pending: readonly { readonly name: string; readonly hash: string }[];
+  /** Why this member offers none of its pending steps, and how to go on. */
+  readonly obstacle: string | null;
+  readonly warnings: readonly string[];
 }
 
 /** The versions that one replica's code supports. */
-export type Support = { readonly [Name in Exclude<keyof Versions, 'stamped'>]: VersionRange } & {
+export type Support = {
+  readonly [Name in Exclude<keyof Versions, 'stamped' | 'commandFormat'>]: VersionRange;
+} & {
   /** Present if the state machine supports stamps. */
   readonly stamps?: true;
 };

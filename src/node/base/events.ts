@@ -82,6 +82,8 @@ export interface RaftNodeEvents {
   'timer-refused': [TimerRefused];
   /** The migration of an automatic activation failed its trial, so the active version stays as it is. */
   'activation-failed': [{ readonly version: number; readonly error: Error }];
+  /** This member's migrations do not match those that its database has had, or their folder has a file that is left out. */
+  'migration-warning': [{ readonly message: string }];
   /** This leader began to transfer leadership to `to`, and accepts no proposals in the meantime. */
   'leadership-transfer-begun': [CoreEventPayload<'leadership-transfer-begun'>];
   /**

@@ -6,6 +6,7 @@ import type { BootService } from '../base/service.ts';
 import { ClusterStartup, type ClusterStartupSettings } from '../cluster/cluster-startup.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
 import { Negotiation } from '../peers/negotiation/negotiation.ts';
+import { MigrationWarnings } from '../peers/versions/migration-warnings.ts';
 import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
@@ -91,6 +92,7 @@ export class RunningBoot {
       this.repair,
       persistent?.serviceFor(actions.emit),
       agreement,
+      parts.versions.migrations && new MigrationWarnings(parts.versions.migrations, actions.emit),
       timed.isDeclared ? this.time : null,
       parts.disk,
       state.options.checkQuorum ? null : parts.leaderTasks,

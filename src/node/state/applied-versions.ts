@@ -4,12 +4,15 @@ import type { Index, Position } from '../../raft/log/entry.ts';
 import {
   type Activation,
   type ActiveVersions,
+  type ContentPart,
   initialVersions,
   type Stamp,
+  storedFormatOf,
   TABLES_FORMAT,
   TIME_FORMAT,
   type Versions,
 } from '../../storage/library-format.ts';
+import { type MigrationHooks, type MigrationPlan, migrationHooks } from '../base/migrations.ts';
 import type { ApplyMeta, RestoreMeta, StampHooks, StateMachineHooks } from '../base/state-machine.ts';
 import { supportOf, whyUnsupported } from './support.ts';
 import { StampTable } from './time/stamp-table.ts';
@@ -33,6 +36,8 @@ export class AppliedVersions {
   isNew = true;
   /** The migration that has last failed its trial on this replica. */
   failedTrial = { version: 0, message: '' };
+  /** Present if the versions count migrations. */
+  readonly migrations: MigrationHooks | undefined;
   readonly #hooks: StateMachineHooks;
   readonly #support: Support;
   readonly #supportWithStamps: Support;
@@ -43,14 +48,36 @@ export class AppliedVersions {
 
   constructor(hooks: StateMachineHooks = {}) {
     this.#hooks = hooks;
+    this.migrations = Reflect.get(hooks, migrationHooks);
+    this.migrations?.attach();
     this.#isDeclared = hooks.versions !== undefined;
     this.#support = supportOf(hooks);
     this.#supportWithStamps = { ...this.#support, stamps: true };
-    this.#isSupported = whyUnsupported(this.support, this.#active) === null;
+    this.#isSupported = this.#whyUnsupported(this.#active) === null;
   }
 
   get support(): Support {
-    return this.stampMode === 'off' ? this.#support : this.#supportWithStamps;
+    const declared = this.stampMode === 'off' ? this.#support : this.#supportWithStamps;
+    const { plan } = this;
+    return plan === undefined ? declared : upTo(declared, plan.applied + plan.pending.length);
+  }
+
+  /** The plan that this replica would follow if all members ran its code. */
+  get plan(): MigrationPlan | undefined {
+    const view = this.migrations?.view();
+    return (view?.prefersNext && view.next) || view?.plan;
+  }
+
+  /** Whether a migration that is still pending has failed its trial. */
+  get hasFailedTrial(): boolean {
+    return this.failedTrial.version > (this.plan?.applied ?? this.#active.stateMachine);
+  }
+
+  #whyUnsupported(versions: Versions): string | null {
+    const { support, migrations } = this;
+    const accepted = migrations?.view().accepted ?? [support.stateMachine.max];
+    const max = accepted[(versions.commandFormat ?? 1) - 1];
+    return whyUnsupported(max === undefined ? null : upTo(support, max), versions, migrations !== undefined);
   }
 
   get stampMode(): StampHooks['mode'] {
@@ -99,7 +126,7 @@ export class AppliedVersions {
 
   /** Describes the wait for such an activation, for the status. Null if the active version is supported. */
   get whyWaiting(): string | null {
-    const why = this.#isSupported ? null : whyUnsupported(this.support, this.#active);
+    const why = this.#isSupported ? null : this.#whyUnsupported(this.#active);
     return why === null
       ? null
       : `the replica ${why}, and waits until every member supports a version to activate`;
@@ -129,19 +156,29 @@ export class AppliedVersions {
     index: Index,
     versions = this.#active,
   ): StateMachineFailed | null {
-    const why = whyUnsupported(this.support, versions);
+    const why = this.#whyUnsupported(versions);
     return why === null ? null : unsupported(`cannot apply ${what} ${index}: this replica ${why}`);
   }
 
   /** Returns whether an activation of `version` would call `migrate`, and whether that can be tried first. */
-  migrationTo(version: number): 'none' | 'triable' | 'untriable' {
+  migrationTo(version: number, plan?: MigrationPlan): 'none' | 'triable' | 'untriable' {
+    if (plan !== undefined && plan.commandFormat > 1) return 'triable';
     if (version <= this.#stateVersion || this.#hooks.migrate === undefined) return 'none';
     return this.#hooks.tryMigrate === undefined ? 'untriable' : 'triable';
   }
 
-  /** @param position - Where the activation entry would be. */
-  tryMigration(to: number, position: Position, stamp?: Stamp): void | Promise<void> {
-    return this.#hooks.tryMigrate?.({
+  /**
+   * @param position - Where the activation entry would be.
+   * @returns The content of the activation, if it has any.
+   */
+  async tryMigration(
+    to: number,
+    position: Position,
+    stamp?: Stamp,
+    plan?: MigrationPlan,
+  ): Promise<Uint8Array | undefined> {
+    if (stamp && plan !== undefined && plan.commandFormat > 1) return this.migrations?.prepare(to, stamp);
+    await this.#hooks.tryMigrate?.({
       from: this.#stateVersion,
       to,
       ...position,
@@ -156,7 +193,7 @@ export class AppliedVersions {
   }
 
   /**
-   * Applies an activation. Versions never decrease, so a repeated activation has no effect.
+   * Applies an activation. Versions never decrease, so a repeated activation has no effect beyond that of its content.
    *
    * @throws StateMachineFailed, as a rejection.
    */
@@ -165,9 +202,18 @@ export class AppliedVersions {
     const format = Math.max(before.format, wanted.format);
     const stateMachine = Math.max(before.stateMachine, wanted.stateMachine);
     const stamped = before.stamped ?? wanted.stamped;
-    if (format === before.format && stateMachine === before.stateMachine && stamped === before.stamped)
-      return { kind: 'activated', versions: before };
-    const versions = { format, stateMachine, index, ...(stamped && { stamped }) };
+    const commandFormat = Math.max(before.commandFormat ?? 1, wanted.commandFormat ?? 1);
+    const raised = {
+      format,
+      stateMachine,
+      index,
+      ...(stamped && { stamped }),
+      ...(commandFormat > 1 && { commandFormat }),
+    };
+    const isRepeated =
+      storedFormatOf(raised) === storedFormatOf(before) && stateMachine === before.stateMachine;
+    if (isRepeated && commandFormat === 1) return { kind: 'activated', versions: before };
+    const versions = isRepeated ? before : raised;
     const { min } = this.support.stateMachine;
     const refusal = this.refusalOf('entry', index, {
       ...versions,
@@ -176,8 +222,27 @@ export class AppliedVersions {
     if (refusal !== null) throw refusal;
     if (wanted.stamp !== undefined) this.stamps.set(wanted.stamp);
     const stamp = stamped && (wanted.stamp ?? this.stamps.next(index));
-    let step = { from: before.stateMachine, to: stateMachine, index, term };
+    await this.#migrate({ index, term }, versions, stamp);
+    this.adopt(versions);
+    return { kind: 'activated', versions };
+  }
+
+  /** Stores a part of the next activation's content. @throws StateMachineFailed, as a rejection. */
+  async store({ index }: Position, part: ContentPart): Promise<undefined> {
+    if (this.migrations === undefined) throw unsupported(`entry ${index} holds a migration of sqlDatabase`);
     try {
+      await this.migrations.store(part);
+    } catch (cause) {
+      throw migrationFailed(index, cause);
+    }
+  }
+
+  async #migrate({ index, term }: Position, versions: Versions, stamp: Stamp | undefined): Promise<void> {
+    const { stateMachine, commandFormat } = versions;
+    let step = { from: this.#active.stateMachine, to: stateMachine, index, term };
+    try {
+      if (stamp && commandFormat !== undefined)
+        return await this.migrations?.activate({ ...step, stamp, isFirst: !this.#active.stamped });
       if (stamp) await this.#hooks.stamps?.activated?.({ ...step, stamp });
       for (let from = this.#stateVersion; from < stateMachine; from += 1) {
         step = { from, to: from + 1, index, term };
@@ -185,20 +250,19 @@ export class AppliedVersions {
       }
     } catch (cause) {
       // Not even `CommandRefused` is a refusal here. A replica that ran corrected code later would diverge.
+      if (this.migrations !== undefined) throw migrationFailed(index, cause);
       throw new StateMachineFailed(
         `the state machine failed to migrate from version ${step.from} to ${step.to} at entry ${index}: ${messageOf(cause)}. ` +
           'This replica has stopped. Fix migrate() and restart the replica; the migration then runs again.',
         { reason: 'migrate-failed', cause },
       );
     }
-    this.adopt(versions);
-    return { kind: 'activated', versions };
   }
 
   /** Sets the active versions, once the state machine has been migrated or restored to them. */
   adopt(versions: ActiveVersions): void {
     this.#active = versions;
-    this.#isSupported = whyUnsupported(this.support, versions) === null;
+    this.#isSupported = this.#whyUnsupported(versions) === null;
   }
 
   /** Returns the versions that were active at the previous call if they have changed since, and otherwise null. */
@@ -207,6 +271,21 @@ export class AppliedVersions {
     this.#announced = this.#active;
     return before.index === this.#active.index ? null : before;
   }
+}
+
+function upTo(support: Support, max: number): Support {
+  const { min } = support.stateMachine;
+  return max === support.stateMachine.max
+    ? support
+    : { ...support, stateMachine: { min, max: Math.max(min, max) } };
+}
+
+function migrationFailed(index: Index, cause: unknown): StateMachineFailed {
+  return new StateMachineFailed(
+    `the migration in entry ${index} failed: ${messageOf(cause)}. This replica has stopped. Remove the cause and ` +
+      'restart the replica; the migration then runs again.',
+    { reason: 'migrate-failed', cause },
+  );
 }
 
 export function unsupported(problem: string): StateMachineFailed {

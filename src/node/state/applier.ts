@@ -180,12 +180,15 @@ export class Applier<Command, Result> {
   }
 
   /** Runs `work`, which may change the state for a while. No entry is applied and nothing is read until it settles. */
-  exclusively(work: () => void | Promise<void>): Promise<void> {
+  exclusively<T>(work: () => T | Promise<T>): Promise<T> {
     this.#midCommand = true;
     const outcome = (async () => work())().finally(() => {
       this.#midCommand = false;
     });
-    this.#running = outcome.catch(() => {});
+    this.#running = outcome.then(
+      () => {},
+      () => {},
+    );
     this.holdUntil(outcome);
     return outcome;
   }

@@ -1,6 +1,8 @@
 import type { Position, SessionEntry } from '../../raft/log/entry.ts';
 import {
+  CONTENT_TABLE,
   parseActivation,
+  parseContentRecord,
   parseStampRecord,
   STAMP_TABLE,
   VERSIONS_TABLE,
@@ -10,7 +12,7 @@ import { type Activated, type AppliedVersions, unsupported } from './applied-ver
 import type { Pause, TimeAdvanced, TimedState } from './time/timed-state.ts';
 
 /** The result that the applier reports for a library record. */
-export type RecordOutcome = Activated | TimeAdvanced | typeof STAMPED;
+export type RecordOutcome = Activated | TimeAdvanced | typeof STAMPED | undefined;
 
 const STAMPED = Object.freeze({ kind: 'stamped' });
 
@@ -26,6 +28,7 @@ export function recordHandlers(
   return {
     [VERSIONS_TABLE]: handler(parseActivation, (at, wanted) => versions.apply(at, wanted)),
     [TIMER_TABLE]: handler(parseTimeRecord, (at, record) => timed.applyRecord(at, record, pause)),
+    [CONTENT_TABLE]: handler(parseContentRecord, (at, part) => versions.store(at, part)),
     [STAMP_TABLE]: handler(parseStampRecord, (_, stamp) => {
       versions.stamps.set(stamp);
       return STAMPED;

@@ -19,8 +19,19 @@ export function supportOf(given: StateMachineHooks): Support {
 /**
  * Returns null if `support` covers `versions`. Otherwise returns a phrase that names both, to follow the name
  * of a replica.
+ *
+ * @param support - The support in the command format of `versions`, or null if the replica lacks that format.
+ * @param countsMigrations - Whether a version is a number of migrations.
  */
-export function whyUnsupported(support: Support, versions: Versions): string | null {
+export function whyUnsupported(
+  support: Support | null,
+  versions: Versions,
+  countsMigrations = false,
+): string | null {
+  if (support === null)
+    return `does not support format ${versions.commandFormat} of SQL commands, and may run an earlier release of Kontiki`;
+  if (countsMigrations && versions.stateMachine > support.stateMachine.max)
+    return `lacks migration ${support.stateMachine.max + 1}, or cannot run it`;
   if (versions.stamped && !support.stamps) return 'does not support stamps (with SQLite, the second rules)';
   const why = whyOutside("Kontiki's replicated format", support.format, versions.format);
   if (why === null) return whyOutside('the state machine', support.stateMachine, versions.stateMachine);

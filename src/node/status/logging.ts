@@ -84,9 +84,10 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
   node.on('version-activated', (event) =>
     logger.info(
       event,
-      `version ${event.active.stateMachine} of the state machine is active since entry ${event.active.index}`,
+      `version ${event.active.stateMachine} of the ${event.active.commandFormat ? 'schema' : 'state machine'} is active since entry ${event.active.index}`,
     ),
   );
+  node.on('migration-warning', ({ message }) => logger.warn({}, message));
   node.on('timer-refused', ({ error, name, ...event }) =>
     logError(
       logger,

@@ -44,9 +44,8 @@ export function statusOf({
     versions: {
       active: { ...versions.active },
       supported: versions.support,
-      ...(versions.failedTrial.version > versions.active.stateMachine && {
-        failedTrial: versions.failedTrial,
-      }),
+      ...(versions.hasFailedTrial && { failedTrial: versions.failedTrial }),
+      ...(versions.migrations && { migrations: versions.migrations.view().status }),
     },
     lastIndex: last?.log.lastIndex ?? 0,
     durableIndex: last?.durable.index ?? 0,

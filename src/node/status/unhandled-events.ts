@@ -43,6 +43,8 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
       `refused the timer ${formatValue(event.name)} (listen to 'timer-refused' to see later ones)`,
       event.error,
     );
+  } else if (name === 'migration-warning') {
+    warn('has a problem with its migrations', event.message);
   } else if (name === 'activation-failed') {
     warn('stops activating versions automatically', event.error);
   } else if (name === 'consistency-changed' && event.verdict === 'diverged') {

@@ -16,6 +16,8 @@ export interface ActivationOptions extends RequestOptions {
   readonly dryRun?: boolean | undefined;
   /** Also activates stamps, for which the version may be the active one. See docs/reference/state-machines.md#stamps. Default: false. */
   readonly stamps?: boolean | undefined;
+  /** Starts the journal of a `sqlDatabase` that has none. The version must then be the active one. Default: false. */
+  readonly journal?: boolean | undefined;
   /** Called when the leader begins to hold back commands for the trial of the migration. */
   readonly onTrial?: (() => void) | undefined;
 }

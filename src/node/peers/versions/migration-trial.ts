@@ -4,6 +4,7 @@ import type { MemberId, NodeId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { Stamp } from '../../../storage/library-format.ts';
+import type { MigrationPlan } from '../../base/migrations.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
 import type { Applier } from '../../state/applier.ts';
 import type { TrialNotices } from './trial-notices.ts';
@@ -17,6 +18,7 @@ export interface TrialParts {
 export interface TrialSettings {
   readonly id: number;
   readonly version: number;
+  readonly plan: MigrationPlan | undefined;
   readonly stamp: Stamp | undefined;
   /** How long the followers wait for a leader that the trial keeps from sending heartbeats. */
   readonly waitMs: number;
@@ -28,6 +30,8 @@ export interface TrialOutcome {
   /** What the migration threw, or null if it succeeded. */
   readonly failure: { readonly error: unknown } | null;
   readonly tookMs: number;
+  /** The content that the activation needs, if any. */
+  readonly content: Uint8Array | undefined;
 }
 
 /**
@@ -112,8 +116,8 @@ export class MigrationTrial {
     const { versions, applier, reads } = this.#parts;
     const { log, hardState } = this.#state;
     const beganAt = this.#clock.now();
-    const finish = (failure: TrialOutcome['failure']): void => {
-      if (!this.#hasEnded) this.#settings.onEnded({ failure, tookMs: this.#clock.now() - beganAt });
+    const finish = (failure: TrialOutcome['failure'], content?: Uint8Array): void => {
+      if (!this.#hasEnded) this.#settings.onEnded({ failure, content, tookMs: this.#clock.now() - beganAt });
       reads.answerReady();
     };
     this.isRunning = true;
@@ -123,10 +127,11 @@ export class MigrationTrial {
           this.version,
           { index: log.lastIndex + 1, term: hardState.term },
           this.#settings.stamp,
+          this.#settings.plan,
         ),
       )
       .then(
-        () => finish(null),
+        (content) => finish(null, content),
         (error: unknown) => finish({ error }),
       );
   }

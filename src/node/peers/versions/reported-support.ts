@@ -1,4 +1,5 @@
 import type { Support } from '../../../common/status/node-status.ts';
+import type { MigrationView, PlannedStep } from '../../base/migrations.ts';
 import { onlyFirst } from '../../state/support.ts';
 import type { Features } from '../negotiation/feature-report.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
@@ -9,10 +10,18 @@ const STATE_MACHINE = 'state-machine';
 
 const STAMPS = 'stamps';
 
-export function offerSupport(negotiation: Negotiation, support: Support): void {
+/** A member that has this feature also has one for each of its migrations, named by the fingerprint. */
+const FINGERPRINTS = 'fingerprints';
+
+export function offerSupport(negotiation: Negotiation, support: Support, migrations?: MigrationView): void {
   negotiation.offer(FORMAT, support.format);
-  negotiation.offer(STATE_MACHINE, support.stateMachine);
+  const { min, max } = support.stateMachine;
+  for (const [at, offered] of (migrations?.offered ?? [max]).entries())
+    negotiation.offer(versionsFeature(at + 1), { min, max: Math.max(min, offered) });
   if (support.stamps) negotiation.offer(STAMPS);
+  if (migrations === undefined) return;
+  negotiation.offer(FINGERPRINTS);
+  for (const fingerprint of migrations.fingerprints) negotiation.offer(fingerprint);
 }
 
 /** Returns the versions that a peer reported. A peer that names none supports only the first. */
@@ -22,4 +31,20 @@ export function supportIn(features: Features): Support {
     stateMachine: features.get(STATE_MACHINE) ?? onlyFirst,
     ...(features.has(STAMPS) && { stamps: true }),
   };
+}
+
+/** Like `supportIn`, for any command format. Returns null if the peer lacks that format. */
+export function supportInFormat(features: Features, commandFormat = 1): Support | null {
+  if (commandFormat === 1) return supportIn(features);
+  const stateMachine = features.get(versionsFeature(commandFormat));
+  return stateMachine === undefined ? null : { ...supportIn(features), stateMachine };
+}
+
+/** A release that reports no fingerprints is taken to have every step up to its highest version. */
+export function lacksStep(features: Features, { fingerprint }: PlannedStep): boolean {
+  return features.has(FINGERPRINTS) && !features.has(fingerprint);
+}
+
+function versionsFeature(commandFormat: number): string {
+  return commandFormat === 1 ? STATE_MACHINE : `${STATE_MACHINE}.${commandFormat}`;
 }

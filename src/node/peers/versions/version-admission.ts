@@ -10,7 +10,7 @@ import { type BootService, Change } from '../../base/service.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
 import { whyUnsupported } from '../../state/support.ts';
 import type { Negotiation, PeerReport } from '../negotiation/negotiation.ts';
-import { supportIn } from './reported-support.ts';
+import { supportInFormat } from './reported-support.ts';
 import type { VersionAgreement } from './version-agreement.ts';
 
 /** Why a server cannot be added now. */
@@ -151,8 +151,9 @@ export class VersionAdmission implements BootService {
     // A leader whose lowest version is not active yet has applied no command, and activates that version once every
     // member has reported. If it refused the replacement of a wiped member meanwhile, each would wait for the other.
     const next = { ...required, stateMachine: Math.max(required.stateMachine, stateMachine.min) };
-    const support = supportIn(report.features);
-    const why = whyUnsupported(support, next) && whyUnsupported(support, required);
+    const support = supportInFormat(report.features, required.commandFormat);
+    const countsMigrations = this.#parts.versions.migrations !== undefined;
+    const why = whyUnsupported(support, next) && whyUnsupported(support, required, countsMigrations);
     return why === null ? null : { kind: 'unsupported', why: `${server.id} ${why}` };
   }
 }

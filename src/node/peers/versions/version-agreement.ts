@@ -1,6 +1,5 @@
 import { ActivationRefused, Closed, messageOf, NotLeader } from '../../../common/errors.ts';
 import type { RequestLimits } from '../../../common/requests/request.ts';
-import type { Support } from '../../../common/status/node-status.ts';
 import { backoffMs } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
@@ -9,15 +8,21 @@ import type { Index, Position } from '../../../raft/log/entry.ts';
 import { members } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { RaftState } from '../../../raft/state.ts';
-import { encodeActivation, type Stamp, TIME_FORMAT, type Versions } from '../../../storage/library-format.ts';
+import {
+  encodeActivation,
+  encodeContentRecords,
+  type Stamp,
+  TIME_FORMAT,
+  type Versions,
+} from '../../../storage/library-format.ts';
 import type { BootActions } from '../../base/boot.ts';
 import { leaderOf } from '../../base/leader.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { PendingRequests } from '../../state/pending-requests.ts';
-import { whyUnsupported } from '../../state/support.ts';
 import { newStamp, type StampSource } from '../../state/time/stamp-table.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
 import { type ActivationOptions, ActivationRequest } from './activation-request.ts';
+import { ActivationTargets, notReached, sameTarget, type Target } from './activation-targets.ts';
 import { MigrationTrial, type TrialOutcome, type TrialParts } from './migration-trial.ts';
 import { offerSupport, supportIn } from './reported-support.ts';
 import { TrialNotices } from './trial-notices.ts';
@@ -31,10 +36,8 @@ export interface VersionAgreementParts extends TrialParts {
   readonly replica: { readonly stopped: Error | null | undefined };
 }
 
-/** One round of asking all members whether they support `version`. */
-interface Poll {
-  readonly version: number;
-  readonly stamped: boolean;
+/** One round of asking all members whether they support a target. */
+interface Poll extends Target {
   readonly round: number;
   beganAt: number;
   /** The poll is repeated if it takes longer than this, because its first reports may be out of date. */
@@ -43,6 +46,15 @@ interface Poll {
   queries: number;
 }
 
+/** A trial that has succeeded, with the end of the log at that time. */
+interface PassedTrial extends Target {
+  readonly lastIndex: Index;
+  readonly stamp: Stamp | undefined;
+  readonly content: Uint8Array | undefined;
+}
+
+/** The size of the records that hold an activation's content. */
+const CONTENT_PART_BYTES = 32 * 1024;
 /** The longest pause between two queries of an automatic activation, in heartbeat intervals. */
 const BACKOFF_MAX = 32;
 /** The least time that followers wait for a leader that is trying a migration, in election timeouts. */
@@ -73,6 +85,10 @@ const START_TIMEOUTS_MAX = 5;
  * Between the poll and the entry, the leader tries the migration (`MigrationTrial`). The result counts only while the
  * log has not grown. The poll is not repeated after a slow trial, because commands would have to wait for that too.
  *
+ * An activation can have content, such as the text of its migrations. The leader derives it from a state that includes
+ * every earlier activation in its log, and appends it together with the entry. By the Log Matching Property (paper 5.3),
+ * every replica applies it to a state with the same activations, so no migration is applied twice.
+ *
  * Versions play no part in elections, so a switch cannot cost the cluster its leader.
  */
 export class VersionAgreement implements BootService {
@@ -83,6 +99,7 @@ export class VersionAgreement implements BootService {
   readonly #negotiation: Negotiation;
   readonly #parts: VersionAgreementParts;
   readonly #actions: BootActions;
+  readonly #targets: ActivationTargets;
   /** The calls whose entries have not been appended, in call order. */
   #requests: ActivationRequest[] = [];
   #poll: Poll | null = null;
@@ -91,9 +108,8 @@ export class VersionAgreement implements BootService {
   #isRefused = false;
   #term = 0;
   #trial: MigrationTrial | null = null;
-  /** The version whose trial has succeeded in `#term`, with the end of the log and the stamp of that trial. */
-  #passed: { readonly version: number; readonly lastIndex: Index; readonly stamp: Stamp | undefined } | null =
-    null;
+  /** The latest trial that has succeeded in `#term`. */
+  #passed: PassedTrial | null = null;
   /** When this leader began to hold back the first commands of a new cluster, and whether it has given up. */
   #startedAt: number | null = null;
   #isStartOverdue = false;
@@ -115,7 +131,12 @@ export class VersionAgreement implements BootService {
     this.#parts = parts;
     this.#actions = actions;
     this.notices = new TrialNotices(state, clock, negotiation, actions);
-    offerSupport(negotiation, parts.versions.support);
+    this.#targets = new ActivationTargets(
+      parts.versions,
+      parts.settings.versionActivation === 'automatic',
+      () => this.#members().flatMap((member) => negotiation.reportOf(member)?.features ?? []),
+    );
+    offerSupport(negotiation, parts.versions.support, parts.versions.migrations?.view());
     negotiation.onReport(() => this.#advance());
   }
 
@@ -161,7 +182,7 @@ export class VersionAgreement implements BootService {
   /** Whether a new cluster may still make its first activation before its first command. */
   get #isStarting(): boolean {
     if (this.required === null) return true;
-    return !this.#isStartOverdue && this.#appended === null && this.#versionToActivateUnasked() !== null;
+    return !this.#isStartOverdue && this.#appended === null && this.#targets.unasked() !== null;
   }
 
   /** Whether the state must stay as it is, because a migration is being tried on it. */
@@ -222,7 +243,7 @@ export class VersionAgreement implements BootService {
   }
 
   #hasWork(): boolean {
-    return this.#requests.length > 0 || this.#poll !== null || this.#mayActivateUnasked();
+    return this.#requests.length > 0 || this.#poll !== null || this.#targets.mayActivateUnasked;
   }
 
   #advance(): void {
@@ -241,89 +262,37 @@ export class VersionAgreement implements BootService {
     if (this.required === null || appliedIndex < (this.#appended?.index ?? 0)) return;
     this.#requests = this.#requests.filter((request) => !this.#settleIfDecided(request));
     if (this.#trial?.isRunning === true) return;
-    const version = this.#requests[0]?.version ?? this.#versionToActivateUnasked();
+    const [call] = this.#requests;
+    const target = call === undefined ? this.#targets.unasked() : this.#targets.of(call);
     // A report that rules out the first activation of a new cluster also releases its commands.
-    if (version === null && this.#poll !== null && this.#parts.versions.isNew) this.#actions.input(() => {});
-    if (version === null) this.#endPoll();
-    else this.#pollFor(version, this.#isStamped(this.#requests[0]));
-  }
-
-  #mayActivateUnasked(): boolean {
-    const { versions } = this.#parts;
-    if (versions.lacksTime(versions.active) || versions.wantsStamps) return true;
-    const hasLater = versions.support.stateMachine.max > versions.active.stateMachine;
-    return hasLater && (this.#isAutomatic || !versions.isSupported);
-  }
-
-  /** Whether the leader raises the version by itself. It does not repeat a failed trial, but a caller may. */
-  get #isAutomatic(): boolean {
-    const { versions, settings } = this.#parts;
-    const isWanted = settings.versionActivation === 'automatic' || versions.wantsHighest;
-    return isWanted && versions.failedTrial.version <= versions.active.stateMachine;
-  }
-
-  /** Whether the next activation has stamps. A new cluster does without optional ones if a member lacks them. */
-  #isStamped(call?: ActivationRequest): boolean {
-    const { active, stampMode, wantsStamps } = this.#parts.versions;
-    if (active.stamped || stampMode === 'required' || call?.options.stamps === true) return true;
-    return wantsStamps && this.#reportedSupports().every(({ stamps }) => stamps);
-  }
-
-  #reportedSupports(): Support[] {
-    const reports = this.#members().flatMap((member) => this.#negotiation.reportOf(member) ?? []);
-    return reports.map(({ features }) => supportIn(features));
-  }
-
-  /** Returns the highest version that is worth activating and that no member is known to lack, or null. */
-  #versionToActivateUnasked(): number | null {
-    if (!this.#mayActivateUnasked()) return null;
-    const { versions } = this.#parts;
-    const { min, max } = versions.support.stateMachine;
-    const supports = this.#reportedSupports();
-    const stamped = this.#isStamped();
-    const limit = this.#isAutomatic ? max : min;
-    const { active } = versions;
-    const highest = Math.min(limit, ...supports.map(({ stateMachine }) => stateMachine.max));
-    const version = Math.max(highest, active.stateMachine);
-    const isSupported = supports.every(
-      (support) => whyUnsupported(support, versions.versionsFor(version, stamped)) === null,
-    );
-    const isChange =
-      version > active.stateMachine || versions.lacksTime(active) || (stamped && !active.stamped);
-    return isSupported && isChange ? version : null;
+    if (target === null && this.#poll !== null && this.#parts.versions.isNew) this.#actions.input(() => {});
+    if (target === null) this.#endPoll();
+    else this.#pollFor(target);
   }
 
   /** @returns true if the call has ended. */
   #settleIfDecided(call: ActivationRequest): boolean {
-    const { version } = call;
-    const active = this.#parts.versions.active.stateMachine;
-    const lacksStamps = call.options.stamps === true && !this.#parts.versions.active.stamped;
-    if (version === active && !lacksStamps) call.succeed();
-    else if (version < active) {
-      const why = `version ${version} was not activated: version ${active} is active, and versions never decrease`;
-      call.fail(new ActivationRefused(why, [], { reason: 'older-version' }));
-    } else if (
-      !call.settled &&
-      this.#poll?.version === version &&
-      this.#poll.stamped === this.#isStamped(call)
-    ) {
+    const refusal = this.#targets.refusalOf(call, this.#state.self.id);
+    if (refusal !== null) call.fail(refusal);
+    else if (this.#targets.isMet(call)) call.succeed();
+    else if (!call.settled && this.#poll !== null && sameTarget(this.#poll, this.#targets.of(call))) {
       const lacking = this.#membersLacking(this.#poll);
-      const why = `version ${version} was not activated: ${lacking.map(({ id, why }) => `${id} ${why}`).join('; ')}`;
+      const why = `${notReached(this.#poll)}: ${lacking.map(({ id, why }) => `${id} ${why}`).join('; ')}`;
       const ids = lacking.map(({ id }) => id);
       if (ids.length > 0) call.fail(new ActivationRefused(why, ids, { reason: 'unsupported-version' }));
     }
     return call.settled;
   }
 
-  #pollFor(version: number, stamped: boolean): void {
+  #pollFor(target: Target): void {
     const poll = this.#poll;
     const isComplete = poll !== null && this.#silentMembers().length === 0;
     const isOutdated = isComplete && this.#trial === null && this.#clock.now() - poll.beganAt > poll.limitMs;
-    if (poll?.version !== version || poll.stamped !== stamped || isOutdated) {
+    if (poll === null || !sameTarget(poll, target) || isOutdated) {
       this.#endPoll();
       const limitMs = isOutdated ? 2 * poll.limitMs : this.#state.options.electionTimeoutMaxMs;
       const round = this.#negotiation.beginRound();
-      this.#poll = { version, stamped, round, beganAt: this.#clock.now(), limitMs, queries: 0 };
+      this.#poll = { ...target, round, beganAt: this.#clock.now(), limitMs, queries: 0 };
       this.#askSilentMembers(this.#poll);
       // This replica's own report is already there, and may decide the poll.
       this.#advance();
@@ -337,12 +306,9 @@ export class VersionAgreement implements BootService {
     const { version } = poll;
     const { versions } = this.#parts;
     const passed = this.#passed;
-    const hasPassed =
-      passed?.version === version &&
-      passed.lastIndex === this.#state.log.lastIndex &&
-      (passed.stamp !== undefined) === poll.stamped;
+    const hasPassed = passed?.lastIndex === this.#state.log.lastIndex && sameTarget(passed, poll);
     const calls = this.#callsFor(poll);
-    const migration = hasPassed ? 'none' : versions.migrationTo(version);
+    const migration = hasPassed ? 'none' : versions.migrationTo(version, poll.plan);
     if (migration === 'triable') {
       this.#trial ??= this.#newTrial(poll);
       for (const call of calls) call.joinTrial();
@@ -357,7 +323,8 @@ export class VersionAgreement implements BootService {
     }
     if (dryRuns.length > 0) this.#advance();
     // The entry gets the stamp of its trial, because a migration can fail for one seed and pass for another.
-    else this.#append(poll, hasPassed ? passed.stamp : this.#stampFor(poll));
+    else if (hasPassed) this.#append(poll, passed.stamp, passed.content);
+    else this.#append(poll, this.#stampFor(poll));
   }
 
   #stampFor({ stamped }: Poll): Stamp | undefined {
@@ -374,6 +341,7 @@ export class VersionAgreement implements BootService {
     return new MigrationTrial(this.#state, this.#clock, this.notices, this.#parts, {
       id: poll.round,
       version,
+      plan: poll.plan,
       stamp,
       waitMs,
       members: () => this.#members(),
@@ -381,20 +349,21 @@ export class VersionAgreement implements BootService {
     });
   }
 
-  #onTried(poll: Poll, { failure, tookMs }: TrialOutcome, waitMs: number, stamp: Stamp | undefined): void {
+  #onTried(poll: Poll, outcome: TrialOutcome, waitMs: number, stamp: Stamp | undefined): void {
+    const { failure, tookMs, content } = outcome;
     const { version } = poll;
     const isTooSlow = tookMs > waitMs && this.#members().length > 1;
     this.#endTrial();
     poll.beganAt = this.#clock.now();
     if (failure === null && !isTooSlow)
-      this.#passed = { version, lastIndex: this.#state.log.lastIndex, stamp };
+      this.#passed = { ...poll, lastIndex: this.#state.log.lastIndex, stamp, content };
     else {
       const why =
         failure === null
           ? `took ${Math.ceil(tookMs)} ms, but the followers wait only ${waitMs} ms for the leader. Activate it with a longer timeout`
           : `failed, and nothing was changed: ${messageOf(failure.error)}`;
       const error = new ActivationRefused(
-        `version ${version} was not activated: the trial of its migration ${why}`,
+        `${notReached(poll)}: the trial${poll.plan ? '' : ' of its migration'} ${why}`,
         [],
         {
           reason: failure === null ? 'timed-out' : 'migration-failed',
@@ -409,10 +378,8 @@ export class VersionAgreement implements BootService {
     if (!this.#actions.isOver()) this.#advance();
   }
 
-  #callsFor({ version, stamped }: Poll): ActivationRequest[] {
-    return this.#requests.filter(
-      (call) => call.version === version && !call.settled && this.#isStamped(call) === stamped,
-    );
+  #callsFor(poll: Poll): ActivationRequest[] {
+    return this.#requests.filter((call) => !call.settled && sameTarget(poll, this.#targets.of(call)));
   }
 
   #endTrial(): void {
@@ -449,20 +416,24 @@ export class VersionAgreement implements BootService {
     if (wasHolding) this.#actions.input(() => {});
   }
 
-  #append(poll: Poll, stamp: Stamp | undefined): void {
+  #append(poll: Poll, stamp: Stamp | undefined, content: Uint8Array = new Uint8Array()): void {
     if (this.#isRefused) return;
-    const versions = this.#parts.versions.versionsFor(poll.version, poll.stamped);
+    const versions = this.#targets.versionsOf(poll);
+    const parts = encodeContentRecords(content, CONTENT_PART_BYTES);
     const payload = encodeActivation(stamp === undefined ? versions : { ...versions, stamp });
     this.#actions.input((now, core) => {
-      const result = core.propose(now, [{ kind: 'session', payload }]);
+      const records = [...parts, payload].map((record) => ({ kind: 'session', payload: record }) as const);
+      const result = core.propose(now, records);
       this.#isRefused = !result.accepted;
       if (!result.accepted) return;
       this.#endPoll();
-      this.#appended = { index: result.from, term: result.term, versions };
+      this.#passed = null;
+      const index = result.from + parts.length;
+      this.#appended = { index, term: result.term, versions };
       const calls = this.#callsFor(poll);
       this.#requests = this.#requests.filter((one) => !calls.includes(one));
       for (const call of calls) call.inLog = true;
-      this.#parts.pending.register(result.from, result.term, {
+      this.#parts.pending.register(index, result.term, {
         succeed: () => {
           for (const call of calls) call.succeed();
         },
@@ -488,14 +459,11 @@ export class VersionAgreement implements BootService {
     return this.#members().filter((member) => (this.#negotiation.reportOf(member)?.round ?? 0) < round);
   }
 
-  #membersLacking({ version, stamped, round }: Poll): { readonly id: string; readonly why: string }[] {
+  #membersLacking(poll: Poll): { readonly id: string; readonly why: string }[] {
     return this.#members().flatMap((member) => {
       const report = this.#negotiation.reportOf(member);
-      if (report === null || report.round < round) return [];
-      const why = whyUnsupported(
-        supportIn(report.features),
-        this.#parts.versions.versionsFor(version, stamped),
-      );
+      if (report === null || report.round < poll.round) return [];
+      const why = this.#targets.whyLacking(report.features, poll);
       return why === null ? [] : [{ id: member.id, why }];
     });
   }

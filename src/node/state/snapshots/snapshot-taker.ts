@@ -43,6 +43,7 @@ export class SnapshotTaker {
   readonly #policy: SnapshotPolicy;
   readonly #applied: () => { readonly index: Index; readonly midCommand: boolean };
   readonly #failed: (index: Index, error: unknown) => void;
+  readonly #obsoleteIndex: () => Index;
   #boot: SnapshotTakerBoot | null = null;
   #writing: Writing | null = null;
   /** True if the policy has requested a snapshot that has not been started yet. */
@@ -75,13 +76,17 @@ export class SnapshotTaker {
   /**
    * @param snapshot - The state machine's `snapshot()`, or null if it has none, in which case no snapshot is
    *   ever taken.
+   * @param obsoleteIndex - Returns the last applied entry that a new member could not replay. A snapshot replaces the
+   *   log up to there, whatever the policy says.
    */
   constructor(
     snapshot: (() => Iterable<Uint8Array> | AsyncIterable<Uint8Array>) | null,
     policy: SnapshotPolicy,
     applied: () => { readonly index: Index; readonly midCommand: boolean },
     failed: (index: Index, error: unknown) => void,
+    obsoleteIndex: () => Index = () => 0,
   ) {
+    this.#obsoleteIndex = obsoleteIndex;
     this.#snapshot = snapshot;
     this.#policy = policy;
     this.#applied = applied;
@@ -90,7 +95,8 @@ export class SnapshotTaker {
 
   /** Returns the index of the first entry that the log keeps after a snapshot at `index`. */
   keepFrom(index: Index): Index {
-    return Math.max(1, index - (this.#policy.keepEntries ?? KEEP_ENTRIES) + 1);
+    const lowest = Math.min(index, this.#obsoleteIndex()) + 1;
+    return Math.max(lowest, index - (this.#policy.keepEntries ?? KEEP_ENTRIES) + 1);
   }
 
   begin(boot: SnapshotTakerBoot): void {
@@ -165,6 +171,7 @@ export class SnapshotTaker {
       this.#failed(index, error);
     }
     if (this.#retryAt !== null && index >= this.#retryAt) this.#isDue = true;
+    if (this.#sinceIndex < this.#obsoleteIndex() && this.#obsoleteIndex() <= index) this.#isDue = true;
   }
 
   /**
