@@ -73,15 +73,7 @@ function readText(
   format: keyof typeof FORMAT_NAMES = 'yaml',
   bytesMax: number = BYTES_MAX[format],
 ): string {
-  let bytes: Uint8Array;
-  try {
-    bytes = readAtMost(path, bytesMax);
-  } catch (error) {
-    if (error instanceof FileRefused) throw error;
-    if (holdsPem(path))
-      throw new FileRefused('found the text of a key or certificate, expected the path of a file');
-    throw new FileRefused(`${path}: ${describeReadError(error)}`, { cause: error });
-  }
+  const bytes = readBytes(path, bytesMax);
   // Windows PowerShell writes redirected output as UTF-16 with a byte order mark.
   const mark = ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
   const encoding = mark === 0xfffe ? 'UTF-16LE' : mark === 0xfeff ? 'UTF-16BE' : 'UTF-8';
@@ -91,6 +83,18 @@ function readText(
     throw new FileRefused(`${path}: found invalid ${encoding}, expected ${FORMAT_NAMES[format]}`, {
       cause: error,
     });
+  }
+}
+
+/** @throws FileRefused if the file cannot be read, or is too large. */
+export function readBytes(path: string, bytesMax: number): Uint8Array {
+  try {
+    return readAtMost(path, bytesMax);
+  } catch (error) {
+    if (error instanceof FileRefused) throw error;
+    if (holdsPem(path))
+      throw new FileRefused('found the text of a key or certificate, expected the path of a file');
+    throw new FileRefused(`${path}: ${describeReadError(error)}`, { cause: error });
   }
 }
 

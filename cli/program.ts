@@ -120,6 +120,7 @@ export function defineProgram(
   add(cluster.check, async () => (await maintenance()).checkCommand);
   add(cluster.repair, async () => (await maintenance()).repairCommand);
   add(cluster.upgrade, async () => (await maintenance()).upgradeCommand);
+  add(cluster.migrations, async () => (await import('./operate/cluster/migrations.ts')).migrationsCommand);
   addParentCommand(program, hosts.hosts);
   add(hosts.hostsList, async () => (await import('./operate/hosts/hosts.ts')).listCommand);
   add(hosts.hostsBalance, async () => (await import('./operate/hosts/hosts.ts')).balanceCommand);

@@ -12,6 +12,7 @@ import { channels } from '../node/base/channels.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { SERVICE_MEMBER } from '../raft/membership/configuration.ts';
 import { readMigrations, sqlDatabase } from '../sqlite/index.ts';
+import { listOf } from '../sqlite/migrations/folder.ts';
 import { fileStorage } from '../storage/index.ts';
 import { type Address, isLoopback, parseAddress } from '../transport/address.ts';
 import type { TransportIdentity } from '../transport/contract.ts';
@@ -164,11 +165,9 @@ export class Member {
     if (problems.length > 0) throw new InvalidOptions(problems);
     if (group === 'default') return { ...coordination({ platform: this.#platform.host }), ...common };
     if (group === 'sql') {
-      const database = this.#platform.sqlDatabase({
-        ...sql,
-        directory,
-        migrations: stepsOf(sql?.migrations),
-      });
+      const { steps, ...options } = sql ?? {};
+      const migrations = steps === undefined ? stepsOf(sql?.migrations) : listOf(steps);
+      const database = this.#platform.sqlDatabase({ ...options, directory, migrations });
       return { versionActivation: 'automatic', ...common, stateMachine: database };
     }
     if (stateMachine === undefined)

@@ -6,6 +6,8 @@ import { InvalidOptions } from '../common/errors.ts';
 import { anId, assertOptions, validateMembers } from '../common/option-checks.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import { formatValue } from '../raft/option-validation.ts';
+import { stepsOf } from '../sqlite/migrations/folder.ts';
+import type { StepList } from '../sqlite/migrations/steps.ts';
 import { type Address, isLoopback, isWildcard, parseAddress } from '../transport/address.ts';
 import { isUrl, type ServiceOptions, serviceOptions } from './options.ts';
 
@@ -20,8 +22,11 @@ export interface MemberSettings {
   readonly zone: string | undefined;
   readonly certs: Readonly<Record<'ca' | 'cert' | 'key', string>> | null;
   readonly insecure: boolean;
-  readonly sql: { readonly migrations?: string | readonly string[] | undefined } | null;
   readonly storage?: ServiceOptions['storage'];
+  readonly sql: {
+    readonly migrations?: string | readonly string[] | undefined;
+    readonly steps?: StepList;
+  } | null;
   readonly node: ServiceOptions['node'];
   /** The URL of the application's module. */
   readonly module: string | null;
@@ -165,6 +170,9 @@ function sqlSettings({
   migrations,
   ...rest
 }: NonNullable<ServiceOptions['sql']>): MemberSettings['sql'] {
+  // A clone of the result of `readMigrations` would not know its files.
+  if (Array.isArray(migrations) && migrations.every((step) => typeof step === 'string'))
+    return { ...rest, steps: stepsOf(migrations) };
   return { ...rest, migrations: isUrl(migrations) ? fileURLToPath(migrations.href) : migrations };
 }
 

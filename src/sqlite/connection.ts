@@ -1,3 +1,5 @@
+import { isPromiseLike } from '../platform/promise-like.ts';
+
 /** A value of a column. An integer is a bigint only if a number cannot hold it exactly. */
 export type SqlValue = null | number | bigint | string | Uint8Array;
 export type SqlRow = Record<string, SqlValue>;
@@ -91,4 +93,13 @@ export function connectionOf(runner: () => Runner): SqlConnection {
       };
     },
   };
+}
+
+/** Refuses the result of a user's function that would go on using the connection after its command has ended. */
+export function synchronous<T>(result: T): T {
+  if (!isPromiseLike(result)) return result;
+  Promise.resolve(result).catch(() => {});
+  throw new TypeError(
+    'a function that changes the SQLite database must be synchronous, but it returned a promise',
+  );
 }

@@ -164,7 +164,7 @@ export class OpenState {
   /** Runs the migration to the next version. */
   migrate(migration: () => void, stamp?: Stamp): void {
     this.change(migration, stamp, 'migration');
-    this.#setVersion(this.#version + 1);
+    this.setVersion(this.#version + 1);
   }
 
   /** Drops everything that the migrations have created. The caller must know that no command has been applied. */
@@ -177,7 +177,7 @@ export class OpenState {
         writer.exec(`DROP ${type} IF EXISTS main.${quoteName(name)}`);
     };
     this.change(() => this.#changeSchema(drop), stamp, 'migration');
-    this.#setVersion(0);
+    this.setVersion(0);
   }
 
   /** Changes a table of Kontiki's own in the shared transaction, outside any command. */
@@ -342,7 +342,8 @@ export class OpenState {
     this.#rules.dropTemporaries();
   };
 
-  #setVersion(version: number): void {
+  /** Sets the number of migrations in the shared transaction, which must have begun. */
+  setVersion(version: number): void {
     this.#own(() => this.database.writer.exec(`PRAGMA user_version = ${version}`));
     this.#version = version;
   }

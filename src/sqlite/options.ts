@@ -26,7 +26,7 @@ export interface SqliteOptions<Command, Result, Query, Answer>
   readonly connect: Connect;
   /**
    * The steps that build the schema. The first creates version 1 of the state machine, and step n runs when the
-   * cluster activates version n. Never change or remove a step that has run. Default: one step that does nothing.
+   * cluster activates version n. Add new steps at the end. Default: one step that does nothing.
    */
   readonly migrations?: readonly SqlMigration[] | undefined;
   /** The oldest version that `apply` and `query` support, at which a new cluster starts. Default: 1. */

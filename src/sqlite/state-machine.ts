@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import { CommandRefused, StateDamaged } from '../common/errors.ts';
 import { assertOptions } from '../common/option-checks.ts';
+import { migrationHooks } from '../node/base/migrations.ts';
 import type { StoredState } from '../node/base/persistence.ts';
 import {
   type ApplyMeta,
   hooks,
-  type Migration,
   type QueryContext,
   type RestoreMeta,
   type Stamp,
@@ -13,23 +13,23 @@ import {
   type StateMachine,
   type StateMachineHooks,
 } from '../node/base/state-machine.ts';
-import { deriveStamp } from '../node/state/time/stamp-table.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Disk } from '../platform/disk.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
 import { nodeClock } from '../platform/node-clock.ts';
-import { isPromiseLike } from '../platform/promise-like.ts';
 import { messageOf } from '../platform/thrown-value.ts';
-import { connectionOf, type SqlConnection } from './connection.ts';
+import { connectionOf, type SqlConnection, synchronous } from './connection.ts';
 import { classifyError, prepare } from './driver.ts';
 import { type DriverProbe, probeDriver } from './driver-probe.ts';
 import { FORMATS, LibraryState } from './files/library-state.ts';
 import { hasRows, logicalDigest } from './files/logical-digest.ts';
 import { StateDirectory } from './files/state-directory.ts';
 import { WalDatabase } from './files/wal-database.ts';
-import { checkSteps, runStep } from './migrations/run-step.ts';
-import { OpenState, PROVISIONAL_STAMP, type Speculation } from './open-state.ts';
-import { type SqliteOptions, type SqlMigration, sqliteOptions } from './options.ts';
+import { stepsOf } from './migrations/folder.ts';
+import { Migrator } from './migrations/migrator.ts';
+import { RememberedSteps } from './migrations/remembered-steps.ts';
+import { OpenState, type Speculation } from './open-state.ts';
+import { type SqliteOptions, sqliteOptions } from './options.ts';
 
 /** A persistent state machine whose state is an SQLite database. The node opens and closes it. */
 export interface SqliteStateMachine<Command, Result, Query, Answer>
@@ -60,8 +60,8 @@ export class Sqlite<Command, Result, Query, Answer>
   implements SqliteStateMachine<Command, Result, Query, Answer>
 {
   readonly [hooks]: StateMachineHooks;
+  readonly migrator: Migrator;
   readonly #options: SqliteOptions<Command, Result, Query, Answer>;
-  readonly #migrations: readonly SqlMigration[];
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #directory: StateDirectory;
@@ -76,33 +76,44 @@ export class Sqlite<Command, Result, Query, Answer>
   #isClosed = false;
   #generation = 0;
   #probe: DriverProbe | null = null;
-  /** The stamps of the steps that were activated while the active version was below `versionMin`. */
-  readonly #waitingSteps = new Map<number, Stamp>();
-  /** The stamp of the first of those activations, with which other replicas have run their provisional steps. */
-  #firstStamp: Stamp | undefined;
+  /** The queries that wait for the first steps of the schema. */
+  readonly #earlyQueries: (() => void)[] = [];
 
   /** A simulation replaces the platform. Its disk must use real files, because SQLite opens them too. */
   constructor(
-    options: SqliteOptions<Command, Result, Query, Answer>,
+    options: SqliteOptions<Command, Result, Query, Answer> & { readonly mayHaveJournal?: boolean },
     { disk = nodeDisk(), clock = nodeClock() }: SqlitePlatform = {},
   ) {
     this.#options = options;
     this.#disk = disk;
     this.#clock = clock;
-    this.#migrations = options.migrations ?? [''];
+    const { connect, versionMin = 1, mayHaveJournal = false } = options;
+    const steps = stepsOf(options.migrations ?? (mayHaveJournal ? undefined : ['']));
+    const migrator = new Migrator({
+      steps,
+      connect,
+      versionMin,
+      mayHaveJournal,
+      remembered: new RememberedSteps(disk, resolve(options.directory), steps),
+      commands: this.#forCommands,
+      state: () => this.#state,
+      hasSecondRules: () => this.#stampMode() !== 'off',
+    });
+    this.migrator = migrator;
     this.#directory = new StateDirectory(this.#disk, resolve(options.directory));
     const { timers, events, timedSince } = options;
     const stampMode = (): StampHooks['mode'] => this.#stampMode();
     this[hooks] = {
-      versions: { min: options.versionMin ?? 1, max: this.#migrations.length },
-      migrate: ({ to, stamp }) => this.#migrateTo(to, stamp),
-      tryMigrate: ({ to, stamp }) => this.#try(to, stamp),
+      ...{ [migrationHooks]: migrator },
+      versions: { min: versionMin, max: Math.max(versionMin, steps.original.length) },
+      migrate: ({ to, stamp }) => migrator.migrateTo(to, stamp),
+      tryMigrate: ({ to, stamp }) => migrator.try(to, stamp),
       startsAtHighestVersion: options.startAtLatest === true,
       stamps: {
         get mode() {
           return stampMode();
         },
-        activated: (activation) => this.#onActivated(activation),
+        activated: (activation) => migrator.onActivated(activation),
       },
       environment: () => this.#probe?.environment ?? 'an unopened database',
       digest: () => {
@@ -115,7 +126,11 @@ export class Sqlite<Command, Result, Query, Answer>
       querySignal: options.querySignal === true,
       persistence: {
         open: () => this.#inTurn(() => this.#open()),
-        commit: (commit) => this.#state.commit(commit),
+        commit: (commit) => {
+          const checkpoint = this.#state.commit(commit);
+          this.#releaseQueries();
+          return checkpoint;
+        },
         stage: (commit) => this.#state.stage(commit),
         sync: () => this.#inTurn(() => this.#state.database.sync()),
         discard: () => this.#inTurn(() => this.#createEmpty()),
@@ -166,7 +181,9 @@ export class Sqlite<Command, Result, Query, Answer>
   }
 
   query(query: Query, context?: QueryContext): Answer | Promise<Answer> {
-    return this.#options.query(this.#forQueries, query, context);
+    const answer = (): Answer | Promise<Answer> => this.#options.query(this.#forQueries, query, context);
+    if (!this.migrator.isDeferred) return answer();
+    return new Promise<void>((resume) => this.#earlyQueries.push(resume)).then(answer);
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
@@ -200,6 +217,7 @@ export class Sqlite<Command, Result, Query, Answer>
         await this.#closeCurrent();
         await directory.installStaged();
         await this.#openCurrent();
+        this.#releaseQueries();
       });
     } finally {
       // After `close`, the directory may belong to another instance. Opening removes the staged files anyway.
@@ -213,12 +231,12 @@ export class Sqlite<Command, Result, Query, Answer>
   }
 
   #change<T>({ version = 1, stamp }: ApplyMeta, body: (db: SqlConnection) => T, call?: 'hook'): T {
-    if (stamp === undefined && this.#state.library.format !== FORMATS.firstRules)
+    if (stamp === undefined && this.#state.library.format !== FORMATS.firstRules && !this.migrator.isDeferred)
       throw new Error(
         'the initial migrations need the second rules of SQL, but this entry follows the first',
       );
     // Kontiki does not call `migrate` for the versions up to `versionMin`, which may have been raised.
-    this.#migrateTo(version, stamp);
+    this.migrator.migrateTo(version, stamp);
     const run = (): T => {
       try {
         return synchronous(body(this.#forCommands));
@@ -239,28 +257,8 @@ export class Sqlite<Command, Result, Query, Answer>
     return rules === 2 || this.#current?.library.format === FORMATS.provisional ? 'required' : 'optional';
   }
 
-  /**
-   * The steps up to `versionMin` ran when the database was created, without a stamp. If the log activates some of them
-   * only now, or they were provisional, no command has been applied, and they run again as on every other replica.
-   */
-  async #onActivated({ from, to, stamp }: Migration & { readonly stamp: Stamp }): Promise<void> {
-    const state = this.#state;
-    const steps = this.#waitingSteps;
-    this.#firstStamp ??= stamp;
-    for (let step = from + 1; step <= to; step += 1) steps.set(step, stamp);
-    if (to < (this.#options.versionMin ?? 1)) return;
-    const first = Math.min(to + 1, ...steps.keys());
-    const isProvisional = state.library.format === FORMATS.provisional;
-    if (isProvisional || state.version >= first) {
-      // Each commit here leaves a provisional database, which is built again after a crash.
-      state.dropSchema(stamp);
-      state.setFormat(FORMATS.provisional);
-      await state.commit(null);
-      await this.#createSchema(first - 1, this.#firstStamp);
-    }
-    for (let step = first; step <= to; step += 1) this.#migrateTo(step, steps.get(step));
-    state.setFormat(FORMATS.secondRules);
-    steps.clear();
+  #releaseQueries(): void {
+    if (!this.migrator.isDeferred) for (const resume of this.#earlyQueries.splice(0)) resume();
   }
 
   #testDriver(): void {
@@ -280,21 +278,22 @@ export class Sqlite<Command, Result, Query, Answer>
     try {
       await this.#openCurrent();
       const stored = this.#state.library.read();
-      // The steps up to `versionMin` run at once in a new database, and report their own errors.
-      const done = stored === null ? (this.#options.versionMin ?? 1) : this.#state.version;
-      checkSteps(this.#migrations, done, this.#options.connect, this.#stampMode() !== 'off');
-      if (stored !== null) return stored;
-      if (await this.#holdsData())
-        throw new StateDamaged(
-          `${currentPath} holds data, but not the log position that the data belongs to`,
-        );
-      // A database without a position may hold the schema of earlier code.
-      await (this.#state.version === 0 ? this.#createSchema() : this.#createEmpty());
-      return null;
+      if (stored === null) await this.#startEmpty();
+      await this.migrator.remember(stored !== null);
+      this.migrator.checkPending();
+      return stored;
     } catch (cause) {
       if (classifyError(cause) !== 'damage') throw cause;
       throw new StateDamaged(`${currentPath} is corrupt: ${messageOf(cause)}`, { cause });
     }
+  }
+
+  async #startEmpty(): Promise<void> {
+    if (await this.#holdsData())
+      throw new StateDamaged(`${this.path} holds data, but not the log position that the data belongs to`);
+    // A database without a position may hold the schema of earlier code.
+    const isUntouched = this.#state.version === 0 && this.#state.library.format === FORMATS.firstRules;
+    await (isUntouched ? this.migrator.create() : this.#createEmpty());
   }
 
   async #openCurrent(): Promise<void> {
@@ -305,7 +304,9 @@ export class Sqlite<Command, Result, Query, Answer>
       );
       this.#generation += 1;
       this.#current = new OpenState(database, (error) => this.#directory.markDamaged(error));
+      this.migrator.onOpened();
     } catch (error) {
+      this.#current = null;
       await database.close();
       throw error;
     }
@@ -315,7 +316,8 @@ export class Sqlite<Command, Result, Query, Answer>
     await this.#closeCurrent();
     await this.#directory.removeCurrent();
     await this.#openCurrent();
-    await this.#createSchema();
+    await this.migrator.remember(false);
+    await this.migrator.create();
   }
 
   async #quarantine(): Promise<string> {
@@ -329,50 +331,17 @@ export class Sqlite<Command, Result, Query, Answer>
   async #holdsData(): Promise<boolean> {
     const state = this.#state;
     if (state.library.format === FORMATS.provisional || !hasRows(state.database.writer)) return false;
+    // Only an entry gives a database this format.
+    if (state.library.format === FORMATS.secondCommands) return true;
     const database = await WalDatabase.open(this.#disk, this.#directory.scratchPath, this.#options.connect);
     try {
       const fresh = new OpenState(database, () => {});
-      this.#migrateTo(Math.min(state.version, this.#migrations.length), undefined, fresh);
+      this.migrator.rebuildIn(fresh);
       await fresh.commit(null);
       return (await this.#digest(fresh)) !== (await this.#digest());
     } finally {
       await database.close();
       await this.#directory.removeStaged();
-    }
-  }
-
-  /** Runs the initial steps under the first rules, as earlier releases did, or under the second if those refuse them. */
-  async #createSchema(version = this.#options.versionMin ?? 1, stamp = PROVISIONAL_STAMP): Promise<void> {
-    const state = this.#state;
-    try {
-      state.attempt(() => this.#migrateTo(version), true);
-    } catch (error) {
-      if (!(Object(error).cause instanceof CommandRefused) || this.#stampMode() === 'off') throw error;
-      this.#migrateTo(version, stamp);
-      state.setFormat(FORMATS.provisional);
-    }
-    await state.commit(null);
-  }
-
-  #try(version: number, stamp: Stamp | undefined): void {
-    try {
-      this.#state.attempt(() => this.#migrateTo(version, stamp));
-    } catch (error) {
-      const mayNeedSecondRules = stamp === undefined && /not allowed|FOREIGN KEY/.test(messageOf(error));
-      if (mayNeedSecondRules && this.#stampMode() !== 'off' && error instanceof Error)
-        error.message += `. This cluster follows the first rules of SQL. The second allow more, and turn foreign keys off during a migration: run \`kontiki upgrade ${version} --stamps\``;
-      throw error;
-    }
-  }
-
-  #migrateTo(version: number, stamp?: Stamp, state = this.#state): void {
-    while (state.version < version) {
-      const step = this.#migrations[state.version] as SqlMigration;
-      const db = state === this.#current ? this.#forCommands : connectionOf(() => state.commands);
-      state.migrate(
-        () => synchronous(runStep(step, state.version + 1, db)),
-        stamp && deriveStamp(stamp, `step ${state.version + 1}`),
-      );
     }
   }
 
@@ -390,9 +359,6 @@ export class Sqlite<Command, Result, Query, Answer>
   async #closeCurrent(): Promise<void> {
     const state = this.#current;
     this.#current = null;
-    // The next database may hold data, which a step that is left over here would cause to be dropped.
-    this.#waitingSteps.clear();
-    this.#firstStamp = undefined;
     await state?.close();
   }
 
@@ -409,12 +375,4 @@ export class Sqlite<Command, Result, Query, Answer>
     this.#turn = result.catch(() => {});
     return result;
   }
-}
-
-function synchronous<T>(result: T): T {
-  if (!isPromiseLike(result)) return result;
-  Promise.resolve(result).catch(() => {});
-  throw new TypeError(
-    'a function that changes the SQLite database must be synchronous, but it returned a promise',
-  );
 }

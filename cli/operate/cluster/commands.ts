@@ -196,9 +196,10 @@ export const upgrade = {
   name: 'upgrade',
   description: 'Activate a version of the state machine that every member supports.',
   parameters: {
-    '<version>': 'the version to activate',
+    '[version]': 'the version to activate; with SQL, the number of migrations',
     '--dry-run': 'check the members and try the migration, but activate nothing',
     '--stamps': 'also activate stamps, and with SQLite the second rules',
+    '--journal': 'start the journal of migrations of sqlDatabase; needs no version',
     ...connectionParameters,
   },
   help: `
@@ -207,5 +208,19 @@ that lacks the active version can no longer run in the cluster.
 
 If the state machine can try its migration, the leader does so first, also with
 --dry-run. Writes wait meanwhile, and a migration that fails changes nothing.
+
+A database that Kontiki 0.3.0 created knows only how many migrations it has had.
+--journal records the members' files as those migrations, and lists them. Check
+that list with --dry-run first. Afterwards, 0.3.0 can no longer run as a member.
+${operationHelp}`,
+} as const satisfies CommandDefinition;
+
+export const migrations = {
+  name: 'migrations',
+  description: 'List the applied and the pending migrations of an SQLite database.',
+  parameters: connectionParameters,
+  help: `
+A migration is applied once every member has the same text for it. The list says
+which members differ. For a service, add --group sql.
 ${operationHelp}`,
 } as const satisfies CommandDefinition;

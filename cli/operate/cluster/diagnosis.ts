@@ -4,6 +4,7 @@ import { isVoter } from '../../../src/raft/membership/configuration.ts';
 import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
 import { describeProgress, formatBytes } from './formats.ts';
+import { describeDifferences, migrationWarnings, pendingMigrations } from './migration-findings.ts';
 
 /** Something that an operator should know about a cluster, and what to do about it. */
 export interface Finding {
@@ -27,7 +28,7 @@ export interface Diagnosis {
 const NEWCOMER_MS_MAX = 10_000;
 
 /** The commands in an advice that act on one group. */
-const GROUP_COMMAND = /(?<=`kontiki (?:member|repair|upgrade) [^`]*)`/g;
+const GROUP_COMMAND = /(?<=`kontiki (?:(?:member|repair|upgrade) [^`]*|migrations))`/g;
 
 /** @param nowMs - The wall-clock time, against which certificates are checked. */
 export function diagnose(view: ClusterView, nowMs: number, group?: string): Diagnosis {
@@ -52,9 +53,13 @@ export function diagnose(view: ClusterView, nowMs: number, group?: string): Diag
 
 /** Adds `--group` to the commands of the advice, which would otherwise act on the default group when they are copied. */
 export function inGroup(found: Finding, group: string | undefined): Finding {
-  if (group === undefined) return found;
+  return { ...found, message: withGroup(found.message, group), advice: withGroup(found.advice, group) };
+}
+
+export function withGroup(text: string, group: string | undefined): string {
+  if (group === undefined) return text;
   const word = /^[\w./-]+$/.test(group) ? group : `'${group.replaceAll("'", "'\\''")}'`;
-  return { ...found, advice: found.advice.replace(GROUP_COMMAND, () => ` --group ${word}\``) };
+  return text.replace(GROUP_COMMAND, () => ` --group ${word}\``);
 }
 
 /** Describes a `diverged` verdict. */
@@ -257,12 +262,20 @@ function notesOf(view: ClusterView, reference: NodeStatus, members: readonly Mem
     );
   }
   const common = Math.min(...members.map(({ status }) => status?.versions.supported.stateMachine.max ?? 0));
-  const trier = members.find(({ status }) => status?.versions.failedTrial?.version === common);
+  const trier = members.find(({ status }) => {
+    const failed = status?.versions.failedTrial?.version;
+    return failed === common || (failed !== undefined && versions.migrations !== undefined);
+  });
+  const migrationNotes = migrationNotesOf(members);
+  const isHeldUp =
+    migrationNotes.some(({ kind }) => kind === 'migration-differs') ||
+    members.some(({ status }) => status?.versions.migrations?.obstacle);
+  notes.push(...migrationNotes);
   if (trier !== undefined) {
     const message = `On ${trier.id}, ${trier.status?.versions.failedTrial?.message}.`;
     const advice = `Deploy a corrected migration, or correct the data and run \`kontiki upgrade ${common}\`.`;
     notes.push(finding('migration-failed', trier.id, message, advice));
-  } else if (common > versions.active.stateMachine) {
+  } else if (common > versions.active.stateMachine && !isHeldUp) {
     const message = `Every member supports version ${common}, but version ${versions.active.stateMachine} is active.`;
     notes.push(finding('upgradable', null, message, `To activate it, run \`kontiki upgrade ${common}\`.`));
   }
@@ -277,6 +290,29 @@ function notesOf(view: ClusterView, reference: NodeStatus, members: readonly Mem
     const list = described.map(({ id, status }) => `${id} has ${status?.environment}`).join('; ');
     const advice = 'Run the same build on every member, or the same command can have different effects.';
     notes.push(finding('environments-differ', null, `The members' environments differ: ${list}.`, advice));
+  }
+  return notes;
+}
+
+function migrationNotesOf(members: readonly MemberView[]): Finding[] {
+  const notes = migrationWarnings(members).map((message) =>
+    finding('migration-warning', null, message, 'To list the migrations, run `kontiki migrations`.'),
+  );
+  const differing = pendingMigrations(members).find(
+    ({ texts, lacking }) => texts.length > 1 || lacking.length > 0,
+  );
+  if (differing !== undefined) {
+    const message = `Migration ${differing.name} is pending: ${describeDifferences(differing)}.`;
+    notes.push(finding('migration-differs', null, message, 'Deploy the same migrations on every member.'));
+  }
+  if (
+    members.every(
+      ({ status }) => status?.versions.migrations?.journal === 'inactive' && status.versions.active.stamped,
+    )
+  ) {
+    const message = 'The database has no journal, and knows its migrations only by their positions.';
+    const advice = 'Once you no longer need to return to 0.3.0, run `kontiki upgrade --journal`.';
+    notes.push(finding('journal-inactive', null, message, advice));
   }
   return notes;
 }

@@ -10,6 +10,7 @@ import { type SavedBackup, withBackupFile } from './backup-file.ts';
 import type { backup, check, repair, snapshot, transferLeader, upgrade } from './commands.ts';
 import { divergenceOf, inGroup } from './diagnosis.ts';
 import { formatBytes } from './formats.ts';
+import { startJournal } from './migrations.ts';
 
 export function transferLeaderCommand(
   args: ArgumentsOf<typeof transferLeader>,
@@ -113,13 +114,17 @@ export function repairCommand(args: ArgumentsOf<typeof repair>, env: CliEnvironm
 
 export function upgradeCommand(args: ArgumentsOf<typeof upgrade>, env: CliEnvironment): Promise<ExitCode> {
   const problems: string[] = [];
-  const version = integerOption('version', args.version, 1, VERSION_MAX, problems);
+  if (args.version === undefined && !args.journal) problems.push("missing required argument 'version'");
+  const version =
+    args.version === undefined ? undefined : integerOption('version', args.version, 1, VERSION_MAX, problems);
   return adminCommand(
     'upgrade',
     args,
     env,
-    async (admin, { output, signal }) => {
+    async (admin, context) => {
+      const { output, signal } = context;
       const { dryRun = false } = args;
+      if (args.journal || version === undefined) return startJournal(admin, context, version, dryRun);
       output.step(`${dryRun ? 'trying' : 'activating'} version ${version}`);
       await admin.activateVersion(version, { signal, dryRun, stamps: args.stamps });
       if (dryRun)

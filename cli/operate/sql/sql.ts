@@ -5,6 +5,7 @@ import { connect } from '../../../src/client/index.ts';
 import { ReadFailed } from '../../../src/common/errors.ts';
 import { loadDriver } from '../../../src/sqlite/database/driver-module.ts';
 import { roleOf } from '../../../src/sqlite/database/statements.ts';
+import { parseSqlFile } from '../../../src/sqlite/files/sql-file.ts';
 import {
   exportDatabase,
   importDatabase,
@@ -19,6 +20,7 @@ import { formatCounted } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, messageOf, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { readBytes } from '../../node-environment.ts';
 import { adminCommand } from '../cluster/admin-command.ts';
 import { withBackupFile } from '../cluster/backup-file.ts';
 import { clusterCommand } from '../cluster/cluster-command.ts';
@@ -42,8 +44,7 @@ export function sqlCommand(args: ArgumentsOf<typeof sql>, env: CliEnvironment): 
     async ({ connection, output, signal }) => {
       // Only a script may have its own BEGIN and COMMIT.
       const isScript = statements.some((text) => roleOf(text) === 'transaction');
-      const script =
-        file === undefined ? (isScript && statement) || null : env.readText(file, 'text', SCRIPT_BYTES_MAX);
+      const script = file === undefined ? (isScript && statement) || null : readScript(file);
       const client = connect<unknown, unknown, unknown, unknown>(connection);
       const db = new SqlClient(
         {
@@ -77,7 +78,8 @@ export function sqlCommand(args: ArgumentsOf<typeof sql>, env: CliEnvironment): 
         return exitCode.ok;
       } catch (error) {
         if (!(error instanceof SqlError)) throw error;
-        throw new CommandFailed(error.extendedCode, error.message, { reason: 'sql-failed', cause: error });
+        const message = file === undefined ? error.message : `${file}: ${error.message}`;
+        throw new CommandFailed(error.extendedCode, message, { reason: 'sql-failed', cause: error });
       } finally {
         db.close();
         await client.close();
@@ -85,6 +87,12 @@ export function sqlCommand(args: ArgumentsOf<typeof sql>, env: CliEnvironment): 
     },
     { problems },
   );
+}
+
+function readScript(file: string): string {
+  const { sql, problem } = parseSqlFile(readBytes(file, SCRIPT_BYTES_MAX));
+  if (sql === undefined) throw new InvalidInput(`${file} ${problem}`);
+  return sql;
 }
 
 function formatResult({ columns, rows, rowsAffected }: ResultSet): string[] {

@@ -31,6 +31,6 @@ export function listFolder(path: string): string[] {
   return readdirSync(path, { recursive: true, encoding: 'utf8' });
 }
 
-export function readTextFile(path: string): string {
-  return readFileSync(path, 'utf8');
+export function readFileBytes(path: string): Buffer {
+  return readFileSync(path);
 }

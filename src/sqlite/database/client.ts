@@ -10,9 +10,11 @@ import {
   isOptions,
   type OptionTable,
 } from '../../raft/option-validation.ts';
-import { statementsOf } from '../rules/sql-text.ts';
+import { type ParsedStatement, statementsOf } from '../rules/sql-text.ts';
+import { migrationSteps } from './client-migrations.ts';
 import { ClusterLink, resultsOf, type SqlCluster } from './cluster-link.ts';
-import type { Answer, MigrationStep, SqlCommand, Ticket, WireResult, WireStatement } from './protocol.ts';
+import { locatedInBatch, locatedInScript } from './failed-statement.ts';
+import type { Answer, SqlCommand, Ticket, WireResult, WireStatement } from './protocol.ts';
 import {
   decodeResult,
   encodeStatement,
@@ -99,7 +101,11 @@ export class SqlClient {
     const grouping = this.#groups.add(encoded);
     const grouped = grouping && (await grouping);
     if (grouped !== null) return decodeResult(grouped, this.#options.intMode ?? 'number');
-    return (await this.#run([encoded], Object(statement).consistency))[0] as ResultSet;
+    try {
+      return (await this.#run([encoded], Object(statement).consistency))[0] as ResultSet;
+    } catch (error) {
+      throw locatedInBatch(error, [encoded]);
+    }
   }
 
   /** Runs the statements atomically. */
@@ -108,25 +114,40 @@ export class SqlClient {
     mode: TransactionMode = 'deferred',
   ): Promise<ResultSet[]> {
     const encoded = statements.map((statement) => encodeStatement(statement));
-    if (isReadMode(mode) && !encoded.every(([sql]) => isQuery(sql))) throw readOnly();
-    return this.#run(encoded);
+    const write = isReadMode(mode) ? encoded.findIndex(([sql]) => !isQuery(sql)) : -1;
+    if (write >= 0) throw locatedInBatch(readOnly(), encoded, write);
+    return this.#run(encoded).catch((error: unknown) => Promise.reject(locatedInBatch(error, encoded)));
   }
 
   /** Runs the statements atomically, with foreign keys off. A migration that Drizzle has recorded is left out. */
   async migrate(statements: readonly InStatement[]): Promise<ResultSet[]> {
-    const steps = migrationSteps(statements.map((statement) => encodeStatement(statement)));
-    return statements.length === 0 ? [] : this.#write((ticket) => ['migrate', ticket, steps]);
+    const encoded = statements.map((statement) => encodeStatement(statement));
+    try {
+      const steps = migrationSteps(encoded);
+      return statements.length === 0 ? [] : await this.#write((ticket) => ['migrate', ticket, steps]);
+    } catch (error) {
+      throw locatedInBatch(error, encoded);
+    }
   }
 
   /** Runs a script, such as a dump, atomically as one command. If it only reads, it runs as a query does. */
   async executeMultiple(sql: string): Promise<void> {
-    const [script] = encodeStatement(sql);
-    const queries: WireStatement[] = [];
-    for (const { text } of statementsOf(script)) {
-      if (!isQuery(text)) return void (await this.#write((ticket) => ['write', ticket, [[script, null]]]));
-      queries.push([text, []]);
+    // Blank lines at the start count toward the line that an error names. The codec refuses a byte order mark there.
+    const script =
+      typeof sql === 'string'
+        ? sql.replace(/^\s+/, (space) => space.replace(/[^\n]/g, ''))
+        : encodeStatement(sql)[0];
+    const queries = queriesIn(script);
+    try {
+      if (queries === null) await this.#write((ticket) => ['write', ticket, [[script, null]]]);
+      else await this.#run(queries.map(({ text }) => [text, []]));
+    } catch (error) {
+      throw locatedInScript(
+        error,
+        script,
+        queries?.map(({ start }) => start),
+      );
     }
-    await this.#run(queries);
   }
 
   /** Begins an interactive transaction, once it has the write lock. Every mode takes that lock. */
@@ -162,8 +183,12 @@ export class SqlClient {
   }
 
   async #run(statements: WireStatement[], consistency = this.#options.consistency): Promise<ResultSet[]> {
-    if (statements.some(([sql]) => roleOf(sql) === 'transaction'))
-      throw misuse('each call is a transaction of its own: use transaction() or batch() instead of BEGIN');
+    const control = statements.findIndex(([sql]) => roleOf(sql) === 'transaction');
+    if (control >= 0)
+      throw misuse(
+        'each call is a transaction of its own: use transaction() or batch() instead of BEGIN',
+        control,
+      );
     if (!statements.every(([sql]) => isQuery(sql)))
       return this.#write((ticket) => ['write', ticket, statements]);
     this.#assertOpen();
@@ -204,23 +229,12 @@ function isReadMode(mode: TransactionMode): boolean {
   return mode === 'read';
 }
 
-const DRIZZLE_JOURNAL_INSERT = /^INSERT INTO ("[^"]+") \("hash", "created_at"\) VALUES ?\(\?, \?\)\s*$/;
-
-/**
- * Drizzle's migrator reads its journal, and then sends the missing migrations, each followed by its journal entry.
- * Instances that start together all find the same ones missing, so the command looks for each entry again.
- */
-function migrationSteps(statements: readonly WireStatement[]): MigrationStep[] {
-  const steps: MigrationStep[] = [];
-  let pending: WireStatement[] = [];
-  for (const [sql, values] of statements) {
-    // A migration's file can have several statements, or none, between two of Drizzle's breakpoints.
-    const [first, second] = statementsOf(sql);
-    pending.push([sql, first === undefined || second !== undefined ? null : values]);
-    const journal = DRIZZLE_JOURNAL_INSERT.exec(sql)?.[1];
-    if (journal === undefined) continue;
-    steps.push([pending, [`SELECT 1 FROM ${journal} WHERE hash = ? AND created_at = ?`, values]]);
-    pending = [];
+/** Returns the statements of a script that only reads, and null for any other. */
+function queriesIn(script: string): ParsedStatement[] | null {
+  const queries: ParsedStatement[] = [];
+  for (const statement of statementsOf(script)) {
+    if (!isQuery(statement.text)) return null;
+    queries.push(statement);
   }
-  return [...steps, [pending, null]];
+  return queries;
 }

@@ -1,4 +1,5 @@
 // Converts between plain SQLite files and Kontiki's snapshots. Both directions block the thread, so run them in a tool.
+
 import { basename, dirname } from 'node:path';
 import { ChunkReader } from '../../common/chunk-reader.ts';
 import { readSnapshotHead, withSnapshotHead } from '../../node/state/tables/snapshot-head.ts';
@@ -16,10 +17,12 @@ import { buildStaged } from '../../storage/offline/staging.ts';
 import { type Connect, type DriverConnection, prepare, quoteName } from '../driver.ts';
 import { FORMATS } from '../files/library-state.ts';
 import { decodeSnapshot } from '../files/snapshot-format.ts';
+import { parseSqlFile } from '../files/sql-file.ts';
 import { APPLICATION_ID, WalDatabase } from '../files/wal-database.ts';
+import { writeJournal } from '../migrations/journal.ts';
 import { OpenState } from '../open-state.ts';
 import { ROWID_MAX } from '../rules/determinism.ts';
-import { statementsOf } from '../rules/sql-text.ts';
+import { excerptOf, lineAt, statementsOf } from '../rules/sql-text.ts';
 import { ROLLBACK_MARK, whyNotUnderSecondRules, withoutRollback } from '../rules/statement-rules.ts';
 import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
 
@@ -70,7 +73,8 @@ export async function importDatabase(options: ImportOptions): Promise<NewCluster
     try {
       if (script === null)
         withConnection(connect, file, (source) => prepare(source, 'VACUUM INTO ?').run(path));
-      withConnection(connect, path, (copy) => adopt(copy, script, options.version));
+      else runScript(connect, path, script);
+      withConnection(connect, path, (copy) => adopt(copy, options.version));
     } catch (cause) {
       refuse(cause);
     }
@@ -78,9 +82,21 @@ export async function importDatabase(options: ImportOptions): Promise<NewCluster
     try {
       // This is how a replica opens the file, so whatever would stop one is refused here.
       const state = await (async () => new OpenState(database, () => {}))().catch(refuse);
-      state.setFormat(FORMATS.secondRules);
+      // The members name these steps from their files when they first start.
+      const steps = Array.from(
+        { length: version },
+        () => ({ identities: [], origin: 'imported', source: null }) as const,
+      );
+      state.writeOwn((writer) => writeJournal(writer, { steps, aliases: [] }, 1, 0));
+      state.setFormat(FORMATS.secondCommands);
       await state.commit(null);
-      const versions = { format: TABLES_FORMAT, stateMachine: version, stamped: true, index: 1 } as const;
+      const versions = {
+        format: TABLES_FORMAT,
+        stateMachine: version,
+        stamped: true,
+        commandFormat: 2,
+        index: 1,
+      } as const;
       const head = { timeMs: 0, timeStepMaxMs: 0, resultBytesMax: 0, sessions: [], versions };
       async function* chunks(): AsyncGenerator<Uint8Array> {
         for await (const chunk of withSnapshotHead(
@@ -173,28 +189,51 @@ async function scriptIn(disk: Disk, path: string): Promise<string | null> {
   const file = await openBackup(disk, path);
   try {
     if (Buffer.from(await file.read(0, SIGNATURE.length)).toString('latin1') === SIGNATURE) return null;
-    const bytes = await file.read(0, await file.size());
-    // Windows PowerShell writes redirected output as UTF-16 with a byte order mark.
-    const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8';
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    const { sql, problem } = parseSqlFile(await file.read(0, await file.size()));
+    if (sql === undefined) throw new Error(`it ${problem}`);
+    return sql;
   } catch (cause) {
-    const why = `${path} is neither an SQLite database nor a script in UTF-8: ${messageOf(cause)}`;
+    const why = `${path} is neither an SQLite database nor a script: ${messageOf(cause)}`;
     throw new RecoveryRefused('unreadable', why, { cause });
   } finally {
     await file.close();
   }
 }
 
-/** Runs the script if there is one, checks the database, and marks it as Kontiki's. */
-function adopt(copy: DriverConnection, script: string | null, version: number | undefined): void {
-  if (script?.includes('\0')) throw new Error('the script contains a zero character');
-  copy.exec('PRAGMA foreign_keys = OFF; PRAGMA synchronous = OFF');
-  if (script !== null) copy.exec(script);
-  try {
-    copy.exec('PRAGMA writable_schema = RESET; BEGIN; COMMIT');
-  } catch {
-    throw new Error('the script leaves a transaction open, so it may be truncated');
+const FOR_LOADING = 'PRAGMA foreign_keys = OFF; PRAGMA synchronous = OFF';
+
+function runScript(connect: Connect, path: string, script: string): void {
+  withConnection(connect, path, (copy) => {
+    copy.exec(FOR_LOADING);
+    try {
+      copy.exec(script);
+    } catch (error) {
+      // No driver says where a script has failed. Splitting it is slow, so only a second run does that.
+      withConnection(connect, `${path}.again`, (again) => runSingly(again, script));
+      throw error;
+    }
+    try {
+      copy.exec('PRAGMA writable_schema = RESET; BEGIN; COMMIT');
+    } catch {
+      throw new Error('the script leaves a transaction open, so it may be truncated');
+    }
+  });
+}
+
+function runSingly(connection: DriverConnection, script: string): void {
+  connection.exec(FOR_LOADING);
+  for (const { text, start } of statementsOf(script)) {
+    try {
+      connection.exec(text);
+    } catch (cause) {
+      throw new Error(`${messageOf(cause)} (line ${lineAt(script, start)}: ${excerptOf(text)})`, { cause });
+    }
   }
+}
+
+/** Checks the database, and marks it as Kontiki's. */
+function adopt(copy: DriverConnection, version: number | undefined): void {
+  copy.exec(FOR_LOADING);
   const problems = {
     'it has no tables': 'SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM sqlite_schema)',
     'its text must be in UTF-8': "SELECT * FROM pragma_encoding WHERE encoding <> 'UTF-8'",

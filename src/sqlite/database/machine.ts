@@ -1,5 +1,6 @@
 import { CommandRefused } from '../../common/errors.ts';
 import { assertOptions } from '../../common/option-checks.ts';
+import { type MigrationHooks, migrationHooks } from '../../node/base/migrations.ts';
 import type { Persistence } from '../../node/base/persistence.ts';
 import {
   type ApplyMeta,
@@ -117,6 +118,7 @@ export class Database implements SqlDatabase {
         connect: platform.connect ?? loadDriver(driver),
         rules: 2,
         startAtLatest: true,
+        mayHaveJournal: true,
         apply: (db, work) => work(db),
         query: (db, work) => work(db),
       },
@@ -133,12 +135,24 @@ export class Database implements SqlDatabase {
     });
     const inner = this.#sqlite[hooks];
     const persistence = inner.persistence as Required<Persistence>;
+    const { migrator } = this.#sqlite;
+    const journal: MigrationHooks = {
+      attach: () => migrator.attach(),
+      view: () => migrator.view(),
+      prepare: (version, stamp) => migrator.prepare(version, stamp),
+      store: (part) => migrator.store(part),
+      activate: async (activation) => {
+        const before = this.#sqlite.state.version;
+        await migrator.activate(activation);
+        if (this.#sqlite.state.version > before) this.#endTransactions();
+      },
+    };
     this[hooks] = {
       ...inner,
+      ...{ [migrationHooks]: journal },
       migrate: (migration) => {
         inner.migrate?.(migration);
-        this.#lock.clear();
-        this.#saveLock(undefined);
+        this.#endTransactions();
       },
       querySignal: true,
       // Only the statements of a transaction can block the replica's thread.
@@ -177,6 +191,7 @@ export class Database implements SqlDatabase {
 
   #execute(command: SqlCommand, meta: ApplyMeta, lock: WriteLock): unknown {
     const stamp = meta.stamp as Stamp;
+    const { commandFormat } = this.#sqlite.migrator;
     switch (command[0]) {
       case 'lock': {
         // The seed tells this ticket from one at the same index in a cluster that was restored from a backup.
@@ -187,9 +202,11 @@ export class Database implements SqlDatabase {
       case 'write':
         return lock.isHeldByTransaction
           ? null
-          : this.#sqlite.apply((db) => runStatements(db, command[2]), meta);
+          : this.#sqlite.apply((db) => runStatements(db, command[2], commandFormat), meta);
       case 'migrate':
-        return lock.isHeldByTransaction ? null : this.#sqlite.apply((db) => migrate(db, command[2]), meta);
+        return lock.isHeldByTransaction
+          ? null
+          : this.#sqlite.apply((db) => migrate(db, command[2], commandFormat), meta);
       case 'each':
         if (lock.isHeldByTransaction) return null;
         return command[2].map((statement, position) => {
@@ -242,6 +259,12 @@ export class Database implements SqlDatabase {
     return this.#loaded.lock;
   }
 
+  /** A transaction's writes must not replay on a schema that it has not seen. */
+  #endTransactions(): void {
+    this.#lock.clear();
+    this.#saveLock(undefined);
+  }
+
   #saveLock(stamp: Stamp | undefined): void {
     const lock = this.#lock;
     if (!lock.isChanged) return;
@@ -272,7 +295,10 @@ export class Database implements SqlDatabase {
 
   async #read([, ticket, statements]: Of<SqlQuery, 'read'>, context?: QueryContext): Promise<Answer | null> {
     // A new cluster runs its migrations once all its members have answered, and may serve reads before that.
-    const isCreated = (): boolean => this.#sqlite.state.library.format === FORMATS.secondRules;
+    const isCreated = (): boolean => {
+      const { format } = this.#sqlite.state.library;
+      return format === FORMATS.secondRules || format === FORMATS.secondCommands;
+    };
     if (!isCreated()) await this.#until(isCreated, context?.signal);
     const [{ state }, lock] = [this.#sqlite, this.#lock];
     state.assertSound();
@@ -340,13 +366,21 @@ function replay(db: SqlConnection, [statement, hasFailed]: TransactionWrite): vo
   }
 }
 
-function migrate(db: SqlConnection, steps: Of<SqlCommand, 'migrate'>[2]): WireResult[] {
+function migrate(
+  db: SqlConnection,
+  steps: Of<SqlCommand, 'migrate'>[2],
+  commandFormat: number,
+): WireResult[] {
   db.exec('PRAGMA foreign_keys = OFF');
-  return steps.flatMap(([statements, unless]) =>
-    unless !== null && runStatement(db, unless)[2].length > 0
+  let count = 0;
+  return steps.flatMap(([statements, unless]) => {
+    // In format 1, a failure counts the statements from the beginning of its step.
+    const firstIndex = commandFormat === 1 ? 0 : count;
+    count += statements.length;
+    return unless !== null && runStatement(db, unless)[2].length > 0
       ? statements.map(() => NO_RESULT)
-      : runStatements(db, statements),
-  );
+      : runStatements(db, statements, commandFormat, firstIndex);
+  });
 }
 
 function isCommand(command: unknown): boolean {

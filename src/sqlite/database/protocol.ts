@@ -55,6 +55,8 @@ export interface Failure {
   readonly code: string;
   readonly rawCode: number;
   readonly statementIndex?: number | undefined;
+  /** Which statement of a script has failed. Commands report it from format 2 on. */
+  readonly inScript?: readonly [position: number, offset: number];
 }
 
 export type Answer = readonly WireResult[] | Failure;

@@ -1,5 +1,6 @@
 import { CommandRefused } from '../../common/errors.ts';
 import type { SqlConnection, SqlParameters, SqlValue } from '../connection.ts';
+import { refusedStatements } from '../rules/sql-runner.ts';
 import { type Failure, fromWire, toWire, type WireResult, type WireStatement } from './protocol.ts';
 
 /** The most values of one statement, as in SQLite. They are passed as arguments, and more could overflow the stack. */
@@ -8,12 +9,20 @@ const VALUES_MAX = 32_766;
 export const NO_RESULT: WireResult = [[], [], [], 0, null];
 
 /** Runs statements in order. The details of a refusal are a `Failure`. */
-export function runStatements(db: SqlConnection, statements: readonly WireStatement[]): WireResult[] {
-  return statements.map((statement, statementIndex) => {
+export function runStatements(
+  db: SqlConnection,
+  statements: readonly WireStatement[],
+  commandFormat = 1,
+  firstIndex = 0,
+): WireResult[] {
+  return statements.map((statement, position) => {
     try {
       return runStatement(db, statement);
     } catch (error) {
-      throw new CommandRefused((error as Error).message, { ...failureOf(error), statementIndex });
+      const failure = { ...failureOf(error), statementIndex: firstIndex + position };
+      const refused = commandFormat === 1 ? undefined : refusedStatements.get(error as Error);
+      const inScript = refused && { inScript: [refused.position, refused.statement.start] };
+      throw new CommandRefused(failure.message, { ...failure, ...inScript });
     }
   });
 }

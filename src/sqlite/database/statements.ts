@@ -1,8 +1,10 @@
 // Converts between the statements and results of libSQL's interface and those that are sent.
+
 import type { ReadConsistency } from '../../common/requests/read-options.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import { statementsOf } from '../rules/sql-text.ts';
 import { kindOf } from '../rules/statement-rules.ts';
+import { withArray } from './named-parameters.ts';
 import {
   type Failure,
   fromWire,
@@ -48,26 +50,30 @@ export class SqlError extends Error {
   readonly extendedCode: string;
   /** The number of the extended result code. */
   readonly rawCode: number | undefined;
-  /** The position of the statement that failed in a batch. */
+  /** The position of the statement that failed in a batch or script, from 0. */
   readonly statementIndex: number | undefined;
 
-  constructor({
-    message,
-    code,
-    rawCode,
-    statementIndex,
-  }: Pick<Failure, 'message' | 'code'> & Partial<Failure>) {
+  constructor(failure: Pick<Failure, 'message' | 'code'> & Partial<Failure>) {
+    const { message, code, rawCode, statementIndex } = failure;
     const primary = /^SQLITE_[A-Z]+/.exec(code)?.[0] ?? code;
     super(`${primary}: ${message}`);
     this.code = primary;
     this.extendedCode = code;
     this.rawCode = rawCode;
     this.statementIndex = statementIndex;
+    if (rawCode !== undefined) failures.set(this, { ...failure, rawCode });
   }
 }
 
-export const misuse = (message: string): SqlError =>
-  new SqlError({ message, code: 'SQLITE_MISUSE', rawCode: 21 });
+const failures = new WeakMap<object, Failure>();
+
+/** Returns the failure from which a `SqlError` was made, unless it concerns the client and not the SQL. */
+export function failureBehind(error: unknown): Failure | undefined {
+  return failures.get(error as object);
+}
+
+export const misuse = (message: string, statementIndex?: number): SqlError =>
+  new SqlError({ message, code: 'SQLITE_MISUSE', rawCode: 21, statementIndex });
 
 /** How a client treats a statement. A `connection` statement would change a connection, which a client does not have. */
 type Role = 'query' | 'write' | 'savepoint' | 'transaction' | 'connection';
@@ -112,11 +118,10 @@ export function encodeStatement(
         : [Object(statement).sql, Object(statement).args];
   if (typeof sql !== 'string' || typeof given !== 'object' || given === null)
     throw new TypeError(`expected SQL text or { sql, args }, found ${formatValue(statement)}`);
-  const values = Array.isArray(given)
-    ? Array.from(given, encodeValue)
-    : Object.fromEntries(
-        Object.entries(given).map(([name, each]) => [name.replace(/^[:@$]/, ''), encodeValue(each)]),
-      );
+  if (Array.isArray(given)) return withArray(sql.trimStart(), Array.from(given, encodeValue));
+  const values = Object.fromEntries(
+    Object.entries(given).map(([name, each]) => [name.replace(/^[:@$]/, ''), encodeValue(each)]),
+  );
   return [sql.trimStart(), values];
 }
 

@@ -1,6 +1,7 @@
 import { Timer } from '../../platform/timer.ts';
 import { statementsOf } from '../rules/sql-text.ts';
 import { type ClusterLink, type HeldTicket, resultsOf } from './cluster-link.ts';
+import { locatedInBatch, locatedInScript } from './failed-statement.ts';
 import type { Answer, TransactionWrite, WireResult, WireStatement } from './protocol.ts';
 import {
   decodeResult,
@@ -61,21 +62,22 @@ export class Transaction implements SqlTransaction {
   }
 
   async execute(statement: InStatement, args?: InArgs): Promise<ResultSet> {
-    const encoded = encodeStatement(statement, args);
-    return this.#inTurn(() => this.#run(encoded));
+    const encoded = [encodeStatement(statement, args)];
+    return (await this.#runAll(encoded, (error) => locatedInBatch(error, encoded, 0)))[0] as ResultSet;
   }
 
   async batch(statements: readonly InStatement[]): Promise<ResultSet[]> {
     const encoded = statements.map((statement) => encodeStatement(statement));
-    return this.#inTurn(async () => {
-      const results: ResultSet[] = [];
-      for (const statement of encoded) results.push(await this.#run(statement));
-      return results;
-    });
+    return this.#runAll(encoded, (error, position) => locatedInBatch(error, encoded, position));
   }
 
   async executeMultiple(sql: string): Promise<void> {
-    await this.batch(Array.from(statementsOf(sql), ({ text }) => text));
+    const statements = Array.from(statementsOf(sql), ({ text, start }) => ({ text, start }));
+    const offsets = statements.map(({ start }) => start);
+    await this.#runAll(
+      statements.map(({ text }) => [text, []]),
+      (error, position) => locatedInScript(error, sql, offsets, position),
+    );
   }
 
   commit(): Promise<void> {
@@ -101,6 +103,21 @@ export class Transaction implements SqlTransaction {
 
   close(): void {
     void this.#abandon('it was closed');
+  }
+
+  #runAll(
+    statements: readonly WireStatement[],
+    locate: (error: unknown, position: number) => unknown,
+  ): Promise<ResultSet[]> {
+    return this.#inTurn(async () => {
+      const results: ResultSet[] = [];
+      try {
+        for (const statement of statements) results.push(await this.#run(statement));
+      } catch (error) {
+        throw locate(error, results.length);
+      }
+      return results;
+    });
   }
 
   async #run(statement: WireStatement): Promise<ResultSet> {

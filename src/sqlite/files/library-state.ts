@@ -8,9 +8,9 @@ import { EMPTY_BLOB } from '../rules/sql-runner.ts';
 /**
  * The version of the database's format. `PRAGMA user_version` is taken: it counts the user's migrations. A
  * `provisional` database has applied no command. Its initial steps need the second rules, and run again once the log
- * has a stamp for them.
+ * has a stamp for them. `secondCommands` has the second rules and command format 2.
  */
-export const FORMATS = { firstRules: 1, secondRules: 2, provisional: 3 } as const;
+export const FORMATS = { firstRules: 1, secondRules: 2, provisional: 3, secondCommands: 4 } as const;
 export type Format = (typeof FORMATS)[keyof typeof FORMATS];
 
 /** The tables that hold Kontiki's position and records beside the user's data. */
@@ -89,7 +89,7 @@ function checkFormat(connection: DriverConnection): Format {
   const found = prepare(connection, 'SELECT version FROM kontiki_format').get()?.version;
   if (typeof found !== 'bigint' || found < 1n)
     throw new StateDamaged('the SQLite database has lost the version of its format');
-  const supported = FORMATS.provisional;
+  const supported = FORMATS.secondCommands;
   if (found > supported) throw unsupportedFormat('the SQLite database', { found, supported });
   return Number(found) as Format;
 }

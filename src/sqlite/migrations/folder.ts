@@ -1,26 +1,80 @@
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { InvalidOptions } from '../../common/errors.ts';
-import { listFolder, readTextFile } from '../../platform/files/node-file-probes.ts';
+import { listFolder, readFileBytes } from '../../platform/files/node-file-probes.ts';
+import { parseSqlFile } from '../files/sql-file.ts';
+import type { SqlMigration } from '../options.ts';
+import { layoutOf, originalNames, whyTemplate } from './folder-layout.ts';
+import { areReadAlike, type Step, type StepList, stepOf, unnamedSteps } from './steps.ts';
+
+// `readMigrations` returns only texts, so the names and the original reading of a folder are kept here.
+const folderOfList = new WeakMap<object, StepList>();
+/** These folders are also recognized in a copy of their list, because old entries would otherwise replay differently. */
+const irregularFolders = new Map<string, StepList>();
 
 /**
- * Reads the steps for the option `migrations` from a folder: in the order of drizzle-kit's `meta/_journal.json` if
- * there is one, and otherwise each `NAME.sql` and `NAME/migration.sql` in the order of their names, numbers by value.
+ * Reads the steps for the option `migrations` from a folder of numbered `.sql` files, or one of drizzle-kit, Prisma,
+ * dbmate, goose, golang-migrate, Flyway or Diesel. Pass the array on as it is: the steps of a copy have no names. A file
+ * that cannot run, for example because of its encoding, is refused by the state machine once it is pending.
  *
  * @throws InvalidOptions if the folder has no migration, or the error of the file system.
  */
 export function readMigrations(folder: string): string[] {
-  const files = listFolder(folder).map((path) => path.replaceAll('\\', '/'));
-  const journal = 'meta/_journal.json';
-  const names: string[] = files.includes(journal)
-    ? JSON.parse(readTextFile(join(folder, journal))).entries.map(({ tag }: { tag: string }) => `${tag}.sql`)
-    : files
-        .filter((path) => /^[^/]+(\/migration)?\.sql$/.test(path) && !/[._]down\.sql$/.test(path))
-        .sort((a, b) => (sortKeyOf(a) < sortKeyOf(b) ? -1 : 1));
-  if (names.length === 0) throw new InvalidOptions([`migrations: ${folder} has no .sql files`]);
-  // The text of a step becomes part of the schema, which must not depend on how a checkout ends its lines.
-  return names.map((name) => readTextFile(join(folder, name)).replaceAll('\r\n', '\n'));
+  const paths = listFolder(folder).map((path) => path.replaceAll('\\', '/'));
+  const steps = stepsInFolder(paths, (name) => readFileBytes(join(folder, name)));
+  if (steps.current.length === 0)
+    throw new InvalidOptions([`migrations: ${folder} has no .sql files to run`, ...steps.warnings]);
+  if (areReadAlike(steps)) irregularFolders.delete(resolve(folder));
+  else irregularFolders.set(resolve(folder), steps);
+  return listOf(steps) as string[];
 }
 
-function sortKeyOf(path: string): string {
-  return path.replace(/\d+/g, (digits) => digits.padStart(20, '0'));
+/** Reads a folder whose files have these relative paths. */
+export function stepsInFolder(paths: readonly string[], read: (name: string) => Buffer): StepList {
+  // The text of a step becomes part of the schema, which must not depend on how a checkout ends its lines.
+  const textOf = (name: string): string => read(name).toString('utf8').replaceAll('\r\n', '\n');
+  const currentStep = (name: string): Step => {
+    const { sql, problem } = parseSqlFile(read(name));
+    if (sql === undefined) return stepOf(name, textOf(name), problem);
+    return stepOf(name, sql.replaceAll('\r\n', '\n'), whyTemplate(name, sql));
+  };
+  const { names, warnings } = layoutOf(paths, textOf);
+  const current = new Map(names.map((name) => [name, currentStep(name)]));
+  const original = originalNames(paths, textOf).map((name) => {
+    const body = textOf(name);
+    return { ...(current.get(name) ?? stepOf(name, body)), body };
+  });
+  return { current: [...current.values()], original, warnings };
+}
+
+/** Returns a value of the option `migrations` for which `stepsOf` gives these steps, also on another thread. */
+export function listOf(steps: StepList): SqlMigration[] {
+  const list = steps.current.map(({ body }) => body);
+  folderOfList.set(list, steps);
+  return list;
+}
+
+/** Returns the steps of the option `migrations`, with what is known about their files. */
+export function stepsOf(list: readonly SqlMigration[] | undefined): StepList {
+  if (list === undefined) return { current: [], original: [stepOf(null, '')], warnings: [] };
+  for (const folder of [folderOfList.get(list) ?? [], ...[...irregularFolders.values()].reverse()].flat()) {
+    const start = list.findIndex((_, from) =>
+      folder.current.every(({ body }, at) => list[from + at] === body),
+    );
+    if (start < 0) continue;
+    const [before, after] = [
+      unnamedSteps(list.slice(0, start)),
+      unnamedSteps(list.slice(start + folder.current.length)),
+    ];
+    return {
+      current: [...before.current, ...folder.current, ...after.current],
+      original: [...before.original, ...folder.original, ...after.original],
+      warnings: folder.warnings,
+    };
+  }
+  const refused = [...irregularFolders.values()].flatMap(({ current }) =>
+    current.filter(({ refusal }) => refusal),
+  );
+  const steps = unnamedSteps(list);
+  const withRefusal = (step: Step): Step => refused.find(({ body }) => body === step.body) ?? step;
+  return { ...steps, current: steps.current.map(withRefusal), original: steps.original.map(withRefusal) };
 }

@@ -2,58 +2,99 @@ import { CommandRefused, StateMachineFailed } from '../../common/errors.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { SqlConnection } from '../connection.ts';
 import { type Connect, type DriverConnection, quoteName } from '../driver.ts';
-import type { SqlMigration } from '../options.ts';
-import { statementsOf } from '../rules/sql-text.ts';
-import { isIgnored, kindOf, whyNotInCommand, whyNotUnderSecondRules } from '../rules/statement-rules.ts';
+import { excerptOf, lineAt, type ParsedStatement, statementsOf } from '../rules/sql-text.ts';
+import {
+  isIgnored,
+  kindOf,
+  misspellingIn,
+  whyNotInCommand,
+  whyNotUnderSecondRules,
+} from '../rules/statement-rules.ts';
+import { withoutOuterTransaction } from './outer-transaction.ts';
+import type { PlacedStep } from './plans.ts';
+import type { RefusedWrite } from './refused-writes.ts';
+
+export type RunnableStep = Pick<PlacedStep, 'name' | 'body' | 'at'>;
 
 const SYNTAX_ERROR = /syntax error$|^unrecognized token|^incomplete input/;
-const QUOTED_LENGTH_MAX = 200;
 
 /**
- * Refuses the steps after `version` if they can never succeed. Other errors are left to the trial, because a step may
- * alter a table that an earlier step or a command creates.
- *
- * @throws StateMachineFailed
+ * Returns the error of the first step that can never succeed, or null. Other errors are left to the trial, because a
+ * step may alter a table that an earlier step or a command creates.
  */
-export function checkSteps(
-  steps: readonly SqlMigration[],
-  version: number,
+export function flawAmong(
+  steps: readonly RunnableStep[],
   connect: Connect,
   hasSecondRules: boolean,
-): void {
-  if (version >= steps.length) return;
+): StateMachineFailed | null {
+  if (steps.length === 0) return null;
   const empty = connect(':memory:');
   try {
-    for (const [at, step] of steps.entries()) {
-      if (at < version || typeof step !== 'string') continue;
-      for (const { sql, tokens } of statementsOf(step)) {
-        // Pragmas and the like are left to the trial, because merely compiling one can apply it.
-        if (hasSecondRules && (kindOf(tokens) === null || isIgnored(tokens))) continue;
-        const refusal = hasSecondRules ? whyNotUnderSecondRules(tokens, new Set()) : whyNotInCommand(tokens);
-        const why = refusal ?? syntaxErrorOf(sql, empty);
-        if (why !== null) throw stepFailed(at + 1, sql, new CommandRefused(why));
+    for (const step of steps) {
+      for (const statement of statementsOf(typeof step.body === 'string' ? step.body : '')) {
+        const why = misspellingIn(statement) ?? flawOf(statement, empty, hasSecondRules);
+        if (why !== null) return stepFailed(step, statement, new CommandRefused(why));
       }
     }
+    return null;
   } finally {
     empty.close();
   }
 }
 
 /**
- * Runs the step that creates `version`. A refused statement must not escape as `CommandRefused`, because a step can
- * also run at the start of a command, which would then count as refused.
+ * Runs a step. A refused statement must not escape as `CommandRefused`, because a step can also run at the start of a
+ * command, which would then count as refused.
  *
  * @throws StateMachineFailed, or the error of a failing disk.
  */
-export function runStep(step: SqlMigration, version: number, db: SqlConnection): unknown {
-  let current: string | null = null;
+export function runStep(step: RunnableStep, commandFormat: number, db: SqlConnection): unknown {
+  const { body } = step;
+  let current: ParsedStatement | null = null;
   try {
-    if (typeof step !== 'string') return step(db);
-    for ({ sql: current } of statementsOf(step)) db.exec(current);
+    if (typeof body !== 'string') return body(db);
+    const [script = body] = commandFormat === 1 ? [] : withoutOuterTransaction([body]);
+    for (current of statementsOf(script)) db.exec(current.sql);
     return undefined;
   } catch (error) {
-    throw error instanceof CommandRefused ? stepFailed(version, current, error) : error;
+    throw error instanceof CommandRefused ? stepFailed(step, current, error) : error;
   }
+}
+
+/** Returns the error for a refused write, with the last statement of these steps that can have caused it. */
+export function blameFor(
+  { object, word, why }: RefusedWrite,
+  steps: readonly RunnableStep[],
+): StateMachineFailed {
+  const statements = steps.flatMap((step) =>
+    Array.from(statementsOf(typeof step.body === 'string' ? step.body : ''), (statement) => ({
+      step,
+      statement,
+    })),
+  );
+  const mentioning = (...names: string[]): (typeof statements)[number] | undefined =>
+    statements.findLast(
+      ({ statement: { tokens } }) =>
+        kindOf(tokens) === 'schema' &&
+        names.every((name) => tokens.some(({ text }) => text === name.toLowerCase())),
+    );
+  const culprit = mentioning(object, word) ?? mentioning(word);
+  return stepFailed(
+    culprit?.step ?? (steps.at(-1) as RunnableStep),
+    culprit?.statement ?? null,
+    new CommandRefused(why),
+  );
+}
+
+function flawOf(
+  { sql, tokens }: ParsedStatement,
+  empty: DriverConnection,
+  hasSecondRules: boolean,
+): string | null {
+  // Pragmas and the like are left to the trial, because merely compiling one can apply it.
+  if (hasSecondRules && (kindOf(tokens) === null || isIgnored(tokens))) return null;
+  const refusal = hasSecondRules ? whyNotUnderSecondRules(tokens, new Set()) : whyNotInCommand(tokens);
+  return refusal ?? syntaxErrorOf(sql, empty);
 }
 
 /**
@@ -81,11 +122,17 @@ function errorOf(call: () => unknown): string {
   }
 }
 
-function stepFailed(version: number, sql: string | null, cause: unknown): StateMachineFailed {
-  const text = sql?.replace(/\s+/g, ' ').trim() ?? '';
-  const statement = text.length > QUOTED_LENGTH_MAX ? `${text.slice(0, QUOTED_LENGTH_MAX)}...` : text;
+export function stepFailed(
+  step: RunnableStep,
+  statement: ParsedStatement | null,
+  cause: unknown,
+): StateMachineFailed {
+  const subject = step.name === null ? `step ${step.at + 1} of \`migrations\`` : `migration ${step.name}`;
+  const why = (statement && misspellingIn(statement)) ?? messageOf(cause);
   return new StateMachineFailed(
-    `step ${version} of \`migrations\` fails${sql === null ? '' : ` at "${statement}"`}: ${messageOf(cause)}`,
+    statement === null
+      ? `${subject} fails: ${why}`
+      : `${subject} fails at "${excerptOf(statement.text)}": ${why} (line ${lineAt(String(step.body), statement.start)})`,
     { reason: 'migrate-failed', cause },
   );
 }

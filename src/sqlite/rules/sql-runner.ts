@@ -46,6 +46,12 @@ interface Compiled {
   readonly returnsRows: boolean;
 }
 
+/** The statement at which `exec` was refused. The refusal itself cannot say so, because it is a replicated result. */
+export const refusedStatements = new WeakMap<
+  object,
+  { readonly position: number; readonly statement: ParsedStatement }
+>();
+
 const CACHED_STATEMENTS_MAX = 200;
 const CACHED_SQL_LENGTH_MAX = 10_000;
 
@@ -113,11 +119,18 @@ export class SqlRunner {
   }
 
   exec(sql: string): void {
-    this.guarded(() => {
-      const statements = parse(sql);
-      this.#role.beforeScript?.(sql);
-      for (const parsed of statements) this.#run(this.#compile(parsed), []);
-    });
+    const statements = parse(sql);
+    this.guarded(() => this.#role.beforeScript?.(sql));
+    let position = 0;
+    for (const statement of statements) {
+      try {
+        this.guarded(() => this.#run(this.#compile(statement), []));
+      } catch (error) {
+        if (error instanceof CommandRefused) refusedStatements.set(error, { position, statement });
+        throw error;
+      }
+      position += 1;
+    }
   }
 
   run(sql: string, parameters: SqlParameters): RunResult {

@@ -8,6 +8,8 @@ export interface Token {
 export interface ParsedStatement {
   /** The statement as it was written. */
   readonly text: string;
+  /** The offset of its first token in the script. */
+  readonly start: number;
   /** The statement with every parameter written as `?`, because the drivers bind the other forms differently. */
   readonly sql: string;
   readonly tokens: readonly Token[];
@@ -66,18 +68,49 @@ export function* statementsOf(
       if (tokens.length === 0) start = copied = at;
     }
     if (tokens.length > 0)
-      yield { text: text.slice(start, at), sql: sql + text.slice(copied, at), tokens, parameters };
+      yield { text: text.slice(start, at), start, sql: sql + text.slice(copied, at), tokens, parameters };
     at += 1;
   }
 }
 
 /** Calls `visit` for each token of one statement, in order, with its source text and position. */
 export function visitTokens(text: string, visit: (source: string, at: number) => void): void {
+  for (const { source, at, isSpace } of piecesOf(text)) if (!isSpace) visit(source, at);
+}
+
+/** Yields the comments that begin with two hyphens, and their offsets. */
+export function* lineCommentsOf(text: string): Generator<{ readonly comment: string; readonly at: number }> {
+  for (const { source, at } of piecesOf(text)) if (source.startsWith('--')) yield { comment: source, at };
+}
+
+export function hasStatements(text: string): boolean {
+  return statementsOf(text).next().done !== true;
+}
+
+/** Returns the number, from 1, of the line that holds the character at an offset. */
+export function lineAt(text: string, offset: number): number {
+  let line = 1;
+  for (let at = text.indexOf('\n'); at >= 0 && at < offset; at = text.indexOf('\n', at + 1)) line += 1;
+  return line;
+}
+
+/** Returns the beginning of a statement on one line, for a message. */
+export function excerptOf(sql: string): string {
+  const text = sql
+    .slice(0, 10 * EXCERPT_LENGTH_MAX)
+    .replace(/[\s\p{Cc}]+/gu, ' ')
+    .trim();
+  return text.length > EXCERPT_LENGTH_MAX ? `${text.slice(0, EXCERPT_LENGTH_MAX)}...` : text;
+}
+
+const EXCERPT_LENGTH_MAX = 200;
+
+function* piecesOf(text: string): Generator<{ source: string; at: number; isSpace: boolean }> {
   for (let at = 0; at < text.length; ) {
     TOKEN.lastIndex = at;
     const { 0: match, groups = {} } = TOKEN.exec(text) as RegExpExecArray;
     const source = groups.quote === undefined ? match : text.slice(at, endOfQuote(text, at));
-    if (groups.space === undefined) visit(source, at);
+    yield { source, at, isSpace: groups.space !== undefined };
     at += source.length;
   }
 }

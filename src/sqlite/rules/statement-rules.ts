@@ -14,6 +14,16 @@ export function kindOf(tokens: readonly Token[]): StatementKind | null {
   return first === 'select' || first === 'values' ? 'read' : null;
 }
 
+const OTHER_FIRST_WORDS =
+  /^(analyze|attach|begin|commit|detach|end|explain|pragma|release|rollback|savepoint|vacuum)$/;
+
+/** Returns SQLite's error for a statement that begins with no keyword. The rules would call it "not allowed". */
+export function misspellingIn({ tokens, text }: ParsedStatement): string | null {
+  const [first] = tokens;
+  if (first === undefined || kindOf([first]) !== null || OTHER_FIRST_WORDS.test(first.text)) return null;
+  return `near "${/^\w{1,100}|^./su.exec(text)?.[0]}": syntax error`;
+}
+
 /** Returns the reason why a query may not run the statement, or null if it may. */
 export function whyNotInQuery(tokens: readonly Token[]): string | null {
   const isPlan = ['explain', 'query', 'plan'].every((word, position) => isWord(tokens[position], word));

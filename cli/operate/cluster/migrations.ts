@@ -1,0 +1,116 @@
+import type { Admin } from '../../../src/client/index.ts';
+import type { ArgumentsOf } from '../../command.ts';
+import type { CliEnvironment } from '../../environment.ts';
+import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { adminCommand } from './admin-command.ts';
+import type { ClusterContext } from './cluster-command.ts';
+import { clusterViewOf } from './cluster-view.ts';
+import type { migrations } from './commands.ts';
+import { withGroup } from './diagnosis.ts';
+import { InvalidInput } from './failures.ts';
+import {
+  describeDifferences,
+  migrationWarnings,
+  type PendingMigration,
+  pendingMigrations,
+} from './migration-findings.ts';
+import { table } from './output.ts';
+import { STATUS_TIMEOUT_MS } from './status.ts';
+
+interface MigrationList {
+  readonly version: number;
+  readonly journal: string;
+  readonly applied: readonly { readonly name: string; readonly isVerified: boolean }[];
+  readonly pending: readonly PendingMigration[];
+  readonly warnings: readonly string[];
+}
+
+/** `kontiki migrations`: lists the applied and the pending migrations. */
+export function migrationsCommand(
+  args: ArgumentsOf<typeof migrations>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
+  return adminCommand('migrations', args, env, async (admin, context) => {
+    const list = await listOf(admin, context);
+    if (list === null) return unavailable(context);
+    context.output.result(list, [...formatList(list), ...list.warnings.flatMap((warning) => ['', warning])]);
+    return exitCode.ok;
+  });
+}
+
+/** `kontiki upgrade --journal`: records the applied migrations of a database that only counts them. */
+export async function startJournal(
+  admin: Admin,
+  context: ClusterContext,
+  wanted: number | undefined,
+  dryRun: boolean,
+): Promise<ExitCode> {
+  const { output, signal } = context;
+  const list = await listOf(admin, context);
+  if (list === null) return unavailable(context);
+  const version = wanted ?? list.version;
+  output.step(`${dryRun ? 'checking' : 'recording'} the applied migrations`);
+  await admin.activateVersion(version, { signal, dryRun, journal: true });
+  const outcome = dryRun
+    ? 'The journal would begin with these applied migrations. Nothing was changed.'
+    : 'The journal begins with these applied migrations. Each member now takes a snapshot.';
+  output.result({ version, dryRun, applied: list.applied, pending: list.pending }, [
+    ...formatList(list),
+    '',
+    list.journal === 'active' ? 'The database already has a journal.' : outcome,
+  ]);
+  return exitCode.ok;
+}
+
+async function listOf(admin: Admin, { connection, signal }: ClusterContext): Promise<MigrationList | null> {
+  const view = clusterViewOf(
+    await admin.status({ signal, timeoutMs: connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS }),
+  );
+  if (view.reference === null) return null;
+  const members = view.members.filter(({ membership }) => membership !== 'none');
+  const versions = [view.reference, ...members.map(({ status }) => status)].find(
+    (one) => one?.versions.migrations,
+  )?.versions;
+  if (versions?.migrations === undefined)
+    throw new InvalidInput(
+      'the group has no SQLite database, or its members run Kontiki 0.3.0 or earlier: check --group (a service needs --group sql)',
+    );
+  const { journal, applied } = versions.migrations;
+  const failures = members.flatMap(({ id, status }) => {
+    const message = status?.versions.failedTrial?.message;
+    return message === undefined ? [] : `On ${id}: ${message}.`;
+  });
+  const warnings = [...failures, ...migrationWarnings(members)].map((text) =>
+    withGroup(text, connection.group),
+  );
+  return {
+    version: versions.active.stateMachine,
+    journal,
+    applied,
+    pending: pendingMigrations(members),
+    warnings,
+  };
+}
+
+function unavailable({ output }: ClusterContext): ExitCode {
+  const message = 'No member of a cluster answered. `kontiki status` shows why.';
+  output.result({ error: { message } }, [message]);
+  return exitCode.unavailable;
+}
+
+function formatList({ applied, pending }: MigrationList): string[] {
+  if (applied.length + pending.length === 0) return ['The database has no migrations.'];
+  return table([
+    ['VERSION', 'MIGRATION', 'STATE'],
+    ...applied.map(({ name, isVerified }, at) => [
+      at + 1,
+      name,
+      isVerified ? 'applied' : 'applied, unverified',
+    ]),
+    ...pending.map((one, at) => [
+      applied.length + at + 1,
+      one.name,
+      `pending: ${describeDifferences(one) || 'every member has it'}`,
+    ]),
+  ]);
+}

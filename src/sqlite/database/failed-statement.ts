@@ -1,0 +1,44 @@
+// Adds to an error of SQL which statement of a batch or script has failed.
+import { excerptOf, lineAt, statementsOf } from '../rules/sql-text.ts';
+import { misspellingIn } from '../rules/statement-rules.ts';
+import type { Failure, WireStatement } from './protocol.ts';
+import { failureBehind, SqlError } from './statements.ts';
+
+/** @param position - The statement that has failed, if the caller has sent them one by one. */
+export function locatedInBatch(
+  error: unknown,
+  statements: readonly WireStatement[],
+  position?: number,
+): unknown {
+  const failure = failureBehind(error);
+  const statementIndex = position ?? failure?.statementIndex ?? -1;
+  const [sql] = statements[statementIndex] ?? [];
+  if (failure === undefined || sql === undefined) return error;
+  const place = statements.length === 1 ? null : `statement ${statementIndex + 1}`;
+  return located({ ...failure, statementIndex }, sql.slice(failure.inScript?.[1]), place);
+}
+
+/** @param offsets - Where the statements begin, if they were sent as a batch and not as one script. */
+export function locatedInScript(
+  error: unknown,
+  script: string,
+  offsets: readonly number[] = [],
+  position?: number,
+): unknown {
+  const failure = failureBehind(error);
+  const index = position ?? failure?.statementIndex ?? -1;
+  const [statementIndex, offset] = failure?.inScript ?? [index, offsets[index]];
+  if (failure === undefined || offset === undefined) return error;
+  const place = `statement ${statementIndex + 1}, line ${lineAt(script, offset)}`;
+  return located({ ...failure, statementIndex }, script.slice(offset), place);
+}
+
+/** Enough for an excerpt. A statement can be megabytes long. */
+const PARSED_LENGTH_MAX = 10_000;
+
+function located(failure: Failure, sql: string, place: string | null): SqlError {
+  const [statement] = statementsOf(sql.slice(0, PARSED_LENGTH_MAX));
+  const message = (statement && misspellingIn(statement)) ?? failure.message;
+  const suffix = place === null ? '' : ` (${place}: ${excerptOf(statement?.text ?? sql)})`;
+  return new SqlError({ ...failure, message: message + suffix });
+}

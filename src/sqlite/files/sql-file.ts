@@ -1,0 +1,89 @@
+// Reads the SQL files of `kontiki sql --file`, `kontiki sql-import` and migration folders.
+import { isUtf8 } from 'node:buffer';
+import { bufferOf } from '../../platform/buffer-of.ts';
+import { hasStatements, lineAt, lineCommentsOf } from '../rules/sql-text.ts';
+
+/** The SQL of a file, or the reason why it must not run. The reason is worded to follow the file's name. */
+export type SqlText =
+  | { readonly sql: string; readonly problem?: undefined }
+  | { readonly sql?: undefined; readonly problem: string };
+
+/** Decodes UTF-8 or UTF-16, and leaves out the sections that undo a migration. Every line keeps its number. */
+export function parseSqlFile(bytes: Uint8Array): SqlText {
+  const decoded = decode(bufferOf(bytes));
+  if (decoded.problem !== undefined) return decoded;
+  // DOS tools end a file with Ctrl-Z.
+  const text = decoded.sql.endsWith('\x1a') ? decoded.sql.slice(0, -1) : decoded.sql;
+  if (text.includes('\0'))
+    return {
+      problem: `has a zero character in line ${lineAt(text, text.indexOf('\0'))}: save it as text in UTF-8`,
+    };
+  // Only a line feed ends a comment of SQLite, so the first comment would hide the rest of such a file.
+  return upwardPartOf(text.includes('\n') ? text : text.replaceAll('\r', '\n'));
+}
+
+function decode(bytes: Buffer): SqlText {
+  const encoding = encodingOf(bytes);
+  if (encoding === 'UTF-8' && !isUtf8(bytes)) {
+    const lossy = bytes.toString('utf8');
+    const line = lineAt(lossy, lossy.indexOf('\ufffd'));
+    return {
+      problem: `has invalid UTF-8 in line ${line}, and is probably in Windows-1252: save it as UTF-8`,
+    };
+  }
+  try {
+    return { sql: new TextDecoder(encoding, { fatal: true }).decode(bytes) };
+  } catch {
+    return { problem: `cannot be decoded as ${encoding}, and may be cut short or too large` };
+  }
+}
+
+/** SQL begins with an ASCII character, which reveals UTF-16 even without a byte order mark. */
+function encodingOf([first, second]: Buffer): string {
+  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'UTF-16LE';
+  return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0) ? 'UTF-16BE' : 'UTF-8';
+}
+
+/** The comments with which dbmate, goose and sql-migrate begin a section. */
+const TOOL_MARKER = /^--+\s*(?:migrate:\s*|\+goose\s+|\+migrate\s+)(up|down)\b/i;
+/** Other tools use a comment that has nothing but the direction. */
+const PLAIN_MARKER = /^--[-=\s]*(up|down)(?:\s+migration)?[-=:\s]*$/i;
+const MAY_HAVE_MARKER = /--[-= \t]{0,80}(?:migrate:|\+goose|\+migrate|down)/i;
+
+interface Marker {
+  readonly at: number;
+  readonly isUp: boolean;
+}
+
+/** Returns the text without its downward sections. */
+export function upwardPartOf(text: string): SqlText {
+  const markers = MAY_HAVE_MARKER.test(text) ? markersOf(text) : [];
+  const [first] = markers;
+  if (first === undefined || markers.every(({ isUp }) => isUp)) return { sql: text };
+  if (!first.isUp && (!markers.some(({ isUp }) => isUp) || hasStatements(text.slice(0, first.at)))) {
+    const line = lineAt(text, first.at);
+    return {
+      problem: `marks a "down" section in line ${line}, but no "up" section before it: mark that too, or reword the comment`,
+    };
+  }
+  let sql = text.slice(0, first.at);
+  const lastUp = markers.findLastIndex(({ isUp }) => isUp);
+  for (const [position, { at, isUp }] of markers.slice(0, lastUp + 1).entries()) {
+    const section = text.slice(at, markers[position + 1]?.at);
+    // The last statement of a section needs no semicolon.
+    sql += isUp ? section : `;${section.replace(/[^\n]+/g, '')}`;
+  }
+  return { sql };
+}
+
+function markersOf(text: string): Marker[] {
+  const comments = [...lineCommentsOf(text)];
+  const matching = (pattern: RegExp): Marker[] =>
+    comments.flatMap(({ comment, at }) => {
+      const direction = pattern.exec(comment)?.[1];
+      const beginsLine = direction && text.slice(text.lastIndexOf('\n', at) + 1, at).trim() === '';
+      return beginsLine ? { at, isUp: direction.toLowerCase() === 'up' } : [];
+    });
+  const ofTools = matching(TOOL_MARKER);
+  return ofTools.length > 0 ? ofTools : matching(PLAIN_MARKER);
+}

@@ -1,0 +1,211 @@
+import { hasStatements, statementsOf, type Token } from '../rules/sql-text.ts';
+import { labelOf, type Step, type StepIdentity } from './steps.ts';
+
+/** A step that the database has had. */
+export interface AppliedStep {
+  /** The identity under which it ran, and then those that its file has had since. Empty if only its position is known. */
+  readonly identities: readonly StepIdentity[];
+  readonly sql?: string | null;
+  /** True for a file that release 0.3.0 mistook for a migration. No member is expected to list it. */
+  readonly isRetired?: boolean;
+}
+
+const NAMES_SHOWN_MAX = 5;
+
+/**
+ * Compares a member's steps with the applied ones. Running a step twice damages data, whereas waiting does not. So
+ * whenever a pending step could be an applied one in another form, there is an `obstacle`, and nothing runs.
+ */
+export class Comparison {
+  /** For each applied step, the position of its file, if the member has it. */
+  readonly matches: (number | undefined)[];
+  /** The positions of the member's steps that have not run. */
+  readonly pending: readonly number[];
+  readonly obstacle: string | null;
+  readonly #applied: readonly AppliedStep[];
+  readonly #steps: readonly Step[];
+  readonly #unmatched: Set<number>;
+  /** The applied steps that have a file with both a name and a text that they are known by. */
+  readonly #exact: ReadonlySet<number>;
+  /** The applied steps without a name, at whose position the member has another text. */
+  readonly #replaced: ReadonlySet<number>;
+
+  constructor(applied: readonly AppliedStep[], steps: readonly Step[]) {
+    this.#applied = applied;
+    this.#steps = steps;
+    this.#unmatched = new Set(steps.keys());
+    this.matches = applied.map(() => undefined);
+    this.#matchByPosition(({ identities }) => identities.length === 0);
+    this.#exact = this.#matchExactly();
+    const edited = this.#matchBy(({ name }) => name);
+    this.#matchBy(({ hash }) => hash);
+    const replaced = this.#matchByPosition(
+      ({ identities }, step) => step.name === null || identities.every(({ name }) => name === null),
+    );
+    this.pending = [...this.#unmatched];
+    this.obstacle = this.#whyRenumbered(edited) ?? this.#whyListChanged(replaced) ?? this.#whyReplaced();
+    this.#replaced = new Set(replaced);
+  }
+
+  /** The identities to add to applied steps, so that a file that is renamed now and edited later is still known. */
+  get aliases(): [applied: number, identity: StepIdentity][] {
+    if (this.obstacle !== null) return [];
+    return this.#applied.flatMap(({ identities }, at) => {
+      const step = this.#fileOf(at);
+      if (step === undefined || this.#exact.has(at) || this.#replaced.has(at)) return [];
+      return step.name === null && identities.length > 0 ? [] : [[at, { name: step.name, hash: step.hash }]];
+    });
+  }
+
+  get warnings(): string[] {
+    const warnings = this.#applied.flatMap(({ identities: [ran] }, at) => {
+      const step = this.#fileOf(at);
+      if (step === undefined || ran === undefined || ran.hash === step.hash) return [];
+      return `migration ${labelOf(step, at)} was edited after it had been applied, and its new text does not run: put the change into a new migration`;
+    });
+    const missing = this.#missing();
+    const latest = this.matches.findLastIndex((match) => match !== undefined);
+    const later = missing.filter((at) => at > latest);
+    if (later.length > 0)
+      warnings.push(
+        `this member lacks the applied ${this.#listOf(later)}, and runs on the later schema, as after a rollback`,
+      );
+    return warnings;
+  }
+
+  /** Returns the name of an applied step, as this member knows it. */
+  labelOf(at: number): string {
+    return labelOf(
+      { name: this.#fileOf(at)?.name ?? this.#applied[at]?.identities.at(-1)?.name ?? null },
+      at,
+    );
+  }
+
+  #fileOf(at: number): Step | undefined {
+    return this.#steps[this.matches[at] ?? -1];
+  }
+
+  #missing(): number[] {
+    return this.#applied.flatMap(({ identities, isRetired }, at) =>
+      this.matches[at] === undefined && identities.length > 0 && !isRetired ? at : [],
+    );
+  }
+
+  /** A step can have two such files, if a merge has brought its old name back. */
+  #matchExactly(): Set<number> {
+    const keyOf = ({ name, hash }: StepIdentity): string | null => name && `${hash} ${name}`;
+    const exact = new Set(this.#matchBy(keyOf));
+    const known = new Set(
+      this.#applied.flatMap(({ identities }) => identities.flatMap((one) => keyOf(one) ?? [])),
+    );
+    for (const at of this.#unmatched)
+      if (known.has(keyOf(this.#steps[at] as Step) ?? '')) this.#unmatched.delete(at);
+    return exact;
+  }
+
+  /** Pairs the remaining steps that have equal keys, in their order. Returns the applied ones among them. */
+  #matchBy(keyOf: (identity: StepIdentity) => string | null): number[] {
+    const candidates = new Map<string | null, number[]>();
+    for (const at of this.#unmatched) {
+      const key = keyOf(this.#steps[at] as Step);
+      if (key !== null) candidates.set(key, [...(candidates.get(key) ?? []), at]);
+    }
+    return this.#missing().filter((at) => {
+      const lists = this.#applied[at]?.identities.map((identity) => candidates.get(keyOf(identity)));
+      return this.#match(at, lists?.findLast((list) => list?.length)?.shift());
+    });
+  }
+
+  #matchByPosition(isEligible: (applied: AppliedStep, step: Step) => boolean): number[] {
+    return this.#applied.flatMap((applied, at) => {
+      const isFree = this.matches[at] === undefined && !applied.isRetired && this.#unmatched.has(at);
+      return isFree && isEligible(applied, this.#steps[at] as Step) && this.#match(at, at) ? at : [];
+    });
+  }
+
+  #match(applied: number, step: number | undefined): boolean {
+    this.matches[applied] = step;
+    return step !== undefined && this.#unmatched.delete(step);
+  }
+
+  /** After `2.sql` has become `3.sql` to make room, the new `2.sql` looks edited, and `3.sql` looks pending. */
+  #whyRenumbered(edited: readonly number[]): string | null {
+    const suspects = [...edited.map((at) => this.matches[at] as number), ...this.pending];
+    const byHash = new Map(suspects.map((at) => [this.#steps[at]?.hash, at]));
+    for (const at of [...edited, ...this.#missing()]) {
+      const holders = this.#applied[at]?.identities.map(({ hash }) => byHash.get(hash));
+      const holder = holders?.find((one) => one !== undefined && one !== this.matches[at]);
+      if (holder === undefined || isBlank(this.#steps[holder] as Step)) continue;
+      return (
+        `migration ${this.#stepLabel(holder)} has the text that was applied as ${this.labelOf(at)}, and one of these names ` +
+        'now stands for another text, so no migration is applied. Restore the names of the applied files, and give a new file a new name'
+      );
+    }
+    return null;
+  }
+
+  /** A step without a name is clearly new only at the end of an otherwise unchanged list. */
+  #whyListChanged(replaced: readonly number[]): string | null {
+    if (this.pending.length === 0) return null;
+    const unnamed = this.pending.find((at) => this.#steps[at]?.name === null);
+    const isInserted = unnamed !== undefined && this.matches.some((match = -1) => match > unnamed);
+    const removed = unnamed === undefined ? undefined : this.#missing()[0];
+    const changed = replaced[0] ?? (isInserted ? unnamed : removed);
+    if (changed === undefined) return null;
+    return (
+      `migration ${changed + 1} is not the one that was applied at its position, so it is unclear which steps are new, and ` +
+      'no migration is applied. Restore the applied steps in their order, and add new ones at the end of the list'
+    );
+  }
+
+  /** A pending step may replace applied ones that are gone: it stands in their place, or has all statements of one. */
+  #whyReplaced(): string | null {
+    const missing = this.#missing();
+    const last = missing.at(-1);
+    if (last === undefined) return null;
+    const successor = this.matches
+      .slice(last)
+      .reduce<number>((least, match = least) => Math.min(least, match), this.#steps.length);
+    for (const at of this.pending) {
+      const statements = new Set(statementKeysOf(this.#steps[at]?.body));
+      const repeated = missing.filter((gone) => isRepeatedIn(statements, this.#applied[gone]?.sql));
+      if (repeated.length === 0 && at > successor) continue;
+      const gone = repeated.length > 0 ? repeated : missing;
+      return (
+        `migration ${this.#stepLabel(at)} may repeat the applied ${this.#listOf(gone)}, which this member lacks, so no ` +
+        `migration is applied. If it is a squash or an edited copy, name it ${this.labelOf(gone.at(-1) as number)}. If it is ` +
+        'new, put the applied files back'
+      );
+    }
+    return null;
+  }
+
+  #stepLabel(at: number): string {
+    return labelOf(this.#steps[at] as Step, at);
+  }
+
+  #listOf(applied: readonly number[]): string {
+    const names = applied.slice(-NAMES_SHOWN_MAX).map((at) => this.labelOf(at));
+    const others = applied.length > names.length ? ` and ${applied.length - names.length} earlier ones` : '';
+    return `${applied.length === 1 ? 'migration' : 'migrations'} ${names.join(', ')}${others}`;
+  }
+}
+
+function isBlank({ body }: Step): boolean {
+  return typeof body === 'string' && !hasStatements(body);
+}
+
+/** Comments, spacing, quoting and case do not count. */
+function* statementKeysOf(sql: unknown): Generator<string> {
+  if (typeof sql !== 'string') return;
+  for (const { tokens } of statementsOf(sql)) yield tokens.map(({ text }: Token) => text).join(' ');
+}
+
+function isRepeatedIn(statements: ReadonlySet<string>, sql: string | null | undefined): boolean {
+  let isRepeated = false;
+  for (const key of statementKeysOf(sql)) {
+    if (!statements.has(key)) return false;
+    isRepeated = true;
+  }
+  return isRepeated;
+}

@@ -1,0 +1,72 @@
+import { sha256 } from '../../platform/digest.ts';
+import { upwardPartOf } from '../files/sql-file.ts';
+import type { SqlMigration } from '../options.ts';
+import { statementsOf } from '../rules/sql-text.ts';
+import { withoutOuterTransaction } from './outer-transaction.ts';
+
+/** What a step is recognized by. */
+export interface StepIdentity {
+  /** The path of its file in the folder, or null for an item of an array. */
+  readonly name: string | null;
+  /** The hash of its upward text. All functions have the same one, because a bundler changes their text. */
+  readonly hash: string;
+}
+
+export interface Step extends StepIdentity {
+  readonly body: SqlMigration;
+  /** Why the step must not run if it is pending, worded to follow its name. */
+  readonly refusal: string | null;
+}
+
+/** One member's migrations. */
+export interface StepList {
+  /** The steps from command format 2 on. */
+  readonly current: readonly Step[];
+  /** The steps in command format 1, which reads files as release 0.3.0 did. A file has the same identity in both. */
+  readonly original: readonly Step[];
+  readonly warnings: readonly string[];
+}
+
+export function stepOf(name: string | null, body: SqlMigration, refusal: string | null = null): Step {
+  if (typeof body !== 'string') return { name, body, refusal, hash: 'function' };
+  return { name, body, refusal, hash: hashOf(body.replace(/\r\n?/g, '\n').trim()) };
+}
+
+export function unnamedSteps(list: readonly SqlMigration[]): StepList {
+  const current = list.map((body) => {
+    const upward = typeof body === 'string' ? upwardPartOf(body) : undefined;
+    return stepOf(null, upward?.sql ?? body, upward?.problem);
+  });
+  const original = current.map((step, at) => ({ ...step, body: list[at] as SqlMigration }));
+  return { current, original, warnings: [] };
+}
+
+/** Returns the name of a step for a message, or its number if it has none. */
+export function labelOf({ name }: Pick<StepIdentity, 'name'>, at: number): string {
+  return name ?? String(at + 1);
+}
+
+export function hashOf(text: string): string {
+  const hash = sha256();
+  hash.update(Buffer.from(text));
+  return hash.finish();
+}
+
+/** Whether the steps from this position on have the same effect in both command formats. */
+export function areReadAlike({ current, original }: StepList, from = 0): boolean {
+  return (
+    current.length === original.length &&
+    original.every((step, at) => at < from || runAlike(step, current[at]))
+  );
+}
+
+/** Whether a step has the intended effect in command format 1. */
+export function runAlike(original: Step, current: Step | undefined): boolean {
+  if (current?.name !== original.name || current.refusal !== null) return false;
+  if (typeof original.body !== 'string' || typeof current.body !== 'string')
+    return original.body === current.body;
+  const [intended] = withoutOuterTransaction([current.body]) as [string];
+  const statements = (sql: string): string =>
+    JSON.stringify(Array.from(statementsOf(sql), ({ tokens }) => tokens));
+  return original.body === intended || statements(original.body) === statements(intended);
+}
