@@ -30,7 +30,7 @@ export async function tryStateMachines(docs, first) {
 /**
  * Performs the main tasks in docs/guide/operations.md and docs/guide/backup-and-recovery.md without TLS,
  * on a cluster that already holds data.
- * `npm run campaign:operations` performs all of them, with TLS and under load.
+ * `npm run campaign operations` performs all of them, with TLS and under load.
  */
 export async function tryOperations(docs, project) {
   const page = join(docs, 'guide', 'operations.md');

@@ -2,7 +2,7 @@
 // and assert nothing.
 import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
+import { Command } from 'commander';
 import { benchBuilds } from './builds.ts';
 import { benchBusyApp } from './busy-app.ts';
 import { benchCalls } from './calls.ts';
@@ -33,22 +33,6 @@ import { benchToxiproxy } from './toxiproxy.ts';
  * The directory for benchmark data. It is inside the checkout, so the benchmarks measure the checkout's disk.
  */
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
-/** README.md describes these flags with their sections: `calls`, `coordination`, `limits`, `builds` and `peers`. */
-const { values: flags, positionals } = parseArgs({
-  options: {
-    part: { type: 'string', multiple: true },
-    case: { type: 'string', multiple: true },
-    heap: { type: 'boolean' },
-    short: { type: 'boolean' },
-    other: { type: 'string' },
-    publish: { type: 'boolean' },
-    from: { type: 'string' },
-  },
-  allowPositionals: true,
-});
-if (flags.heap) process.env[HEAP_VARIABLE] = '2000000';
-const parts = flags.part ?? COORDINATION_PARTS;
-const cases = flags.case?.flatMap((names) => names.split(',')) ?? LIMIT_CASE_NAMES;
 const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>> = {
   core: () => benchCore(),
   calls: () => benchCalls(flags.other),
@@ -79,8 +63,36 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   simulator: () => benchSimulator(),
   toxiproxy: () => benchToxiproxy(),
 };
-const requested = new Map(positionals.map((argument) => parseSection(argument)));
-const unknown = [...requested.keys()].filter((name) => !(name in sections));
+const addTo = (names: string, earlier: string[] = []): string[] => [...earlier, ...names.split(',')];
+const program = new Command('npm run bench --')
+  .description(
+    'Run the benchmarks. They assert nothing. bench/README.md describes each section and its size.',
+  )
+  .argument('[section[=size]...]', `${Object.keys(sections).join(', ')} (default: all)`)
+  .option('--part <names>', `the parts of coordination: ${COORDINATION_PARTS.join(', ')}`, addTo)
+  .option('--case <names>', `the cases of limits: ${LIMIT_CASE_NAMES.join(', ')}`, addTo)
+  .option('--heap', 'first allocate two million objects in each process, as an application would')
+  .option('--short', 'run coordination and peers briefly, for rough figures')
+  .option('--other <checkout>', 'the built checkout with which builds and calls compare this one')
+  .option('--publish', 'write the results of peers into the documentation')
+  .option('--from <file>', 'take the results of peers from this file instead of measuring')
+  .showHelpAfterError('See `npm run bench -- --help` for usage.')
+  .exitOverride(({ exitCode }) => process.exit(exitCode && 2))
+  .parse();
+const flags = program.opts<{
+  part?: string[];
+  case?: string[];
+  heap?: boolean;
+  short?: boolean;
+  other?: string;
+  publish?: boolean;
+  from?: string;
+}>();
+if (flags.heap) process.env[HEAP_VARIABLE] = '2000000';
+const parts = flags.part ?? COORDINATION_PARTS;
+const cases = flags.case ?? LIMIT_CASE_NAMES;
+const requested = new Map(program.args.map((argument) => parseSection(argument)));
+const unknown = [...requested.keys()].filter((name) => !Object.hasOwn(sections, name));
 if (unknown.length > 0) {
   console.error(`unknown section ${unknown.join(', ')}; expected one of ${Object.keys(sections).join(', ')}`);
   process.exitCode = 2;

@@ -4,9 +4,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
+import { runPrograms } from './support/doc-programs.ts';
 import { temporaryFolder } from './support/folders.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
+
+it('the programs in the README do what they show', () => runPrograms('README.md'));
 
 it('the code examples in doc comments run in sequence without errors', async () => {
   const files = [

@@ -1,5 +1,5 @@
 import { Command, CommanderError } from 'commander';
-import { type ArgumentsOf, addCommand, type CommandDefinition } from '../cli/command.ts';
+import { type ArgumentsOf, addCommand, type CommandDefinition, findCommand } from '../cli/command.ts';
 import type { CliEnvironment } from '../cli/environment.ts';
 import { type ExitCode, exitCode } from '../cli/exit-code.ts';
 import { nodeEnvironment } from '../cli/node-environment.ts';
@@ -7,7 +7,7 @@ import { tuneV8ForShortRuns } from '../lab/short-runs.ts';
 
 /**
  * Runs a contributor's command in this process, with the option syntax and exit codes of `kontiki`. The name
- * of the definition is the name of its npm script.
+ * of the definition is the name of its npm script, followed by the script's argument if it has one.
  */
 export async function runTool<Definition extends CommandDefinition>(
   definition: Definition,
@@ -15,12 +15,14 @@ export async function runTool<Definition extends CommandDefinition>(
 ): Promise<void> {
   tuneV8ForShortRuns();
   const program = new Command('npm run').exitOverride();
+  const words = definition.name.split(' ');
+  for (const script of words.slice(0, -1)) program.command(script);
   addCommand(program, definition, async (args) => {
     process.exitCode = await run(args, nodeEnvironment());
   });
-  program.commands[0]?.usage('-- [options]').showHelpAfterError(usageHint(definition));
+  findCommand(program, words)?.usage('-- [options]').showHelpAfterError(usageHint(definition));
   try {
-    await program.parseAsync([definition.name, ...process.argv.slice(2)], { from: 'user' });
+    await program.parseAsync([...words, ...process.argv.slice(2)], { from: 'user' });
   } catch (error) {
     if (error instanceof CommanderError) process.exitCode = error.exitCode && exitCode.badInput;
     else {

@@ -11,11 +11,12 @@ import { MemberFailed } from 'kontiki/service';
 import { Registry } from 'prom-client';
 import { build } from 'rolldown';
 import { expect, it } from 'vitest';
+import { sqliteDriverName } from '../../bench/support/sqlite-driver.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { gate } from '../support/waiting.ts';
 import { COUNTER, DIST, endpointsOf, moduleWith, started } from './support.ts';
 
-const driver = createRequire(import.meta.url).resolve('@photostructure/sqlite');
+const driver = createRequire(import.meta.url).resolve(sqliteDriverName);
 const run = promisify(execFile);
 const PATIENTLY = { timeout: 60_000 };
 

@@ -13,7 +13,7 @@ import { startKontiki } from './kontiki-store.ts';
 import type { Operation, Outcome, Store } from './operations.ts';
 
 const definition = {
-  name: 'campaign:etcd',
+  name: 'campaign etcd',
   description:
     'Send the same random operations to kontiki/coordination and to a real etcd, and compare the results.',
   parameters: {

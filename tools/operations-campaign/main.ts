@@ -12,7 +12,7 @@ import { expectWrites, Load } from './load.ts';
 import { Project } from './project.ts';
 
 const definition = {
-  name: 'campaign:operations',
+  name: 'campaign operations',
   description: "Run the guide's commands for operators against real processes, with TLS and under load.",
   parameters: {
     '--pause <duration>': { help: 'pause of each of the 8 writers between two writes', default: '25ms' },

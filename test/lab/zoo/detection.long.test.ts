@@ -300,7 +300,7 @@ it('every deliberate bug (mutant) that `kontiki zoo` skips by default has a test
   const tested = [...scenarioCases, ...certificationCases, ...sqliteCases].map(({ mutant }) => mutant);
   const skipped = mutants.filter(({ testOnly }) => testOnly).map(({ name }) => name);
   expect(skipped).not.toEqual([]);
-  // `npm run campaign:hosts` and `npm run campaign:sql` require that all of these mutants are detected.
+  // `npm run campaign hosts` and `npm run campaign sql` require that all of these mutants are detected.
   const inCampaign = [...placementMutants, ...sqlDatabaseMutants].map(({ name }) => name);
   expect([...tested, reportMutant, ...inCampaign]).toEqual(expect.arrayContaining(skipped));
 });

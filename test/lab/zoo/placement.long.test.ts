@@ -11,7 +11,7 @@ it('operations on hosts under faults violate nothing, and the same seed gives th
   expect((await runPlacement(1)).digest).toBe(result.digest);
 });
 
-// `npm run campaign:hosts` searches for all the mutants.
+// `npm run campaign hosts` searches for all the mutants.
 it('a simulation of operations on hosts detects interrupted-move-leaves-its-learner', async () => {
   expect(await firstPlacementViolation('interrupted-move-leaves-its-learner', 30)).not.toBeNull();
 });

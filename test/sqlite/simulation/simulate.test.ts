@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { simulateSql } from './simulate.ts';
 
-// `npm run campaign:sql` runs more and longer simulations, and checks that they detect the mutants.
+// `npm run campaign sql` runs more and longer simulations, and checks that they detect the mutants.
 it.each([
   ['nodes', 1],
   ['hosts', 2],

@@ -1,10 +1,19 @@
+// The second half of `npm run build`. It calls the bundler's API, whose command line would list every file.
+import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import { defineConfig, type Plugin, rolldown } from 'rolldown';
-import manifest from './package.json' with { type: 'json' };
+import { build, type Plugin, rolldown } from 'rolldown';
 
+interface EntryPoint {
+  readonly default: string;
+  readonly require: { readonly 'node-addons': string };
+}
+
+const manifest: { exports: Record<string, EntryPoint | string> } = JSON.parse(
+  readFileSync('package.json', 'utf8'),
+);
 const entryPoints = Object.values(manifest.exports).filter((entry) => typeof entry !== 'string');
 
-export default defineConfig([
+await build([
   // The CommonJS build is for Jest, which cannot `require` an ES module. All other loaders must get the ES
   // modules, or a program could have two copies of each class. In the package's `exports`, `module-sync` and
   // `bun` match the runtimes first, and bundlers do not set `node-addons`, the condition that selects this build.

@@ -1,0 +1,30 @@
+name: campaigns
+on:
+  schedule:
+    - cron: '17 2 * * 0'
+  workflow_dispatch:
+permissions:
+  contents: read
+
+jobs:
+  campaign:
+    strategy:
+      fail-fast: false
+      matrix:
+        name: [randomized, fuzzer, clusters, sqlite, sql, service, hosts, etcd, operations]
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          # The rolling upgrades build the earlier releases from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+          cache: npm
+      - if: matrix.name == 'etcd'
+        run: sudo apt-get update && sudo apt-get install --yes etcd-server
+      - run: npm ci
+      - run: npm run campaign -- ${{ matrix.name }}

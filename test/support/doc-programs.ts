@@ -1,0 +1,103 @@
+// Runs the programs in the documentation as they are printed. CONTRIBUTING.md has the rules for authors.
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { transformSync } from 'rolldown/utils';
+import { expect, onTestFinished } from 'vitest';
+import { temporaryFolder } from './folders.ts';
+
+export interface Block {
+  readonly line: number;
+  readonly code: string;
+  readonly language: string;
+  /** The file name that the paragraph before the block gives with "Save this as". */
+  readonly name: string | undefined;
+  /** The lines that the block's comments say it prints. */
+  readonly output: string[];
+  readonly isServer: boolean;
+  readonly isSetup: boolean;
+}
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+
+export function blocksOf(page: string): Block[] {
+  const text = page.replaceAll('\r', '');
+  return [...text.matchAll(/^([ >]*)(```+|~~~+) *(\w*)(.*)\n([\s\S]*?)^\1\2$/gm)].map((match) => {
+    const [, , , language = '', flags = '', code = ''] = match;
+    const before = text.slice(0, match.index);
+    const paragraph = before.trimEnd().split('\n\n').at(-1) ?? '';
+    return {
+      line: before.split('\n').length,
+      code,
+      language: language.toLowerCase(),
+      name: /\bsave\s+(?:this|it)\s+as\s+`([\w-][\w./-]*)`/i.exec(paragraph)?.[1],
+      output: [...code.matchAll(/console\.log\(.*; \/\/ (.*)/g)].map(([, line = '']) => line),
+      isServer: flags.trim() === 'server',
+      isSetup: flags.trim() === 'setup',
+    };
+  });
+}
+
+export const isScript = ({ language }: Block): boolean =>
+  /^([cm]?[jt]sx?|javascript|typescript)$/.test(language);
+export const isTest = ({ code }: Block): boolean => code.includes("from 'node:test'");
+export const isProgram = (block: Block): boolean =>
+  isScript(block) && (block.output.length > 0 || isTest(block));
+
+/** Node.js 20 has no `node:sqlite`, so the programs, their workers and their child processes get a port of it. */
+const SQLITE_PORT = '@photostructure/sqlite';
+const RESOLVE_SQLITE_PORT = `const Module = require('node:module');
+  const resolve = Module._resolveFilename;
+  Module._resolveFilename = (name, ...rest) => resolve(name === 'node:sqlite' ? '${SQLITE_PORT}' : name, ...rest);`;
+
+function save(folder: string, { code, language, line, name }: Block): string {
+  const file = join(folder, name ?? `line-${line}.${language === 'cjs' ? 'cjs' : 'mjs'}`);
+  let text = /^(m?ts|typescript)$/.test(language) ? transformSync('block.ts', code).code : code;
+  if (!isBuiltin('node:sqlite')) text = text.replace(/from ['"]node:sqlite['"]/, `from '${SQLITE_PORT}'`);
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, text);
+  return file;
+}
+
+async function run(file: string, block: Block, folder: string, place: string): Promise<void> {
+  const env: NodeJS.ProcessEnv = { PORT: '0' };
+  // A user's shell has none of the variables that configure Kontiki or the test runner.
+  for (const [name, value] of Object.entries(process.env))
+    if (!/^(KONTIKI|KUBERNETES|NODE)_|^PORT$|_COLOR$/.test(name)) env[name] = value;
+  if (!isBuiltin('node:sqlite')) {
+    writeFileSync(join(folder, 'sqlite-port.cjs'), RESOLVE_SQLITE_PORT);
+    env.NODE_OPTIONS = `--require ${JSON.stringify(join(folder, 'sqlite-port.cjs'))}`;
+  }
+  const child = spawn(process.execPath, [file], { cwd: folder, env });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  let [stdout, stderr] = ['', ''];
+  child.stderr.on('data', (chunk) => (stderr += chunk));
+  child.stdout.on('data', (chunk) => {
+    stdout += chunk;
+    if (block.isServer && !child.killed && stdout.split('\n').length > block.output.length) child.kill();
+  });
+  const [code] = await once(child, 'close');
+  // On Windows, a process cannot handle SIGTERM.
+  const wasTerminated = child.killed && process.platform === 'win32';
+  expect(code, `${place}\n${stdout}${stderr}`).toBe(wasTerminated ? null : 0);
+  if (!isTest(block)) expect(stdout.trimEnd().split('\n'), place).toEqual(block.output);
+}
+
+/** Runs the programs of a page in their order, and in one folder. */
+export async function runPrograms(page: string): Promise<void> {
+  const blocks = blocksOf(readFileSync(join(root, page), 'utf8'));
+  expect(blocks.some(isProgram), `${page} has a program`).toBe(true);
+  // Use a directory inside the package, so that `kontiki` resolves to the built package as it does for users.
+  const folder = temporaryFolder(join(root, 'dist'));
+  for (const { code } of blocks.filter(({ isSetup }) => isSetup)) {
+    const args = code.replace('npx kontiki', '').trim().split(' ');
+    execFileSync(process.execPath, [join(root, 'dist/cli/main.js'), ...args], { cwd: folder });
+  }
+  for (const block of blocks.filter((block) => block.name !== undefined || isProgram(block))) {
+    const file = save(folder, block);
+    if (isProgram(block)) await run(file, block, folder, `${page}:${block.line}`);
+  }
+}

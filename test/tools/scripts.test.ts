@@ -1,0 +1,27 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { parse } from 'yaml';
+
+const root = join(import.meta.dirname, '../..');
+const run = (...args: string[]) => spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' });
+
+it('the scheduled workflow runs every campaign', () => {
+  const { jobs } = parse(readFileSync(join(root, '.github/workflows/campaigns.yml'), 'utf8'));
+  const names = run('dist/tools/campaign.js', '--help').stdout.match(/(?<=^ {2})\w+/gm);
+  expect(jobs.campaign.strategy.matrix.name).toEqual(names);
+});
+
+it.each([
+  ['dist/tools/campaign.js etcd --help', 0, 'Usage: npm run campaign etcd -- [options]'],
+  ['dist/tools/campaign.js sequel', 2, 'There is no campaign "sequel"'],
+  ['dist/tools/quick.js --since no-such-branch', 2, 'no common ancestor with "no-such-branch"'],
+  ['dist/bench/main.js --help', 0, 'disk-state'],
+  ['dist/bench/main.js --fast', 2, "unknown option '--fast'"],
+  ['dist/bench/main.js constructor', 2, 'unknown section constructor'],
+])('%s exits with code %i', (command, code, text) => {
+  const { status, stdout, stderr } = run(...command.split(' '));
+  expect(stdout + stderr).toContain(text);
+  expect(status).toBe(code);
+});
