@@ -1,0 +1,142 @@
+import type { RaftHost } from '../../../../src/host/raft-host.ts';
+import { channels, type EventMessage } from '../../../../src/node/base/channels.ts';
+import type { Observation } from '../../../../src/node/base/observation.ts';
+import type { NodeId } from '../../../../src/raft/identity.ts';
+import { Member } from '../../../../src/service/member.ts';
+import type { MemberModule, ServiceGroup, ServiceOptions } from '../../../../src/service/options.ts';
+import type { MemberPlatform, ServicePlatform } from '../../../../src/service/platform.ts';
+import { type Service, startOn } from '../../../../src/service/service.ts';
+import { fileStorage } from '../../../../src/storage/index.ts';
+import type { SimulatedProcess } from '../engine/process.ts';
+import type { Hardware } from '../hardware.ts';
+import type { SimulatedNetwork } from '../network/network.ts';
+import { simulatedTransport } from '../network/transport.ts';
+import { simulatedChannel } from './ports.ts';
+import type { SqlFiles } from './sql-files.ts';
+import { type EnterThread, SimulatedThread } from './thread.ts';
+
+/** The machine on which one instance of a service runs. All of it outlives the instance's processes. */
+export interface ServiceMachine {
+  readonly id: NodeId;
+  /** The ids of all members. */
+  readonly members: readonly NodeId[];
+  readonly hardware: Hardware;
+  readonly network: SimulatedNetwork;
+  readonly sqlFiles: SqlFiles;
+  readonly enter?: EnterThread;
+  readonly observe?: ((group: ServiceGroup, observation: Observation) => void) | undefined;
+}
+
+/** The options of `start` that do not depend on the machine. */
+export type SimulatedServiceOptions = Pick<
+  ServiceOptions,
+  'sql' | 'node' | 'coordinator' | 'storage' | 'logger'
+> & {
+  readonly module?: MemberModule | undefined;
+};
+
+/** The member's directory on the simulated disk. */
+export const SERVICE_DIRECTORY = '/kontiki-service';
+
+export const serviceAddress = (id: NodeId): string => `${id}:7100`;
+
+const silentLogger = { info() {}, warn() {}, error() {} };
+
+/**
+ * The production `Service` and its member in a simulated process. Pause or kill that process to strike the whole instance,
+ * and kill it at the end of a run, which releases its resources.
+ */
+export class ServiceProcess {
+  readonly process: SimulatedProcess;
+  /** The application's thread. */
+  readonly app: SimulatedThread;
+  /** The member's thread. */
+  readonly worker: SimulatedThread;
+  /** The path of the member's messages to the application. Pause it to hold back the answers to calls. */
+  readonly answers: SimulatedThread;
+  readonly #machine: ServiceMachine;
+  #member: Member | null = null;
+
+  constructor(machine: ServiceMachine, process: SimulatedProcess) {
+    const {
+      hardware: { clock },
+      enter,
+    } = machine;
+    this.#machine = machine;
+    this.process = process;
+    this.app = new SimulatedThread(process, 'app', clock, enter);
+    this.worker = new SimulatedThread(process, 'worker', clock, enter);
+    this.answers = new SimulatedThread(this.app, 'answers', clock);
+    process.onKill(() => machine.sqlFiles.onKilled());
+  }
+
+  /** Null until the member has opened its host. */
+  get host(): RaftHost | null {
+    return this.#member?.host ?? null;
+  }
+
+  /** Does what `start` of `kontiki/service` does. Call it once, on the application's thread. */
+  start<Value>({ module = {}, ...options }: SimulatedServiceOptions): Promise<Service<Value>> {
+    const { id, members } = this.#machine;
+    const platform: ServicePlatform = {
+      clock: this.app.clock,
+      random: this.app.random.stream('clients'),
+      variables: {},
+      processName: this.process.name,
+      channel: () => simulatedChannel(this.answers, this.worker),
+      startMember: (port, settings) =>
+        void this.worker.run(() => {
+          this.#member = new Member(port, settings, this.#observed(module), this.#memberPlatform());
+          return this.#member.run();
+        }),
+    };
+    return startOn(platform, {
+      logger: silentLogger,
+      ...options,
+      id,
+      endpoints: members.map((member) => `${member}=${serviceAddress(member)}`),
+      directory: SERVICE_DIRECTORY,
+      insecure: true,
+      // Only this setting allows the module to be an object. The platform decides where the member runs.
+      thread: 'main',
+      module,
+    });
+  }
+
+  #observed(module: MemberModule): MemberModule {
+    const { observe } = this.#machine;
+    if (observe === undefined) return module;
+    const node: MemberModule['node'] = (group) => {
+      const options = module.node?.(group);
+      const observer = (observation: Observation): void => {
+        options?.observer?.(observation);
+        if (this.worker.alive) observe(group, observation);
+      };
+      return { ...options, observer };
+    };
+    return { ...module, node };
+  }
+
+  #memberPlatform(): MemberPlatform {
+    const { id, hardware, network, sqlFiles } = this.#machine;
+    const { worker } = this;
+    return {
+      host: { clock: worker.clock, random: worker.random.stream('host') },
+      // The directory in the options has the form of this operating system's paths.
+      fileStorage: (options) =>
+        fileStorage({ ...options, directory: SERVICE_DIRECTORY, platform: hardware.platformFor(worker) }),
+      sqlDatabase: (options) => sqlFiles.open(worker, options),
+      transport: () => simulatedTransport(network, worker, id, serviceAddress(id)),
+      subscribe(listener) {
+        // All simulated threads share the real thread's channel.
+        const onMessage = (message: unknown): void => {
+          if (worker.isExecuting) listener(message as EventMessage);
+        };
+        const unsubscribe = (): void => channels.event.unsubscribe(onMessage);
+        channels.event.subscribe(onMessage);
+        worker.onKill(unsubscribe);
+        return unsubscribe;
+      },
+    };
+  }
+}

@@ -1,0 +1,154 @@
+/**
+ * Lets a real SQLite run in a simulated process. Its files are real, but each operation on them is carried out at once
+ * and completes after a virtual delay. So the order of events depends only on the seed, and a kill can fall between any
+ * two. The faults of the simulated disk do not reach these files, and a power cut loses none of their writes.
+ */
+
+import { EventEmitter } from 'node:events';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Disk, DiskFile } from '../../../../src/platform/disk.ts';
+import type { ChildProcess } from '../../../../src/platform/node-processes.ts';
+import { answerQueries } from '../../../../src/sqlite/database/answer-queries.ts';
+import { DEFAULT_DRIVER, loadDriver } from '../../../../src/sqlite/database/driver-module.ts';
+import {
+  type SqlDatabase,
+  type SqlDatabaseOptions,
+  sqlDatabaseOn,
+} from '../../../../src/sqlite/database/machine.ts';
+import type { WireStatement } from '../../../../src/sqlite/database/protocol.ts';
+import type { Connect, DriverConnection } from '../../../../src/sqlite/driver.ts';
+import type { SimulatedRandom } from '../engine/random.ts';
+import type { SimulatedThread } from './thread.ts';
+
+/** The SQL database of one machine, which outlives the machine's processes. */
+export class SqlFiles {
+  #root: string | null = null;
+  /** The functions that close the connections and files that are open. */
+  readonly #closers = new Set<() => void>();
+
+  open(thread: SimulatedThread, options: SqlDatabaseOptions): SqlDatabase {
+    const access = new FileAccess(thread, loadDriver(options.driver ?? DEFAULT_DRIVER), this.#closers);
+    const { disk, connect, fork } = access;
+    this.#root ??= fs.mkdtempSync(join(tmpdir(), 'kontiki-sql-'));
+    const directory = join(this.#root, 'current');
+    return sqlDatabaseOn({ clock: thread.clock, disk, connect, fork }, { ...options, directory });
+  }
+
+  /** Leaves the files as the kill of their process found them. Closing a connection changes them, so they are copied first. */
+  onKilled(): void {
+    if (this.#root === null || this.#closers.size === 0) return;
+    const [current, image] = [join(this.#root, 'current'), join(this.#root, 'image')];
+    fs.cpSync(current, image, { recursive: true, filter: (path) => !path.endsWith('-shm') });
+    this.#closeAll();
+    fs.rmSync(current, { recursive: true });
+    fs.renameSync(image, current);
+  }
+
+  /** Deletes the files. No process may use them afterwards, except through a new `open`. */
+  delete(): void {
+    this.#closeAll();
+    if (this.#root !== null) fs.rmSync(this.#root, { recursive: true, force: true });
+    this.#root = null;
+  }
+
+  #closeAll(): void {
+    for (const close of [...this.#closers].reverse()) close();
+    this.#closers.clear();
+  }
+}
+
+/** One thread's access to real files and connections. */
+class FileAccess {
+  readonly #thread: SimulatedThread;
+  readonly #random: SimulatedRandom;
+  readonly #driver: Connect;
+  readonly #closers: Set<() => void>;
+
+  constructor(thread: SimulatedThread, driver: Connect, closers: Set<() => void>) {
+    this.#thread = thread;
+    this.#random = thread.random.stream('sqlite');
+    this.#driver = driver;
+    this.#closers = closers;
+  }
+
+  readonly connect = (path: string): DriverConnection => {
+    const connection = this.#driver(path);
+    return Object.defineProperty(connection, 'close', {
+      value: this.#held(connection.close.bind(connection)),
+    });
+  };
+
+  /** Starts a query process. Like a real one, it can see the commands that were applied after the query was sent. */
+  readonly fork = (_module: string, [, path = '']: readonly string[]): ChildProcess => {
+    const [child, connection] = [new EventEmitter(), this.connect(path)];
+    const answer = answerQueries(connection);
+    let isKilled = false;
+    this.#delay(() => child.emit('message', 'ready'));
+    return Object.assign(child, {
+      send: (statements: WireStatement[]) =>
+        this.#delay(() => isKilled || child.emit('message', answer(statements))),
+      kill: () => {
+        isKilled = true;
+        connection.close();
+        this.#delay(() => child.emit('exit', null, 'SIGKILL'));
+      },
+    }) as unknown as ChildProcess;
+  };
+
+  readonly disk: Disk = {
+    open: (path, { create, exclusive } = {}) => {
+      const { O_RDWR, O_CREAT, O_EXCL } = fs.constants;
+      const flags = O_RDWR | (create ? O_CREAT : 0) | (exclusive ? O_EXCL : 0);
+      return this.#later(() => this.#fileOf(fs.openSync(path, flags)));
+    },
+    list: (directory) => this.#later(() => fs.readdirSync(directory).sort()),
+    makeDirectory: (directory) => this.#later(() => void fs.mkdirSync(directory, { recursive: true })),
+    rename: (from, to) => this.#later(() => fs.renameSync(from, to)),
+    remove: (path) => this.#later(() => fs.unlinkSync(path)),
+    removeDirectory: (directory) => this.#later(() => fs.rmdirSync(directory)),
+    syncDirectory: () => this.#later(() => {}),
+    space: () => this.#later(() => ({ freeBytes: 2 ** 40, totalBytes: 2 ** 40 })),
+    lock: () => this.#later(() => ({ release: () => this.#later(() => {}) })),
+  };
+
+  #fileOf(fd: number): DiskFile {
+    const close = this.#held(() => fs.closeSync(fd));
+    const write: DiskFile['write'] = (offset, data) =>
+      this.#later(() => void fs.writeSync(fd, data, 0, data.length, offset));
+    return {
+      size: () => this.#later(() => fs.fstatSync(fd).size),
+      read: (offset, length) => {
+        const bytes = Buffer.alloc(length);
+        return this.#later(() => bytes.subarray(0, fs.readSync(fd, bytes, 0, length, offset)));
+      },
+      write,
+      append: (data) => write(fs.fstatSync(fd).size, data),
+      truncate: (length) => this.#later(() => fs.ftruncateSync(fd, length)),
+      sync: () => this.#later(() => {}),
+      close: () => this.#later(close),
+    };
+  }
+
+  /** Registers a resource, and returns the function that closes it once. */
+  #held(close: () => void): () => void {
+    this.#closers.add(close);
+    return () => {
+      if (this.#closers.delete(close)) close();
+    };
+  }
+
+  async #later<Result>(operation: () => Result): Promise<Result> {
+    // The microtasks of a thread can outlast its kill, and must not change the files of its successor.
+    if (!this.#thread.alive) return new Promise(() => {});
+    const result = operation();
+    await new Promise<void>((resolve) => this.#delay(resolve));
+    return result;
+  }
+
+  #delay(callback: () => void): void {
+    const delayUs = this.#random.integer(50, this.#random.chance(20) ? 50_000 : 500);
+    this.#thread.schedule(delayUs, 'sqlite', 'input', callback);
+  }
+}
