@@ -1,0 +1,59 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { RaftNode } from 'kontiki';
+import { readMigrations, type SqlMigration, sqliteStateMachine } from 'kontiki/sqlite';
+import { memoryStorage } from 'kontiki/storage';
+import { memoryNetwork } from 'kontiki/transport';
+import { expect, it } from 'vitest';
+import { connectSqlite as connect } from '../../../bench/support/sqlite-driver.ts';
+import { temporaryFolder } from '../../support/folders.ts';
+import { membersOf } from '../../support/replicas.ts';
+import { FIRST, step } from './deployments.ts';
+
+/** Returns a function that starts one member with these steps, activates the last, and returns those that have run. */
+function member(directory = temporaryFolder()) {
+  const storage = memoryStorage();
+  return async (migrations: SqlMigration[]) => {
+    const query = (db) => db.prepare('SELECT step FROM runs').raw().all().flat();
+    const node = await RaftNode.open({
+      id: 'n1',
+      bootstrap: { members: membersOf(['n1']) },
+      storage,
+      transport: memoryNetwork().transport('n1'),
+      raft: { electionTimeoutMinMs: 100, electionTimeoutMaxMs: 200, heartbeatIntervalMs: 20 },
+      requestTimeoutMs: 60_000,
+      stateMachine: sqliteStateMachine({ directory, connect, migrations, apply() {}, query }),
+    });
+    node.on('migration-warning', () => {}).on('state-rebuilt', () => {});
+    try {
+      await node.ready();
+      await node.activateVersion(migrations.length);
+      return await node.read(null);
+    } finally {
+      await node.close();
+    }
+  };
+}
+
+it('sqliteStateMachine activates nothing while its applied steps have shifted', async () => {
+  const deploy = member();
+  await deploy([FIRST, step('a')]);
+  for (const _start of [1, 2])
+    await expect(deploy([FIRST, step('b'), step('a')])).rejects.toThrow('skipped or repeated');
+  expect(await deploy([FIRST, step('a'), step('b')])).toEqual(['a', 'b']);
+});
+
+it.each([FIRST, `-- migrate:up\n${FIRST};\n-- migrate:down\nDROP TABLE runs`])(
+  'sqliteStateMachine runs no "down" section after %j, also when it replays its log',
+  async (first) => {
+    const [folder, directory] = [temporaryFolder(), temporaryFolder()];
+    const deploy = member(directory);
+    writeFileSync(join(folder, '1.sql'), first);
+    expect(await deploy(readMigrations(folder))).toEqual([]);
+    writeFileSync(join(folder, '2.sql'), `-- migrate:up\n${step('up')}-- migrate:down\n${step('down')}`);
+    const steps = [...readMigrations(folder), (db) => db.exec(step('code'))];
+    expect(await deploy(steps)).toEqual(['up', 'code']);
+    rmSync(directory, { recursive: true });
+    expect(await deploy(steps)).toEqual(['up', 'code']);
+  },
+);
