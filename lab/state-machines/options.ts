@@ -58,6 +58,11 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
    */
   readonly state?: (machine: Machine) => unknown;
   /**
+   * Whether to fail if the state machine uses something that can differ between servers, such as the clock or the
+   * locale, although no result changed. Default: false, which makes each such use a warning.
+   */
+  readonly failOnNondeterminism?: boolean;
+  /**
    * The real time that the whole test may take, in milliseconds, including shrinking a failure. Default:
    * 4,000, because test runners time out after 5 s.
    */
@@ -112,8 +117,8 @@ export interface UnderFaultsReport {
   /** The total number of faults injected into the clusters. */
   readonly faults: number;
   /**
-   * The reasons why the test has shown little, such as too few commands. Absent if there are none. They are also
-   * emitted as a process warning.
+   * The reasons why the test has shown little, such as too few commands, and each use of something that can differ
+   * between servers. Absent if there are none. They are also emitted as process warnings.
    */
   readonly warnings?: readonly string[];
 }

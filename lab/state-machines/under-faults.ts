@@ -7,7 +7,7 @@ import { type ClusterSearch, generateTrial, shrinkTrial } from './cluster/search
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
 import { StateMachineAtFault } from './fault.ts';
 import { interceptTimeAndRandomness } from './instance/environment.ts';
-import { Instance } from './instance/instance.ts';
+import { BLANK, Instance } from './instance/instance.ts';
 import { QueryWaits, Subject } from './instance/subject.ts';
 import { doQueriesWaitForCommands } from './instance/waiting-queries.ts';
 import {
@@ -18,12 +18,13 @@ import {
 } from './options.ts';
 import { realNow } from './real-clock.ts';
 import { clusterReplay, parseReplay } from './replay.ts';
-import { faultOf, firstTrial, searchStandalone } from './standalone/search-standalone.ts';
+import { faultOf, firstTrial, longTrial, searchStandalone } from './standalone/search-standalone.ts';
 import { validateOptions } from './validate-options.ts';
-import { warningsOf } from './warnings.ts';
+import { SEQUENCES, warningsOf } from './warnings.ts';
 
 const TIME_MS = 4_000;
-const SEQUENCES = 200;
+/** The long test case costs about as much as this many random ones. */
+const LONG_CASE_COST = 6;
 /**
  * The fraction of the time budget after which testing without a cluster stops. The other `_UNTIL` constants
  * are the deadlines of the later phases. The time after the cluster phase is reserved for shrinking a
@@ -80,15 +81,19 @@ class Trials {
     this.#options = options;
     this.#subject = subject;
     const [one, other] = [
-      new Instance(this.#subject, 1, { version: 1 }),
-      new Instance(this.#subject, 2, { version: 1 }),
+      new Instance(this.#subject, 1, { version: BLANK }),
+      new Instance(this.#subject, 2, { version: BLANK }),
     ];
     const previous = this.#subject.hasPrevious ? [1, 2] : [];
     this.#subject.compareVersions(
       one.machine,
-      previous.map((number) => new Instance(this.#subject, number, { code: 'previous', version: 1 }).machine),
+      previous.map(
+        (number) => new Instance(this.#subject, number, { code: 'previous', version: BLANK }).machine,
+      ),
     );
     this.#subject.compareNewInstances(one.machine, other.machine);
+    // The first instance was created before it was known whether the state machine has files.
+    subject.uses.clear();
     if (subject.isPersistent && takesQueryContext(one.machine)) subject.queriesWait = true;
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
     const noArguments = one.machine.query.length === 0 ? fc.constant(undefined) : null;
@@ -113,16 +118,22 @@ class Trials {
     }
     const report = { seed: this.#seed, ...this.#tried };
     const warnings = this.#options.replay === undefined ? this.#warnings() : [];
-    if (warnings.length === 0) return report;
-    emitWarning(`underFaults passed, but tested little: ${warnings.join('; ')}.`, {
-      code: 'KONTIKI_TESTED_LITTLE',
-    });
-    return { ...report, warnings };
+    if (warnings.length > 0)
+      emitWarning(`underFaults passed, but tested little: ${warnings.join('; ')}.`, {
+        code: 'KONTIKI_TESTED_LITTLE',
+      });
+    const uses = this.#subject.uses.describe();
+    if (uses.length > 0)
+      emitWarning('underFaults passed, but the state machine uses values that can differ between servers.', {
+        code: 'KONTIKI_NONDETERMINISM',
+        detail: [...uses, 'If they can affect the state or a result, put them into the command.'].join('\n'),
+      });
+    return warnings.length + uses.length === 0 ? report : { ...report, warnings: [...warnings, ...uses] };
   }
 
   #warnings(): string[] {
     const { families, scenario } = this.#search;
-    const { coverage, isPersistent } = this.#subject;
+    const { coverage, isPersistent, hasFiles } = this.#subject;
     const { runs, timeMs } = this.#options;
     return warningsOf(this.#tried, coverage, {
       clusters: runs !== 0,
@@ -130,15 +141,20 @@ class Trials {
       faults: (scenario?.timeline ?? families).length > 0,
       resumes: isPersistent && scenario === null && families.some((family) => RESTARTING.includes(family)),
       isPersistent,
+      hasFiles,
     });
   }
 
   async #runPhases(): Promise<void> {
     const replay = parseReplay(this.#options.replay);
     if (replay?.kind === 'alone') await this.#searchStandalone(replay.seed, replay.path);
+    else if (replay?.kind === 'long') await this.#runLongCase(replay.seed);
     else if (replay?.kind === 'cluster') await this.#runCluster(replay.seed, replay.endsAfterMs);
     else {
       await this.#searchStandalone(this.#seed);
+      // The long case cannot be interrupted, so it runs only if the search has shown that there is time for it.
+      if (!this.#subject.hasFiles && this.#tried.sequences >= LONG_CASE_COST)
+        await this.#runLongCase(this.#seed);
       await this.#searchClusters();
     }
   }
@@ -162,6 +178,19 @@ class Trials {
     if (found === null) return;
     const text = describeStandaloneFailure(found, this.#tried, `alone:${found.seed}:${found.path}`);
     throw new StateMachineAtFault(text, found.fault.kind);
+  }
+
+  async #runLongCase(seed: number): Promise<void> {
+    const trial = longTrial(this.#search, seed);
+    const fault = await faultOf(this.#subject, trial);
+    if (fault === null) return;
+    const timeMs = this.#remainingMs(SHRINK_UNTIL) / 2;
+    const { found } = await searchStandalone(this.#search, { seed, runsMax: 1, timeMs, examples: [trial] });
+    const smallest = found ?? { fault, trial, seed, path: FIRST_PATH, shrinks: 0 };
+    throw new StateMachineAtFault(
+      describeStandaloneFailure(smallest, this.#tried, `long:${seed}`),
+      smallest.fault.kind,
+    );
   }
 
   async #searchClusters(): Promise<void> {

@@ -31,6 +31,7 @@ const options: Readonly<Record<keyof UnderFaultsOptions<AnyStateMachine>, Expect
   model: aFunction,
   codec: anObject,
   state: aFunction,
+  failOnNondeterminism: { what: 'true or false', isValid: (value) => typeof value === 'boolean' },
   timeMs: integer(1),
   runs: integer(0),
   seed: integer(0),

@@ -22,9 +22,14 @@ export interface Intent {
   /** Whether the state machine is persistent, and its replicas are to crash. */
   readonly resumes: boolean;
   readonly isPersistent: boolean;
+  readonly hasFiles: boolean;
 }
 
-const SEQUENCES_MIN = 3;
+/** The number of random command sequences that a test runs if it has the time. */
+export const SEQUENCES = 200;
+const SEQUENCES_MIN = SEQUENCES / 4;
+/** A sequence with files opens dozens of databases, so few of them fit into any usual time budget. */
+const SEQUENCES_WITH_FILES_MIN = 3;
 const COMMANDS_MIN = 30;
 
 /** Returns the reasons why a test that passed has shown little. */
@@ -36,8 +41,8 @@ export function warningsOf(
   const reasons: readonly (readonly [boolean, string])[] = [
     [accepted === 0 && refused > 0, 'every command was refused: make `commands` generate some that succeed'],
     [
-      sequences < SEQUENCES_MIN,
-      `fewer than ${SEQUENCES_MIN} command sequences ran without a cluster: raise \`timeMs\``,
+      sequences < (intent.hasFiles ? SEQUENCES_WITH_FILES_MIN : SEQUENCES_MIN),
+      `the time ran out after ${sequences} of ${SEQUENCES} command sequences: raise \`timeMs\``,
     ],
     [
       intent.clusters && commands < COMMANDS_MIN,

@@ -200,7 +200,9 @@ export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvRes
       await this.#load(0);
       if (this.#versioned !== null) this.#versioned.corruption = intact;
     };
-    return {
+    return everyHook<Persistence>({
+      stage: inner.stage?.bind(inner),
+      commitEveryEntry: inner.commitEveryEntry,
       open: async () => {
         const stored = await inner.open();
         await this.#load(stored?.position.index ?? 0);
@@ -212,15 +214,15 @@ export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvRes
       },
       sync: () => inner.sync(),
       discard,
-      ...(keep && {
-        quarantine: async () => {
+      quarantine:
+        keep &&
+        (async () => {
           const place = await keep();
           await discard();
           return place;
-        },
-      }),
+        }),
       close: () => inner.close(),
-    };
+    });
   }
 
   async #load(index: Index): Promise<void> {

@@ -1,9 +1,15 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
-import { parseActivation } from '../../../src/storage/library-format.ts';
+import {
+  type Activation,
+  initialVersions,
+  parseActivation,
+  parseStampRecord,
+  type Stamp,
+} from '../../../src/storage/library-format.ts';
 import { parseTimeRecord, type TimeRecord } from '../../../src/storage/time-record.ts';
 import { fail } from '../fault.ts';
-import { Instance } from '../instance/instance.ts';
+import { BLANK, Instance } from '../instance/instance.ts';
 import { describeQuery, printBriefly } from '../instance/print.ts';
 import { createModelCheck, isReplicaSpecific } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
@@ -24,7 +30,9 @@ import { operationOf, userBytes } from './sent-command.ts';
 export class LogWitness {
   readonly #subject: Subject;
   readonly #committed = new Map<Index, Committed>();
-  readonly #activations = new Map<Index, Activation>();
+  readonly #activations = new Map<Index, AppliedActivation>();
+  readonly #stamps = new Map<Index, AppliedStamp>();
+  #active: Activation = initialVersions;
   readonly #timeRecords = new Map<Index, AppliedTimeRecord>();
 
   constructor(subject: Subject) {
@@ -45,7 +53,7 @@ export class LogWitness {
   versionAt(index: Index): number {
     return Math.max(
       1,
-      ...[...this.#activations.values()].map((one) => (one.index <= index ? one.version : 1)),
+      ...[...this.#activations.values()].map((one) => (one.index <= index ? one.activation.stateMachine : 1)),
     );
   }
 
@@ -55,12 +63,7 @@ export class LogWitness {
    * @throws FaultFound if another replica had a different command or result at the same index.
    */
   onApplied(replica: NodeId, entry: Entry, result: unknown, atMs: number, code: Code): void {
-    const version = entry.kind === 'session' ? parseActivation(entry.payload)?.stateMachine : undefined;
-    if (version !== undefined && !this.#activations.has(entry.index))
-      this.#activations.set(entry.index, { index: entry.index, term: entry.term, version, atMs });
-    const record = entry.kind === 'session' ? parseTimeRecord(entry.payload) : null;
-    if (record !== null && !this.#timeRecords.has(entry.index))
-      this.#timeRecords.set(entry.index, { index: entry.index, term: entry.term, record, atMs });
+    if (entry.kind === 'session') this.#onLibraryRecord(entry, atMs);
     if (entry.kind !== 'command') return;
     const text = textOf(result);
     const known = this.#committed.get(entry.index);
@@ -80,6 +83,25 @@ export class LogWitness {
     );
   }
 
+  #onLibraryRecord({ index, term, payload }: Extract<Entry, { kind: 'session' }>, atMs: number): void {
+    const [activation, record, stamp] = [
+      parseActivation(payload),
+      parseTimeRecord(payload),
+      parseStampRecord(payload),
+    ];
+    if (record !== null && !this.#timeRecords.has(index))
+      this.#timeRecords.set(index, { index, term, record, atMs });
+    if (stamp !== null) this.#stamps.set(index, { index, stamp });
+    if (activation === null || !isAdvance(activation, this.#active)) return;
+    this.#activations.set(index, { index, term, activation, atMs });
+    this.#active = {
+      ...this.#active,
+      ...activation,
+      format: Math.max(activation.format, this.#active.format),
+      stateMachine: this.versionAt(index),
+    };
+  }
+
   /**
    * Checks the history. Call it after the last client call has finished.
    *
@@ -89,7 +111,8 @@ export class LogWitness {
   async check(calls: readonly Call[]): Promise<Instance> {
     const log = this.#inOrder();
     const positions = this.#positionsOf(log, calls);
-    const instance = new Instance(this.#subject, 9, { version: 1 });
+    this.#subject.uses.beginCase();
+    const instance = new Instance(this.#subject, 9, { version: BLANK });
     // The model describes the latest version, so it cannot follow a log that begins under an earlier one.
     const { before, after } = this.#subject.versions;
     const checkAgainstModel = before === after ? createModelCheck(this.#subject) : null;
@@ -101,11 +124,20 @@ export class LogWitness {
       .sort((a, b) => a.call.calledAtMs - b.call.calledAtMs);
     let position = 0;
     await instance.ready;
-    const entries = [...log, ...this.#activations.values(), ...this.#timeRecords.values()];
+    const entries = [
+      ...log,
+      ...this.#activations.values(),
+      ...this.#timeRecords.values(),
+      ...this.#stamps.values(),
+    ];
     for (const entry of entries.sort((a, b) => a.index - b.index)) {
+      if ('stamp' in entry) {
+        instance.stamps.follow(entry.stamp);
+        continue;
+      }
       await this.#matchQueries(instance, queries, position, entry.atMs);
-      if ('version' in entry)
-        await instance.migrateTo(entry.version, { index: entry.index, term: entry.term });
+      if ('activation' in entry)
+        await instance.activate(entry.activation, { index: entry.index, term: entry.term });
       else if ('record' in entry) await instance.applyTimeRecord(entry, entry.record);
       else {
         await this.#replayEntry(instance, entry, calls);
@@ -119,6 +151,7 @@ export class LogWitness {
       }
     }
     await this.#matchQueries(instance, queries, position, Number.POSITIVE_INFINITY);
+    this.#subject.uses.endCase();
     return instance;
   }
 
@@ -233,8 +266,21 @@ interface Committed {
   readonly atMs: number;
 }
 
-interface Activation extends Pick<Committed, 'index' | 'term' | 'atMs'> {
-  readonly version: number;
+interface AppliedActivation extends Pick<Committed, 'index' | 'term' | 'atMs'> {
+  readonly activation: Activation;
+}
+
+interface AppliedStamp extends Pick<Committed, 'index'> {
+  readonly stamp: Stamp;
+}
+
+/** A replica ignores an activation that raises nothing. */
+function isAdvance(wanted: Activation, active: Activation): boolean {
+  return (
+    wanted.format > active.format ||
+    wanted.stateMachine > active.stateMachine ||
+    (wanted.stamped === true && active.stamped !== true)
+  );
 }
 
 interface AppliedTimeRecord extends Pick<Committed, 'index' | 'term' | 'atMs'> {

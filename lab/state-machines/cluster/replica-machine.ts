@@ -3,11 +3,13 @@ import type { Persistence } from '../../../src/node/base/persistence.ts';
 import {
   hooks,
   type Migration,
+  type StampHooks,
   type StateMachine,
   type StateMachineHooks,
 } from '../../../src/node/base/state-machine.ts';
 import { takesQueryContext } from '../../../src/node/requests/query-context.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import { everyHook } from '../../world/simulated/every-hook.ts';
 import type { CreatedMachine } from '../instance/created-machine.ts';
 import { type Environment, withEnvironment } from '../instance/environment.ts';
 import { copyQuery, printBriefly } from '../instance/print.ts';
@@ -54,7 +56,6 @@ export class ReplicaMachine {
     const { environment, deliver } = this.#around;
     const { snapshot, restore, [hooks]: given } = machine;
     const { isPersistent } = this.created;
-    // The node cannot see the parameters of the user's `query` through the wrapper.
     const querySignal = takesQueryContext(machine);
     // A query that waits often sets a timeout, which would outlast the test.
     const forQueries: Environment = isPersistent
@@ -97,7 +98,7 @@ export class ReplicaMachine {
         },
       }),
       ...(given !== undefined && {
-        [hooks]: { ...this.#wrapHooks(given), querySignal },
+        [hooks]: this.#wrapHooks(given),
       }),
     };
   }
@@ -114,15 +115,21 @@ export class ReplicaMachine {
   }
 
   #wrapHooks(given: StateMachineHooks): StateMachineHooks {
-    const { versions, migrate, tryMigrate, digest, timers, events, clusterChanged, timedSince, persistence } =
-      given;
+    const { migrate, tryMigrate, digest, timers, clusterChanged, stamps, longQueries, persistence } = given;
     const run = <T>(name: string, call: () => T): T => this.#call(() => name, call);
-    return {
-      ...(given.digestIsConcurrent === true && { digestIsConcurrent: true }),
-      ...(versions && { versions }),
-      ...(migrate && { migrate: (migration) => run('migrate()', () => migrate.call(given, migration)) }),
-      ...(tryMigrate && {
-        tryMigrate: (migration) =>
+    return everyHook<StateMachineHooks>({
+      versions: given.versions,
+      startsAtHighestVersion: given.startsAtHighestVersion,
+      digestIsConcurrent: given.digestIsConcurrent,
+      events: given.events,
+      timedSince: given.timedSince,
+      querySignal: given.querySignal,
+      longQueries: typeof longQueries === 'function' ? longQueries.bind(given) : longQueries,
+      environment: given.environment?.bind(given),
+      migrate: migrate && ((migration) => run('migrate()', () => migrate.call(given, migration))),
+      tryMigrate:
+        tryMigrate &&
+        ((migration) =>
           run('tryMigrate()', () =>
             reportingErrors(
               () => tryMigrate.call(given, migration),
@@ -130,25 +137,34 @@ export class ReplicaMachine {
                 if (this.isAlive) this.#around.onTrialFailed(migration, error);
               },
             ),
-          ),
-      }),
-      ...(timers && {
-        timers: { fire: (timer, meta) => run('timers.fire()', () => timers.fire(timer, meta)) },
-      }),
-      ...(events && { events }),
-      ...(clusterChanged && {
-        clusterChanged: (meta) => run('clusterChanged()', () => clusterChanged.call(given, meta)),
-      }),
-      ...(timedSince && { timedSince }),
-      ...(digest && { digest: () => run('digest()', () => digest.call(given)) }),
-      ...(persistence && { persistence: this.#wrapPersistence(persistence) }),
+          )),
+      timers: timers && { fire: (timer, meta) => run('timers.fire()', () => timers.fire(timer, meta)) },
+      clusterChanged:
+        clusterChanged && ((meta) => run('clusterChanged()', () => clusterChanged.call(given, meta))),
+      digest: digest && (() => run('digest()', () => digest.call(given))),
+      stamps: stamps && this.#wrapStamps(stamps),
+      persistence: persistence && this.#wrapPersistence(persistence),
+    });
+  }
+
+  #wrapStamps(given: StampHooks): Required<StampHooks> {
+    return {
+      // A persistent state machine may decide its mode while it opens.
+      get mode() {
+        return given.mode;
+      },
+      activated: (activation) =>
+        this.#call(
+          () => 'stamps.activated()',
+          () => given.activated?.(activation),
+        ),
     };
   }
 
   #wrapPersistence(given: Persistence): Persistence {
     const run = <T>(name: string, call: () => T): T => this.#call(() => `persistence.${name}()`, call);
-    const { quarantine } = given;
-    return {
+    const { quarantine, stage } = given;
+    return everyHook<Persistence>({
       commitEveryEntry: given.commitEveryEntry === true,
       open: () =>
         run('open', async () => {
@@ -160,15 +176,16 @@ export class ReplicaMachine {
           return { position: stored.position, records };
         }),
       commit: (commit) => run('commit', () => given.commit(commit)),
+      stage: stage && ((commit) => run('stage', () => stage.call(given, commit))),
       sync: () =>
         run('sync', async () => {
           await given.sync();
           if (this.isAlive) this.#around.onSynced();
         }),
       discard: () => run('discard', () => given.discard()),
-      ...(quarantine && { quarantine: () => run('quarantine', () => quarantine.call(given)) }),
+      quarantine: quarantine && (() => run('quarantine', () => quarantine.call(given))),
       close: () => run('close', () => this.created.close()),
-    };
+    });
   }
 
   #wrapChunks(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {

@@ -1,5 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { type Callee, callerOf, forgetCallers } from '../nondeterminism/call-site.ts';
+import { observeSources } from '../nondeterminism/observe-sources.ts';
+import { isLocalDate } from '../nondeterminism/sources.ts';
+import type { Use } from '../nondeterminism/uses.ts';
 
 /** The simulated clock, randomness and timers that one state machine instance sees. */
 export interface Environment {
@@ -7,11 +11,8 @@ export interface Environment {
   readonly now: () => number;
   /** Returns a random number in [0, 1). */
   readonly random: () => number;
-  /**
-   * Called on each use of the clock or of randomness, with the name of the function and the caller's source
-   * location.
-   */
-  readonly onUse: (what: string, where: string) => void;
+  /** Called on each use of something that can differ between two servers. */
+  readonly onUse: (use: Use) => void;
   /**
    * Returns a function that captures timer callbacks instead of scheduling them, or null if timers should run
    * normally.
@@ -64,6 +65,7 @@ let users = 0;
 let restoreGlobals = (): void => {};
 
 function replaceGlobals(): () => void {
+  const stopObserving = observeSources(report);
   const before = { Date: globalThis.Date, random: Math.random };
   const [clock, ids] = [performance.now.bind(performance), crypto.randomUUID.bind(crypto)];
   // `performance.now` and `crypto.randomUUID` normally live on a prototype. Save any own property that
@@ -80,10 +82,12 @@ function replaceGlobals(): () => void {
   const replicaDate = interceptedDate(before.Date);
   globalThis.Date = replicaDate;
   before.Date.prototype.constructor = replicaDate;
-  Math.random = () => intercept('Math.random()', ({ random }) => random()) ?? before.random();
-  performance.now = () => intercept('performance.now()', ({ now }) => now()) ?? clock();
-  crypto.randomUUID = () => intercept('crypto.randomUUID()', uuidOf) ?? ids();
+  Math.random = simulated('Math.random()', ({ random }) => random(), before.random);
+  performance.now = simulated('performance.now()', ({ now }) => now(), clock);
+  crypto.randomUUID = simulated('crypto.randomUUID()', uuidOf, ids);
   return () => {
+    stopObserving();
+    forgetCallers();
     globalThis.Date = before.Date;
     before.Date.prototype.constructor = before.Date;
     Math.random = before.random;
@@ -95,36 +99,51 @@ function replaceGlobals(): () => void {
   };
 }
 
-/**
- * Handles a call to the clock or to a source of randomness. If the caller is a state machine under test,
- * records the call and returns the simulated value that `answer` computes. Otherwise returns undefined, so
- * that the real function is used.
- */
-function intercept<T>(what: string, answer: (environment: Environment) => T): T | undefined {
+/** Whether a use is being reported. Formatting its stack trace may read files, which is not a use. */
+let isReporting = false;
+
+/** Reports a use to the state machine instance that is running, if any. */
+function report(what: string, source: Use['source'], callee: Callee): void {
   const environment = current.getStore();
-  if (environment === undefined) return undefined;
-  environment.onUse(what, callerOf(new Error().stack));
-  return answer(environment);
+  if (environment === undefined || isReporting) return;
+  isReporting = true;
+  try {
+    environment.onUse({ what, source, locate: () => callerOf(callee) });
+  } finally {
+    isReporting = false;
+  }
 }
 
-const now = (what: string): number | undefined =>
-  intercept(what, (environment) => Math.floor(environment.now()));
+/** Returns a function that gives a state machine under test the value of `answer`, and any other caller the real one. */
+function simulated<T>(what: string, answer: (environment: Environment) => T, real: () => T): () => T {
+  const call = (): T => {
+    report(what, 'time or chance', call);
+    const environment = current.getStore();
+    return environment === undefined || isReporting ? real() : answer(environment);
+  };
+  return call;
+}
 
-const interceptedDate = (date: DateConstructor): DateConstructor =>
-  new Proxy(date, {
-    construct(target, given: [], newTarget) {
-      const moment = given.length === 0 ? now('new Date()') : undefined;
-      return Reflect.construct(target, moment === undefined ? given : [moment], newTarget);
-    },
-    apply(target) {
-      const moment = now('Date()');
-      return moment === undefined ? target() : new target(moment).toString();
-    },
-    get(target, key, receiver) {
-      if (key === 'now') return () => now('Date.now()') ?? target.now();
-      return Reflect.get(target, key, receiver);
-    },
+function interceptedDate(date: DateConstructor): DateConstructor {
+  const timeIn = (environment: Environment): number => Math.floor(environment.now());
+  const now = simulated('Date.now()', timeIn, () => date.now());
+  const construct = (target: DateConstructor, given: unknown[], newTarget: Callee): object => {
+    const environment = current.getStore();
+    const readsClock = environment !== undefined && given.length === 0;
+    if (readsClock) report('new Date()', 'time or chance', construct);
+    else if (isLocalDate(given)) report('new Date(...)', 'the time zone', construct);
+    return Reflect.construct(target, readsClock ? [timeIn(environment)] : given, newTarget);
+  };
+  return new Proxy(date, {
+    construct,
+    apply: simulated(
+      'Date()',
+      (environment) => new date(timeIn(environment)).toString(),
+      () => date(),
+    ),
+    get: (target, key, receiver) => (key === 'now' ? now : Reflect.get(target, key, receiver)),
   });
+}
 
 const SETTERS = ['setTimeout', 'setInterval', 'setImmediate'] as const;
 const CLEARERS = ['clearTimeout', 'clearInterval', 'clearImmediate'] as const;
@@ -140,13 +159,13 @@ interface Handles {
 
 const interceptedSetter = (name: (typeof SETTERS)[number], { noopTimer, cleared }: Handles): unknown =>
   new Proxy<(...given: unknown[]) => object>(globalThis[name] as never, {
-    apply(target, _this, [callback, ...given]: unknown[]) {
+    apply: function set(target, _this, [callback, ...given]: unknown[]): object {
       const keep = current.getStore()?.captureTimers?.() ?? null;
       if (keep === null || typeof callback !== 'function') return target(callback, ...given);
       const handle = noopTimer();
       const values = name === 'setImmediate' ? given : given.slice(1);
       keep({
-        where: callerOf(new Error().stack),
+        where: callerOf(set) ?? 'an unknown location',
         run: () => (cleared.has(handle) ? undefined : callback(...values)),
       });
       return handle;
@@ -166,12 +185,3 @@ function uuidOf({ random }: Environment): ReturnType<typeof crypto.randomUUID> {
     Array.from({ length: count }, () => Math.floor(random() * 16).toString(16)).join('');
   return `${digits(8)}-${digits(4)}-4${digits(3)}-8${digits(3)}-${digits(12)}`;
 }
-
-/** Returns the first stack frame that is neither in this file nor in Node itself. */
-function callerOf(stack = ''): string {
-  const lines = stack.split('\n').slice(1);
-  const caller = lines.find((line) => !line.includes(thisFile) && !/\((node:|<anonymous>)/.test(line));
-  return caller?.trim().replace(/^at /, '') ?? 'an unknown location';
-}
-
-const thisFile = import.meta.url.replace(/\?.*$/, '').replace(/^file:\/\//, '');

@@ -2,17 +2,20 @@ import { asRefusal } from '../../../src/common/apply-outcome.ts';
 import { hooks, type RestoreMeta } from '../../../src/node/base/state-machine.ts';
 import type { TimerRefused } from '../../../src/node/base/timed-hooks.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
+import type { Activation, Stamp } from '../../../src/storage/library-format.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { type Outcome, textOf } from '../cluster/calls.ts';
 import { type DirectoryImage, emptyImage } from '../disk/directory-image.ts';
 import { FaultFound, fail } from '../fault.ts';
+import { InstanceUses } from '../nondeterminism/uses.ts';
 import type { CreatedMachine } from './created-machine.ts';
 import { type CapturedTimer, type Environment, randomFraction, withEnvironment } from './environment.ts';
 import { printBriefly } from './print.ts';
 import { QueryDriver } from './query-driver.ts';
 import { settled } from './settle.ts';
 import { beginSnapshot, piecesOf } from './snapshot-chunks.ts';
+import { StampDriver, standaloneStamp } from './stamp-driver.ts';
 import { StoreDriver, type Stored } from './store-driver.ts';
 import type { Code, Subject } from './subject.ts';
 import { type Tables, TimedDriver } from './timed-driver.ts';
@@ -25,12 +28,18 @@ export interface Checkpoint {
   readonly index: number;
   readonly version: number;
   readonly tables: Tables;
+  readonly isStamped: boolean;
 }
 
-/** A call that a state machine made to the clock or to a source of randomness, and its source location. */
-export interface NondeterministicCall {
-  readonly what: string;
-  readonly where: string;
+/** The starting version of an instance that has applied no entry, not even an activation. */
+export const BLANK = 0;
+
+interface Start {
+  readonly code?: Code;
+  readonly version?: number;
+  readonly image?: DirectoryImage;
+  /** Whether the cluster begins with stamps, if the state machine supports them. Default: true. */
+  readonly hasStamps?: boolean;
 }
 
 /**
@@ -54,20 +63,13 @@ export class Instance {
   readonly #environment: Environment;
   readonly #timed: TimedDriver;
   #index: number;
-  #isApplying = false;
-  #isMigrating = false;
-  /**
-   * The first call that the state machine's `apply` made to the clock or to a source of randomness, or null.
-   * Such a call can make replicas diverge.
-   */
-  callInApply: NondeterministicCall | null = null;
-  /** The first such call in `migrate`, or null. */
-  callInMigrate: NondeterministicCall | null = null;
-  /**
-   * The first call to the clock or to a source of randomness outside `apply` and `query`, such as during
-   * construction or `restore`.
-   */
-  callInSetup: NondeterministicCall | null = null;
+  /** The version of the log, which can be lower than that of a new state. */
+  #activeVersion = 1;
+  /** The last entry, if it has not been committed. */
+  #uncommitted: Position | null = null;
+  readonly #startsWithStamps: boolean;
+  readonly stamps = new StampDriver();
+  readonly uses: InstanceUses;
   /**
    * The timers that the state machine's `apply` has set. They are captured instead of scheduled, so that the
    * test can run them and check that they do not change the state.
@@ -84,29 +86,21 @@ export class Instance {
    * @param start - The code and the version to begin with. Default: the new code at its latest version. With an
    *   `image` of a directory, a persistent state machine is only opened, and `resume` continues from there.
    */
-  constructor(
-    subject: Subject,
-    number: number,
-    start: { readonly code?: Code; readonly version?: number; readonly image?: DirectoryImage } = {},
-  ) {
+  constructor(subject: Subject, number: number, start: Start = {}) {
     const random = SimulatedRandom.fromSeed(number).stream('life');
     // Set the instances' clocks years apart, some in the past and some in the future. Code that compares the
     // clock with a fixed date, such as an expiry, then gives different results on two instances and is
     // detected.
     let nowMs = NEW_YEAR_2026 + (number % 2 === 0 ? number : -number) * YEARS_MS;
+    this.uses = new InstanceUses(start.code === 'previous' ? null : subject.uses, () => subject.hasFiles);
+    this.#startsWithStamps = start.hasStamps ?? true;
     this.#environment = {
       now: () => (nowMs += 1 + number),
       random: () => randomFraction(random),
-      onUse: (what, where) => {
-        if (this.#isApplying) this.callInApply ??= { what, where };
-        else if (this.#isMigrating) this.callInMigrate ??= { what, where };
-        else this.callInSetup ??= { what, where };
-      },
+      onUse: (use) => this.uses.note(use),
       // The I/O of a persistent state machine may need its timers.
       captureTimers: () =>
-        (this.#isApplying || this.#isMigrating) && this.#store === null
-          ? (timer) => this.timers.push(timer)
-          : null,
+        this.uses.phase !== 'setup' && this.#store === null ? (timer) => this.timers.push(timer) : null,
     };
     this.#subject = subject;
     this.code = start.code ?? 'new';
@@ -120,6 +114,7 @@ export class Instance {
       index,
       term,
       ...this.#versionMeta[0],
+      ...this.stamps.next(index),
     }));
     const { min, max } = versionsOf(this.machine);
     this.#version = min;
@@ -139,7 +134,7 @@ export class Instance {
         fail('persistence', `in an empty directory, persistence.open() ${what}`);
       }
     }
-    await this.#migrate(version, this.#position);
+    if (version !== BLANK) await this.#activateStandalone(version);
   }
 
   get store(): StoreDriver {
@@ -177,16 +172,20 @@ export class Instance {
       index,
       version: this.#version,
       tables: this.#timed.freeze(),
+      isStamped: this.stamps.isActive,
     };
   }
 
-  resume({ index, version, tables }: Checkpoint): void {
+  resume({ index, version, tables, isStamped }: Checkpoint): void {
+    this.stamps.resume(isStamped);
+    this.#activeVersion = version;
     this.#index = index;
     this.#version = version;
     this.#timed.load(tables);
   }
 
   async commit(position = this.#position): Promise<void> {
+    this.#uncommitted = null;
     await this.#store?.commit(position);
   }
 
@@ -209,19 +208,54 @@ export class Instance {
   }
 
   /**
-   * Activates a version, as a replica does at the entry `position`.
+   * Activates a version after the last command of a standalone run.
    *
    * @throws FaultFound if `migrate` throws.
    */
-  async migrateTo(version: number, position?: Position): Promise<void> {
+  async migrateTo(version: number): Promise<void> {
     await this.ready;
-    await this.#migrate(version, position ?? this.#position);
+    await this.#activateStandalone(version);
+  }
+
+  /** Applies an activation from a real log. */
+  async activate({ stateMachine, stamped, stamp }: Activation, position: Position): Promise<void> {
+    await this.ready;
+    this.stamps.isActive ||= stamped === true;
+    if (stamp !== undefined) this.stamps.follow(stamp);
+    await this.#migrate(
+      Math.max(stateMachine, this.#activeVersion),
+      position,
+      stamp ?? this.stamps.next(position.index).stamp,
+    );
+  }
+
+  async #activateStandalone(version: number): Promise<void> {
+    const stamp = this.#stampFor(version);
+    if (version <= this.#activeVersion && this.stamps.isActive) return;
+    this.stamps.isActive = stamp !== undefined;
+    await this.#migrate(version, this.#position, stamp);
+  }
+
+  /** A cluster that began without stamps gets them with its next version, if they are required. */
+  #stampFor(version: number): Stamp | undefined {
+    const mode = this.machine[hooks]?.stamps?.mode ?? 'off';
+    const isWanted = this.#startsWithStamps
+      ? mode !== 'off'
+      : mode === 'required' && version > this.#subject.versions.before;
+    return isWanted || this.stamps.isActive ? standaloneStamp(this.#index) : undefined;
   }
 
   /** Calls `tryMigrate` as a leader does, and returns what it threw as text, or null if it succeeded. */
   async tryMigrationTo(to: number): Promise<string | null> {
     await this.ready;
-    const migration = { from: this.#version, to, ...this.#position, isTrial: true } as const;
+    const stamp = this.#stampFor(to);
+    const migration = {
+      from: this.#version,
+      to,
+      ...this.#position,
+      ...(stamp && { stamp }),
+      isTrial: true,
+    } as const;
     try {
       await this.#call('tryMigrate()', () => this.machine[hooks]?.tryMigrate?.(migration));
       return null;
@@ -231,22 +265,34 @@ export class Instance {
     }
   }
 
-  async #migrate(version: number, position: Position): Promise<void> {
-    if (this.#version >= version) return;
+  async #migrate(version: number, position: Position, stamp: Stamp | undefined): Promise<void> {
+    const given = this.machine[hooks];
+    const from = this.#activeVersion;
+    this.#activeVersion = version;
+    if (stamp !== undefined)
+      await this.#migrationStep('stamps.activated()', () =>
+        given?.stamps?.activated?.({ from, to: version, ...position, stamp }),
+      );
+    else if (this.#version >= version) return;
     for (; this.#version < version; this.#version += 1) {
-      const migration = { from: this.#version, to: this.#version + 1, ...position };
-      const call = `migrate() from version ${migration.from} to ${migration.to}`;
-      this.#isMigrating = true;
-      try {
-        await this.#call(call, () => this.machine[hooks]?.migrate?.(migration));
-      } catch (error) {
-        if (error instanceof FaultFound) throw error;
-        fail('migration', `${call} threw ${String(error)}`);
-      } finally {
-        this.#isMigrating = false;
-      }
+      const migration = { from: this.#version, to: this.#version + 1, ...position, ...(stamp && { stamp }) };
+      await this.#migrationStep(`migrate() from version ${migration.from} to ${migration.to}`, () =>
+        given?.migrate?.(migration),
+      );
     }
     await this.commit(position);
+  }
+
+  async #migrationStep(name: string, step: () => void | Promise<void>): Promise<void> {
+    this.uses.phase = 'migrate';
+    try {
+      await this.#call(name, step);
+    } catch (error) {
+      if (error instanceof FaultFound) throw error;
+      fail('migration', `${name} threw ${String(error)}`);
+    } finally {
+      this.uses.phase = 'setup';
+    }
   }
 
   /**
@@ -295,6 +341,8 @@ export class Instance {
     if (position === undefined) this.#timed.startIfUsed(this.#version);
     const meta = position ?? { index: this.#index + 1, term: 1 };
     this.#index = meta.index;
+    if (this.#store !== null && this.#uncommitted !== null) await this.#store.stage(this.#uncommitted);
+    this.#uncommitted = meta;
     const outcome = await this.#applyCommand(this.#subject.decode(bytes), meta);
     const record =
       position === undefined && outcome.kind === 'result' ? this.#timed.recordAfter(meta.index) : null;
@@ -304,7 +352,7 @@ export class Instance {
   }
 
   async #applyCommand(command: unknown, position: Position): Promise<Outcome> {
-    this.#isApplying = true;
+    this.uses.phase = 'apply';
     try {
       const value = await this.#call(`apply(${printBriefly(command)})`, () =>
         this.#timed.apply(command, position),
@@ -315,7 +363,7 @@ export class Instance {
       if (refusal === null) throw error;
       return { kind: 'refusal', text: textOf(refusal), value: refusal.details };
     } finally {
-      this.#isApplying = false;
+      this.uses.phase = 'setup';
     }
   }
 
@@ -326,11 +374,11 @@ export class Instance {
    */
   async applyTimeRecord(position: Position, record: TimeRecord): Promise<void> {
     await this.ready;
-    this.#isApplying = true;
+    this.uses.phase = 'apply';
     try {
       await this.#call('timers.fire() or clusterChanged()', () => this.#timed.applyRecord(position, record));
     } finally {
-      this.#isApplying = false;
+      this.uses.phase = 'setup';
     }
     if (!this.defersCommits) await this.commit(position);
   }
@@ -360,10 +408,10 @@ export class Instance {
    */
   snapshot(): () => Promise<Buffer> {
     const read = beginSnapshot(this.machine, this.#environment);
-    const tables = this.#timed.freeze();
+    const checkpoint = this.checkpoint();
     return async () => {
       const content = await (this.#store === null ? read() : settled(read(), 'snapshot()', true));
-      tablesOfSnapshots.set(content, tables);
+      checkpointsOfSnapshots.set(content, checkpoint);
       return content;
     };
   }
@@ -377,11 +425,13 @@ export class Instance {
   async restore(content: Uint8Array, count: number, onError = failRestore, version?: number): Promise<void> {
     await this.ready;
     const index = this.#subject.startIndex + count;
+    const { tables = [], isStamped = this.stamps.isActive } = checkpointsOfSnapshots.get(content) ?? {};
     this.resume({
       count,
       index,
       version: version ?? this.#version,
-      tables: tablesOfSnapshots.get(content) ?? [],
+      tables,
+      isStamped,
     });
     let isRead = false;
     const pieces = piecesOf(content, this.#store !== null, () => {
@@ -420,8 +470,8 @@ export class Instance {
   }
 }
 
-/** The timers and events that belong to the content of a snapshot. */
-const tablesOfSnapshots = new WeakMap<Uint8Array, Tables>();
+/** The timers, events and stamps that belong to the content of a snapshot. */
+const checkpointsOfSnapshots = new WeakMap<Uint8Array, Checkpoint>();
 
 function failRestore(error: string): never {
   fail('snapshot-forgets', `restore() cannot read what snapshot() wrote: ${error}`);

@@ -24,8 +24,8 @@ export class QueryDriver {
     this.#takesSignal = takesQueryContext(created.machine);
     this.#environment = {
       ...environment,
-      onUse: () => {
-        this.isNondeterministic = true;
+      onUse: ({ source, locate }) => {
+        this.isNondeterministic ||= source === 'time or chance' && locate() !== null;
       },
       // A query that waits often sets a timeout, which would outlast the test.
       captureTimers: () => (created.isPersistent ? null : () => {}),

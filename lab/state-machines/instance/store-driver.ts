@@ -63,13 +63,22 @@ export class StoreDriver {
     });
   }
 
-  async commit(at: Position): Promise<void> {
+  commit(at: Position): Promise<void> {
+    return this.#store('commit', at);
+  }
+
+  /** Ends an entry that shares its commit with later ones. */
+  async stage(at: Position): Promise<void> {
+    if (this.#hooks.stage !== undefined) await this.#store('stage', at);
+  }
+
+  async #store(hook: 'commit' | 'stage', at: Position): Promise<void> {
     // A record that does not exist may be deleted too.
     const records = new Map<string, Buffer | null>([
       [`r.${this.#storedIndex}`, null],
       ...recordsAt(at.index),
     ]);
-    await this.#call('commit', () => this.#hooks.commit({ position: positionOf(at), records }));
+    await this.#call(hook, () => this.#hooks[hook]?.({ position: positionOf(at), records }));
     this.#storedIndex = at.index;
   }
 

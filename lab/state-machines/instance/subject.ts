@@ -7,6 +7,7 @@ import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
 import { Directories } from '../disk/directories.ts';
 import type { DirectoryImage } from '../disk/directory-image.ts';
+import { UseLog } from '../nondeterminism/uses.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../options.ts';
 import type { Coverage } from '../warnings.ts';
 import { CreatedMachine } from './created-machine.ts';
@@ -33,6 +34,7 @@ export class Subject {
   readonly codec: CommandCodec<unknown>;
   readonly hasPrevious: boolean;
   readonly hasModel: boolean;
+  readonly uses: UseLog;
   readonly coverage: Coverage = {
     accepted: 0,
     refused: 0,
@@ -62,6 +64,7 @@ export class Subject {
 
   constructor(options: UnderFaultsOptions<AnyStateMachine>) {
     this.#options = options;
+    this.uses = new UseLog(options.failOnNondeterminism === true);
     this.hasPrevious = options.previous !== undefined;
     this.hasModel = options.model !== undefined;
     const { codec } = options;

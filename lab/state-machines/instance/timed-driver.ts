@@ -1,12 +1,18 @@
 import { StateMachineFailed } from '../../../src/common/errors.ts';
-import { type ApplyMeta, hooks, type StateMachineHooks } from '../../../src/node/base/state-machine.ts';
-import type { TimerRefused } from '../../../src/node/base/timed-hooks.ts';
+import {
+  type ApplyMeta,
+  hooks,
+  type StateMachineHooks,
+  type TimedMeta,
+} from '../../../src/node/base/state-machine.ts';
+import type { TimedHooks, TimerRefused } from '../../../src/node/base/timed-hooks.ts';
 import type { Row } from '../../../src/node/state/tables/library-table.ts';
 import { TimedState } from '../../../src/node/state/time/timed-state.ts';
 import { runAtOnce } from '../../../src/platform/steps.ts';
 import type { Position } from '../../../src/raft/log/entry.ts';
 import { initialVersions, TIME_FORMAT } from '../../../src/storage/library-format.ts';
 import type { TimeRecord } from '../../../src/storage/time-record.ts';
+import { everyHook } from '../../world/simulated/every-hook.ts';
 import { fail } from '../fault.ts';
 import type { UntypedStateMachine } from './untyped-machine.ts';
 
@@ -56,19 +62,21 @@ export class TimedDriver {
   }
 
   #withSkipping(given: StateMachineHooks): StateMachineHooks {
-    const { timers, events, clusterChanged } = given;
+    const { timers } = given;
     if (timers === undefined) return given;
-    return {
-      ...(events && { events }),
-      ...(clusterChanged && { clusterChanged: (meta) => clusterChanged.call(given, meta) }),
-      timers: {
-        fire: (timer, meta) => {
-          const skipped = this.skipped.find(({ name, index }) => name === timer.name && index === meta.index);
-          if (skipped !== undefined) throw skipped.error;
-          return timers.fire(timer, meta);
-        },
+    const skipping: typeof timers = {
+      fire: (timer, meta) => {
+        const skipped = this.skipped.find(({ name, index }) => name === timer.name && index === meta.index);
+        if (skipped !== undefined) throw skipped.error;
+        return timers.fire(timer, meta);
       },
     };
+    return everyHook<TimedHooks<TimedMeta>>({
+      events: given.events,
+      timedSince: given.timedSince,
+      clusterChanged: given.clusterChanged?.bind(given),
+      timers: skipping,
+    });
   }
 
   get #isStarted(): boolean {

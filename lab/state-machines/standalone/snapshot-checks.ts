@@ -1,7 +1,7 @@
-import { fail } from '../fault.ts';
+import { FaultFound, fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import { Instance } from '../instance/instance.ts';
-import { printInOrder } from '../instance/print.ts';
+import { describeQuery, printInOrder } from '../instance/print.ts';
 import {
   findQueryDifference,
   firstDifference,
@@ -31,6 +31,32 @@ export class SnapshotTrial {
 
   /** @throws FaultFound if a check fails. */
   async run(): Promise<void> {
+    try {
+      await this.#runChecks();
+    } catch (error) {
+      if (error instanceof FaultFound) await this.#blameQueries();
+      throw error;
+    }
+  }
+
+  /** The checks query the instances that they compare, so a query that changes the state looks like a bad restore. */
+  async #blameQueries(): Promise<void> {
+    const instance = await this.#runInstance(1, this.#snapshotAfter);
+    const before = this.#subject.stateOf(instance.machine);
+    for (const query of this.#queries) {
+      await instance.query(query);
+      const field = firstChangedKey(before, this.#subject.stateOf(instance.machine));
+      if (field === null) continue;
+      // A failure that needs no query is reported as it is.
+      await new SnapshotTrial(this.#subject, this.#reference, this.#snapshotAfter, []).#runChecks();
+      fail(
+        'query-changes',
+        `${describeQuery(query)} changes ${field}. If that is only a cache, exclude it with the \`state\` option`,
+      );
+    }
+  }
+
+  async #runChecks(): Promise<void> {
     const original = await this.#runInstance(1, this.#snapshotAfter);
     const writer = await this.#runInstance(1, this.#snapshotAfter);
     const content = await writer.snapshot()();

@@ -39,6 +39,7 @@ export async function runStandaloneTrial(
   subject: Subject,
   { commands, snapshotAfter, queries }: Trial,
 ): Promise<void> {
+  subject.uses.beginCase();
   const encoded = commands.map((command) => encode(subject, command));
   const reference = await runReference(subject, encoded);
   await checkTimers(subject, reference);
@@ -57,6 +58,7 @@ export async function runStandaloneTrial(
     await new CrashTrial(subject, reference, queries).run(Math.floor(snapshotAfter / 2));
   else if (subject.hasFiles) await checkStartsEmpty(subject, reference, queries);
   await new UpgradeTrial(subject, encoded, snapshotAfter, queries).run();
+  subject.uses.endCase();
 }
 
 function encode(subject: Subject, command: unknown): Uint8Array {
@@ -172,13 +174,13 @@ function checkResultsAreStable(call: 'apply()' | 'query()', outcomes: readonly O
 async function checkDeterminism(subject: Subject, reference: Reference): Promise<void> {
   const again = new Instance(subject, 2);
   const differs = await firstDifference(subject, again, reference, 0);
-  if (differs !== null) failNondeterministic(reference.instance, again, differs);
+  if (differs !== null) failNondeterministic(subject, reference.instance, again, differs);
   const field = firstChangedKey(reference.state, subject.stateOf(again.machine));
-  if (field !== null) failNondeterministic(reference.instance, again, describeDivergence(field));
+  if (field !== null) failNondeterministic(subject, reference.instance, again, describeDivergence(field));
   if (!(await haveDifferentDigests(reference.instance, again))) return;
   // The fields of a persistent state machine do not show that its states are equal.
-  if (subject.isPersistent && (again.callInApply ?? again.callInMigrate) !== null)
-    failNondeterministic(reference.instance, again, describeDivergence('digest()'));
+  if (subject.isPersistent && (again.uses.first.apply ?? again.uses.first.migrate) !== null)
+    failNondeterministic(subject, reference.instance, again, describeDivergence('digest()'));
   fail('digest', describeDivergence('digest()'));
 }
 
@@ -195,21 +197,25 @@ async function checkQueryDeterminism(
   const [one, again] = [new Instance(subject, 1), new Instance(subject, 2)];
   for (const bytes of commands) for (const instance of [one, again]) await instance.attempt(bytes);
   const answer = await findQueryDifference(subject, [one, again], queries);
-  if (answer !== null) failNondeterministic(one, again, describeDivergence(answer));
+  if (answer !== null) failNondeterministic(subject, one, again, describeDivergence(answer));
 }
 
 const describeDivergence = (what: string): string =>
   `after the same commands ${what} differs between two state machines`;
 
-function failNondeterministic(one: Instance, other: Instance, what: string): never {
-  const use = one.callInApply ?? other.callInApply;
+function failNondeterministic(subject: Subject, one: Instance, other: Instance, what: string): never {
+  const use = one.uses.first.apply ?? other.uses.first.apply;
   if (use !== null) {
+    const others = subject.uses
+      .describe(use)
+      .map((text) => `. Also, ${text}`)
+      .join('');
     fail(
       'time-or-chance',
-      `${what}. apply() calls ${use.what}, at ${use.where}; have the proposer put that value into the command`,
+      `${what}. apply() calls ${use.what}, at ${use.where}; have the proposer put that value into the command${others}`,
     );
   }
-  const { callInMigrate, callInSetup } = one;
+  const { migrate: callInMigrate, setup: callInSetup } = one.uses.first;
   if (callInMigrate !== null)
     fail('migration', `${what}. migrate() calls ${callInMigrate.what}, at ${callInMigrate.where}`);
   const creationHint =

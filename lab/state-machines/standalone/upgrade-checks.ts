@@ -1,7 +1,7 @@
 import { hooks } from '../../../src/node/base/state-machine.ts';
 import { FaultFound, fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
-import { Instance } from '../instance/instance.ts';
+import { BLANK, Instance } from '../instance/instance.ts';
 import { describeCommand, findQueryDifference, haveDifferentDigests } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 
@@ -18,6 +18,8 @@ export class UpgradeTrial {
   /** The number of commands after which a snapshot is taken, or the latest version is activated. */
   readonly #switchAfter: number;
   readonly #queries: readonly unknown[];
+  /** A cluster has stamps before the upgrade only if the previous code supports them. */
+  #hasStamps = true;
 
   constructor(
     subject: Subject,
@@ -35,7 +37,9 @@ export class UpgradeTrial {
   async run(): Promise<void> {
     const { hasPrevious, versions } = this.#subject;
     if (hasPrevious) {
-      await this.#compareResults(await this.#start('previous', 0), 'the previous code', 0);
+      const previous = await this.#start('previous', 0);
+      this.#hasStamps = previous.stamps.isActive;
+      await this.#compareResults(previous, 'the previous code', 0);
       if (await this.#canExchangeSnapshots()) {
         await this.#checkOldSnapshots();
         await this.#checkRollback();
@@ -51,7 +55,11 @@ export class UpgradeTrial {
 
   /** Returns an instance that has applied the first `count` commands under the version before the upgrade. */
   async #start(code: Code, count: number, number = 1): Promise<Instance> {
-    const instance = new Instance(this.#subject, number, { code, version: this.#subject.versions.before });
+    const instance = new Instance(this.#subject, number, {
+      code,
+      version: this.#subject.versions.before,
+      hasStamps: this.#hasStamps,
+    });
     await instance.ready;
     for (const bytes of this.#commands.slice(0, count)) await instance.attempt(bytes);
     return instance;
@@ -186,7 +194,7 @@ export class UpgradeTrial {
         version === before
           ? 'a snapshot that was begun before migrate() and read after it'
           : `a snapshot of version ${after} into a new instance, on which migrate() does not run`;
-      const reader = new Instance(this.#subject, 1, { version: 1 });
+      const reader = new Instance(this.#subject, 1, { version: BLANK, hasStamps: this.#hasStamps });
       const onError = (error: string): never => fail('migration', `restoring ${name} threw ${error}`);
       await reader.restore(await read(), count, onError, version);
       await reader.migrateTo(after);
@@ -199,7 +207,7 @@ export class UpgradeTrial {
     const subject = this.#subject;
     const check = async (when: string, difference: string | null): Promise<void> => {
       const what = difference ?? (await this.#findDifference(one, other));
-      const call = one.callInMigrate ?? one.callInApply;
+      const call = one.uses.first.migrate ?? one.uses.first.apply;
       const use = call === null ? '' : `; it calls ${call.what}, at ${call.where}`;
       if (what !== null) fail('migration', `${when}, ${what} differs between two state machines${use}`);
       const broken = await subject.awaitInvariant(one.machine);

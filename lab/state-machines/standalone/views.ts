@@ -1,4 +1,4 @@
-import { Instance } from '../instance/instance.ts';
+import { BLANK, Instance } from '../instance/instance.ts';
 import { describeQuery } from '../instance/print.ts';
 import { isReplicaSpecific } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
@@ -20,7 +20,7 @@ export class Views {
   }
 
   async record(commands: readonly Uint8Array[]): Promise<void> {
-    const instance = new Instance(this.#subject, 1, { version: 1 });
+    const instance = new Instance(this.#subject, 1, { version: BLANK });
     this.#empty = await this.of(instance);
     await instance.migrateTo(this.#subject.versions.after);
     this.#recorded.push(await this.of(instance));

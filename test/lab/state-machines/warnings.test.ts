@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { warningsOf } from '../../../lab/state-machines/warnings.ts';
 
 const figures = {
-  sequences: 3,
+  sequences: 50,
   clusters: 1,
   commands: 30,
   faults: 1,
@@ -12,9 +12,17 @@ const figures = {
   resumes: 1,
   waitsInVain: false,
 };
-const everything = { clusters: true, runs: 1, faults: true, resumes: true, isPersistent: true };
+const everything = {
+  clusters: true,
+  runs: 1,
+  faults: true,
+  resumes: true,
+  isPersistent: true,
+  hasFiles: false,
+};
 
 it.each([
+  [{ sequences: 49 }, /time ran out after 49 of 200/, { hasFiles: true }],
   [{ sequences: 2 }, /command sequences/, null],
   [{ commands: 29 }, /fewer than 30 commands/, { clusters: false }],
   [{ clusters: 0 }, /only 0 of 1 clusters/, { runs: 0 }],

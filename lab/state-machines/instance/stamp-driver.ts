@@ -1,0 +1,36 @@
+import { deriveStamp, StampTable } from '../../../src/node/state/time/stamp-table.ts';
+import { runAtOnce } from '../../../src/platform/steps.ts';
+import type { Stamp } from '../../../src/storage/library-format.ts';
+
+const FIRST_TIME = Date.UTC(2026, 0, 1);
+
+/** Returns the stamp of an entry in a standalone run. The gaps between entries grow from seconds to hours. */
+export function standaloneStamp(index: number): Stamp {
+  return deriveStamp({ time: FIRST_TIME + 1001 * index ** 3, seed: '' }, String(index));
+}
+
+/** Gives an instance without a cluster the stamps that it would get on a replica. */
+export class StampDriver {
+  isActive = false;
+  readonly #table = new StampTable();
+  #followsLog = false;
+
+  /** Takes a stamp from a real log. No more stamps are made up from then on. */
+  follow(stamp: Stamp): void {
+    this.#followsLog = true;
+    this.#table.set(stamp);
+  }
+
+  /** Returns the part of `meta` for the next call of the state machine at this entry. */
+  next(index: number): { readonly stamp?: Stamp } {
+    if (!this.isActive) return {};
+    if (!this.#followsLog) this.#table.set(standaloneStamp(index));
+    return { stamp: this.#table.next(index) };
+  }
+
+  /** Continues from a snapshot or a stored state, after which an entry may be applied again. */
+  resume(isActive: boolean): void {
+    this.isActive = isActive;
+    runAtOnce(this.#table.load([]));
+  }
+}

@@ -1,0 +1,83 @@
+import { fail } from '../fault.ts';
+
+/** A use of something that can differ between two servers. */
+export interface Use {
+  readonly what: string;
+  /** Only time and chance differ between the instances of a test. The others differ between real servers. */
+  readonly source: 'time or chance' | 'the time zone' | 'the locale' | 'the host' | 'local files';
+  /** Returns the caller's source location, or null if the caller is Node or Kontiki. Call it during the use. */
+  readonly locate: () => string | null;
+}
+
+export interface LocatedUse extends Omit<Use, 'locate'> {
+  readonly where: string;
+}
+
+/** `apply` includes the timer hooks. `setup` is all else but queries, such as construction and `restore`. */
+type Phase = 'apply' | 'migrate' | 'setup';
+
+/** Collects the distinct uses of a whole test. */
+export class UseLog {
+  readonly #uses = new Map<string, LocatedUse>();
+  readonly #fails: boolean;
+
+  /** @param fails - Whether a use fails its test case even if it changed no result. */
+  constructor(fails: boolean) {
+    this.#fails = fails;
+  }
+
+  add(use: LocatedUse): void {
+    this.#uses.set(`${use.what} ${use.where}`, use);
+  }
+
+  /** Returns a sentence for each use, other than `except`. */
+  describe(except?: LocatedUse): string[] {
+    return [...this.#uses.values()]
+      .filter(({ where }) => where !== except?.where)
+      .map(({ what, source, where }) => `${what} depends on ${source}, at ${where}`);
+  }
+
+  clear(): void {
+    this.#uses.clear();
+  }
+
+  /** Shrinking needs each test case to fail for its own uses only. */
+  beginCase(): void {
+    if (this.#fails) this.#uses.clear();
+  }
+
+  /** @throws FaultFound if uses are failures, and there was one. */
+  endCase(): void {
+    const [first] = this.#uses.values();
+    if (!this.#fails || first === undefined) return;
+    fail(first.source === 'time or chance' ? 'time-or-chance' : 'not-repeatable', this.describe().join('; '));
+  }
+}
+
+/** Decides which uses of one instance could make replicas diverge. */
+export class InstanceUses {
+  phase: Phase = 'setup';
+  /** The first use of time or chance in each phase. It is the likely cause if two instances differ. */
+  readonly first: Record<Phase, LocatedUse | null> = { apply: null, migrate: null, setup: null };
+  readonly #log: UseLog | null;
+  readonly #hasFiles: () => boolean;
+
+  constructor(log: UseLog | null, hasFiles: () => boolean) {
+    this.#log = log;
+    this.#hasFiles = hasFiles;
+  }
+
+  note({ what, source, locate }: Use): void {
+    const { phase } = this;
+    const varies = source === 'time or chance';
+    // A state machine with a directory must read files, and may name them after its process.
+    if (this.#hasFiles() && (source === 'local files' || (source === 'the host' && phase === 'setup')))
+      return;
+    const where = locate();
+    if (where === null) return;
+    const use = { what, source, where };
+    if (varies) this.first[phase] ??= use;
+    // A start time or an instance id is common, and differs between the test's instances if it matters.
+    if (!varies || phase !== 'setup') this.#log?.add(use);
+  }
+}

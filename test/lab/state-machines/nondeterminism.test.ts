@@ -1,0 +1,74 @@
+import { randomInt } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { inspect } from 'node:util';
+import { expect, it } from 'vitest';
+import { fc, underFaults } from '../../../lab/index.ts';
+
+/** The first test case runs however little time there is. */
+const brief = { commands: fc.constant(null as never), seed: 1, runs: 0, timeMs: 1 };
+const calling = (use: () => unknown) => () => ({ apply: () => void use(), query: () => null });
+
+async function usesOf(stateMachine: () => { apply(): void; query(): unknown }): Promise<string[]> {
+  const { warnings = [] } = await underFaults({ ...brief, stateMachine });
+  return warnings.filter((warning) => warning.includes('depends on'));
+}
+
+const utc = new Intl.DateTimeFormat('en', { timeZone: 'UTC' });
+
+it.each<[string, () => unknown]>([
+  ['Math.random()', () => Math.random()],
+  ['new Date()', () => new Date()],
+  ['Date()', () => Date()],
+  ['crypto.randomInt()', () => randomInt(9)],
+  ['crypto.getRandomValues()', () => crypto.getRandomValues(new Uint8Array(1))],
+  ['process.hrtime.bigint()', () => process.hrtime.bigint()],
+  ['Intl.DateTimeFormat#format()', () => utc.format()],
+  ['new Date(...)', () => new Date(2026, 1)],
+  ['Date.parse()', () => Date.parse('2026-01-01T10:00')],
+  ['Date#toString()', () => `${new Date(0)}`],
+  ['Date#toLocaleDateString()', () => new Date(0).toLocaleDateString('en')],
+  ['Intl.Collator()', () => new Intl.Collator()],
+  ['String#localeCompare()', () => 'a'.localeCompare('b')],
+  ['process.env.SHOP_FEE', () => process.env.SHOP_FEE],
+  ['process.pid', () => process.pid],
+  ['os.hostname()', () => hostname()],
+  ['fs.existsSync()', () => existsSync('rates.json')],
+])('a use of %s that changes no result gives one warning, with its line', async (name, use) => {
+  const uses = await usesOf(calling(use));
+  expect(uses).toEqual([expect.stringMatching(/nondeterminism.test.ts:\d+/)]);
+  expect(uses[0]).toContain(`${name} depends on`);
+});
+
+it('explicit locales and time zones, calls inside Node, and queries give no warning', async () => {
+  const use = (): unknown => [
+    new Date('2026-01-01'),
+    new Date('2026-01-01T10:00:00.5+02:00'),
+    new Date('2026-01-01T10:00Z').getUTCDate(),
+    'a'.localeCompare('b', 'en'),
+    utc.format(0),
+    inspect(new Error('any')),
+  ];
+  expect(await usesOf(() => ({ ...calling(use)(), query: () => Date.now() }))).toEqual([]);
+});
+
+it('with failOnNondeterminism, the test fails and names every use', async () => {
+  const stateMachine = calling(() => [Math.random(), hostname()]);
+  await expect(underFaults({ ...brief, stateMachine, failOnNondeterminism: true })).rejects.toThrow(
+    /Math.random.*os.hostname/,
+  );
+});
+
+it('the observed globals are restored', async () => {
+  const globals = (): unknown[] => [
+    process.env,
+    hostname,
+    Date.parse,
+    Intl.Collator,
+    process.hrtime.bigint,
+    ''.localeCompare,
+  ];
+  const before = globals();
+  await usesOf(calling(() => null));
+  for (const [at, value] of globals().entries()) expect(value === before[at]).toBe(true);
+});
