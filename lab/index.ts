@@ -1,12 +1,19 @@
 /**
- * Fault injection for Raft clusters in simulated time. Use it to test your own state machines, storage
- * implementations and scenarios.
+ * Fault injection for Raft clusters in simulated time. Use it to test your own applications, state machines,
+ * storage implementations and scenarios.
  *
  * @module kontiki/lab
  */
 
 /** The copy of fast-check that `underFaults` uses. Build the arbitraries for its options with this export. */
 export { default as fc } from 'fast-check';
+export { ApplicationAtFault } from './applications/errors.ts';
+export type {
+  ApplicationContext,
+  ServiceUnderFaultsOptions,
+  ServiceUnderFaultsReport,
+} from './applications/options.ts';
+export { serviceUnderFaults } from './applications/service-under-faults.ts';
 export {
   type Certification,
   type CertificationFailure,

@@ -1,41 +1,31 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import Fastify from 'fastify';
+import { serviceUnderFaults } from 'kontiki/lab';
+import { setUp } from './app.mjs';
 
-// Runs the application as one standalone member. Its environment has none of the variables of a real cluster.
-test('the service keeps flags, runs its job and counts visits', { timeout: 120_000 }, async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'service-'));
-  const env = {
-    KONTIKI_ALLOW_STANDALONE: 'true',
-    KONTIKI_DIRECTORY: directory,
-    PORT: '0',
-    LOG_LEVEL: 'silent',
-  };
-  const app = fileURLToPath(new URL('app.mjs', import.meta.url));
-  const child = spawn(process.execPath, [app], { env, stdio: ['ignore', 'pipe', 'inherit'] });
-  const exited = once(child, 'exit');
-  t.after(async () => {
-    child.kill();
-    await exited;
-    rmSync(directory, { recursive: true });
+// Runs three instances in simulated time. To see it fail, remove `ifLock` from the visits in app.mjs.
+test('the service keeps flags, runs its job and counts each visit under faults', async () => {
+  await serviceUnderFaults({
+    runs: 12,
+    world: () => ({ counts: [] }),
+    async app(cluster, { world, signal }) {
+      const app = Fastify();
+      await setUp(app, cluster);
+      await cluster.kv.put('flags/dark-mode', 'on');
+      while (!signal.aborted) {
+        await sleep(Math.random() * 4000);
+        const response = await app.inject({ method: 'POST', url: '/visits/ada' });
+        if (response.statusCode === 200) world.counts.push(response.json().visits);
+      }
+      world.flags = (await app.inject('/flags')).json();
+    },
+    async check(cluster, { counts, flags }) {
+      assert.ok(counts.length > 0, 'no visit was counted');
+      assert.ok(new Set(counts).size === counts.length, 'two visits got the same count');
+      assert.deepEqual(flags, { 'flags/dark-mode': 'on' });
+      assert.ok(await cluster.kv.get('report'), 'the job did not run');
+    },
   });
-  const { value: url } = await createInterface(child.stdout)[Symbol.asyncIterator]().next();
-  const call = async (path, options) => (await fetch(url + path, options)).json();
-  const until = async (isTrue) => {
-    while (!(await isTrue())) await sleep(20, undefined, { signal: t.signal });
-  };
-
-  assert.equal((await fetch(`${url}/ready`)).status, 200);
-  await call('/flags/dark-mode', { method: 'PUT', body: 'on' });
-  await until(async () => (await call('/flags'))['flags/dark-mode'] === 'on');
-  const answers = await Promise.all([1, 2, 3].map(() => call('/visits/ada', { method: 'POST' })));
-  assert.deepEqual(answers.map(({ visits }) => visits).sort(), [1, 2, 3]);
-  await until(async () => (await call('/report'))?.by === 'local');
 });

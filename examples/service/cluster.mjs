@@ -2,13 +2,13 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-const app = fileURLToPath(new URL('app.mjs', import.meta.url));
+const server = fileURLToPath(new URL('server.mjs', import.meta.url));
 const endpoints = 'n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003';
 const children = [1, 2, 3].map((n) => {
   const own = { KONTIKI_ID: `n${n}`, KONTIKI_DIRECTORY: `data/n${n}`, PORT: `800${n}` };
   const env = { ...process.env, KONTIKI_ENDPOINTS: endpoints, ...own };
   // Exit with code 0 only if every instance shuts down cleanly.
-  return spawn(process.execPath, [app], { env, stdio: 'inherit' }).on('exit', (code) => {
+  return spawn(process.execPath, [server], { env, stdio: 'inherit' }).on('exit', (code) => {
     process.exitCode ||= code ?? 1;
   });
 });

@@ -33,8 +33,9 @@ while ((await cluster.readiness()).reason !== 'the service is closed')
 
 it('every occurrence of a job completes, and no two holders pass the fence', async () => {
   const cwd = temporaryFolder(join(ROOT, 'dist'));
-  const template = readFileSync(join(ROOT, 'examples/service/app.mjs'), 'utf8');
-  writeFileSync(join(cwd, 'app.mjs'), template + AUDIT);
+  const template = readFileSync(join(ROOT, 'examples/service/server.mjs'), 'utf8');
+  writeFileSync(join(cwd, 'app.mjs'), readFileSync(join(ROOT, 'examples/service/app.mjs')));
+  writeFileSync(join(cwd, 'server.mjs'), template + AUDIT);
   const ports = await freePorts(6);
 
   // The store refuses a token below the highest that it has seen, as a fenced resource does.
@@ -89,7 +90,7 @@ it('every occurrence of a job completes, and no two holders pass the fence', asy
     const own = { KONTIKI_ID: id, KONTIKI_DIRECTORY: id, PORT: new URL(urlOf(id)).port, LOG_LEVEL: 'error' };
     children.set(
       id,
-      spawn(process.execPath, ['app.mjs'], { cwd, env: { ...env, ...own }, stdio: ['ignore', 2, 2] }),
+      spawn(process.execPath, ['server.mjs'], { cwd, env: { ...env, ...own }, stdio: ['ignore', 2, 2] }),
     );
     await expect.poll(() => statusOf(id, '/ready'), PATIENTLY).toBe(200);
   };

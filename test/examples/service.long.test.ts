@@ -1,6 +1,6 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { connect } from 'kontiki/client';
@@ -13,7 +13,7 @@ import { testMachine } from '../lab/cli/test-machine.ts';
 import { DIST, endpointsOf } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
-it('the service template has at most 25 lines, valid settings for containers, and a test that passes', async () => {
+it('the service template is short, has valid settings for containers, and a test that needs its fence', async () => {
   const cwd = temporaryFolder(DIST);
   const read = (file: string) => readFileSync(join(cwd, file), 'utf8');
   expect(initCommand({ folder: cwd, template: 'service' }, testMachine())).toBe(0);
@@ -34,8 +34,16 @@ it('the service template has at most 25 lines, valid settings for containers, an
 
   // Inside the package, and without a manifest of its own, the project imports the build as `kontiki`.
   rmSync(join(cwd, 'package.json'));
-  const { stdout } = await promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap'], { cwd });
-  expect(stdout).toContain('# pass 1');
+  const test = () => promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap'], { cwd });
+  writeFileSync(
+    join(cwd, 'app.test.mjs'),
+    read('app.test.mjs').replace('runs:', 'seed: 1, html: false, runs:'),
+  );
+  expect((await test()).stdout).toContain('# pass 1');
+  writeFileSync(join(cwd, 'app.mjs'), read('app.mjs').replace('visits, { ifLock: lock }', 'visits'));
+  expect((await test().catch((error) => error)).stdout).toMatch(
+    /for \d+ s \w+ kv\.\w+\('visits\/ada'.* at app\.mjs:\d+/,
+  );
 });
 
 it('the service template shuts down while a request waits for a lock', async () => {
@@ -46,7 +54,7 @@ it('the service template shuts down while a request waits for a lock', async () 
     KONTIKI_DIRECTORY: temporaryFolder(),
     PORT: '0',
   };
-  const child = spawn(process.execPath, [join(DIST, '../examples/service/app.mjs')], {
+  const child = spawn(process.execPath, [join(DIST, '../examples/service/server.mjs')], {
     env: { ...env, LOG_LEVEL: 'silent' },
   });
   onTestFinished(() => void child.kill('SIGKILL'));

@@ -11,7 +11,7 @@ import { dependencySpecifier } from './dependency-specifier.ts';
 
 /** The folders of `examples` that are templates, each with a summary of its test. */
 const testsByTemplate: ReadonlyMap<string, string> = new Map([
-  ['service', 'set a flag, run the job and take the lock, on one member'],
+  ['service', 'run three simulated instances through crashes, pauses and partitions'],
   ['counters', 'random commands, crashes and partitions, for four seconds'],
   ['coordination', 'change the configuration and move the job, in one process'],
 ]);

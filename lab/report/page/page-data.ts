@@ -1,5 +1,4 @@
 import { longestOutage } from '../../workload/availability.ts';
-import { describeCall } from '../../workload/describe-operation.ts';
 import type { Operation } from '../../workload/history.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
 import { replayCommand } from '../replay.ts';
@@ -88,9 +87,7 @@ export function buildPageData(
     replay:
       result.world === undefined ? replayCommand(result).replace('kontiki run', 'kontiki replay') : null,
   };
-  const operationLines = packLines(
-    recording.operations.map((one) => `client ${one.client} ${describeCall(one)}`),
-  );
+  const operationLines = packLines(recording.operations.map(recording.describeOperation));
   return { timeline, operationLines, blocks: blocks.map((block) => (kept.has(block) ? block : null)) };
 }
 

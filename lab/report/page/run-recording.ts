@@ -4,6 +4,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Term } from '../../../src/raft/log/entry.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
+import { describeCall } from '../../workload/describe-operation.ts';
 import type { Operation } from '../../workload/history.ts';
 import { RecordedSteps } from './recorded-steps.ts';
 import type { Impairment, ImpairmentKind, Lane, RoleInterval } from './timeline.ts';
@@ -34,6 +35,8 @@ export class RunRecording {
   readonly #lanes = new Map<NodeId, MutableLane>();
   readonly #hasFullState: boolean;
   operations: readonly Operation[] = [];
+  describeOperation = (operation: Operation): string =>
+    `client ${operation.client} ${describeCall(operation)}`;
 
   /**
    * @param hasFullState - Whether replicas report their complete Raft state, as they do in the simulator.

@@ -1,0 +1,190 @@
+import { InvalidOptions } from '../../src/common/errors.ts';
+import { parseRecord } from '../../src/coordination/jobs/job-record.ts';
+import { scheduleOf } from '../../src/coordination/jobs/schedule.ts';
+import type { Service } from '../../src/service/service.ts';
+import { SimulationFailed } from '../world/simulated/engine/simulation.ts';
+import { placeOf } from './calls.ts';
+import { FaultInjector, formatDuration } from './faults.ts';
+import { type Boot, Instance } from './instance.ts';
+import { type AnyOptions, DURATION_MS } from './options.ts';
+import type { RunPlan } from './plan.ts';
+import { type Observer, RunContext } from './run-context.ts';
+import { NotSimulated } from './sandbox/real-io.ts';
+
+export interface RunSettings {
+  readonly observe?: Observer;
+  /** Abandons the run. It is asked every few thousand events, and once more before the check. */
+  readonly isCancelled?: (run: RunContext) => boolean;
+}
+
+/** These are multiples of `outlastMs`. Leases do not age without a quorum, so they may expire only after the faults. */
+const SETTLING = 1.2;
+const PATIENCE = 12;
+const EVENTS_PER_SLICE = 2000;
+
+/** Runs the application once with the faults of a plan, lets it recover and return, and then calls `check`. */
+export class ApplicationRun {
+  readonly context: RunContext;
+  /** Whether the run was abandoned without a verdict. */
+  wasCancelled = false;
+  readonly #options: AnyOptions;
+  readonly #settings: RunSettings;
+  readonly #instances: readonly Instance[];
+  readonly #injector: FaultInjector;
+  #hasEnded = false;
+
+  constructor(options: AnyOptions, plan: RunPlan, settings: RunSettings = {}) {
+    const run = new RunContext(options, plan, settings.observe);
+    const release = { ...options, ...options.previous, app: options.previous?.app ?? options.app };
+    this.context = run;
+    this.#options = options;
+    this.#settings = settings;
+    this.#instances = run.ids.map((id) => new Instance(run, id, release));
+    this.#injector = new FaultInjector(run, this.#instances);
+    run.strike = this.#injector.strike;
+  }
+
+  /** @throws InvalidOptions if a module cannot be loaded, or `start` refuses an option. */
+  async execute(): Promise<this> {
+    const run = this.context;
+    void this.#script().then(() => {
+      this.#hasEnded = true;
+    });
+    try {
+      await this.#simulate();
+    } catch (error) {
+      if (!(error instanceof SimulationFailed)) throw error;
+      // The application may have failed only because it was refused.
+      if (error.cause instanceof NotSimulated)
+        run.failure = { heading: 'The application was refused', error: error.cause };
+      else run.fail('An error was not caught', error.cause);
+    } finally {
+      for (const instance of this.#instances) instance.dispose();
+    }
+    if (run.failure?.error instanceof InvalidOptions && run.faults.length === 0) throw run.failure.error;
+    return this;
+  }
+
+  async #simulate(): Promise<void> {
+    const run = this.context;
+    const isOver = (): boolean => this.#hasEnded || run.failure !== null;
+    while (!isOver() && !this.#isCancelled()) {
+      await run.simulation.run({ when: () => isOver() || run.loads.length > 0, eventsMax: EVENTS_PER_SLICE });
+      for (const load of run.loads.splice(0)) await load();
+    }
+  }
+
+  #isCancelled(): boolean {
+    this.wasCancelled ||= this.#settings.isCancelled?.(this.context) === true;
+    return this.wasCancelled;
+  }
+
+  async #script(): Promise<void> {
+    const run = this.context;
+    const { world, previous, durationMs = DURATION_MS } = this.#options;
+    run.world = await run.worldThread.run(() => world?.());
+    for (const instance of this.#instances) instance.start();
+    if (previous !== undefined)
+      run.simulation.schedule(durationMs * 250, 'deploy', () => this.#injector.deploy(this.#options));
+    // A fault during a call can begin just after the window.
+    await run.simulation.sleep((run.plan.window.toMs + 10) * 1000);
+    await this.#recover();
+    await this.#stopApplications();
+    if (!this.#isCancelled()) await this.#check();
+  }
+
+  get #patienceMs(): number {
+    return PATIENCE * Math.max(this.context.outlastMs, 10_000);
+  }
+
+  async #recover(): Promise<void> {
+    const run = this.context;
+    const areReady = (): boolean => this.#instances.every(({ isReady }) => isReady);
+    const isHealed = (): boolean => areReady() && run.faults.every(({ healedAtMs }) => healedAtMs !== null);
+    const patienceMs = this.#patienceMs * (1 + run.ids.length);
+    if (!(await run.until(isHealed, patienceMs)))
+      run.fail(
+        'The cluster did not recover',
+        new Error(`not all instances were ready after ${formatDuration(patienceMs)}`),
+      );
+    const dueBy = run.worldThread.clock.wall();
+    await run.until(() =>
+      run.faults.every(({ healedAtMs }) => run.nowMs >= (healedAtMs ?? 0) + SETTLING * run.outlastMs),
+    );
+    // A job that is stuck is left to `check`.
+    await run.until(async () => areReady() && (await this.#haveJobsFinished(dueBy)), this.#patienceMs);
+  }
+
+  /** Whether every occurrence up to a date has been run or skipped. */
+  async #haveJobsFinished(dueBy: number): Promise<boolean> {
+    const names = new Set(
+      this.#instances.flatMap(({ boot }) => boot?.service?.jobs.list().map(({ name }) => name) ?? []),
+    );
+    const isFinished = async ({ kv }: Service, name: string): Promise<boolean> => {
+      const record = parseRecord((await kv.get(`.kontiki/jobs/${name}`))?.value);
+      if (record === null) return false;
+      return (
+        (record.current?.scheduledFor ??
+          record.waiting[0] ??
+          scheduleOf(record.schedule).after(record.through)) > dueBy
+      );
+    };
+    const answers = this.#onFirstInstance((service) =>
+      Promise.all([...names].map((name) => isFinished(service, name))),
+    );
+    return answers.then(
+      (all) => all.every(Boolean),
+      () => false,
+    );
+  }
+
+  async #stopApplications(): Promise<void> {
+    const run = this.context;
+    run.isEnding = true;
+    for (const instance of this.#instances) instance.signalShutdown();
+    const findBusy = (): Instance | undefined =>
+      this.#instances.find(({ boot }) => boot?.hasReturned !== true);
+    await run.until(() => findBusy() === undefined, this.#patienceMs);
+    const busy = findBusy();
+    if (busy !== undefined) {
+      const call = [...(busy.boot?.tracer.pending ?? [])].at(-1);
+      const where = call === undefined ? '' : `, in ${placeOf(call)}`;
+      const why = `${busy.id} was still running ${formatDuration(this.#patienceMs)} after its \`signal\` was aborted${where}`;
+      run.fail('The application did not return', new Error(why));
+    }
+    // Work in the background, such as a job's handler, gets time to finish. A campaign may wait for ever.
+    const isIdle = ({ boot }: Instance): boolean =>
+      [...(boot?.tracer.pending ?? [])].every(({ shape }) => shape.startsWith('elections.campaign'));
+    await run.until(() => this.#instances.every(isIdle), this.#patienceMs);
+  }
+
+  async #check(): Promise<void> {
+    const run = this.context;
+    if (run.failure !== null) return;
+    if (run.successes === 0 && run.plan.faults.length === 0) {
+      const why =
+        'none of its calls to `cluster` or `outside` succeeded, and no job completed. Make `app` generate some load';
+      return run.fail('The application did nothing', new Error(why));
+    }
+    try {
+      const verdict = await this.#onFirstInstance((service) => this.#options.check?.(service, run.world));
+      if (verdict === false) throw new Error('it returned false');
+    } catch (error) {
+      run.fail('The check failed', error);
+    }
+  }
+
+  #onFirstInstance<Result>(work: (service: Service) => Result | Promise<Result>): Promise<Result> {
+    const { threads, service } = (this.#instances[0] as Instance).boot as Boot;
+    const { simulation } = this.context;
+    return new Promise((resolve, reject) => {
+      const timeout = simulation.schedule(this.#patienceMs * 1000, 'timeout', () =>
+        reject(new Error(`it did not return within ${formatDuration(this.#patienceMs)}`)),
+      );
+      void threads.app
+        .run(() => work(service as Service))
+        .then(resolve, reject)
+        .then(() => simulation.cancel(timeout));
+    });
+  }
+}

@@ -1,0 +1,124 @@
+import type { Schedule } from '../../src/coordination/jobs/schedule.ts';
+import { sleep } from '../../src/platform/timer.ts';
+import type { NodeId } from '../../src/raft/identity.ts';
+import type { SimulatedThread } from '../world/simulated/service/thread.ts';
+import { type Call, failureOf, type Invocation, invocationOf, placeOf, successOf } from './calls.ts';
+import { isBug } from './errors.ts';
+import type { ApplicationContext } from './options.ts';
+import type { Edge } from './plan.ts';
+import type { RunContext } from './run-context.ts';
+import type { Tracer } from './traced-service.ts';
+
+const OUTSIDE_LATENCY_MS = { from: 1, to: 20 };
+const OUTSIDE_TIMEOUT_MS = 5000;
+/** A fault during a call strikes within this time, which is about as long as a commit takes. */
+const DURING_US = 4000;
+const FAILURES_PER_EVENT_MAX = 100_000;
+
+/** Records the calls of one process, and stops at their edges for the faults that are due. */
+export class CallTracer implements Tracer {
+  readonly pending = new Set<Call>();
+  /** The calls of `outside` whose answers a fault has lost. */
+  readonly unanswered = new Set<Call>();
+  readonly #run: RunContext;
+  readonly #instance: NodeId;
+  readonly #thread: SimulatedThread;
+  /** Pending while a call waits for its fault. Later calls wait too, so that they do not overtake it. */
+  #gate: Promise<void> | null = null;
+  #failures = { event: 0, count: 0 };
+
+  constructor(run: RunContext, instance: NodeId, thread: SimulatedThread) {
+    this.#run = run;
+    this.#instance = instance;
+    this.#thread = thread;
+  }
+
+  async trace<Result>(
+    invocation: Invocation,
+    perform: (call: Call) => Result | PromiseLike<Result>,
+  ): Promise<Result> {
+    const run = this.#run;
+    // This also ends a loop that would never let the simulation reach its next event.
+    if (run.failure !== null) return new Promise(() => {});
+    const call = run.addCall(this.#instance, invocation);
+    this.pending.add(call);
+    if (this.#stopsAt(call, 'before')) await this.#gate;
+    const inject = run.strike(call, 'during');
+    if (inject !== null) run.simulation.schedule(this.#thread.random.integer(0, DURING_US), 'fault', inject);
+    try {
+      const result = await perform(call);
+      call.outcome = successOf(result, run.nowMs);
+      return result;
+    } catch (error) {
+      this.#onFailure(call, error);
+      throw error;
+    } finally {
+      if (this.#stopsAt(call, 'after')) await this.#gate;
+      this.pending.delete(call);
+    }
+  }
+
+  readonly outside: ApplicationContext<unknown>['outside'] = (name, effect) =>
+    this.trace(invocationOf('outside', 'outside', [name]), async (call) => {
+      if (typeof name !== 'string' || typeof effect !== 'function')
+        throw new TypeError('outside() expects a name and a function');
+      const { worldThread } = this.#run;
+      const travel = ({ clock, random }: SimulatedThread): Promise<void> =>
+        sleep(clock, random.integer(OUTSIDE_LATENCY_MS.from, OUTSIDE_LATENCY_MS.to));
+      // A request that has been sent arrives even if its sender crashes.
+      const answer = worldThread.run(() => travel(worldThread).then(() => effect()));
+      await answer.catch((error) => this.#failOnBug(error));
+      await travel(this.#thread);
+      if (!this.unanswered.has(call)) return answer;
+      await sleep(this.#thread.clock, OUTSIDE_TIMEOUT_MS);
+      throw Object.assign(new Error(`the request '${name}' timed out`), { code: 'ETIMEDOUT' });
+    });
+
+  onSchedule(name: string, schedule: Schedule): void {
+    const { jobs, nowMs } = this.#run;
+    if (!jobs.has(name)) jobs.set(name, { schedule, atMs: nowMs });
+  }
+
+  onLease(ttlMs: number): void {
+    this.#run.outlast(ttlMs);
+  }
+
+  runsJobs(): boolean {
+    return !this.#run.isEnding;
+  }
+
+  /** Returns whether the call must wait for the gate. */
+  #stopsAt(call: Call, edge: Edge): boolean {
+    if (this.#gate !== null) return true;
+    const inject = this.#run.strike(call, edge);
+    if (inject === null) return false;
+    this.#gate = new Promise((resolve) => {
+      this.#run.simulation.schedule(0, 'fault', () => {
+        inject();
+        // As the first of the timers, the interrupted code continues before anything else when a pause ends.
+        this.#thread.deliver('the call continues', 'timer', () => {
+          this.#gate = null;
+          resolve();
+        });
+      });
+    });
+    return true;
+  }
+
+  #onFailure(call: Call, error: unknown): void {
+    const run = this.#run;
+    call.outcome = failureOf(error, run.nowMs);
+    this.#failOnBug(error);
+    if (this.#failures.event !== run.simulation.events)
+      this.#failures = { event: run.simulation.events, count: 0 };
+    if (++this.#failures.count > FAILURES_PER_EVENT_MAX)
+      run.fail(
+        `The application retries ${placeOf(call)} without a delay, which blocks its event loop`,
+        error,
+      );
+  }
+
+  #failOnBug(error: unknown): void {
+    if (isBug(error)) this.#run.fail('The application threw', error);
+  }
+}

@@ -1,0 +1,38 @@
+import { isTransient } from '../../src/coordination/connection.ts';
+
+/** Thrown by `serviceUnderFaults`. The message describes the failure and its faults, and `cause` is the error behind it. */
+export class ApplicationAtFault extends Error {
+  override readonly name = 'ApplicationAtFault';
+  readonly code = 'KONTIKI_APPLICATION_AT_FAULT';
+  /** A sentence for each fault that remained after shrinking. */
+  readonly faults: readonly string[];
+  /** The value for the option `replay`, or null if the failure could not be repeated. */
+  readonly replay: string | null;
+
+  constructor(
+    message: string,
+    details: { cause: unknown; faults: readonly string[]; replay: string | null },
+  ) {
+    super(message, { cause: details.cause });
+    this.faults = details.faults;
+    this.replay = details.replay;
+  }
+}
+
+const FAULT_CODES = /^(ETIMEDOUT|SQLITE_(BUSY|INTERRUPT)|(TRANSACTION|CLIENT|KONTIKI)_CLOSED)/;
+const CAUSES_MAX = 8;
+
+/** Whether a correct application must expect this error during a fault. An ORM passes such an error on as `cause`. */
+export function isCausedByFault(error: unknown, depth = 0): boolean {
+  const { name, code, reason, cause } = Object(error);
+  if (isTransient(error) || FAULT_CODES.test(code) || name === 'TimeoutError' || name === 'AbortError')
+    return true;
+  if (reason === 'condition-failed' || reason === 'lease-not-found') return true;
+  return cause !== undefined && depth < CAUSES_MAX && isCausedByFault(cause, depth + 1);
+}
+
+/** Whether the error is a failed assertion or a programming error, which a retry or a `catch` must not hide. */
+export function isBug(error: unknown): boolean {
+  const { name, matcherResult } = Object(error);
+  return ['AssertionError', 'TypeError', 'ReferenceError'].includes(name) || matcherResult !== undefined;
+}

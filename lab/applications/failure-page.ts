@@ -1,0 +1,111 @@
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import type { ServiceGroup } from '../../src/service/options.ts';
+import { formatPage } from '../report/page/page.ts';
+import { RunRecording } from '../report/page/run-recording.ts';
+import { longestOutage } from '../workload/availability.ts';
+import type { Operation, OperationOutcome } from '../workload/history.ts';
+import { latenciesOf } from '../workload/latencies.ts';
+import type { RunResult } from '../world/results/run-result.ts';
+import { type Call, describeCall } from './calls.ts';
+import { eventsOf, headlineOf, lineAt } from './describe-failure.ts';
+import type { Failure, Observer, RunContext } from './run-context.ts';
+
+const TRACE_LINES = 1000;
+
+/** The lab's HTML report for a failed run. Its lanes show the replicas of the group that the application used most. */
+export class FailurePage {
+  readonly #recording = new RunRecording();
+  readonly #group: ServiceGroup;
+
+  constructor({ calls }: RunContext) {
+    const isMost = (pattern: RegExp): boolean =>
+      calls.filter(({ shape }) => pattern.test(shape)).length * 2 > calls.length;
+    if (isMost(/^(sql|transaction)\./)) this.#group = 'sql';
+    else this.#group = isMost(/^machine\./) ? 'machine' : 'default';
+  }
+
+  /** Pass this to a repetition of the run. */
+  readonly observe: Observer = (observation, group) => {
+    if (group === null || group === this.#group) this.#recording.observe(observation);
+  };
+
+  /** Returns the path of the file. */
+  write(run: RunContext, seed: number, replay: string, file: string | undefined): string {
+    const recording = this.#recording;
+    recording.operations = run.calls.map((call, id) => operationOf(call, id, run.ids.indexOf(call.instance)));
+    recording.describeOperation = ({ id }) => describeCall(run.calls[id] as Call);
+    const result = {
+      ...this.#resultOf(run),
+      seed,
+      again: `serviceUnderFaults({ ...options, replay: '${replay}' })`,
+    };
+    const path = resolve(file ?? join(mkdtempSync(join(tmpdir(), 'kontiki-report-')), 'failure.html'));
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, formatPage([result], { result, recording }));
+    return path;
+  }
+
+  #resultOf(run: RunContext): Omit<RunResult, 'seed'> {
+    const { nowMs, simulation } = run;
+    const { operations } = this.#recording;
+    const count = (kind: string): number =>
+      operations.filter(({ outcome }) => (outcome?.kind ?? 'unknown') === kind).length;
+    const message = headlineOf(run.failure as Failure);
+    return {
+      scenario: 'serviceUnderFaults',
+      file: '',
+      verdict: 'violated',
+      digest: simulation.digest(),
+      events: simulation.events,
+      virtualMs: nowMs,
+      wallMs: 0,
+      injections: run.faults.map(({ atMs, healedAtMs, kind, sentence, instance }) => ({
+        atMs,
+        healedAtMs,
+        what: `${kind}: ${sentence}`,
+        on: [instance],
+      })),
+      leaders: this.#recording
+        .lanesUntil(nowMs)
+        .flatMap(({ replica, roles }) =>
+          roles
+            .filter(({ role }) => role === 'leader')
+            .map(({ fromMs, term }) => ({ atMs: fromMs, replica, term })),
+        ),
+      operations: {
+        attempted: operations.length,
+        acknowledged: count('ok'),
+        failed: count('failed'),
+        unknown: count('unknown'),
+      },
+      latencies: latenciesOf(operations),
+      longestUnavailableMs: longestOutage(operations, nowMs)?.durationMs ?? 0,
+      checkers: [],
+      violation: { checker: 'application', message, sentence: message, atMs: nowMs },
+      shown: null,
+      trace: eventsOf(run)
+        .slice(-TRACE_LINES)
+        .map(({ atMs, text }) => lineAt(atMs, text())),
+    };
+  }
+}
+
+/** The report draws only the times and the outcome of an operation, so each call is presented to it as a read. */
+function operationOf({ text, atMs, outcome }: Call, id: number, client: number): Operation {
+  const ended: OperationOutcome | null = outcome && {
+    ...outcome,
+    sequence: outcome.atMs,
+    error: outcome.text,
+    result: { kind: 'read', value: null },
+  };
+  return {
+    id,
+    client,
+    call: { kind: 'read', key: text },
+    calledAtMs: atMs,
+    calledSequence: atMs,
+    outcome: ended,
+  };
+}

@@ -1,0 +1,153 @@
+import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import { type Call, placeOf } from './calls.ts';
+import type { Boot, Instance } from './instance.ts';
+import type { AnyRelease, ServiceFaultKind } from './options.ts';
+import { type PlannedFault, pick } from './plan.ts';
+import type { InjectedFault, RunContext, Striker } from './run-context.ts';
+
+interface Target {
+  readonly run: RunContext;
+  readonly instance: Instance;
+  readonly boot: Boot;
+  readonly random: SimulatedRandom;
+}
+
+/** The start of the sentence that describes a fault, and the function that ends it. */
+type Effect = readonly [description: string, heal: () => void];
+
+const effects: Readonly<Record<Exclude<ServiceFaultKind, 'deploy'>, (target: Target) => Effect>> = {
+  crash({ instance, random }) {
+    const power = random.chance(300);
+    instance.kill(power);
+    return [`${instance.id} ${power ? 'lost power' : 'crashed'} and stayed down`, () => instance.start()];
+  },
+  pause: ({ instance, boot }) => [`${instance.id} was paused`, boot.threads.process.holdPaused()],
+  'blocked-event-loop': ({ instance, boot }) => [
+    `the event loop of ${instance.id} was blocked`,
+    boot.threads.app.holdPaused(),
+  ],
+  'lost-answer': ({ instance, boot }) => [
+    `the cluster's answers to ${instance.id} were held back`,
+    boot.threads.answers.holdPaused(),
+  ],
+  partition({ run, instance: { id }, random }) {
+    const incoming = run.ids.map((from) => ({ from, to: id }));
+    if (random.chance(250)) return [`${id} could send but not receive`, run.network.cut(incoming)];
+    return [`${id} was cut off`, run.network.cut([...incoming, ...run.ids.map((to) => ({ from: id, to }))])];
+  },
+  disk({ instance, random }) {
+    const { device } = instance.hardware;
+    instance.hadDiskFault = true;
+    const [what, inject] = pick<readonly [string, () => () => void]>(random, [
+      ['hung', () => device.stall()],
+      ['was full', () => device.fill(0)],
+      ['refused writes', () => device.failNext('write', 2 ** 30)],
+    ]);
+    return [`the disk of ${instance.id} ${what}`, inject()];
+  },
+  clock({ run, instance, random }) {
+    const { clock } = instance.hardware;
+    const byMs = pick(random, [-1, 1]) * random.integer(run.outlastMs, 3 * run.outlastMs);
+    clock.jumpWall(byMs * 1000);
+    const offset = `${formatDuration(Math.abs(byMs))} ${byMs < 0 ? 'back' : 'ahead'}`;
+    return [`the clock of ${instance.id} was set ${offset}`, () => clock.jumpWall(-byMs * 1000)];
+  },
+};
+
+/** The time between two instances of a rolling deploy, in which both releases serve. */
+const DEPLOY_STEP = { fromUs: 1_000_000, toUs: 3_000_000 };
+
+/** Injects the faults of a run's plan when they are due, and ends them. */
+export class FaultInjector {
+  readonly #run: RunContext;
+  readonly #instances: readonly Instance[];
+  readonly #waiting: Set<PlannedFault>;
+
+  constructor(run: RunContext, instances: readonly Instance[]) {
+    this.#run = run;
+    this.#instances = instances;
+    this.#waiting = new Set(run.plan.faults);
+    for (const fault of run.plan.faults) {
+      if ('atMs' in fault.trigger)
+        run.simulation.schedule(fault.trigger.atMs * 1000, 'fault', () => this.#inject(fault, null, ''));
+    }
+  }
+
+  readonly strike: Striker = (call, edge) => {
+    const { nowMs, plan } = this.#run;
+    if (nowMs < plan.window.fromMs || nowMs > plan.window.toMs) return null;
+    for (const fault of this.#waiting) {
+      const { trigger } = fault;
+      if (
+        'atMs' in trigger ||
+        trigger.shape !== call.shape ||
+        trigger.edge !== edge ||
+        trigger.ordinal > call.ordinal
+      )
+        continue;
+      this.#waiting.delete(fault);
+      return () => this.#inject(fault, call, ` ${edge} ${placeOf(call)}`);
+    }
+    return null;
+  };
+
+  /** Replaces the previous release on one instance after another. */
+  deploy(release: AnyRelease): void {
+    const random = this.#run.simulation.random.stream('deploy');
+    const first = pick(random, this.#instances);
+    const sentence = `a rolling deploy of the new release began with ${first.id}`;
+    void this.#roll(first, release, random).then(this.#record(null, first, null, sentence));
+  }
+
+  #inject(fault: PlannedFault, call: Call | null, when: string): void {
+    const run = this.#run;
+    const random = run.simulation.random.stream(`fault ${fault.id}`);
+    const instance = this.#instances.find(({ id }) => id === call?.instance) ?? pick(random, this.#instances);
+    const { boot } = instance;
+    if (boot === null) return;
+    const record = (sentence: string): (() => void) => this.#record(fault, instance, call, sentence);
+    if (fault.kind === 'deploy') {
+      void this.#roll(instance, instance.release, random).then(
+        record(`a rolling restart began with ${instance.id}${when}`),
+      );
+    } else if (fault.kind === 'lost-answer' && call?.role === 'outside') {
+      boot.tracer.unanswered.add(call);
+      record(`${instance.id} lost the answer to ${placeOf(call)}`)();
+    } else {
+      const [description, heal] = effects[fault.kind]({ run, instance, boot, random });
+      const onHealed = record(`${description} for ${formatDuration(fault.forMs)}${when}`);
+      run.simulation.schedule(fault.forMs * 1000, 'heal', () => {
+        heal();
+        onHealed();
+      });
+    }
+  }
+
+  /** Returns the function that records the end of the fault. */
+  #record(planned: PlannedFault | null, { id }: Instance, call: Call | null, sentence: string): () => void {
+    const run = this.#run;
+    const kind = planned?.kind ?? 'deploy';
+    const fault: InjectedFault = {
+      planned,
+      kind,
+      instance: id,
+      call,
+      sentence,
+      atMs: run.nowMs,
+      healedAtMs: null,
+    };
+    run.faults.push(fault);
+    return () => {
+      fault.healedAtMs = run.nowMs;
+    };
+  }
+
+  async #roll(first: Instance, release: AnyRelease, random: SimulatedRandom): Promise<void> {
+    for (const instance of new Set([first, ...this.#instances])) {
+      await instance.deploy(release);
+      await this.#run.simulation.sleep(random.duration(DEPLOY_STEP));
+    }
+  }
+}
+
+export const formatDuration = (ms: number): string => (ms < 2000 ? `${ms} ms` : `${Math.round(ms / 1000)} s`);

@@ -1,0 +1,142 @@
+import { aPositiveInteger, assertOptions } from '../../src/common/option-checks.ts';
+import {
+  aFunction,
+  anInteger,
+  expecting,
+  isOptions,
+  isText,
+  nested,
+  type OptionTable,
+  required,
+} from '../../src/raft/option-validation.ts';
+import { isUrl, type ServiceOptions, serviceOptions } from '../../src/service/options.ts';
+import type { Service } from '../../src/service/service.ts';
+
+/** The second argument of an application under `serviceUnderFaults`. */
+export interface ApplicationContext<World> {
+  /** The result of the option `world`. All instances share it, and it survives their crashes. */
+  readonly world: World;
+  /**
+   * Makes a request to a system outside the cluster, and resolves with the result of `effect`. The request takes time, and
+   * faults can strike around it. If its answer is lost, it rejects with the code `ETIMEDOUT` although `effect` has run.
+   */
+  readonly outside: <Result>(name: string, effect: () => Result | PromiseLike<Result>) => Promise<Result>;
+  /** Aborts when the instance is to shut down, for a deploy or at the end of the run. The application must then return. */
+  readonly signal: AbortSignal;
+}
+
+export type Application<World, Value> = (
+  cluster: Service<Value>,
+  context: ApplicationContext<World>,
+) => unknown;
+
+/** One release of an application, with the options that it passes to `start`. */
+export interface Release<World, Value>
+  extends Pick<ServiceOptions, 'sql' | 'module' | 'node' | 'coordinator' | 'storage'> {
+  /**
+   * Runs on each instance once it is ready, and again after each restart. It can be the path or URL of a module that
+   * exports it as `app` or by default. Each start then loads that module afresh, so that its variables are not shared.
+   */
+  readonly app: Application<World, Value> | string | URL;
+}
+
+export const faultKinds = [
+  'crash',
+  'pause',
+  'blocked-event-loop',
+  'partition',
+  'disk',
+  'clock',
+  'lost-answer',
+  'deploy',
+] as const;
+export type ServiceFaultKind = (typeof faultKinds)[number];
+
+/** The options of `serviceUnderFaults`. Only `app` is required. */
+export interface ServiceUnderFaultsOptions<World, Value = unknown> extends Release<World, Value> {
+  /** Creates the model of all that lies outside the cluster, such as a payment provider. It is called for each run. */
+  readonly world?: (() => World) | undefined;
+  /** Runs once the faults have ended and the applications have returned. Throwing or returning false fails the test. */
+  readonly check?: ((cluster: Service<Value>, world: World) => unknown) | undefined;
+  /** The options in which the release that is deployed now differs. Each run starts with it, and has a rolling deploy. */
+  readonly previous?: Partial<Release<World, Value>> | undefined;
+  /** The number of instances. Default: 3. */
+  readonly instances?: number | undefined;
+  /** The kinds of fault to inject. Default: all kinds. */
+  readonly faults?: readonly ServiceFaultKind[] | undefined;
+  /** The simulated time within which the faults of a run begin. Default: 15,000. */
+  readonly durationMs?: number | undefined;
+  /** The real time for the search. Shrinking a failure takes a few more runs. Default: 3,000, or no limit with `runs`. */
+  readonly timeMs?: number | undefined;
+  /** The number of runs with faults. Default: as many as fit in `timeMs`. */
+  readonly runs?: number | undefined;
+  /** The same seed gives the same runs. Default: a new seed for each call. */
+  readonly seed?: number | undefined;
+  /** The string with which a failure's message reproduces it. */
+  readonly replay?: string | undefined;
+  /** The file for the HTML report of a failure, or false for none. Default: a file in a new temporary folder. */
+  readonly html?: string | false | undefined;
+}
+
+/** Statistics of a `serviceUnderFaults` test that passed. */
+export interface ServiceUnderFaultsReport {
+  readonly seed: number;
+  /** The number of runs that passed, not counting those that only observed the application. */
+  readonly runs: number;
+  /** The number of faults that were injected in those runs. */
+  readonly faults: number;
+  /** The number of the application's calls that succeeded in those runs. */
+  readonly calls: number;
+  /** The reasons why the test has shown little. Absent if there are none. They are also emitted as a process warning. */
+  readonly warnings?: readonly string[];
+}
+
+export type AnyOptions = ServiceUnderFaultsOptions<unknown>;
+export type AnyRelease = Release<unknown, unknown>;
+
+export const DURATION_MS = 15_000;
+export const isPath = (value: unknown): value is string | URL => isText(value) || isUrl(value);
+
+const anApplication = expecting(
+  'a function, or the path or URL of a module',
+  (app) => typeof app === 'function' || isPath(app),
+);
+const { sql, node, coordinator, storage } = serviceOptions as OptionTable<Omit<AnyRelease, 'app'>>;
+const release: OptionTable<Partial<AnyRelease>> = {
+  app: anApplication,
+  module: expecting(
+    'the path or URL of a module, or its exports',
+    (module) => isText(module) || isOptions(module),
+  ),
+  sql,
+  node,
+  coordinator,
+  storage,
+};
+
+const table: OptionTable<AnyOptions> = {
+  ...release,
+  app: required(anApplication),
+  world: aFunction,
+  check: aFunction,
+  previous: nested('an object such as { app }', release),
+  instances: anInteger(1, 9),
+  faults: expecting(
+    `a list of ${faultKinds.join(', ')}`,
+    (kinds) => Array.isArray(kinds) && kinds.every((kind) => faultKinds.includes(kind)),
+  ),
+  durationMs: anInteger(1000, 2 ** 31),
+  timeMs: aPositiveInteger,
+  runs: aPositiveInteger,
+  seed: expecting('an integer', Number.isSafeInteger),
+  replay: expecting(
+    "the string from a failure's message, such as '42:7:0'",
+    (text) => isText(text) && /^-?\d{1,16}(:\d{1,9})+$/.test(text),
+  ),
+  html: expecting('a path or false', (path) => path === false || isText(path)),
+};
+
+/** @throws InvalidOptions */
+export function validate(options: AnyOptions): void {
+  assertOptions(options, table);
+}

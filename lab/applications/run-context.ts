@@ -1,0 +1,146 @@
+import { InvalidOptions } from '../../src/common/errors.ts';
+import type { Schedule } from '../../src/coordination/jobs/schedule.ts';
+import { messageOf } from '../../src/platform/thrown-value.ts';
+import type { NodeId } from '../../src/raft/identity.ts';
+import type { ServiceGroup } from '../../src/service/options.ts';
+import type { WorldObservation } from '../checkers/checker.ts';
+import { idsUpTo } from '../scenario/checks/membership-checks.ts';
+import { SimulatedClock } from '../world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../world/simulated/engine/process.ts';
+import { Simulation } from '../world/simulated/engine/simulation.ts';
+import { SimulatedNetwork } from '../world/simulated/network/network.ts';
+import { SimulatedThread } from '../world/simulated/service/thread.ts';
+import type { Call, Invocation } from './calls.ts';
+import type { AnyOptions, ServiceFaultKind } from './options.ts';
+import type { Edge, PlannedFault, RunPlan } from './plan.ts';
+import { enterThread } from './sandbox/context.ts';
+import { type Exports, importAfresh } from './sandbox/fresh-modules.ts';
+
+/** The date at which a simulated clock starts by default. */
+export const EPOCH_MS = Date.UTC(2026, 0, 1);
+
+/** The group is null for an event of the whole machine. */
+export type Observer = (observation: WorldObservation, group: ServiceGroup | null) => void;
+
+export interface InjectedFault {
+  /** Null for the deploy that replaces `previous`. */
+  readonly planned: PlannedFault | null;
+  readonly kind: ServiceFaultKind;
+  readonly instance: NodeId;
+  readonly call: Call | null;
+  readonly sentence: string;
+  readonly atMs: number;
+  healedAtMs: number | null;
+}
+
+export interface Failure {
+  /** Says which part failed. */
+  readonly heading: string;
+  readonly error: unknown;
+}
+
+/** Returns a function that injects the fault that is due at this edge of a call, or null if none is. */
+export type Striker = (call: Call, edge: Edge) => (() => void) | null;
+
+const POLL_US = 100_000;
+const DEFAULT_TIMEOUT_MS = 10_000;
+/** Outlasting a longer lease would make each run slow. */
+const OUTLAST_MS_MAX = 120_000;
+
+/** The simulation of one run and the record of what has happened in it, which its instances and faults share. */
+export class RunContext {
+  readonly plan: RunPlan;
+  readonly simulation: Simulation;
+  readonly network: SimulatedNetwork;
+  readonly ids: readonly NodeId[];
+  readonly observe: Observer | undefined;
+  /** Runs the effects of `outside`. No fault strikes it. */
+  readonly worldThread: SimulatedThread;
+  readonly calls: Call[] = [];
+  readonly faults: InjectedFault[] = [];
+  readonly notes: { readonly atMs: number; readonly text: string }[] = [];
+  /** The jobs, with the time at which each was first scheduled. */
+  readonly jobs = new Map<string, { readonly schedule: Schedule; readonly atMs: number }>();
+  /** The modules that must be loaded before the simulation continues. */
+  readonly loads: (() => Promise<void>)[] = [];
+  strike: Striker = () => null;
+  world: unknown;
+  failure: Failure | null = null;
+  /** Whether the applications have been asked to return. */
+  isEnding = false;
+  /** See `Survey.outlastMs`. */
+  outlastMs = 0;
+  readonly #ordinals = new Map<string, number>();
+
+  constructor(options: AnyOptions, plan: RunPlan, observe?: Observer) {
+    const simulation = new Simulation({ seed: plan.seed });
+    const quality = { latency: { fromUs: 200, toUs: 3000 }, lossPerMille: 0, duplicatePerMille: 0 };
+    const clock = new SimulatedClock({ simulation, name: 'world' });
+    this.plan = plan;
+    this.simulation = simulation;
+    this.network = new SimulatedNetwork({ simulation, quality, random: simulation.random.stream('network') });
+    this.ids = idsUpTo(options.instances ?? 3);
+    this.observe = observe;
+    this.setDate(clock);
+    this.worldThread = new SimulatedThread(
+      new SimulatedProcess(simulation, 'world'),
+      'app',
+      clock,
+      enterThread,
+    );
+    this.outlast(options.coordinator?.ttlMs ?? DEFAULT_TIMEOUT_MS);
+    this.outlast(options.node?.requestTimeoutMs ?? DEFAULT_TIMEOUT_MS);
+  }
+
+  get nowMs(): number {
+    return this.simulation.nowUs / 1000;
+  }
+
+  get successes(): number {
+    return this.calls.filter(({ outcome }) => outcome?.kind === 'ok').length;
+  }
+
+  /** Sets a new clock to the run's date. */
+  setDate(clock: SimulatedClock): void {
+    clock.jumpWall((this.plan.window.epochMs - EPOCH_MS) * 1000);
+  }
+
+  outlast(ms: number): void {
+    if (ms > this.outlastMs) this.outlastMs = Math.min(ms, OUTLAST_MS_MAX);
+  }
+
+  addCall(instance: NodeId, invocation: Invocation): Call {
+    const ordinal = this.#ordinals.get(invocation.shape) ?? 0;
+    this.#ordinals.set(invocation.shape, ordinal + 1);
+    const call = { ...invocation, instance, ordinal, atMs: this.nowMs, outcome: null };
+    this.calls.push(call);
+    return call;
+  }
+
+  /** Ends the run. Only the first failure is kept. */
+  fail(heading: string, error: unknown): void {
+    this.failure ??= { heading, error };
+  }
+
+  /** Resolves with true once the condition holds, or with false if it does not within the time. */
+  async until(
+    condition: () => boolean | Promise<boolean>,
+    withinMs = Number.POSITIVE_INFINITY,
+  ): Promise<boolean> {
+    for (const deadlineMs = this.nowMs + withinMs; !(await condition()); await this.simulation.sleep(POLL_US))
+      if (this.nowMs >= deadlineMs) return false;
+    return true;
+  }
+
+  /** Loads the module of an option in real time, between two events. */
+  load(option: string, path: string | URL, thread: SimulatedThread): Promise<Exports> {
+    return new Promise((resolve) => {
+      this.loads.push(async () => {
+        const exports = await importAfresh(path, thread).catch((error) => {
+          throw new InvalidOptions([`${option}: cannot load ${path}: ${messageOf(error)}`]);
+        });
+        this.simulation.schedule(0, 'a module is loaded', () => resolve(exports));
+      });
+    });
+  }
+}

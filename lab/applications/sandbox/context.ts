@@ -1,0 +1,56 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
+
+/** The simulated thread of the code that is executing. Other code, such as a test runner's, has none. */
+export const threadContext = new AsyncLocalStorage<SimulatedThread | undefined>();
+
+/** The threads for which Node is loading a module, with real I/O. Their simulation waits meanwhile. */
+export const loadingThreads = new WeakSet<SimulatedThread>();
+
+export function enterThread<Result>(thread: SimulatedThread | undefined, callback: () => Result): Result {
+  return threadContext.run(thread, callback);
+}
+
+/** Answers a call on a simulated thread. `real` makes the same call to the function that was replaced. */
+export type Substitute<Arguments> = (
+  thread: SimulatedThread,
+  given: Arguments,
+  real: () => unknown,
+) => unknown;
+
+/** Replaces properties of global objects and built-in modules, and restores them. */
+export class Patches {
+  readonly #undo: (() => void)[] = [];
+
+  set(object: object, name: string, value: unknown): void {
+    const before = Object.getOwnPropertyDescriptor(object, name);
+    const enumerable = before?.enumerable ?? false;
+    if (!Reflect.defineProperty(object, name, { value, enumerable, configurable: true, writable: true }))
+      return;
+    this.#undo.push(() =>
+      before === undefined
+        ? Reflect.deleteProperty(object, name)
+        : Object.defineProperty(object, name, before),
+    );
+  }
+
+  /** Replaces a function or a constructor for the code on simulated threads only. Does nothing if this Node lacks it. */
+  substitute<Arguments = unknown[]>(object: object, name: string, substitute: Substitute<Arguments>): void {
+    const original: unknown = Reflect.get(object, name);
+    if (typeof original !== 'function') return;
+    const call = (given: unknown[], real: () => unknown): unknown => {
+      const thread = threadContext.getStore();
+      return thread === undefined ? real() : substitute(thread, given as Arguments, real);
+    };
+    const proxy = new Proxy(original, {
+      apply: (target, self, given) => call(given, () => Reflect.apply(target, self, given)),
+      construct: (target, given, subclass) =>
+        call(given, () => Reflect.construct(target, given, subclass)) as object,
+    });
+    this.set(object, name, proxy);
+  }
+
+  restore(): void {
+    for (const undo of this.#undo.splice(0).reverse()) undo();
+  }
+}

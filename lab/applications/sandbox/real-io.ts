@@ -1,0 +1,115 @@
+/**
+ * Work that completes in real time would make a run unrepeatable, and a test must not charge a real credit card a
+ * thousand times. The usual ways to cause an effect therefore throw before they have one. An async hook notices all other
+ * real work, although it cannot prevent it. This guards against mistakes, and is not a security boundary.
+ */
+
+import { type AsyncHook, createHook } from 'node:async_hooks';
+import childProcess from 'node:child_process';
+import dgram from 'node:dgram';
+import dns from 'node:dns';
+import fs from 'node:fs';
+import http from 'node:http';
+import https from 'node:https';
+import net from 'node:net';
+import workerThreads from 'node:worker_threads';
+import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
+import { atLineOf, captureStack } from './call-site.ts';
+import { enterThread, loadingThreads, type Patches, threadContext } from './context.ts';
+
+/** The application did something that cannot be simulated. */
+export class NotSimulated extends Error {
+  override readonly name = 'NotSimulated';
+}
+
+const USE_OUTSIDE = 'Replace real I/O with outside() and a model in `world`';
+const FILE_CHANGES = [
+  'writeFile',
+  'appendFile',
+  'copyFile',
+  'cp',
+  'truncate',
+  'mkdir',
+  'rename',
+  'rm',
+  'rmdir',
+  'unlink',
+];
+const REAL_WORK =
+  /^(FSREQ|FSEVENT|FILEHANDLE|STATWATCHER|TCP|UDP|PIPECONNECT|PROCESS|GET\w+INFO|QUERYWRAP$|WORKER$|[A-Z\d]+REQUEST$)/;
+
+/** Fails the run, even if the application catches the returned error. */
+export function refuse(thread: SimulatedThread, what: string, advice = USE_OUTSIDE): Error {
+  const error = new NotSimulated(`${what}${atLineOf(captureStack())} cannot run in a simulation. ${advice}`);
+  thread.simulation.fail(error, what);
+  return error;
+}
+
+export function refuseRealEffects(patches: Patches): void {
+  const forbid = (prefix: string, object: object, names: readonly string[], advice?: string): void => {
+    for (const name of names) {
+      patches.substitute(object, name, (thread) => {
+        throw refuse(thread, `${prefix}${name}()`, advice);
+      });
+    }
+  };
+  forbid('', globalThis, ['fetch']);
+  forbid('http.', http, ['request', 'get']);
+  forbid('https.', https, ['request', 'get']);
+  forbid('socket.', net.Socket.prototype, ['connect']);
+  forbid('socket.', dgram.Socket.prototype, ['bind', 'send']);
+  forbid(
+    'server.',
+    net.Server.prototype,
+    ['listen'],
+    "Call the handlers directly, for example with Fastify's inject()",
+  );
+  for (const object of [dns, dns.promises]) forbid('dns.', object, ['lookup', 'resolve']);
+  forbid('', childProcess, ['spawn', 'fork', 'exec', 'execFile', 'spawnSync', 'execSync', 'execFileSync']);
+  forbid('new ', workerThreads, ['Worker'], 'Use the `cluster` that `app` is given, and do not call start()');
+  forbid('process.', process, ['exit'], 'Throw the error instead');
+  forbid('fs.', fs, [...FILE_CHANGES, 'createWriteStream']);
+  forbid('fs.', fs.promises, FILE_CHANGES);
+  for (const name of FILE_CHANGES) {
+    patches.substitute(fs, `${name}Sync`, (thread, _given, real) => {
+      // The member's thread keeps the files of SQLite, and a module loader may keep a cache.
+      if (!thread.name.endsWith(' app') || loadingThreads.has(thread)) return real();
+      throw refuse(thread, `fs.${name}Sync()`);
+    });
+  }
+}
+
+/** Lets the application print. A test runner or a logger may use real timers and I/O for that. */
+export function allowOutput(patches: Patches): void {
+  for (const name of ['log', 'info', 'warn', 'error', 'debug', 'trace', 'table', 'dir'])
+    patches.substitute(console, name, (_thread, _given, real) => enterThread(undefined, real));
+  for (const stream of [process.stdout, process.stderr])
+    patches.substitute(stream, 'write', (_thread, _given, real) => enterThread(undefined, real));
+  patches.substitute(fs, 'write', (_thread, [fd], real) =>
+    fd === 1 || fd === 2 ? enterThread(undefined, real) : real(),
+  );
+}
+
+export function watchForRealWork(): AsyncHook {
+  return createHook({
+    init(_id, type) {
+      if (type === 'PROMISE') return;
+      const thread = threadContext.getStore();
+      if (thread !== undefined && !loadingThreads.has(thread)) checkResource(thread, type);
+    },
+  }).enable();
+}
+
+function checkResource(thread: SimulatedThread, type: string): void {
+  const isTimer = type === 'Timeout' || type === 'Immediate';
+  if (!isTimer && type !== 'ZLIB' && !REAL_WORK.test(type)) return;
+  // The synchronous functions of crypto and zlib create resources too, and `node:http` caches its date with a timer.
+  if (/(Sync|syncBufferWrapper|utcDate)\b.*\(node:/.test(Object(captureStack()).stack)) return;
+  if (isTimer)
+    refuse(
+      thread,
+      'a real timer',
+      'The timer function was saved before the test began: give `app` as the path of a module',
+    );
+  else refuse(thread, `real asynchronous work (${type})`, `${USE_OUTSIDE}, or call the synchronous function`);
+}

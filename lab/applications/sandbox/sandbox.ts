@@ -1,0 +1,38 @@
+import { syncBuiltinESMExports } from 'node:module';
+import { simulateClocks } from './clocks.ts';
+import { Patches, threadContext } from './context.ts';
+import { simulateRandomness } from './randomness.ts';
+import { allowOutput, refuseRealEffects, watchForRealWork } from './real-io.ts';
+import { simulateTimers } from './timers.ts';
+
+let users = 0;
+let uninstall = (): void => {};
+
+/**
+ * While `work` lasts, code on simulated threads gets simulated time and randomness from the globals and the built-in
+ * modules, and cannot do real I/O. Other code notices nothing. Calls may overlap.
+ */
+export async function withSandbox<Result>(work: () => Promise<Result>): Promise<Result> {
+  if (users === 0) uninstall = install();
+  users += 1;
+  try {
+    return await work();
+  } finally {
+    users -= 1;
+    if (users === 0) uninstall();
+  }
+}
+
+function install(): () => void {
+  const patches = new Patches();
+  for (const patch of [simulateTimers, simulateClocks, simulateRandomness, refuseRealEffects, allowOutput])
+    patch(patches);
+  syncBuiltinESMExports();
+  const hook = watchForRealWork();
+  return () => {
+    hook.disable();
+    threadContext.disable();
+    patches.restore();
+    syncBuiltinESMExports();
+  };
+}

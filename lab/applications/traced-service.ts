@@ -1,0 +1,96 @@
+import type { JobHandler, JobOptions, Jobs } from '../../src/coordination/index.ts';
+import { type Schedule, scheduleOf } from '../../src/coordination/jobs/schedule.ts';
+import type { Service } from '../../src/service/service.ts';
+import { callbackOf, type Invocation, invocationOf } from './calls.ts';
+
+export interface Tracer {
+  /** Records a call, and lets faults strike around it. */
+  trace<Result>(invocation: Invocation, call: () => Result | PromiseLike<Result>): Promise<Result>;
+  onSchedule(name: string, schedule: Schedule): void;
+  /** Called with each time to live that the application asks for. */
+  onLease(ttlMs: number): void;
+  /** Whether a job's handler may still start. */
+  runsJobs(): boolean;
+}
+
+type Method = (...given: unknown[]) => Promise<unknown>;
+
+/** A lock request counts as a read, because its effects are those of its callback. */
+const READS = ['request', 'get', 'range', 'list', 'mirror', 'query', 'remainingMs', 'leader', 'read'];
+const WRITES = ['put', 'update', 'delete', 'transaction', 'grant', 'revoke', 'campaign', 'propose'];
+const SQL = ['execute', 'batch', 'migrate', 'executeMultiple', 'commit', 'rollback'];
+
+/** Returns a view of the service that passes the application's calls through `tracer`, but not Kontiki's own. */
+export function tracedService(service: Service, tracer: Tracer): Service {
+  const parts = {
+    kv: traced('kv', service.kv, tracer),
+    locks: traced('locks', service.locks, tracer),
+    leases: traced('leases', service.leases, tracer),
+    elections: traced('elections', service.elections, tracer),
+    jobs: tracedJobs(service.jobs, tracer),
+  };
+  let [sql, machine]: (object | undefined)[] = [];
+  return overlay(service, {
+    ...parts,
+    coordinator: overlay(service.coordinator, parts),
+    get sql() {
+      sql ??= traced('sql', service.sql, tracer);
+      return sql;
+    },
+    machine() {
+      machine ??= traced('machine', service.machine(), tracer);
+      return machine;
+    },
+  });
+}
+
+function traced<Target extends object>(prefix: string, target: Target, tracer: Tracer): Target {
+  const methods: Record<string, Method> = {};
+  for (const name of [...READS, ...WRITES, ...SQL].filter((one) => one in target)) {
+    const method = `${prefix}.${name}`;
+    methods[name] = async (...given) => {
+      const invocation = invocationOf(method, READS.includes(name) ? 'read' : 'write', given);
+      const last = given.at(-1);
+      if (method === 'locks.request' && typeof last === 'function')
+        given[given.length - 1] = (lock: unknown) => tracer.trace(callbackOf(invocation), () => last(lock));
+      if (prefix !== 'kv') reportLeases(given, tracer);
+      const result = await tracer.trace(invocation, () =>
+        (Reflect.get(target, name) as Method).apply(target, given),
+      );
+      return method === 'sql.transaction' ? traced('transaction', result as object, tracer) : result;
+    };
+  }
+  return overlay(target, methods);
+}
+
+function reportLeases(given: readonly unknown[], tracer: Tracer): void {
+  for (const { ttlMs } of given.map(Object)) if (Number.isInteger(ttlMs)) tracer.onLease(ttlMs);
+}
+
+function tracedJobs(jobs: Jobs, tracer: Tracer): Jobs {
+  const schedule = (name: string, when: string | number, handler: JobHandler, options: JobOptions = {}) => {
+    const invocation = callbackOf(invocationOf('jobs.schedule', 'write', [name]));
+    const tracedHandler: JobHandler = (run) =>
+      tracer.runsJobs() ? tracer.trace(invocation, () => handler(run)) : new Promise(() => {});
+    // Faults interrupt jobs all the time, and the default would print a warning for each.
+    const { onError = () => {}, timeZone = 'UTC' } = options;
+    const job = jobs.schedule(name, when, typeof handler === 'function' ? tracedHandler : handler, {
+      ...options,
+      onError,
+    });
+    tracer.onSchedule(name, scheduleOf(typeof when === 'number' ? when : [when, timeZone]));
+    return job;
+  };
+  return overlay(jobs, { schedule });
+}
+
+/** Returns a view of `target` with some members replaced. The other methods are bound, because they use private fields. */
+function overlay<Target extends object>(target: Target, members: object): Target {
+  return new Proxy(target, {
+    get(_target, key) {
+      if (Object.hasOwn(members, key)) return Reflect.get(members, key);
+      const value: unknown = Reflect.get(target, key);
+      return typeof value === 'function' && key !== 'constructor' ? value.bind(target) : value;
+    },
+  });
+}

@@ -1,0 +1,20 @@
+import { serviceUnderFaults } from 'kontiki/lab';
+import { describe, expect, it } from 'vitest';
+import { applications, type Example } from '../lab/applications/applications.ts';
+
+const SEED = Number(process.env.KONTIKI_SEED ?? 1);
+const RUNS = Number(process.env.KONTIKI_SIMULATIONS ?? 200);
+
+describe.each(Object.entries<Example>(applications))('%s', (_name, example) => {
+  it.each([SEED, SEED + 1, SEED + 2])('seed %i finds the bug with at most two faults', async (seed) => {
+    const error = await serviceUnderFaults({ ...example(false), seed, runs: 30, html: false }).catch(
+      (thrown) => thrown,
+    );
+    expect(error.message).toMatch(/^(The check failed|The application threw) at applications.ts/);
+    expect(error.faults.length).toBeLessThanOrEqual(2);
+  });
+
+  it(`the corrected form passes ${RUNS} runs`, async () => {
+    expect((await serviceUnderFaults({ ...example(true), seed: SEED, runs: RUNS })).warnings).toBeUndefined();
+  });
+});

@@ -1,0 +1,177 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import crypto, { randomBytes, randomInt, randomUUID, scrypt, scryptSync } from 'node:crypto';
+import { once } from 'node:events';
+import fs, { readdirSync, writeFileSync } from 'node:fs';
+import { readFile, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import { join } from 'node:path';
+import timers, { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { gzipSync } from 'node:zlib';
+import { serviceUnderFaults } from 'kontiki/lab';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { temporaryFolder } from '../../support/folders.ts';
+
+const SMALL = { seed: 1, runs: 1, instances: 1, durationMs: 1000, faults: [], html: false } as const;
+const [savedNow, savedSetTimeout] = [process.hrtime.bigint, setTimeout];
+
+/** Runs an application that stores the result of `produce`. */
+const storing = (produce: () => unknown) =>
+  serviceUnderFaults({ ...SMALL, app: async ({ kv }) => kv.put('key', String(await produce())) });
+
+it('time and randomness depend only on the seed', async () => {
+  const samples: unknown[][] = [];
+  const { warnings } = await storing(() => {
+    const times = [
+      Date.now(),
+      new Date(),
+      Date(),
+      performance.now(),
+      process.hrtime(),
+      process.hrtime.bigint(),
+    ];
+    const ids = [randomUUID(), globalThis.crypto.randomUUID(), crypto.getRandomValues(new Uint32Array(2))];
+    samples.push([Math.random(), randomBytes(8), randomInt(1e9), ...ids, ...times, process.uptime()]);
+  });
+  const [survey, repetition, other] = samples;
+  expect(repetition).toEqual(survey);
+  expect(other?.[0]).not.toEqual(survey?.[0]);
+  expect(warnings).toBeUndefined();
+});
+
+it('every kind of timer runs in simulated time, and keeps its async context', async () => {
+  const context = new AsyncLocalStorage<string>();
+  await storing(async () => {
+    const start = performance.now();
+    let ticks = 0;
+    const interval = setInterval(() => ++ticks === 3 && clearInterval(Number(interval)), 100).unref();
+    await sleep(1000);
+    await promisify(setTimeout)(1000);
+    await once(AbortSignal.timeout(1000), 'abort');
+    for await (const _ of timers.setInterval(1000)) break;
+    await new Promise(setImmediate);
+    const store = await new Promise((resolve) =>
+      context.run('own', () => setTimeout(() => resolve(context.getStore()), 1000)),
+    );
+    expect([ticks, store, Math.round(performance.now() - start)]).toEqual([3, 'own', 5000]);
+  }).finally(() => context.disable());
+});
+
+it('synchronous work is allowed', async () => {
+  await storing(() => [
+    gzipSync('a'),
+    scryptSync('a', 'b', 8, { N: 2 }),
+    fs.readFileSync(import.meta.filename).length,
+  ]);
+});
+
+it('real effects are refused with their line before they happen, even if the error is caught', async () => {
+  const [folder, onConnection] = [temporaryFolder(), vi.fn()];
+  const server = createServer().on('connection', onConnection).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const effects = [
+    async () => fetch(`http://127.0.0.1:${port}`),
+    async () => connect(port, '127.0.0.1'),
+    async () => writeFile(join(folder, 'a'), ''),
+    async () => writeFileSync(join(folder, 'b'), ''),
+  ];
+  for (const effect of effects)
+    await expect(storing(() => effect().catch(() => {}))).rejects.toThrow(
+      /\(\) at sandbox.test.ts:\d+ cannot run in a simulation/,
+    );
+  expect(readdirSync(folder)).toEqual([]);
+  expect(onConnection).not.toHaveBeenCalled();
+});
+
+it.each([
+  ['real asynchronous work (FSREQPROMISE)', () => readFile(import.meta.filename)],
+  ['real asynchronous work (SCRYPTREQUEST)', () => scrypt('a', 'b', 8, { N: 2 }, () => {})],
+  ['a real timer', () => savedSetTimeout(() => {})],
+  [
+    'a loop that waits for the clock',
+    () => {
+      for (const end = Date.now() + 5; Date.now() < end; );
+    },
+  ],
+])('%s fails the test', async (what, work) => {
+  await expect(storing(work)).rejects.toThrow(`${what} at sandbox.test.ts:`);
+});
+
+it('a clock that was saved before the test is named by the first call that it changes', async () => {
+  const { warnings } = await storing(savedNow);
+  expect(warnings?.[0]).toMatch(/differed first where n1 kv.put\('key', '\d+'\) at sandbox.test.ts:\d+/);
+});
+
+it('a failure that differs when it is repeated has no replay string', async () => {
+  const test = serviceUnderFaults({
+    ...SMALL,
+    app: ({ kv }) => kv.put('key', String(savedNow())),
+    check: () => false,
+  });
+  await expect(test).rejects.toMatchObject({
+    replay: null,
+    message: expect.stringContaining('cannot be replayed'),
+  });
+});
+
+it('the globals are restored after overlapping tests, whether they pass or fail', async () => {
+  const objects = [
+    Date,
+    Date.prototype,
+    Math,
+    performance,
+    console,
+    crypto,
+    timers,
+    fs,
+    fs.promises,
+    process.hrtime,
+  ];
+  const snapshot = () => [
+    ...[Date, setTimeout, fetch, sleep, randomUUID, process.exit, process.hrtime, process.stdout.write],
+    ...process.listeners('unhandledRejection'),
+    ...objects.flatMap((object) =>
+      Object.values(Object.getOwnPropertyDescriptors(object)).map(({ value }) => value),
+    ),
+  ];
+  const before = snapshot();
+  const results = await Promise.allSettled([storing(() => sleep(10)), storing(() => expect.unreachable())]);
+  expect(results).toEqual([
+    { status: 'fulfilled', value: { seed: 1, runs: 1, faults: 0, calls: 1 } },
+    expect.objectContaining({ status: 'rejected' }),
+  ]);
+  expect(snapshot().filter((value, position) => !Object.is(value, before[position]))).toEqual([]);
+});
+
+it("a test runner's fake timers do not stop the simulation, and are not left behind", async () => {
+  const before = sleep;
+  vi.useFakeTimers();
+  await storing(() => new Promise((resolve) => setTimeout(resolve, 100))).finally(() => vi.useRealTimers());
+  expect(sleep).toBe(before);
+});
+
+it.each(['mjs', 'cjs'])('each instance loads the %s files of the application afresh', async (extension) => {
+  const folder = temporaryFolder();
+  const exported = extension === 'mjs' ? 'export default' : 'module.exports =';
+  const imported =
+    extension === 'mjs' ? "import state from './state.mjs'" : "const state = require('./state.cjs')";
+  writeFileSync(
+    join(folder, `state.${extension}`),
+    `${exported} { starts: 0, id: Math.random(), now: Date.now };`,
+  );
+  const app = join(folder, `app.${extension}`);
+  writeFileSync(
+    app,
+    `${imported}; ${exported} ({ kv }) => kv.put(state.id + ' ' + state.now(), ++state.starts);`,
+  );
+  const { warnings } = await serviceUnderFaults({
+    ...SMALL,
+    instances: 2,
+    app,
+    check: async ({ kv }) => expect((await kv.list()).entries.map(({ value }) => value)).toEqual([1, 1]),
+  });
+  expect(warnings).toBeUndefined();
+});
