@@ -38,6 +38,7 @@ export default defineConfig({
       { find: /^kontiki\/storage\/conformance$/, replacement: at('./src/storage/conformance.ts') },
       { find: /^kontiki\/(prom-client|opentelemetry)$/, replacement: at('./src/adapters/$1.ts') },
       { find: /^kontiki\/sqlite$/, replacement: at('./src/sqlite/index.ts') },
+      { find: /^kontiki\/raft$/, replacement: at('./src/raft-api/index.ts') },
       { find: /^kontiki\/lab$/, replacement: at('./lab/index.ts') },
     ],
   },

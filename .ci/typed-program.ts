@@ -4,10 +4,13 @@ import { RaftNode, type RaftNodeOptions, type StateMachine, snapshotPolicy } fro
 import { fc, underFaults } from 'kontiki/lab';
 import { metricProducer } from 'kontiki/opentelemetry';
 import { collectMetrics } from 'kontiki/prom-client';
+import type { CoreEffect, RaftCore } from 'kontiki/raft';
 import { fileStorage } from 'kontiki/storage';
 import { storageConformance } from 'kontiki/storage/conformance';
 import { Toxiproxy } from 'kontiki/toxiproxy';
 import { tcpTransport } from 'kontiki/transport';
+
+export const effectsOf = (core: RaftCore): CoreEffect[] => core.takeEffects();
 
 class Counter implements StateMachine<number, number, null, number> {
   total = 0;

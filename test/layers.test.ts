@@ -8,6 +8,7 @@ import { temporaryFolder } from './support/folders.ts';
 const refused = [
   ['src/raft/a.ts', "import '../platform/clock.ts';"],
   ['src/raft/log/a.ts', "import 'node:util';"],
+  ['src/raft-api/a.ts', "import 'node:util';"],
   ['src/storage/a.ts', "import './../transport/contract.ts';"],
   ['src/storage/disk/log/a.ts', "export * from '../../../node/options.ts';"],
   ['src/storage/disk/a.ts', "import 'node:fs';"],

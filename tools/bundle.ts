@@ -41,6 +41,8 @@ await build([
   // A bundled application has none of Kontiki's files, so the code of its worker and query processes travels as text.
   {
     input: 'src/service/embedded.ts',
+    // The plugin runs builds of its own, which a busy machine would otherwise report as slow.
+    checks: { bundlerTimings: false },
     output: { file: 'dist/src/service/embedded.js', format: 'esm' },
     plugins: [
       {

@@ -23,7 +23,7 @@ const filesOf = (name: keyof typeof prefixes): string[] => [
   ...prefixes[name].map((prefix) => `test/campaigns/${prefix}`),
 ];
 const randomized =
-  'recover-exhaustive removal-crash storm no-planted-bug run-scenario random-cluster lockstep';
+  'recover-exhaustive removal-crash storm no-planted-bug run-scenario random-cluster lockstep durable-counter';
 
 const campaigns = new Map<string, Campaign>(
   Object.entries({

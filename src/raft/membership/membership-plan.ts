@@ -47,6 +47,9 @@ export function memberBytes({
 /**
  * Validates a change and computes the resulting membership. The given configuration must not be joint. This
  * is a pure function; the leader decides when a change may start (active-change.ts).
+ *
+ * Two members may share an address, as when a new server takes over that of a dead one. That cannot count a server
+ * twice: quorums count ids with their incarnations, and a replica drops the messages for any other (admission.ts).
  */
 export function planMembership(
   configuration: Configuration,
