@@ -1,9 +1,9 @@
 // Runs the programs in the documentation as they are printed. CONTRIBUTING.md has the rules for authors.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { transformSync } from 'rolldown/utils';
 import { expect, onTestFinished } from 'vitest';
@@ -86,16 +86,20 @@ async function run(file: string, block: Block, folder: string, place: string): P
   if (!isTest(block)) expect(stdout.trimEnd().split('\n'), place).toEqual(block.output);
 }
 
+function setUp(command: string, folder: string): void {
+  const [, file] = /^cp node_modules\/kontiki\/(\S+) \.$/.exec(command) ?? [];
+  const args = command.replace('npx kontiki ', '').split(' ');
+  if (file !== undefined) copyFileSync(join(root, file), join(folder, basename(file)));
+  else execFileSync(process.execPath, [join(root, 'dist/cli/main.js'), ...args], { cwd: folder });
+}
+
 /** Runs the programs of a page in their order, and in one folder. */
 export async function runPrograms(page: string): Promise<void> {
   const blocks = blocksOf(readFileSync(join(root, page), 'utf8'));
   expect(blocks.some(isProgram), `${page} has a program`).toBe(true);
   // Use a directory inside the package, so that `kontiki` resolves to the built package as it does for users.
   const folder = temporaryFolder(join(root, 'dist'));
-  for (const { code } of blocks.filter(({ isSetup }) => isSetup)) {
-    const args = code.replace('npx kontiki', '').trim().split(' ');
-    execFileSync(process.execPath, [join(root, 'dist/cli/main.js'), ...args], { cwd: folder });
-  }
+  for (const { code } of blocks.filter(({ isSetup }) => isSetup)) setUp(code.trim(), folder);
   for (const block of blocks.filter((block) => block.name !== undefined || isProgram(block))) {
     const file = save(folder, block);
     if (isProgram(block)) await run(file, block, folder, `${page}:${block.line}`);
