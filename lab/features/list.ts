@@ -9,6 +9,7 @@ import { jobsFeature } from './jobs/feature.ts';
 import { longQueriesFeature } from './long-queries/feature.ts';
 import { persistenceFeature } from './persistence/feature.ts';
 import { placementFeature } from './placement/feature.ts';
+import { serviceFeature } from './service/feature.ts';
 import { slicesFeature } from './slices/feature.ts';
 import { damageFeature, divergenceFeature, limitsFeature, standardFeatures } from './standard.ts';
 import { tcpFeature } from './tcp/feature.ts';
@@ -39,5 +40,6 @@ export const features: readonly Feature[] = [
   longQueriesFeature,
   telemetryFeature,
   placementFeature,
+  serviceFeature,
   slicesFeature,
 ];

@@ -21,6 +21,8 @@ export interface ShardResult {
   readonly injected: Readonly<Record<string, number>>;
   /** The feature of `--focus`, if any. */
   readonly focus?: string | undefined;
+  /** A sentence for each part that the shard's installation could not run. */
+  readonly leftOut?: readonly string[] | undefined;
   /** These three are as in `Progress`. Results from older versions lack them. */
   readonly planned?: number | undefined;
   readonly missed?: number | undefined;
@@ -61,6 +63,7 @@ const schema = z.object({
   wallMs: count,
   injected: z.record(z.string(), count),
   focus: z.string().optional(),
+  leftOut: z.array(z.string().regex(/^[ -~]*$/)).optional(),
   planned: count.optional(),
   missed: count.optional(),
   situations: z.record(z.string(), count).optional(),

@@ -55,7 +55,7 @@ async function play(
     options,
     (hooks) => new CheckedCluster({ scenario, seed, features, endsAtMs, ...hooks }),
   );
-  await run.play();
+  await run.play().finally(() => run.stage.dispose());
   return run;
 }
 

@@ -7,7 +7,7 @@ import type { Fault, RotTarget, Scenario } from './scenario.ts';
 export function whyEndsByItself(fault: Fault): string | null {
   if (fault.kind === 'membership') return 'a membership change ends when it completes';
   if (fault.kind === 'drill') return 'a drill takes its data at once';
-  if (fault.kind === 'upgrade' || fault.kind === 'consistency') return 'a later step must undo this one';
+  if (['upgrade', 'consistency', 'deploy'].includes(fault.kind)) return 'a later step must undo this one';
   if (fault.kind === 'hand-over') return 'a leadership transfer ends by itself';
   if (fault.kind === 'state-machine' && fault.how === 'throws')
     return 'this fault ends by itself after the number of commands in `throw`';
@@ -19,12 +19,16 @@ export function whyEndsByItself(fault: Fault): string | null {
 }
 
 /** The faults that a feature of the lab injects. */
-export type FeatureFault = Extract<Fault, { readonly kind: 'group' | 'drill' | 'upgrade' | 'consistency' }>;
+export type FeatureFault = Extract<
+  Fault,
+  { readonly kind: 'group' | 'drill' | 'upgrade' | 'consistency' | 'deploy' }
+>;
 
 /** Returns the start of the fault's description in a report. The affected replicas follow it. */
 export function describeFeatureFault(fault: FeatureFault): string {
   if (fault.kind === 'group') return `group ${fault.action}: ${fault.group} on`;
   if (fault.kind === 'drill') return `drill ${fault.action}:`;
+  if (fault.kind === 'deploy') return `deploy: migrations [${fault.migrations.join(', ')}] on`;
   return `${fault.action}:${fault.kind === 'upgrade' ? ` version ${fault.version}` : ''} on`;
 }
 

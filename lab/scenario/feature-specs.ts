@@ -127,3 +127,16 @@ export interface PlacementSpec {
   readonly replicas?: number | undefined;
   readonly operators: number;
 }
+
+/** The settings under `workload.service`. See docs/internals/service-scenarios.md. */
+export interface ServiceSpec {
+  readonly sql: boolean;
+  readonly jobs: boolean;
+}
+
+/** The code that a `deploy` step starts. */
+export interface ServiceRelease {
+  /** The numbers of its migration files, besides the initial one. */
+  readonly migrations: readonly number[];
+  readonly renamed: boolean;
+}

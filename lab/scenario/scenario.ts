@@ -8,6 +8,8 @@ import type {
   HooksSpec,
   PersistenceSpec,
   PlacementSpec,
+  ServiceRelease,
+  ServiceSpec,
   TcpSpec,
 } from './feature-specs.ts';
 import type { DurationRange } from './values/duration-range.ts';
@@ -180,6 +182,7 @@ export interface WorkloadSpec {
   readonly coordination?: CoordinationSpec | undefined;
   /** The operators who move groups between hosts. Default: none. */
   readonly placement?: PlacementSpec | undefined;
+  readonly service?: ServiceSpec | undefined;
 }
 
 /** Periods without writes. `atMs` is measured from the election of the first leader. */
@@ -325,6 +328,8 @@ export type Fault =
   | { readonly kind: 'group'; readonly on: Selector; readonly group: string; readonly action: GroupAction }
   /** Takes data from the selected replicas, on which the offline tools run at the end. */
   | ({ readonly kind: 'drill'; readonly on: Selector } & Drill)
+  /** Closes the selected instances of the service, and starts a release on them. */
+  | ({ readonly kind: 'deploy'; readonly on: Selector; readonly losesDatabase: boolean } & ServiceRelease)
   /** Restarts the selected replicas with other code, or asks them to activate a version. */
   | {
       readonly kind: 'upgrade';

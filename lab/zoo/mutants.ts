@@ -18,6 +18,7 @@ import { recoveryMutants } from './mutants/recovery.ts';
 import { replicationMutants } from './mutants/replication.ts';
 import { resourceMutants } from './mutants/resources.ts';
 import { restartMutants } from './mutants/restart.ts';
+import { serviceMutants } from './mutants/service.ts';
 import { sessionMutants } from './mutants/sessions.ts';
 import { snapshotMutants } from './mutants/snapshots.ts';
 import { sqlDatabaseMutants, sqliteMutants } from './mutants/sqlite.ts';
@@ -49,6 +50,7 @@ export const mutants: readonly Mutant[] = [
   ...replicationMutants,
   ...resourceMutants,
   ...restartMutants,
+  ...serviceMutants,
   ...sessionMutants,
   ...snapshotMutants,
   ...sqlDatabaseMutants,

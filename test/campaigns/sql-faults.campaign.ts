@@ -1,27 +1,17 @@
 import { expect, it } from 'vitest';
+import { serviceMutants } from '../../lab/zoo/mutants/service.ts';
 import { sqlDatabaseMutants } from '../../lab/zoo/mutants/sqlite.ts';
-import { buildWith, simulateSql } from '../sqlite/simulation/simulate.ts';
+import { firstServiceViolation } from '../lab/zoo/service-search.ts';
 
 const RUNS = Number(process.env.KONTIKI_SIMULATIONS ?? 100);
 const FIRST_SEED = Number(process.env.KONTIKI_SEED ?? 1);
-const FAULTS = 12;
 
-it(`${RUNS} simulations of SQL under faults violate nothing`, async () => {
-  const outcomes: Record<string, number> = {};
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + RUNS; seed += 1)
-    for (const { outcome } of await simulateSql(seed, FAULTS))
-      outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
-  console.log(outcomes);
+it(`${RUNS} service scenarios violate nothing`, async () => {
+  expect(await firstServiceViolation(FIRST_SEED, RUNS)).toBeNull();
 });
 
-it.each(sqlDatabaseMutants)('the simulations detect $name', async ({ name }) => {
-  const build = await buildWith(name);
-  let violation: Error | null = null;
-  for (let seed = 1; seed <= 30 && violation === null; seed += 1)
-    violation = await simulateSql(seed, FAULTS, build).then(
-      () => null,
-      (error) => error,
-    );
-  console.log(`${name}: ${violation?.message.slice(0, 200)}`);
-  expect(violation?.message).toMatch(/AssertionError|has stopped/);
+it.each([...serviceMutants, ...sqlDatabaseMutants])('service scenarios detect $name', async ({ name }) => {
+  const violation = await firstServiceViolation(1, 100, name);
+  console.log(`${name}: ${violation?.slice(0, 200)}`);
+  expect(violation).not.toBeNull();
 });

@@ -106,7 +106,7 @@ export class Upgrades implements Extension {
   }
 
   /** A deploy also changes a machine that is down. Every other step needs a running replica. */
-  #handleOf({ action }: FeatureFault, { on, from }: Targets): FaultHandle {
+  #handleOf({ action }: { readonly action: string }, { on, from }: Targets): FaultHandle {
     const running = on.filter((id) => this.#run.cluster.machine(id).node !== null);
     if (action !== 'deploy' && running.length === 0) return skipped('no replica was running');
     const hasSource = running.some((id) => from?.some((other) => other !== id));

@@ -245,6 +245,10 @@ export class CheckedCluster implements Stage {
     await this.#runHooks('checkDirectories');
   }
 
+  dispose(): void {
+    for (const extension of this.#extensions) extension.dispose?.();
+  }
+
   async #runHooks(hook: 'heal' | 'checkAtRest' | 'checkService' | 'checkDirectories'): Promise<void> {
     for (const extension of this.#extensions) if (!this.#isOver) await extension[hook]?.();
   }

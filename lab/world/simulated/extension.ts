@@ -55,8 +55,10 @@ export interface Extension extends ClusterExtension<KvCommand, KvResult, KvQuery
   checkAtRest?(): Promise<void>;
   /** Runs checks that make requests of the cluster, after it has come to rest. */
   checkService?(): Promise<void>;
-  /** Checks the data directories. This is the last hook, and may replace the cluster. */
+  /** Checks the data directories. This is the last check, and may replace the cluster. */
   checkDirectories?(): Promise<void>;
+  /** Releases real resources, however the run has ended. */
+  dispose?(): void;
 }
 
 /** A Raft group after the first. */

@@ -49,7 +49,7 @@ export const sqliteMutants: readonly Mutant[] = [
 const MACHINE = 'src/sqlite/database/machine.js';
 const STATE = 'src/sqlite/open-state.js';
 
-/** Bugs that the simulations of `sqlDatabase` must detect. `npm run campaign sql` checks that they do. */
+/** Bugs that the scenarios of `generateService` must detect. `npm run campaign sql` checks that they do. */
 export const sqlDatabaseMutants: readonly Mutant[] = [
   {
     name: 'sql-commit-skips-its-conflict-check',

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { faultKinds } from '../../../lab/applications/options.ts';
 import { applications, type Example } from './applications.ts';
 
-// test/campaigns/applications.campaign.ts uses more seeds, and also runs the corrected forms.
+// test/campaigns/service-applications.campaign.ts uses more seeds, and also runs the corrected forms.
 it.each(Object.entries<Example>(applications))('the bug is found when %s', async (_name, example) => {
   const error = await serviceUnderFaults({ ...example(false), seed: 1, runs: 20, html: false }).catch(
     (thrown) => thrown,

@@ -5,6 +5,7 @@ import type { CertifyOptions } from '../../../lab/index.ts';
 import { formatPage } from '../../../lab/report/page/page.ts';
 import { RunRecording } from '../../../lab/report/page/run-recording.ts';
 import { placementMutants } from '../../../lab/zoo/mutants/placement.ts';
+import { serviceMutants } from '../../../lab/zoo/mutants/service.ts';
 import { sqlDatabaseMutants } from '../../../lab/zoo/mutants/sqlite.ts';
 import { mutants } from '../../../lab/zoo/mutants.ts';
 import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
@@ -301,7 +302,7 @@ it('every deliberate bug (mutant) that `kontiki zoo` skips by default has a test
   const skipped = mutants.filter(({ testOnly }) => testOnly).map(({ name }) => name);
   expect(skipped).not.toEqual([]);
   // `npm run campaign hosts` and `npm run campaign sql` require that all of these mutants are detected.
-  const inCampaign = [...placementMutants, ...sqlDatabaseMutants].map(({ name }) => name);
+  const inCampaign = [...placementMutants, ...serviceMutants, ...sqlDatabaseMutants].map(({ name }) => name);
   expect([...tested, reportMutant, ...inCampaign]).toEqual(expect.arrayContaining(skipped));
 });
 

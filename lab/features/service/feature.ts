@@ -1,0 +1,35 @@
+import type { Feature } from '../contract.ts';
+import { generateService } from './generate.ts';
+import { Services } from './services.ts';
+import { deploy, findConflicts, service } from './settings.ts';
+import { findSqlDriver } from './sql-driver.ts';
+
+/** `workload.service` and `deploy` steps: real services with SQL and jobs. See docs/internals/service-scenarios.md. */
+export const serviceFeature: Feature = {
+  name: 'service',
+  settings: { workload: { service }, timeline: { deploy: deploy.optional() } },
+  findConflicts,
+  // A service has two more groups, so it takes over a whole scenario and keeps the rest of it small.
+  generateLast: (random, document) =>
+    random.chance(20) ? { ...generateService(random), name: document.name } : document,
+  isUsed: ({ workload }) => 'service' in workload,
+  excludes: 'all',
+  focusPerMille: 30,
+  situations: {
+    'src/sqlite/migrations/comparison.js': {
+      'a pending migration sorts before an applied one': [
+        'this.#replaced = new Set(replaced);',
+        'this.matches.some((at) => at > this.pending[0])',
+      ],
+    },
+    'src/sqlite/database/client.js': { 'a write waits for a transaction': 'while (results === null) {' },
+  },
+  whatIsLeftOut: () =>
+    findSqlDriver() === null
+      ? 'SQL was left out, because no SQLite driver could be loaded: use Node 22.13 or later, or install better-sqlite3'
+      : null,
+  notOnProcesses: ({ workload }) => ({
+    '`workload.service`: no service is started': workload.service !== undefined,
+  }),
+  simulate: (run) => run.scenario.workload.service && new Services(run, run.scenario.workload.service),
+};

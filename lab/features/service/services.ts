@@ -1,0 +1,279 @@
+import { messageOf } from '../../../src/platform/thrown-value.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import { SqlClient } from '../../../src/sqlite/index.ts';
+import type { WorldObservation } from '../../checkers/checker.ts';
+import { CheckerSet } from '../../checkers/checker-set.ts';
+import { DurableBeforeSend } from '../../checkers/durability/durable-before-send.ts';
+import { ElectionSafety } from '../../checkers/raft/election-safety.ts';
+import { LeaderCompleteness } from '../../checkers/raft/leader-completeness.ts';
+import { LogMatching } from '../../checkers/raft/log-matching.ts';
+import { NoFalseAlarm } from '../../checkers/raft/no-false-alarm.ts';
+import { effective, type FaultHandle, type Targets } from '../../faults/active-fault.ts';
+import { type FeatureFault, hasFault } from '../../scenario/fault-traits.ts';
+import type { ServiceRelease, ServiceSpec } from '../../scenario/feature-specs.ts';
+import { nodeSettings, storageSettings } from '../../world/node-settings.ts';
+import type { GroupDriver } from '../../world/simulated/checked-group.ts';
+import type { StartingProcess } from '../../world/simulated/cluster-extension.ts';
+import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
+import type { Extension, SimulatedRun } from '../../world/simulated/extension.ts';
+import type {
+  ServiceMachine,
+  SimulatedServiceOptions,
+} from '../../world/simulated/service/service-process.ts';
+import { SqlFiles } from '../../world/simulated/service/sql-files.ts';
+import { type Running, ServiceInstance } from './instance.ts';
+import { JobWorkload } from './job-workload.ts';
+import { MigrationsOnce } from './migrations-once.ts';
+import { migrationsOf } from './schema.ts';
+import { findSqlDriver } from './sql-driver.ts';
+import { SqlSerializable } from './sql-serializable.ts';
+import { SqlWorkload } from './sql-workload.ts';
+
+const TTL_MS = 1500;
+/** A deploy goes on with the next instance after this time, even if the last one is not ready. */
+const READY_WITHIN_MS = 1500;
+/** The limit for each step after the faults. A job that has lost its company waits for 30 leases. */
+const STEP_WITHIN_MS = 60_000;
+const POLL_US = 50_000;
+
+/** Runs an instance of a service on each machine, carries out the deploys, and checks the service after the faults. */
+export class Services implements Extension {
+  readonly #run: SimulatedRun;
+  readonly #spec: ServiceSpec;
+  readonly #driver: string | null;
+  readonly #instances: readonly ServiceInstance[];
+  readonly #sql: SqlWorkload;
+  readonly #jobs: JobWorkload;
+  readonly #serializable: SqlSerializable;
+  readonly #migrations: MigrationsOnce;
+  readonly #recovers = {
+    name: 'service-recovers',
+    property:
+      'After the faults, every instance of the service is ready, serves calls, agrees with the others, and closes completely.',
+    hasExamined: false,
+  };
+  readonly #raftCheckers = new Map(['default', 'sql'].map((group) => [group, raftCheckers()]));
+  readonly #allMigrations = new Set<number>();
+  /** Resolves when the latest deploy has ended. Deploys take turns. */
+  #deploys: Promise<void> = Promise.resolve();
+
+  constructor(run: SimulatedRun, spec: ServiceSpec) {
+    const { simulation, cluster, scenario } = run;
+    const name = 'true date';
+    const { wall } = new SimulatedClock({ simulation, name }).forProcess(
+      new SimulatedProcess(simulation, name),
+    );
+    const hasTrueDates = !hasFault(scenario, 'clock');
+    this.#run = run;
+    this.#spec = spec;
+    this.#driver = spec.sql ? findSqlDriver() : null;
+    this.#sql = new SqlWorkload(run, wall);
+    this.#jobs = new JobWorkload(hasTrueDates ? wall : () => Number.POSITIVE_INFINITY);
+    this.#serializable = new SqlSerializable(hasTrueDates);
+    this.#migrations = new MigrationsOnce(cluster.bootstrapIds);
+    this.#instances = cluster.bootstrapIds.map((id) => this.#createInstance(id));
+  }
+
+  drive(): GroupDriver {
+    return {
+      checkers: [this.#recovers, this.#jobs, this.#serializable, this.#migrations],
+      start: () => this.#driver !== null && this.#sql.startExternalClients(),
+    };
+  }
+
+  onProcessStart({ machine, process }: StartingProcess): undefined {
+    this.#instances.find(({ id }) => id === machine)?.onProcessStart(process);
+  }
+
+  inject(fault: FeatureFault, { on }: Targets): FaultHandle | undefined {
+    if (fault.kind !== 'deploy') return undefined;
+    for (const number of fault.migrations) this.#allMigrations.add(number);
+    const instances = this.#instances.filter(({ id }) => on.includes(id));
+    this.#deploys = this.#deploys.then(() => this.#roll(instances, fault, fault.losesDatabase));
+    return effective();
+  }
+
+  /** The last deploy has the migrations of all releases, as if their branches had been merged, so each must then run. */
+  async heal(): Promise<void> {
+    const migrations = [...this.#allMigrations];
+    const hasSql = this.#driver !== null;
+    this.#sql.stop();
+    await this.#step('finish its deploys', () => this.#deploys);
+    await this.#step('answer all SQL calls', () => this.#until(() => this.#sql.isIdle));
+    await this.#awaitReadiness();
+    if (hasSql) await this.#step('read its migrations', () => this.#checkMigrations([]));
+    await this.#step('finish the last deploy', () =>
+      this.#roll(this.#instances, { migrations, renamed: false }, false),
+    );
+    await this.#awaitReadiness();
+    const { nowMs } = this.#run.cluster;
+    if (hasSql) await this.#step('apply its migrations', () => this.#checkMigrations(migrations));
+    if (hasSql) await this.#step('commit a transaction', () => this.#checkBank());
+    if (this.#spec.jobs)
+      await this.#step('run its job', () => this.#until(() => this.#jobs.hasFinishedSince(nowMs)));
+    await this.#step('agree on its state', () => this.#checkConsistency());
+    await this.#step('close', () => this.#close());
+    this.#recovers.hasExamined = !this.#run.isOver();
+  }
+
+  dispose(): void {
+    for (const instance of this.#instances) instance.dispose();
+  }
+
+  #createInstance(id: NodeId): ServiceInstance {
+    const { cluster, report } = this.#run;
+    const machine: ServiceMachine = {
+      id,
+      members: cluster.bootstrapIds,
+      hardware: cluster.machine(id),
+      network: cluster.network,
+      sqlFiles: new SqlFiles(),
+      observe: (group, observation) =>
+        this.#check(group, { atMs: cluster.nowMs, replica: id, kind: 'replica', observation }),
+    };
+    return new ServiceInstance(machine, {
+      optionsOf: (release) => this.#optionsOf(id, release),
+      onReady: (running) => {
+        if (this.#spec.jobs) this.#jobs.schedule(running);
+        if (this.#driver !== null) this.#sql.startOn(running);
+      },
+      onEnded: (power) => {
+        for (const group of this.#raftCheckers.keys())
+          this.#check(group, { atMs: cluster.nowMs, replica: id, kind: 'crashed', power });
+      },
+      onProblem: (message) => report('no-failure', message),
+    });
+  }
+
+  #optionsOf(id: NodeId, release: ServiceRelease): SimulatedServiceOptions {
+    const cluster = { ...this.#run.scenario.cluster, hooks: undefined };
+    const driver = this.#driver;
+    this.#migrations.onStart(id, release.migrations);
+    return {
+      coordinator: { ttlMs: TTL_MS },
+      storage: storageSettings(cluster),
+      node: { requestTimeoutMs: 3000, sessionWindow: 3 },
+      module: { node: () => nodeSettings(cluster) },
+      sql:
+        driver === null
+          ? undefined
+          : {
+              driver,
+              migrations: migrationsOf(release),
+              queryProcessesMax: 2,
+              client: this.#sql.drawClientOptions(),
+            },
+    };
+  }
+
+  #check(group: string, observation: WorldObservation): void {
+    const violation = this.#raftCheckers.get(group)?.observe(observation);
+    if (violation)
+      this.#run.report(violation.checker, `in the service's group ${group}, ${violation.message}`);
+  }
+
+  async #roll(
+    instances: readonly ServiceInstance[],
+    release: ServiceRelease,
+    losesDatabase: boolean,
+  ): Promise<void> {
+    for (const instance of instances) {
+      await instance.deploy(release, losesDatabase);
+      await this.#until(() => instance.running !== null, READY_WITHIN_MS);
+    }
+  }
+
+  /** Runs the simulation until `work` has ended, and reports a violation if it fails or takes too long. */
+  async #step(what: string, work: () => Promise<unknown>): Promise<void> {
+    const { simulation, cluster, runUntil, report, isOver } = this.#run;
+    if (isOver()) return;
+    let isDone = false;
+    simulation
+      .sleep(0)
+      .then(work)
+      .then(
+        () => {
+          isDone = true;
+        },
+        (error) => report(this.#recovers.name, `the service did not ${what}: ${messageOf(error)}`),
+      );
+    await runUntil(cluster.nowMs + STEP_WITHIN_MS, () => isDone);
+    if (!isDone && !isOver())
+      report(this.#recovers.name, `the service did not ${what} within ${STEP_WITHIN_MS} ms`);
+  }
+
+  async #until(
+    condition: () => boolean | Promise<boolean>,
+    withinMs = Number.POSITIVE_INFINITY,
+  ): Promise<void> {
+    const { cluster, simulation } = this.#run;
+    const deadlineMs = cluster.nowMs + withinMs;
+    while (!(await condition()) && cluster.nowMs < deadlineMs) await simulation.sleep(POLL_US);
+  }
+
+  async #awaitReadiness(): Promise<void> {
+    for (const instance of this.#instances)
+      await this.#step(`become ready on ${instance.id}`, () =>
+        this.#until(async () => (await instance.running?.service.readiness())?.ok === true),
+      );
+  }
+
+  get #running(): Running[] {
+    return this.#instances.flatMap(({ running }) => running ?? []);
+  }
+
+  async #checkMigrations(due: readonly number[]): Promise<void> {
+    const { threads } = this.#running[0] as Running;
+    const db = new SqlClient(threads.host?.nodes.get('sql') as never, {
+      timeoutMs: STEP_WITHIN_MS,
+      platform: threads.worker,
+    });
+    let runs: number[] = [];
+    await this.#until(async () => {
+      runs = (await db.execute('SELECT number FROM migration_runs')).rows.map((row) => Number(row[0]));
+      return runs.length >= due.length;
+    }, STEP_WITHIN_MS / 3);
+    db.close();
+    this.#run.report(this.#migrations.name, this.#migrations.check(runs, due));
+  }
+
+  async #checkBank(): Promise<void> {
+    const { bank } = this.#sql;
+    for (const { service } of this.#running) {
+      const { outcome } = await bank.call(service.sql, 'transaction', async () => {});
+      if (outcome !== 'ok' && outcome !== 'SQLITE_CONSTRAINT_CHECK')
+        throw new Error(`its outcome on ${service.id} was ${outcome}`);
+      this.#run.report(
+        this.#serializable.name,
+        this.#serializable.check(bank.calls, await bank.readFinalState(service.sql)),
+      );
+    }
+  }
+
+  async #checkConsistency(): Promise<void> {
+    for (const group of this.#running[0]?.threads.host?.nodes.keys() ?? []) {
+      const nodes = this.#running.flatMap(({ threads }) => threads.host?.nodes.get(group) ?? []);
+      const findLeader = () => nodes.find((node) => node.status().role === 'leader');
+      await this.#until(() => findLeader() !== undefined);
+      const verdict = nodes.length === 1 ? 'agreed' : (await findLeader()?.checkConsistency())?.verdict;
+      if (verdict !== 'agreed') throw new Error(`the verdict in group ${group} is ${verdict}`);
+    }
+  }
+
+  async #close(): Promise<void> {
+    for (const instance of this.#instances) {
+      const timers = await instance.stop();
+      if (timers > 0) throw new Error(`${timers} timers are still pending on ${instance.id}`);
+    }
+  }
+}
+
+const raftCheckers = (): CheckerSet =>
+  new CheckerSet([
+    new DurableBeforeSend(),
+    new ElectionSafety(),
+    new LogMatching(),
+    new LeaderCompleteness(),
+    new NoFalseAlarm(),
+  ]);

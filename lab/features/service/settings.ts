@@ -1,0 +1,58 @@
+import { z } from 'zod';
+import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
+import type { Fault } from '../../scenario/scenario.ts';
+import { flag, integer, section, selector } from '../../scenario/settings.ts';
+
+export const service = section({
+  sql: flag().default(true).describe('Whether the instances have an SQL database, and make transfers in it.'),
+  jobs: flag().default(true).describe('Whether the instances share a scheduled job.'),
+})
+  .optional()
+  .describe(
+    'Each process also runs an instance of a service, as `start()` creates it. Only in the simulator.',
+  );
+
+export const deploy = section({
+  on: selector.describe('The instances that are restarted, one after another.'),
+  migrations: z
+    .array(integer(1, 999), { error: 'a list of numbers, such as [20, 30]' })
+    .default([])
+    .describe(
+      "The numbers of the release's migration files, besides the initial one. Files sort by their numbers.",
+    ),
+  renamed: flag()
+    .default(false)
+    .describe('Whether these files have other names, with the same numbers and texts.'),
+  'lose-database': flag().default(false).describe('Whether the SQLite files are deleted before the start.'),
+})
+  .transform(
+    ({ 'lose-database': losesDatabase, ...rest }): Fault => ({ kind: 'deploy', losesDatabase, ...rest }),
+  )
+  .describe(
+    'Closes instances of `workload.service`, and starts a release on them. This step takes no `for`.',
+  );
+
+/** These settings bypass the links of the service, or observe all nodes and files of a process. */
+const excludedSettings = [
+  ['cluster', 'groups'],
+  ['cluster', 'spares'],
+  ['network', 'tcp'],
+] as const;
+/** After these steps, an operator would have to change the members of the service too. */
+const excludedFaults: readonly Fault['kind'][] = ['membership', 'wipe', 'unmount', 'drill'];
+
+export function findConflicts({ written, timeline }: PartialScenario): Contradiction[] {
+  const pathsOf = (isMeant: (fault: Fault) => boolean): Contradiction['path'][] =>
+    timeline.filter(({ step }) => isMeant(step.fault)).map(({ faultPath }) => faultPath);
+  if (written.workload.service === undefined)
+    return pathsOf(({ kind }) => kind === 'deploy').map((path) => ({
+      path,
+      expected: 'this only with `workload.service`',
+    }));
+  return [
+    ...excludedSettings.filter(([part, key]) => written[part][key] !== undefined),
+    ...pathsOf(
+      (fault) => excludedFaults.includes(fault.kind) || (fault.kind === 'disk' && fault.how === 'rots'),
+    ),
+  ].map((path) => ({ path, expected: 'this only without `workload.service`' }));
+}

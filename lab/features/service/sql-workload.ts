@@ -1,0 +1,84 @@
+import { connect } from '../../../src/client/index.ts';
+import type { Clock } from '../../../src/platform/clock.ts';
+import { sleep } from '../../../src/platform/timer.ts';
+import { SqlClient, type SqlClientOptions } from '../../../src/sqlite/index.ts';
+import { pick } from '../../generators/families.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import type { SimulatedRun } from '../../world/simulated/extension.ts';
+import { serviceAddress } from '../../world/simulated/service/service-process.ts';
+import { Bank } from './bank.ts';
+import type { Running } from './instance.ts';
+
+const EXTERNAL_CLIENTS = 2;
+
+/** Runs the bank's callers: on the instances' own clients, directly on their replicas, and in other processes. */
+export class SqlWorkload {
+  readonly bank: Bank;
+  readonly #run: SimulatedRun;
+  readonly #random: SimulatedRandom;
+  /** For each caller that has not returned, a function that says whether its process is alive. */
+  readonly #callers = new Set<() => boolean>();
+  #isStopped = false;
+
+  constructor(run: SimulatedRun, wall: () => number) {
+    this.#run = run;
+    this.#random = run.simulation.random.stream('bank');
+    this.bank = new Bank(this.#random, wall);
+  }
+
+  get isIdle(): boolean {
+    return ![...this.#callers].some((isAlive) => isAlive());
+  }
+
+  /** With the short timeout, many commands are applied after their caller has given up. The final checks are patient. */
+  drawClientOptions(): SqlClientOptions {
+    if (this.#isStopped) return { timeoutMs: 10_000, busyTimeoutMs: 20_000 };
+    return { timeoutMs: pick(this.#random, [300, 3000]), busyTimeoutMs: 2500, idleTimeoutMs: 3000 };
+  }
+
+  startOn({ service, threads: { app, worker, host }, signal }: Running): void {
+    const node = host?.nodes.get('sql');
+    const isAlive = (): boolean => app.alive;
+    if (node === undefined || this.#random.chance(600))
+      void this.#call(service.sql, app.clock, isAlive, signal);
+    else {
+      const db = new SqlClient(node as never, { ...this.drawClientOptions(), platform: worker });
+      void worker.run(() => this.#call(db, worker.clock, isAlive, signal).then(() => db.close()));
+    }
+  }
+
+  startExternalClients(): void {
+    const { cluster, scenario } = this.#run;
+    const members = cluster.bootstrapIds.map((id) => ({ id, address: serviceAddress(id) }));
+    const breaksPerMille = scenario.workload.lostAnswersPerMille;
+    for (const [number, machine] of cluster.bootstrapIds.slice(0, EXTERNAL_CLIENTS).entries()) {
+      const platform = cluster.wiring.clientPlatform({
+        number,
+        name: `SQL client ${number}`,
+        machine,
+        breaksPerMille,
+      });
+      const client = connect({ members, group: 'sql', platform, requestTimeoutMs: 3000 });
+      const db = new SqlClient(client, { ...this.drawClientOptions(), platform });
+      void this.#call(db, platform.clock, () => true).then(() => {
+        db.close();
+        return client.close();
+      });
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  async #call(db: SqlClient, clock: Clock, isAlive: () => boolean, signal?: AbortSignal): Promise<void> {
+    const random = this.#random;
+    const think = (): Promise<void> => sleep(clock, random.integer(0, random.chance(5) ? 4000 : 20), signal);
+    this.#callers.add(isAlive);
+    while (!this.#isStopped && !signal?.aborted) {
+      await this.bank.callAtRandom(db, think);
+      await sleep(clock, random.integer(1, 800), signal);
+    }
+    this.#callers.delete(isAlive);
+  }
+}

@@ -1,0 +1,40 @@
+import type { Mutant } from '../mutant.ts';
+
+const COMPARISON = 'src/sqlite/migrations/comparison.js';
+
+/** Bugs in the service and its migrations. The scenarios of `generateService` detect them, which are a small share of the fuzzer's. */
+export const serviceMutants: readonly Mutant[] = [
+  {
+    name: 'migration-is-known-by-position',
+    description:
+      'A merged migration that sorts before an applied one is skipped, and the last one runs again.',
+    source: 'Kontiki 0.3.0',
+    testOnly: true,
+    file: COMPARISON,
+    edits: [{ find: '({ identities }) => identities.length === 0', plant: '() => true' }],
+  },
+  {
+    name: 'renamed-migration-is-not-recognized',
+    description: 'An applied migration whose file was renamed counts as a new one.',
+    source: 'docs/reference/migrations.md: an applied text under a new name',
+    testOnly: true,
+    file: COMPARISON,
+    edits: [{ find: 'this.#matchBy(({ hash }) => hash);', plant: '' }],
+  },
+  {
+    name: 'service-does-not-apply-migrations',
+    description: 'A service waits for an operator although all members have a new migration.',
+    source: 'docs/reference/migrations.md: a service applies a step by itself',
+    testOnly: true,
+    file: 'src/service/member.js',
+    edits: [{ find: "versionActivation: 'automatic'", plant: "versionActivation: 'explicit'" }],
+  },
+  {
+    name: 'service-leaves-its-host-open',
+    description: 'A service reports that it has closed while its replicas still run.',
+    source: 'docs/guide/service.md: probes and shutdown',
+    testOnly: true,
+    file: 'src/service/member.js',
+    edits: [{ find: 'await this.#host?.close();', plant: '' }],
+  },
+];
