@@ -19,7 +19,7 @@ export interface CandidateOutcome {
   readonly digest?: string;
   /** The kind of each injected fault. */
   readonly injected: readonly string[];
-  /** The number of planned faults that found no trigger or no target. */
+  /** The number of planned faults that found no trigger or no target, or had no effect. */
   readonly missed?: number;
   /** The situations that the probes recorded. */
   readonly situations?: readonly string[];
@@ -37,15 +37,15 @@ export async function runCandidate({ scenario, seed }: CandidateRequest): Promis
   // those errors are never read.
   Error.stackTraceLimit = 0;
   const expect = { eventsAtMost: EVENTS_PER_RUN_MAX, ...scenario.expect };
-  const missed: string[] = [];
-  const options = { seed, tellsSteps: false, onMissedFault: (why: string) => missed.push(why) };
+  // With `onMissedFault`, a fault that misses does not make the run undecided.
+  const options = { seed, tellsSteps: false, onMissedFault: () => {} };
   const result = await runScenario({ ...scenario, expect }, options).finally(() => {
     Error.stackTraceLimit = stackTraceLimit;
   });
-  const { violation, virtualMs, injections } = result;
-  const injected = injections.filter(({ what }) => !what.includes(': skipped'));
-  // Each step of the parsed timeline is one fault. It may be skipped or reported as missed, but never both.
-  const missedSteps = missed.length + injections.length - injected.length;
+  const { violation, virtualMs, injections, withoutEffect = [] } = result;
+  // Each step of the parsed timeline is one fault. A violation ends the run before the later steps are due.
+  const missedSteps =
+    result.verdict === 'violated' ? withoutEffect.length : scenario.timeline.length - injections.length;
   const isInconclusive =
     violation === null
       ? missedSteps > 0 && missedSteps === scenario.timeline.length
@@ -55,7 +55,7 @@ export async function runCandidate({ scenario, seed }: CandidateRequest): Promis
     isInconclusive,
     virtualMs,
     digest: result.digest,
-    injected: injected.map(({ what }) => /^[^:]*/.exec(what)?.[0] ?? what),
+    injected: injections.map(({ what }) => /^[^:]*/.exec(what)?.[0] ?? what),
     missed: missedSteps,
     situations: takeSituations(),
   };

@@ -22,6 +22,7 @@ import { Quiescence } from './quiescence.ts';
 /** Connects the checkers of hosts to a simulated cluster whose processes run several groups. */
 export class HostChecks {
   readonly #run: SimulatedRun;
+  readonly #atRest = { ...hostsAtRest, watches: [], hasExamined: false };
   readonly #groups = new Map<GroupId, Quiescence>();
   readonly #checkers = new Map<GroupId, readonly Checker[]>();
   /** When every group first had a leader, or null until then. No fault is injected earlier. */
@@ -52,7 +53,7 @@ export class HostChecks {
       isUndisturbed: (atMs) => atMs < (this.#formedAtMs ?? Number.NEGATIVE_INFINITY) + forMs,
     });
     this.#groups.set(group, quiescence);
-    return [isolated, new FreshReplica(), quiescence, { ...hostsAtRest, watches: [] }];
+    return [isolated, new FreshReplica(), quiescence, this.#atRest];
   }
 
   /** Runs the checks that depend on the passing of time. Call it at short intervals. */
@@ -69,6 +70,7 @@ export class HostChecks {
 
   /** Keeps the cluster running without faults or load, and checks that its hosts come to rest. */
   async checkAtRest(): Promise<void> {
+    this.#atRest.hasExamined = true;
     const { scenario, cluster, runUntil } = this.#run;
     // A request that a fault held up is still retransmitted after its client has given up, and wakes its group.
     const losesData = scenario.timeline.some(

@@ -87,6 +87,10 @@ describe('checkers', () => {
     );
   });
 
+  it('include the check of idle hosts', async () => {
+    expect((await run('', { cluster: 'groups: 2' })).notChecked).not.toContain('hosts-at-rest');
+  });
+
   it('see stamps when the state is on disk', async () => {
     const { checkers } = await run('', { cluster: 'hooks: {stamps: true}, persistence: {}' });
     expect(checkers).toContainEqual(expect.objectContaining({ name: 'stamps', passed: true }));
