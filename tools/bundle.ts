@@ -71,11 +71,12 @@ await build([
 async function memberScript(): Promise<string> {
   const modules = {
     'dist/src/sqlite/database/query-process.js': await scriptOf('src/sqlite/database/query-process.ts', {}),
+    'dist/src/sqlite/database/writer-process.js': await scriptOf('src/sqlite/database/writer-process.ts', {}),
   };
   return scriptOf('src/service/member.ts', modules);
 }
 
-/** Bundles a module and its dependencies into CommonJS text, in which `forkModule` finds `modules`. */
+/** Bundles a module and its dependencies into CommonJS text, in which `spawnProcess` finds `modules`. */
 async function scriptOf(input: string, modules: Record<string, string>): Promise<string> {
   const define = { 'import.meta.url': 'process.execPath', EMBEDDED_MODULES: JSON.stringify(modules) };
   const external = [/^node:/, 'level', 'msgpackr-extract'];

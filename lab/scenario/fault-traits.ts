@@ -8,6 +8,7 @@ export function whyEndsByItself(fault: Fault): string | null {
   if (fault.kind === 'membership') return 'a membership change ends when it completes';
   if (fault.kind === 'drill') return 'a drill takes its data at once';
   if (['upgrade', 'consistency', 'deploy'].includes(fault.kind)) return 'a later step must undo this one';
+  if (fault.kind === 'writer') return 'a writer is restarted at once';
   if (fault.kind === 'hand-over') return 'a leadership transfer ends by itself';
   if (fault.kind === 'state-machine' && fault.how === 'throws')
     return 'this fault ends by itself after the number of commands in `throw`';
@@ -21,13 +22,14 @@ export function whyEndsByItself(fault: Fault): string | null {
 /** The faults that a feature of the lab injects. */
 export type FeatureFault = Extract<
   Fault,
-  { readonly kind: 'group' | 'drill' | 'upgrade' | 'consistency' | 'deploy' }
+  { readonly kind: 'group' | 'drill' | 'upgrade' | 'consistency' | 'deploy' | 'writer' }
 >;
 
 /** Returns the start of the fault's description in a report. The affected replicas follow it. */
 export function describeFeatureFault(fault: FeatureFault): string {
   if (fault.kind === 'group') return `group ${fault.action}: ${fault.group} on`;
   if (fault.kind === 'drill') return `drill ${fault.action}:`;
+  if (fault.kind === 'writer') return `writer: ${fault.action} on`;
   if (fault.kind === 'deploy') return `deploy: migrations [${fault.migrations.join(', ')}] on`;
   return `${fault.action}:${fault.kind === 'upgrade' ? ` version ${fault.version}` : ''} on`;
 }

@@ -330,6 +330,8 @@ export type Fault =
   | ({ readonly kind: 'drill'; readonly on: Selector } & Drill)
   /** Closes the selected instances of the service, and starts a release on them. */
   | ({ readonly kind: 'deploy'; readonly on: Selector; readonly losesDatabase: boolean } & ServiceRelease)
+  /** Kills the SQL writers of the selected instances, at once or at the time limit of their next trial. */
+  | { readonly kind: 'writer'; readonly on: Selector; readonly action: 'kill' | 'fail-trial' }
   /** Restarts the selected replicas with other code, or asks them to activate a version. */
   | {
       readonly kind: 'upgrade';

@@ -170,6 +170,16 @@ export const metricCatalogue = {
   },
 
   // ---- versions
+  raft_sql_writes_refused_total: {
+    kind: 'counter',
+    unit: 'count',
+    help: 'Number of SQL writes that this replica refused because they exceeded a limit or would have harmed a replica.',
+  },
+  raft_sql_writer_restarts_total: {
+    kind: 'counter',
+    unit: 'count',
+    help: 'Number of times the process that writes the SQL database ended or could not start.',
+  },
   raft_state_machine_version: {
     kind: 'gauge',
     unit: 'count',

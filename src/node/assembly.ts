@@ -1,3 +1,4 @@
+import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { logCodec, userCodec } from '../common/codec/command-codec.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeRandom } from '../platform/node-random.ts';
@@ -9,6 +10,7 @@ import type { Emit } from './base/events.ts';
 import { Instruments } from './base/instruments.ts';
 import { Change } from './base/service.ts';
 import { hooks, type StateMachine } from './base/state-machine.ts';
+import { type WriterHooks, writerHooks } from './base/writer.ts';
 import { OwnAddress } from './cluster/own-address.ts';
 import { hostingOf } from './hosting.ts';
 import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
@@ -63,6 +65,8 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly versions: AppliedVersions;
   readonly timed: TimedState;
   readonly applier: Applier<Command, Result>;
+  readonly codec: CommandCodec<Command>;
+  readonly writer: WriterHooks | undefined;
   readonly taker: SnapshotTaker;
   readonly reads: ReadQueue<Query, Answer>;
   readonly consistency: Consistency;
@@ -85,6 +89,8 @@ export class NodeParts<Command, Result, Query, Answer> {
     const entry = { id, bootstrap: options.bootstrap?.members ?? null, join: options.join?.seeds ?? null };
     this.emit = emit;
     this.clock = clock;
+    this.codec = codec;
+    this.writer = Reflect.get(stateMachine[hooks] ?? {}, writerHooks);
     this.instruments = new Instruments({ id, group }, clock);
     this.storage = new ObservedStorage(options.storage, this.instruments);
     this.settings = {
@@ -156,6 +162,13 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.consistency = new Consistency(this, options);
     this.subscriptions = new SubscriptionHub(this, options.subscriptionsMax);
     this.leaderTasks = new LeaderTasks(this);
+    this.versions.migrations?.attach((error) => this.lifecycle.stop(error));
+    this.writer?.attach({
+      emit,
+      requestTimeoutMs: limits.timeoutMs,
+      upcoming: () => this.applier.upcoming(),
+      lackingFunctions: () => this.replica.running?.functions?.lacking() ?? new Map(),
+    });
   }
 
   /** Starts a snapshot of the session table and the state machine. */

@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { Worker } from 'node:worker_threads';
-
-export type { ChildProcess };
+import { LIFELINE_FD, LIFELINE_MARKS } from './node-parent.ts';
+import type { Child, ChildExit, ChildOwner, Program, Spawn } from './processes.ts';
+import { messageOf } from './thrown-value.ts';
 
 /** The scripts of the modules that can be forked. It exists only in the copy of Kontiki that `src/service` embeds. */
 declare const EMBEDDED_MODULES: Readonly<Record<string, string>> | undefined;
@@ -18,40 +18,81 @@ export function requireModule(specifier: string): unknown {
   return require(require.resolve(specifier, { paths }));
 }
 
-/** Starts one of Kontiki's built modules, given by its path in the package, as a process with an IPC channel. */
-export function forkModule(path: string, parameters: readonly string[]): ChildProcess {
-  const script = embedded?.[path];
-  const program = script === undefined ? [join(packageRoot(), path)] : ['--eval', RUN_SENT_SCRIPT, path];
-  // The parent's flags could make the child open the same inspector port, or run the parent's script again.
-  const child = spawn(process.execPath, ['--no-warnings', ...program, ...parameters], {
-    serialization: 'advanced',
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-  });
-  if (script !== undefined) child.send(script);
-  return child;
-}
-
 /**
- * Kills this process once its parent has ended, even while its main thread is blocked. It outlives the signals that a
- * terminal or a service manager sends to the whole group, because the parent may still be finishing its requests.
- *
- * @param blockedMsMax - The process also ends once its main thread has been blocked for this long. Its parent may have
- *   been a worker thread, whose termination a blocked process cannot see.
+ * Starts one of Kontiki's built modules. It gets no `NODE_OPTIONS` at first, because a preloaded agent would open its
+ * port again. Only if it fails before its first message is it started with them, since its modules may need a loader.
  */
-export function endWithParent(blockedMsMax: number): void {
-  const beats = new Int32Array(new SharedArrayBuffer(4));
-  setInterval(() => Atomics.add(beats, 0, 1), 500).unref();
-  const watch = `
-    const beats = require('node:worker_threads').workerData;
-    let [seen, blockedMs] = [0, 0];
-    setInterval(() => {
-      const now = Atomics.load(beats, 0);
-      [seen, blockedMs] = [now, now === seen ? blockedMs + 500 : 0];
-      if (process.ppid !== ${process.ppid} || blockedMs > ${blockedMsMax}) process.kill(process.pid, 'SIGKILL');
-    }, 500)`;
-  new Worker(watch, { eval: true, workerData: beats }).unref();
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
-  process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
+export const spawnProcess: Spawn = (program, owner) => {
+  const { NODE_OPTIONS: options, ...plain } = process.env;
+  let unanswered: (readonly unknown[])[] | null = options ? [] : null;
+  let child = startProcess(program, plain, {
+    ...owner,
+    onMessage(message) {
+      unanswered = null;
+      owner.onMessage(message);
+    },
+    onExit(exit) {
+      if (unanswered === null || !exit.cause.startsWith('exit code')) return owner.onExit(exit);
+      child = startProcess(program, process.env, owner);
+      for (const message of unanswered) child.send(message);
+      unanswered = null;
+    },
+  });
+  return {
+    send(message) {
+      unanswered?.push(message);
+      child.send(message);
+    },
+    kill() {
+      unanswered = null;
+      child.kill();
+    },
+  };
+};
+
+function startProcess(
+  { module, directory }: Program,
+  variables: NodeJS.ProcessEnv,
+  owner: ChildOwner,
+): Child {
+  let child: ChildProcess | undefined;
+  let exceeded: ChildExit['exceeded'];
+  let hasExited = false;
+  const onExit = (cause: string): void => {
+    if (hasExited) return;
+    hasExited = true;
+    owner.onExit({ cause, exceeded });
+  };
+  // A process without descriptors has no `send`. A failed write needs no report, because the exit follows.
+  const send = (message: object | string): void => void child?.send?.(message, () => {});
+  try {
+    const script = embedded?.[module];
+    const program =
+      script === undefined ? [join(packageRoot(), module)] : ['--eval', RUN_SENT_SCRIPT, module];
+    // The parent's flags could make the child open the same inspector port, or run the parent's script again.
+    child = spawn(process.execPath, ['--no-warnings', ...program], {
+      serialization: 'advanced',
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc', 'overlapped'],
+      env: { ...variables, [process.platform === 'win32' ? 'TMP' : 'SQLITE_TMPDIR']: directory },
+      windowsHide: true,
+    });
+    child.on('error', (error) => child?.pid === undefined && onExit(error.message));
+    child.on('close', (code, signal) => onExit(signal ?? `exit code ${code}`));
+    // Others use the channel too: under `node --watch`, Node reports each module that the process loads.
+    child.on('message', (message) => Array.isArray(message) && owner.onMessage(message as never));
+    child.stdio?.[LIFELINE_FD]
+      ?.on('error', () => {})
+      .on('data', (marks: Buffer) => {
+        exceeded ??= (['timeMs', 'memoryBytes'] as const).find((limit) =>
+          marks.includes(LIFELINE_MARKS[limit]),
+        );
+        owner.onBusy?.();
+      });
+    if (script !== undefined) send(script);
+  } catch (error) {
+    setImmediate(onExit, messageOf(error));
+  }
+  return { send, kill: () => void (child?.pid !== undefined && child.kill('SIGKILL')) };
 }
 
 function packageRoot(): string {

@@ -13,8 +13,9 @@ export type {
   SqlStatement,
   SqlValue,
 } from './connection.ts';
-export { SqlClient, type SqlClientOptions, type TransactionMode } from './database/client.ts';
-export type { SqlCluster } from './database/cluster-link.ts';
+export { SqlClient, type SqlClientOptions, type TransactionMode } from './database/client/client.ts';
+export type { SqlCluster } from './database/client/cluster-link.ts';
+export type { SqlTransaction } from './database/client/transaction.ts';
 export { type ExportOptions, exportDatabase, type ImportOptions, importDatabase } from './database/files.ts';
 export { type SqlDatabase, type SqlDatabaseOptions, sqlDatabase } from './database/machine.ts';
 export type { SqlCommand, SqlQuery } from './database/protocol.ts';
@@ -28,7 +29,6 @@ export {
   SqlError,
   type Value,
 } from './database/statements.ts';
-export type { SqlTransaction } from './database/transaction.ts';
 export type { Connect, DriverConnection } from './driver.ts';
 export { readMigrations } from './migrations/folder.ts';
 export type { SqliteOptions, SqlMigration } from './options.ts';

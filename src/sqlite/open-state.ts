@@ -62,7 +62,9 @@ export class OpenState {
   #speculation: { end(): void } | null = null;
   /** Set during the trial of a migration. */
   #drops: CascadingDrops | null = null;
-  #failure: { readonly error: unknown } | null = null;
+  #failure: { readonly error: unknown; readonly isDamage: boolean } | null = null;
+  /** Counts the statements that may have changed the schema. */
+  schemaChanges = 0;
 
   constructor(database: WalDatabase, onDamage: (error: unknown) => void) {
     const { writer } = database;
@@ -108,6 +110,15 @@ export class OpenState {
   /** The number of migrations that have run. */
   get version(): number {
     return this.#version;
+  }
+
+  get areKeysOff(): boolean {
+    return this.#areKeysOff;
+  }
+
+  /** Counts the random values that commands have drawn. */
+  get draws(): number {
+    return this.#determinism.drawsTotal;
   }
 
   get commands(): SqlRunner {
@@ -220,6 +231,14 @@ export class OpenState {
     if (!keeps) this.#rollBack(version);
   }
 
+  /** Undoes the commands since the last commit, and forgets their local errors. No migration may be among them. */
+  abandon(): void {
+    this.#speculation?.end();
+    this.#staged = null;
+    this.#rollBack(this.version);
+    this.#own(() => this.#rules.end());
+  }
+
   speculate(): Speculation {
     const { writer } = this.committed();
     let isOpen = true;
@@ -306,9 +325,9 @@ export class OpenState {
     return this.database;
   }
 
-  /** A read that finds damage stops the replica at its next commit. Other errors concern only that read. */
+  /** A read that finds damage stops the replica. Other errors concern only that read. */
   onReadError(error: unknown): void {
-    if (classifyError(error) === 'damage') this.#fail(error);
+    if (this.#isDamage(error)) this.#fail(error, true);
   }
 
   /** Throws the fatal error, if there was one. */
@@ -349,7 +368,7 @@ export class OpenState {
   }
 
   #rollBack(version: number): void {
-    if (classifyError(this.#failure?.error) !== 'damage') this.#failure = null;
+    if (this.#failure?.isDamage !== true) this.#failure = null;
     this.#version = version;
     this.#forgetSchema();
     this.#isSchemaChanged = false;
@@ -391,6 +410,7 @@ export class OpenState {
   /** The savepoint keeps a table from existing without its guards, even if the command catches the refusal. */
   #changeSchema<T>(change: () => T): T {
     this.#isSchemaChanged = true;
+    this.schemaChanges += 1;
     this.#forgetSchema();
     this.#control.savepoint.run();
     let result: T;
@@ -417,8 +437,12 @@ export class OpenState {
     }
   }
 
-  #fail(error: unknown): void {
-    if (classifyError(error) === 'damage') this.#onDamage(error);
-    this.#failure ??= { error };
+  #fail(error: unknown, isDamage = this.#failure?.error !== error && this.#isDamage(error)): void {
+    if (isDamage) this.#onDamage(error);
+    this.#failure ??= { error, isDamage };
+  }
+
+  #isDamage(error: unknown): boolean {
+    return classifyError(error) === 'damage' && !this.database.hasOnlyStaleIndex();
   }
 }

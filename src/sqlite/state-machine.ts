@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
-import { CommandRefused, StateDamaged } from '../common/errors.ts';
+import { CommandRefused, StateDamaged, StateMachineFailed } from '../common/errors.ts';
 import { assertOptions } from '../common/option-checks.ts';
 import { migrationHooks } from '../node/base/migrations.ts';
-import type { StoredState } from '../node/base/persistence.ts';
+import type { StateCommit, StoredState } from '../node/base/persistence.ts';
 import {
   type ApplyMeta,
   hooks,
@@ -16,6 +16,7 @@ import {
 import type { Clock } from '../platform/clock.ts';
 import type { Disk } from '../platform/disk.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
+import { fileSizeOf } from '../platform/files/node-file-probes.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { connectionOf, type SqlConnection, synchronous } from './connection.ts';
@@ -73,6 +74,7 @@ export class Sqlite<Command, Result, Query, Answer>
   #turn: Promise<unknown> = Promise.resolve();
   /** Resolves when all digests that have begun have ended. */
   #digests: Promise<void> = Promise.resolve();
+  #hasOpened = false;
   #isClosed = false;
   #generation = 0;
   #probe: DriverProbe | null = null;
@@ -105,7 +107,9 @@ export class Sqlite<Command, Result, Query, Answer>
     const stampMode = (): StampHooks['mode'] => this.#stampMode();
     this[hooks] = {
       ...{ [migrationHooks]: migrator },
-      versions: { min: versionMin, max: Math.max(versionMin, steps.original.length) },
+      get versions() {
+        return { min: versionMin, max: migrator.versionMax };
+      },
       migrate: ({ to, stamp }) => migrator.migrateTo(to, stamp),
       tryMigrate: ({ to, stamp }) => migrator.try(to, stamp),
       startsAtHighestVersion: options.startAtLatest === true,
@@ -125,7 +129,7 @@ export class Sqlite<Command, Result, Query, Answer>
       longQueries: true,
       querySignal: options.querySignal === true,
       persistence: {
-        open: () => this.#inTurn(() => this.#open()),
+        open: () => this.open(false),
         commit: (commit) => {
           const checkpoint = this.#state.commit(commit);
           this.#releaseQueries();
@@ -166,6 +170,13 @@ export class Sqlite<Command, Result, Query, Answer>
     return this.#state;
   }
 
+  /** @param isRestart - True if the member has opened the database before, in a process that has died since. */
+  open(isRestart: boolean): Promise<StoredState | null> {
+    return this.#inTurn(() => this.#open(isRestart)).finally(() => {
+      this.#hasOpened = true;
+    });
+  }
+
   /** See `OpenState.useStamp`. */
   useStamp(stamp: Stamp): void {
     this.#state.useStamp(stamp);
@@ -194,35 +205,38 @@ export class Sqlite<Command, Result, Query, Answer>
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta): Promise<void> {
-    const { position, records } = meta ?? {};
-    if (position === undefined || records === undefined)
-      throw new TypeError('restore() needs the position and the records of the snapshot');
-    const directory = this.#directory;
+    const state = restoredState(meta);
     try {
       // The chunks can take any time to arrive, so `sync` and `close` do not wait for this step.
-      const walBytes = await directory.stage(chunks);
-      await this.#inTurn(async () => {
-        const staged = await WalDatabase.open(
-          this.#disk,
-          directory.stagedPath,
-          this.#options.connect,
-          walBytes,
-        );
-        try {
-          new LibraryState(staged.writer).replace({ position, records });
-          staged.leaveWalMode();
-        } finally {
-          await staged.close();
-        }
-        await this.#closeCurrent();
-        await directory.installStaged();
-        await this.#openCurrent();
-        this.#releaseQueries();
-      });
+      await this.install(state, await this.#directory.stage(chunks));
     } finally {
       // After `close`, the directory may belong to another instance. Opening removes the staged files anyway.
-      if (!this.#isClosed) await directory.removeStaged();
+      if (!this.#isClosed) await this.#directory.removeStaged();
     }
+  }
+
+  /** Replaces the database with the staged one. After a crash it can be repeated, without the length of the WAL. */
+  install(state: StateCommit, walBytes: number | undefined): Promise<void> {
+    const directory = this.#directory;
+    return this.#inTurn(async () => {
+      if (walBytes === undefined && fileSizeOf(directory.stagedPath) === 0) return;
+      const staged = await WalDatabase.open(
+        this.#disk,
+        directory.stagedPath,
+        this.#options.connect,
+        walBytes,
+      );
+      try {
+        new LibraryState(staged.writer).replace(state);
+        staged.leaveWalMode();
+      } finally {
+        await staged.close();
+      }
+      await this.#closeCurrent();
+      await directory.installStaged();
+      await this.#openCurrent();
+      this.#releaseQueries();
+    });
   }
 
   get #state(): OpenState {
@@ -270,17 +284,25 @@ export class Sqlite<Command, Result, Query, Answer>
     process.emitWarning(problem, { type: 'KontikiWarning', code: 'KONTIKI_SQLITE_DRIVER' });
   }
 
-  async #open(): Promise<StoredState | null> {
+  /** The marker makes the next start rebuild the database. A command that has found the damage reports it first. */
+  #onDamage(cause: unknown): void {
+    this.#directory.markDamaged(cause);
+    const why = `${this.path} is corrupt: ${messageOf(cause)}. This replica has stopped, and rebuilds the database when it restarts.`;
+    const error = new StateMachineFailed(why, { reason: 'persistence-failed', cause });
+    if (this.#hasOpened) this.#clock.endOfTurn(() => this.migrator.stopReplica?.(error));
+  }
+
+  async #open(isRestart: boolean): Promise<StoredState | null> {
     const { currentPath } = this.#directory;
     this.#testDriver();
-    const damage = await this.#directory.open();
+    const damage = await this.#directory.open(isRestart);
     if (damage !== null) throw new StateDamaged(damage);
     try {
       await this.#openCurrent();
       const stored = this.#state.library.read();
       if (stored === null) await this.#startEmpty();
       await this.migrator.remember(stored !== null);
-      this.migrator.checkPending();
+      if (!isRestart) this.migrator.checkPending();
       return stored;
     } catch (cause) {
       if (classifyError(cause) !== 'damage') throw cause;
@@ -303,7 +325,7 @@ export class Sqlite<Command, Result, Query, Answer>
         prepare(database.pin, 'SELECT sqlite_version() AS version').get()?.version,
       );
       this.#generation += 1;
-      this.#current = new OpenState(database, (error) => this.#directory.markDamaged(error));
+      this.#current = new OpenState(database, (error) => this.#onDamage(error));
       this.migrator.onOpened();
     } catch (error) {
       this.#current = null;
@@ -375,4 +397,12 @@ export class Sqlite<Command, Result, Query, Answer>
     this.#turn = result.catch(() => {});
     return result;
   }
+}
+
+/** Returns what a restored database must store besides the snapshot. */
+export function restoredState(meta: RestoreMeta | undefined): StateCommit {
+  const { position, records } = meta ?? {};
+  if (position === undefined || records === undefined)
+    throw new TypeError('restore() needs the position and the records of the snapshot');
+  return { position, records };
 }

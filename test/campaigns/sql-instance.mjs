@@ -1,27 +1,36 @@
 // One application instance of the SQL campaign: a replica, and the callers that the parent asks it to run.
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { KontikiError, RaftNode } from 'kontiki';
+import { hooks, KontikiError, RaftNode } from 'kontiki';
 import { SqlClient, sqlDatabase } from 'kontiki/sqlite';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 
 const { id, members, directory, driver, callers, journal } = JSON.parse(process.argv[2]);
+/** With this variable, the leader appends writes without a trial, as one of 0.3.0 does. */
+function asConfigured(database) {
+  if (process.env.KONTIKI_UNTRIED)
+    database[hooks][Symbol.for('kontiki.writer')].try = async () => ({ hasPassed: true });
+  return database;
+}
+
 const node = await RaftNode.open({
   id,
   bootstrap: { members },
   storage: fileStorage({ directory: join(directory, id) }),
   transport: tcpTransport({ listen: members.find((member) => member.id === id).address }),
   serveClients: true,
-  stateMachine: sqlDatabase({
-    directory: join(directory, `${id}-sqlite`),
-    driver,
-    migrations: [
-      `CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance);
+  stateMachine: asConfigured(
+    sqlDatabase({
+      directory: join(directory, `${id}-sqlite`),
+      driver,
+      migrations: [
+        `CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance);
        CREATE TABLE transfers (name, source, target, amount, token DEFAULT (hex(randomblob(8))));
        INSERT INTO accounts VALUES (0, 100), (1, 100), (2, 100), (3, 100)`,
-    ],
-  }),
+      ],
+    }),
+  ),
 });
 const db = new SqlClient(node);
 let isStopping = false;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { connect } from 'kontiki/client';
 import { SqlClient, type SqlCommand, type SqlQuery } from 'kontiki/sqlite';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { callChild, killChild } from '../../bench/support/ipc.ts';
 import { sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
@@ -94,7 +94,9 @@ it(`keeps the transfers of 16 callers on three instances while ${KILLS} leaders 
 
 it('recovers a cluster without a committed write that never ends', async () => {
   const directory = temporaryFolder();
+  vi.stubEnv('KONTIKI_UNTRIED', 'true');
   const stuck = await instances(directory, [0, 0, 0]);
+  vi.unstubAllEnvs();
   await new SqlClient(stuck.client).execute('UPDATE accounts SET balance = 1');
   const endless =
     'UPDATE accounts SET balance = (WITH n (i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n)';

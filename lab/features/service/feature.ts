@@ -1,13 +1,13 @@
 import type { Feature } from '../contract.ts';
 import { generateService } from './generate.ts';
 import { Services } from './services.ts';
-import { deploy, findConflicts, service } from './settings.ts';
+import { deploy, findConflicts, service, writer } from './settings.ts';
 import { findSqlDriver } from './sql-driver.ts';
 
 /** `workload.service` and `deploy` steps: real services with SQL and jobs. See docs/internals/service-scenarios.md. */
 export const serviceFeature: Feature = {
   name: 'service',
-  settings: { workload: { service }, timeline: { deploy: deploy.optional() } },
+  settings: { workload: { service }, timeline: { deploy: deploy.optional(), writer: writer.optional() } },
   findConflicts,
   // A service has two more groups, so it takes over a whole scenario and keeps the rest of it small.
   generateLast: (random, document) =>
@@ -22,7 +22,9 @@ export const serviceFeature: Feature = {
         'this.matches.some((at) => at > this.pending[0])',
       ],
     },
-    'src/sqlite/database/client.js': { 'a write waits for a transaction': 'while (results === null) {' },
+    'src/sqlite/database/client/client.js': {
+      'a write waits for a transaction': 'while (results === null) {',
+    },
   },
   whatIsLeftOut: () =>
     findSqlDriver() === null

@@ -27,7 +27,7 @@ export function generateService(random: SimulatedRandom): ScenarioDocument {
       service: { jobs: random.chance(500) },
     },
     duration: DURATION_MS / 1000,
-    timeline: [...generateFaults(random), ...generateDeploys(random)],
+    timeline: [...generateFaults(random), ...generateDeploys(random), ...generateWriterFaults(random)],
     expect: { 'recovery-within': '30s' },
   };
 }
@@ -75,4 +75,12 @@ function generateDeploys(random: SimulatedRandom): StepDocument[] {
       };
       return { at, fault: { deploy } };
     });
+}
+
+/** Five deaths at one entry would rightly stop a replica. */
+function generateWriterFaults(random: SimulatedRandom): StepDocument[] {
+  return Array.from({ length: random.integer(0, 5) }, () => ({
+    at: random.integer(1000, DURATION_MS),
+    fault: { writer: { on: pick(random, ['all', 'all', 'n1']), do: pick(random, ['kill', 'fail-trial']) } },
+  }));
 }

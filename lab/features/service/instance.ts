@@ -48,6 +48,10 @@ export class ServiceInstance {
     this.#hooks = hooks;
   }
 
+  get writer(): ServiceMachine['sqlFiles']['writer'] {
+    return this.#machine.sqlFiles.writer;
+  }
+
   onProcessStart(process: SimulatedProcess): void {
     this.#parent = process;
     this.#start();

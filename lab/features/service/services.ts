@@ -8,7 +8,7 @@ import { ElectionSafety } from '../../checkers/raft/election-safety.ts';
 import { LeaderCompleteness } from '../../checkers/raft/leader-completeness.ts';
 import { LogMatching } from '../../checkers/raft/log-matching.ts';
 import { NoFalseAlarm } from '../../checkers/raft/no-false-alarm.ts';
-import { effective, type FaultHandle, type Targets } from '../../faults/active-fault.ts';
+import { effective, type FaultHandle, skipped, type Targets } from '../../faults/active-fault.ts';
 import { type FeatureFault, hasFault } from '../../scenario/fault-traits.ts';
 import type { ServiceRelease, ServiceSpec } from '../../scenario/feature-specs.ts';
 import { nodeSettings, storageSettings } from '../../world/node-settings.ts';
@@ -87,6 +87,7 @@ export class Services implements Extension {
   }
 
   inject(fault: FeatureFault, { on }: Targets): FaultHandle | undefined {
+    if (fault.kind === 'writer') return this.#strikeWriters(fault.action, on);
     if (fault.kind !== 'deploy') return undefined;
     for (const number of fault.migrations) this.#allMigrations.add(number);
     const instances = this.#instances.filter(({ id }) => on.includes(id));
@@ -119,6 +120,19 @@ export class Services implements Extension {
 
   dispose(): void {
     for (const instance of this.#instances) instance.dispose();
+  }
+
+  #strikeWriters(action: 'kill' | 'fail-trial', on: readonly NodeId[]): FaultHandle {
+    const writers = this.#instances.flatMap(({ id, writer }) =>
+      on.includes(id) && writer?.isAlive ? writer : [],
+    );
+    if (writers.length === 0) return skipped('no writer was running');
+    for (const writer of writers) {
+      if (action === 'kill') writer.kill();
+      else writer.exceedsNext = 'timeMs';
+    }
+    const hasStruck = (): boolean => action === 'kill' || writers.some(({ hasExceeded }) => hasExceeded);
+    return { ...effective(), whyNoEffect: () => (hasStruck() ? null : 'no write was tried afterwards') };
   }
 
   #createInstance(id: NodeId): ServiceInstance {
@@ -241,6 +255,7 @@ export class Services implements Extension {
   async #checkBank(): Promise<void> {
     const { bank } = this.#sql;
     for (const { service } of this.#running) {
+      this.#run.report(this.#serializable.name, await this.#sql.tally.check(service.sql));
       const { outcome } = await bank.call(service.sql, 'transaction', async () => {});
       if (outcome !== 'ok' && outcome !== 'SQLITE_CONSTRAINT_CHECK')
         throw new Error(`its outcome on ${service.id} was ${outcome}`);

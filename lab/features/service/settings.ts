@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
 import type { Fault } from '../../scenario/scenario.ts';
-import { flag, integer, section, selector } from '../../scenario/settings.ts';
+import { flag, integer, keyword, section, selector } from '../../scenario/settings.ts';
 
 export const service = section({
   sql: flag().default(true).describe('Whether the instances have an SQL database, and make transfers in it.'),
@@ -32,6 +32,15 @@ export const deploy = section({
     'Closes instances of `workload.service`, and starts a release on them. This step takes no `for`.',
   );
 
+export const writer = section({
+  on: selector.describe('The instances whose writers are struck.'),
+  do: keyword(['kill', 'fail-trial']).describe(
+    '`kill` ends the process now. `fail-trial` makes its next trial, or statement of a transaction, exceed the time limit.',
+  ),
+})
+  .transform(({ on, do: action }): Fault => ({ kind: 'writer', on, action }))
+  .describe('Strikes the processes that write the database of `workload.service`. This step takes no `for`.');
+
 /** These settings bypass the links of the service, or observe all nodes and files of a process. */
 const excludedSettings = [
   ['cluster', 'groups'],
@@ -45,7 +54,7 @@ export function findConflicts({ written, timeline }: PartialScenario): Contradic
   const pathsOf = (isMeant: (fault: Fault) => boolean): Contradiction['path'][] =>
     timeline.filter(({ step }) => isMeant(step.fault)).map(({ faultPath }) => faultPath);
   if (written.workload.service === undefined)
-    return pathsOf(({ kind }) => kind === 'deploy').map((path) => ({
+    return pathsOf(({ kind }) => kind === 'deploy' || kind === 'writer').map((path) => ({
       path,
       expected: 'this only with `workload.service`',
     }));

@@ -8,12 +8,14 @@ import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { serviceAddress } from '../../world/simulated/service/service-process.ts';
 import { Bank } from './bank.ts';
 import type { Running } from './instance.ts';
+import { Tally } from './tally.ts';
 
 const EXTERNAL_CLIENTS = 2;
 
 /** Runs the bank's callers: on the instances' own clients, directly on their replicas, and in other processes. */
 export class SqlWorkload {
   readonly bank: Bank;
+  readonly tally = new Tally();
   readonly #run: SimulatedRun;
   readonly #random: SimulatedRandom;
   /** For each caller that has not returned, a function that says whether its process is alive. */
@@ -76,7 +78,9 @@ export class SqlWorkload {
     const think = (): Promise<void> => sleep(clock, random.integer(0, random.chance(5) ? 4000 : 20), signal);
     this.#callers.add(isAlive);
     while (!this.#isStopped && !signal?.aborted) {
-      await this.bank.callAtRandom(db, think);
+      await (random.chance(250)
+        ? this.tally.add(db, random.integer(2, 7))
+        : this.bank.callAtRandom(db, think));
       await sleep(clock, random.integer(1, 800), signal);
     }
     this.#callers.delete(isAlive);

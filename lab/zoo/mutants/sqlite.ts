@@ -46,7 +46,6 @@ export const sqliteMutants: readonly Mutant[] = [
   },
 ];
 
-const MACHINE = 'src/sqlite/database/machine.js';
 const STATE = 'src/sqlite/open-state.js';
 
 /** Bugs that the scenarios of `generateService` must detect. `npm run campaign sql` checks that they do. */
@@ -56,8 +55,39 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
     description: 'A transaction that has lost the write lock is committed anyway.',
     source: 'Berenson et al., A Critique of ANSI SQL Isolation Levels, P4 (lost update)',
     testOnly: true,
-    file: MACHINE,
-    edits: [{ find: 'lock.stampOf(command[1]);', plant: 'lock.stampOf(command[1]) ?? stamp;' }],
+    file: 'src/sqlite/database/commands.js',
+    edits: [{ find: 'lock.stampOf(command.ticket);', plant: 'lock.stampOf(command.ticket) ?? stamp;' }],
+  },
+  {
+    name: 'sql-writer-forgets-uncommitted-entries',
+    description:
+      'A restarted writer does not repeat the commands that its predecessor had answered but not committed.',
+    source: 'Raft dissertation, section 3.8: the last applied index is as persistent as the state',
+    testOnly: true,
+    file: 'src/sqlite/database/writer/writer-link.js',
+    edits: [
+      {
+        find: '({ repeatWith }) => repeatWith !== undefined',
+        plant: '({ repeatWith, caller }) => repeatWith && caller',
+      },
+    ],
+  },
+  {
+    name: 'sql-read-precedes-the-commit',
+    description:
+      'A query does not wait until the writer has committed the entries that the replica has applied.',
+    source: 'Raft dissertation, section 6.4',
+    testOnly: true,
+    file: 'src/sqlite/database/queries.js',
+    edits: [{ find: 'await state.stream.whenVisible();', plant: '' }],
+  },
+  {
+    name: 'sql-refused-write-is-acknowledged',
+    description: 'The stand-in for a write that has failed its trial succeeds.',
+    source: 'docs/internals/decisions/0028-the-leader-tries-writes.md',
+    testOnly: true,
+    file: 'src/sqlite/database/writer/write-trials.js',
+    edits: [{ find: 'refusingStatement(failure);', plant: "['DELETE FROM tally WHERE 0', []];" }],
   },
   {
     name: 'sql-write-ignores-the-lock',
@@ -90,14 +120,14 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
     source: 'Raft dissertation, section 5.1: a snapshot must hold the whole state',
     testOnly: true,
     file: 'src/sqlite/database/write-lock.js',
-    edits: [{ find: "row?.queue ?? '[]'", plant: "'[]'" }],
+    edits: [{ find: 'JSON.parse(stored)', plant: '[]' }],
   },
   {
     name: 'sql-retry-has-no-session',
     description: 'A client on a node sends a write again, as a new command, after its outcome was unknown.',
     source: 'Raft dissertation, section 6.3',
     testOnly: true,
-    file: 'src/sqlite/database/cluster-link.js',
+    file: 'src/sqlite/database/client/cluster-link.js',
     edits: [
       {
         find: "error instanceof ProposalDropped && error.reason === 'overwritten'",

@@ -84,6 +84,10 @@ export interface RaftNodeEvents {
   'activation-failed': [{ readonly version: number; readonly error: Error }];
   /** This member's migrations do not match those that its database has had, or their folder has a file that is left out. */
   'migration-warning': [{ readonly message: string }];
+  /** The leader of a `sqlDatabase` has refused a write in its trial, or a member has stopped a statement of a transaction. */
+  'write-refused': [{ readonly message: string }];
+  /** The process that writes a `sqlDatabase` has ended or could not start. Another one takes its place. */
+  'writer-restarted': [{ readonly cause: string }];
   /** This leader began to transfer leadership to `to`, and accepts no proposals in the meantime. */
   'leadership-transfer-begun': [CoreEventPayload<'leadership-transfer-begun'>];
   /**

@@ -9,8 +9,16 @@ export const migrationHooks: unique symbol = Symbol.for('kontiki.migrations');
 
 /** From command format 2 on, these methods take the place of `tryMigrate`, `stamps.activated` and `migrate`. */
 export interface MigrationHooks {
-  /** Called before the state machine opens. Only then may it leave its first steps to the first activation. */
-  attach(): void;
+  /**
+   * Called before the state machine opens. Only then may it leave its first steps to the first activation.
+   *
+   * @param stop - Stops the replica, for a failure that is found outside a command.
+   */
+  attach(stop: (error: unknown) => void): void;
+  /** For a test harness, which does not attach and has no old entries: files are read as in a new cluster. */
+  forgetHistory?(): void;
+  /** Sets the time after which the following trials are of no use, for a state machine that can interrupt one. */
+  limitTrials?(timeMs: number): void;
   /** Returns the same object until something in it changes. */
   view(): MigrationView;
   /** Tries the steps up to `version`, and returns the content that their activation needs. It changes nothing. */

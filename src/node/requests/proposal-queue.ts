@@ -198,7 +198,16 @@ export class ProposalQueue<Command, Result> {
     const forwards = options.forward ?? this.#limits.forward ?? false;
     const waits = options.whenNoLeader === undefined ? forwards : options.whenNoLeader === 'wait';
     // List the fields explicitly: an object spread would take longer than the rest of this method.
-    this.#enqueue({ kind, payload, waitsForLeader: waits, forwards, isHighPriority, message, request });
+    this.#enqueue({
+      kind,
+      payload,
+      timeoutMs: limits.timeoutMs,
+      waitsForLeader: waits,
+      forwards,
+      isHighPriority,
+      message,
+      request,
+    });
     return caller;
   }
 
@@ -230,6 +239,27 @@ export class ProposalQueue<Command, Result> {
       throw error;
     }
     this.#proposeAll(normal, false, propose, refusal);
+  }
+
+  /** The proposals that wait for `flush`. */
+  get queued(): readonly QueuedProposal[] {
+    return this.#proposals;
+  }
+
+  /** Returns the first batch of the queued proposals that have not settled, and leaves it in the queue. */
+  peek(): readonly QueuedProposal[] {
+    this.#requeueFirst(this.#takeQueued());
+    return this.#proposals.slice(0, batchLength(this.#proposals, this.#limits.batchBytesMax));
+  }
+
+  /** Like `flush`, for the first `count` proposals that `peek` has just returned. */
+  flushFirst(count: number, propose: Propose, refusal: (refused: Refused) => Error): void {
+    const queued = this.#takeQueued();
+    try {
+      this.#proposeAll(queued.slice(0, count), false, propose, refusal);
+    } finally {
+      for (const proposal of queued.slice(count)) this.#enqueue(proposal);
+    }
   }
 
   #proposeAll(

@@ -1,6 +1,6 @@
 import type { Term } from '../../raft/log/entry.ts';
 import type { Raft } from '../../raft/raft.ts';
-import { encodeStampRecord } from '../../storage/library-format.ts';
+import { encodeStampRecord, type Stamp } from '../../storage/library-format.ts';
 import { newStamp, type StampSource } from '../state/time/stamp-table.ts';
 
 /**
@@ -8,6 +8,8 @@ import { newStamp, type StampSource } from '../state/time/stamp-table.ts';
  * append. Batches of the same term and millisecond share a record.
  */
 export class StampKeeper implements Pick<Raft, 'propose'> {
+  /** The stamp that a batch must get, because it was tried with it. */
+  tried: Stamp | null = null;
   readonly #core: Raft;
   readonly #source: StampSource;
   readonly #agreement: { readonly recordsStamps: boolean };
@@ -23,9 +25,11 @@ export class StampKeeper implements Pick<Raft, 'propose'> {
   readonly propose: Raft['propose'] = (now, proposals, ...rest) => {
     const core = this.#core;
     const isFresh =
-      this.#term === core.state.hardState.term && this.#time === Math.floor(this.#source.clock.wall());
+      this.tried === null &&
+      this.#term === core.state.hardState.term &&
+      this.#time === Math.floor(this.#source.clock.wall());
     if (isFresh || !this.#agreement.recordsStamps) return core.propose(now, proposals, ...rest);
-    const stamp = newStamp(this.#source);
+    const stamp = this.tried ?? newStamp(this.#source);
     const result = core.propose(
       now,
       [{ kind: 'session', payload: encodeStampRecord(stamp) }, ...proposals],

@@ -8,6 +8,7 @@ import type { WriteRequest } from '../../storage/contract.ts';
 import { EntriesGone, SnapshotDamaged, SnapshotMismatch } from '../../storage/errors.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { type BootService, Change } from '../base/service.ts';
+import type { WriterHooks } from '../base/writer.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
 import type { Applier } from '../state/applier.ts';
 import { SnapshotContent } from '../state/snapshots/snapshot-content.ts';
@@ -17,6 +18,7 @@ import { type StallLimits, StallWatch } from '../storage/stall-watch.ts';
 
 export interface EffectRunnerParts {
   readonly applier: Applier<unknown, unknown>;
+  readonly writer?: WriterHooks | undefined;
   readonly taker: SnapshotTaker;
   readonly consistency: Pick<Consistency, 'onSnapshotTaken' | 'onRestored' | 'monitor'>;
 }
@@ -52,14 +54,15 @@ export class EffectRunner implements BootService {
   constructor(
     boot: Boot,
     settings: StallLimits & { readonly clock: Clock },
-    { applier, taker, consistency }: EffectRunnerParts,
+    { applier, taker, consistency, writer }: EffectRunnerParts,
     actions: BootActions,
   ) {
     this.#boot = boot;
     this.#applier = applier;
     this.#taker = taker;
     this.#consistency = consistency;
-    this.#watch = new StallWatch(settings.clock, settings, () => applier.appliedIndex, {
+    const progress = (): number => applier.appliedIndex + (writer?.progress() ?? 0);
+    this.#watch = new StallWatch(settings.clock, settings, progress, {
       stalled: (what, forMs) => {
         if (actions.isOver()) return;
         actions.emit('stalled', { what, forMs });

@@ -19,6 +19,7 @@ import { type BootService, Change } from '../base/service.ts';
 import { WakeTimer } from '../base/wake-timer.ts';
 import { AddressBook } from '../cluster/address-book.ts';
 import type { ClusterStartupSettings } from '../cluster/cluster-startup.ts';
+import type { WaitingBatch } from '../requests/command-trials.ts';
 import type { LeadershipRequests } from '../requests/leadership-requests.ts';
 import type { MembershipRequests } from '../requests/membership-requests.ts';
 import { mayBeProposed, proposalRefusal } from '../requests/proposal-refusal.ts';
@@ -325,7 +326,12 @@ export class Replica implements ReplicaHandle {
       this.#timer.arm(core.deadline);
       // Queued proposals were waiting for a leader or for a leadership transfer to end. They can now be
       // proposed, forwarded or refused.
-      if (!this.#parts.queue.isEmpty && mayBeProposed(core.state) && !running.agreement.holdsProposals)
+      if (
+        !this.#parts.queue.isEmpty &&
+        mayBeProposed(core.state) &&
+        !running.agreement.holdsProposals &&
+        running.trials?.isBusy !== true
+      )
         this.wake();
     } catch (error) {
       this.#parts.lifecycle.stop(error);
@@ -364,18 +370,37 @@ export class Replica implements ReplicaHandle {
     }
   }
 
-  #flushProposals({ boot: { core }, reserves, forwarding, services }: RunningBoot): void {
+  #flushProposals(running: RunningBoot): void {
+    const { reserves, forwarding, services, trials } = running;
+    const { core } = running.boot;
     const { stall, role } = core.state;
     // A result would come from the diverged state machine, even if the command were forwarded.
     if (stall.isolated) {
       this.#parts.queue.rejectQueued(new NotLeader(role === 'leader' ? null : this.leader));
       return;
     }
+    if (trials?.holds(core.state.self.id, this.#parts.queue.queued, this.#ownBatch(running))) return;
     this.#parts.queue.flush(
       (proposals, isHighPriority) => reserves.propose(this.#now(core), core, proposals, isHighPriority),
       (refused) => proposalRefusal(refused, core.state),
     );
     if (role !== 'leader') services.schedule(forwarding);
+  }
+
+  #ownBatch({ boot: { core }, reserves }: RunningBoot): WaitingBatch {
+    const { queue } = this.#parts;
+    return {
+      proposals: () => queue.peek(),
+      release: (proposals) => {
+        // Otherwise the next drain forwards or refuses them.
+        if (core.state.role !== 'leader' || core.state.stall.isolated) return;
+        queue.flushFirst(
+          proposals.length,
+          () => reserves.propose(this.#now(core), core, proposals, false),
+          (refused) => proposalRefusal(refused, core.state),
+        );
+      },
+    };
   }
 
   #onReadGranted({ core }: Boot, { readId, index }: ReadGrantedEffect): void {

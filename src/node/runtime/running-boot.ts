@@ -6,9 +6,11 @@ import type { BootService } from '../base/service.ts';
 import { ClusterStartup, type ClusterStartupSettings } from '../cluster/cluster-startup.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
 import { Negotiation } from '../peers/negotiation/negotiation.ts';
+import { SharedFunctions } from '../peers/negotiation/shared-functions.ts';
 import { MigrationWarnings } from '../peers/versions/migration-warnings.ts';
 import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
+import { type CommandTrialParts, CommandTrials } from '../requests/command-trials.ts';
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
 import { LogReserves } from '../requests/log-reserves.ts';
 import type { ProposalQueue } from '../requests/proposal-queue.ts';
@@ -35,7 +37,8 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
   readonly instruments: Instruments;
   readonly consistency: Consistency;
   readonly timed: TimedState;
-  readonly sessions: { readonly stamps: SessionStamps };
+  readonly sessions: CommandTrialParts['sessions'] & { readonly stamps: SessionStamps };
+  readonly codec: CommandTrialParts['codec'];
 }
 
 /** The features that run beside the Raft core for one boot (one opening of the storage). */
@@ -44,6 +47,9 @@ export class RunningBoot {
   readonly state: RaftState;
   readonly agreement: VersionAgreement;
   readonly admission: VersionAdmission;
+  /** These two are null unless the state machine has a writer. */
+  readonly trials: CommandTrials | null;
+  readonly functions: SharedFunctions | null;
   readonly time: TimeKeeper;
   readonly reserves: LogReserves;
   readonly startup: ClusterStartup;
@@ -54,7 +60,7 @@ export class RunningBoot {
   readonly #clock: BootClock;
 
   constructor(boot: Boot, parts: RunningBootParts, actions: BootActions) {
-    const { instruments, timed } = parts;
+    const { instruments, timed, writer = null } = parts;
     const { stamps } = parts.sessions;
     const { persistent } = parts.applier;
     const { state } = boot.core;
@@ -74,7 +80,19 @@ export class RunningBoot {
     this.startup = new ClusterStartup(boot, settings, actions);
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
     this.reserves = new LogReserves(this.time);
-    const forwardingParts = { instruments, stamps, negotiation, agreement, reserves: this.reserves };
+    this.trials =
+      writer &&
+      stampKeeper &&
+      new CommandTrials(state, parts, { writer, agreement, stamps: stampKeeper, actions });
+    this.functions = writer && new SharedFunctions(state, clock, negotiation, writer.functions);
+    const forwardingParts = {
+      trials: this.trials,
+      instruments,
+      stamps,
+      negotiation,
+      agreement,
+      reserves: this.reserves,
+    };
     this.forwarding = new Forwarding(boot, clock, parts.queue.outgoing, forwardingParts, actions);
     this.effects = new EffectRunner(boot, settings, parts, actions);
     // The order matters for messages: each is offered to the services from the top, until one consumes it.
@@ -93,6 +111,8 @@ export class RunningBoot {
       persistent?.serviceFor(actions.emit),
       agreement,
       parts.versions.migrations && new MigrationWarnings(parts.versions.migrations, actions.emit),
+      this.functions,
+      this.trials,
       timed.isDeclared ? this.time : null,
       parts.disk,
       state.options.checkQuorum ? null : parts.leaderTasks,

@@ -41,7 +41,14 @@ export class AppliedSessions {
   /** A read-only view of the live session table. */
   get table(): Pick<
     SessionTable,
-    'size' | 'timeMs' | 'timeStepMaxMs' | 'nextExpiryMs' | 'resultBytes' | 'resultBytesMax' | 'content'
+    | 'size'
+    | 'timeMs'
+    | 'timeStepMaxMs'
+    | 'nextExpiryMs'
+    | 'resultBytes'
+    | 'resultBytesMax'
+    | 'content'
+    | 'wouldExecute'
   > {
     return this.#table;
   }

@@ -230,6 +230,16 @@ export class SessionTable {
     yield* this.#evict(Math.max(1, record.sessionsMax));
   }
 
+  /** Whether a command would be executed if it were the next entry, unless that entry expires its session. */
+  wouldExecute({ id, sequence }: SessionCommand): boolean {
+    const session = this.#find(id);
+    return (
+      session !== undefined &&
+      sequence >= session.lowestUnanswered &&
+      session.results.get(sequence) === undefined
+    );
+  }
+
   /** @param index - The log index of the entry that contains the record. */
   apply(index: Index, record: SessionRecord | MalformedRecord): SessionVerdict {
     if (record.kind === 'malformed') return refused('malformed', `the entry is malformed: ${record.reason}`);

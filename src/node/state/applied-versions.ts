@@ -49,7 +49,6 @@ export class AppliedVersions {
   constructor(hooks: StateMachineHooks = {}) {
     this.#hooks = hooks;
     this.migrations = Reflect.get(hooks, migrationHooks);
-    this.migrations?.attach();
     this.#isDeclared = hooks.versions !== undefined;
     this.#support = supportOf(hooks);
     this.#supportWithStamps = { ...this.#support, stamps: true };

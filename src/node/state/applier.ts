@@ -10,6 +10,7 @@ import type { Entry, Index, Position } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { isLibraryRecord, VERSIONS_TABLE } from '../../storage/library-format.ts';
 import type { StateMachine } from '../base/state-machine.ts';
+import type { PlacedCommand } from '../base/writer.ts';
 import type { AppliedSessions } from '../sessions/applied-sessions.ts';
 import { AppliedVersions } from './applied-versions.ts';
 import type { PendingRequests } from './pending-requests.ts';
@@ -19,6 +20,7 @@ import { restoreState } from './snapshots/restore-state.ts';
 import type { SnapshotContent } from './snapshots/snapshot-content.ts';
 import { LibraryState } from './tables/library-state.ts';
 import { TimedState } from './time/timed-state.ts';
+import { upcomingCommands } from './upcoming-commands.ts';
 
 /**
  * The outcome of applying an entry. Undefined for an entry that is neither a command nor a session record.
@@ -54,6 +56,8 @@ export class Applier<Command, Result> {
   /** A slice lasts across asynchronous commands, because promises that resolve immediately do not yield. */
   readonly #slices: Slices;
   readonly #onApplied: (entry: Entry, result: unknown, isRefused: boolean) => void;
+  /** The entries that are being applied. It is set only during a call of a persistent state machine. */
+  #batch: readonly Entry[] | null = null;
   #appliedIndex: Index = 0;
   #replayIndex: Index = 0;
   #running: Promise<void> = Promise.resolve();
@@ -193,6 +197,17 @@ export class Applier<Command, Result> {
     return outcome;
   }
 
+  /** See `WriterHost.upcoming`. */
+  upcoming(): Iterable<PlacedCommand> {
+    const entries = this.#batch ?? [];
+    return upcomingCommands(
+      entries,
+      this.#appliedIndex + 2 - (entries[0]?.index ?? 0),
+      this.#versions,
+      this.#codec,
+    );
+  }
+
   /** Stops applying. The entry in progress, if any, is the last one applied. */
   stop(): void {
     this.#stopped = true;
@@ -300,7 +315,7 @@ export class Applier<Command, Result> {
       const outcome =
         this.persistent === null
           ? this.#applyEntry(entry)
-          : this.#applyAndCommit(this.persistent, entry, isLast);
+          : this.#applyAndCommit(this.persistent, entry, entries);
       if (isPromiseLike(outcome)) return this.#afterCommand(outcome, { entries, position, entry });
       this.#finishEntry(entry, outcome);
       if (!isLast && this.#mustYield()) return this.#applyInNextSlice(entries, position + 1);
@@ -323,13 +338,20 @@ export class Applier<Command, Result> {
   }
 
   /** Applies an entry to a persistent state machine, and commits if the batch or the slice is over. */
-  #applyAndCommit(persistent: PersistentState, entry: Entry, isLast: boolean): Outcome | Promise<Outcome> {
+  #applyAndCommit(
+    persistent: PersistentState,
+    entry: Entry,
+    batch: readonly Entry[],
+  ): Outcome | Promise<Outcome> {
+    const isLast = entry === batch.at(-1);
     const commit = (outcome: Outcome): Outcome | Promise<Outcome> => {
       const committing = persistent.afterEntry(entry, isLast || this.#slices.isOver());
       return committing === undefined ? outcome : committing.then(() => outcome);
     };
     persistent.beforeEntry();
+    this.#batch = batch;
     const outcome = this.#applyEntry(entry);
+    this.#batch = null;
     return isPromiseLike(outcome) ? outcome.then(commit) : commit(outcome);
   }
 

@@ -87,6 +87,10 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
       `version ${event.active.stateMachine} of the ${event.active.commandFormat ? 'schema' : 'state machine'} is active since entry ${event.active.index}`,
     ),
   );
+  node.on('write-refused', ({ message }) => logger.warn({}, message));
+  node.on('writer-restarted', (event) =>
+    logger.warn(event, `the SQL writer has ended (${event.cause}), and is restarted`),
+  );
   node.on('migration-warning', ({ message }) => logger.warn({}, message));
   node.on('timer-refused', ({ error, name, ...event }) =>
     logError(

@@ -15,6 +15,8 @@ export interface EventCounters {
   /** The number of times this node learned of a new leader. Losing a leader does not count. */
   leaderChanges: number;
   storageFailures: number;
+  writesRefused: number;
+  writerRestarts: number;
   /** The number of times the log was found damaged when the storage was opened. */
   damageFound: number;
   clockAnomalies: number;
@@ -29,6 +31,8 @@ export function newCounters(): EventCounters {
   return {
     leaderChanges: 0,
     storageFailures: 0,
+    writesRefused: 0,
+    writerRestarts: 0,
     damageFound: 0,
     clockAnomalies: 0,
     eventLoopBlockedMs: 0,
@@ -43,6 +47,8 @@ export function countEvent(counters: EventCounters, name: EventName, event: obje
   if (name === 'leader-changed') {
     if ('leader' in event && event.leader !== null) counters.leaderChanges += 1;
   } else if (name === 'storage-failed') counters.storageFailures += 1;
+  else if (name === 'write-refused') counters.writesRefused += 1;
+  else if (name === 'writer-restarted') counters.writerRestarts += 1;
   else if (name === 'damage-found' || name === 'damage-covered') counters.damageFound += 1;
   else if (name === 'clock-anomaly') {
     const { anomaly, byMs } = event as RaftNodeEvents['clock-anomaly'][0];
@@ -126,6 +132,8 @@ export function metricsOf(
     raft_subscriptions_compacted_total: parts.subscriptions.compactions,
     raft_subscription_events_total: parts.subscriptions.delivered,
 
+    raft_sql_writes_refused_total: counters.writesRefused,
+    raft_sql_writer_restarts_total: counters.writerRestarts,
     raft_state_machine_version: parts.versions.active.stateMachine,
     raft_state_machine_version_max: parts.versions.support.stateMachine.max,
     raft_sessions: sessions.table.size,

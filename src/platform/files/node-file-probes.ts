@@ -1,4 +1,12 @@
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 
 /**
  * Returns the size of a local file, or 0 if it is missing. Like `createMarkerFile`, it is synchronous, for code
@@ -24,6 +32,37 @@ export function createMarkerFile(path: string, text: string): void {
   } catch {
     // The caller is reporting an earlier error, which matters more than this one.
   }
+}
+
+/** Makes a file that another library has created as private as those of `Disk`, if it exists and its file system can. */
+export function restrictFile(path: string): void {
+  try {
+    const { mode } = statSync(path);
+    if ((mode & 0o007) !== 0) chmodSync(path, mode & 0o770);
+  } catch {
+    // Some volumes have fixed permissions, and some files belong to another user of the same group.
+  }
+}
+
+/** Copies a file and those beside it that have these suffixes. Returns false if any of them has changed meanwhile. */
+export function copyUnchanged(from: string, to: string, suffixes: readonly string[]): boolean {
+  const real = realpathSync(from);
+  const versionOf = (suffix: string): string | undefined => {
+    const stat = statSync(real + suffix, { throwIfNoEntry: false });
+    return stat && `${stat.size} ${stat.mtimeMs}`;
+  };
+  const before = new Map(['', ...suffixes].map((suffix) => [suffix, versionOf(suffix)]));
+  const isUnchanged = (): boolean => [...before].every(([suffix, version]) => versionOf(suffix) === version);
+  try {
+    for (const [suffix, version] of before) {
+      if (version === undefined) continue;
+      copyFileSync(real + suffix, to + suffix);
+      chmodSync(to + suffix, 0o600);
+    }
+  } catch (error) {
+    if (isUnchanged()) throw error;
+  }
+  return isUnchanged();
 }
 
 /** Returns the relative paths of everything in a folder and its subfolders. */

@@ -1,18 +1,29 @@
+import type { Parent, WorkLimits } from '../../platform/processes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { connectionOf } from '../connection.ts';
+import type { Connect } from '../driver.ts';
 import { classifyError, type DriverConnection } from '../driver.ts';
 import { queryRunner } from '../rules/sql-runner.ts';
-import type { Answer, WireResult, WireStatement } from './protocol.ts';
+import type { Answer, WireStatement } from './protocol.ts';
+import { refusalOfSize } from './refusals.ts';
 import { failureOf, runStatements } from './run-statements.ts';
 
-/** The replica decodes and encodes an answer in one piece, on its own thread. */
-const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
-const VALUE_BYTES = 16;
+/** The first message to a query process. It answers with an empty one. */
+export type QueryStart = readonly [driver: string, path: string, limits: WorkLimits];
+
+/** The program of a query process. Each later message is a list of statements. */
+export function serveQueries(parent: Parent, load: (driver: string) => Connect): void {
+  let serve = ([driver, path, limits]: QueryStart): void => {
+    const answer = answerQueries(load(driver)(path));
+    serve = (statements: unknown) =>
+      void parent.send([parent.limited(limits, () => answer(statements as WireStatement[]))]);
+    void parent.send([]);
+  };
+  parent.listen((message) => serve(message));
+}
 
 /** Takes over a connection, and returns a function that answers each list of statements from one read transaction. */
-export function answerQueries(
-  connection: DriverConnection,
-): (statements: readonly WireStatement[]) => Answer {
+function answerQueries(connection: DriverConnection): (statements: readonly WireStatement[]) => Answer {
   connection.exec('PRAGMA busy_timeout = 5000; PRAGMA query_only = ON');
   const runner = queryRunner(connection, () => {});
   const db = connectionOf(() => runner);
@@ -30,9 +41,7 @@ export function answerQueries(
       }
       knownSchema = schema;
       const results = runStatements(db, statements.map(pragmaAsSelect));
-      if (sizeOf(results) <= ANSWER_BYTES_MAX) return results;
-      const message = `the result is larger than ${ANSWER_BYTES_MAX} bytes: read it in pages`;
-      return { message, code: 'SQLITE_TOOBIG', rawCode: 18 };
+      return refusalOfSize(results) ?? results;
     } catch (error) {
       return describeFailure(error);
     } finally {
@@ -55,11 +64,4 @@ function describeFailure(error: unknown): Answer {
 /** A query may not run most pragmas, but it may select from the table of one, which cannot change a setting. */
 function pragmaAsSelect([sql, values]: WireStatement): WireStatement {
   return [sql.replace(/^pragma\s+(\w+)[\s;]*$/i, 'SELECT * FROM pragma_$1'), values];
-}
-
-function sizeOf(results: readonly WireResult[]): number {
-  let bytes = 0;
-  for (const [, , rows] of results)
-    for (const row of rows) for (const value of row) bytes += VALUE_BYTES + ((value as string)?.length ?? 0);
-  return bytes;
 }

@@ -5,6 +5,7 @@ import { ChunkReader } from '../../common/chunk-reader.ts';
 import { readSnapshotHead, withSnapshotHead } from '../../node/state/tables/snapshot-head.ts';
 import { sha256 } from '../../platform/digest.ts';
 import type { Disk } from '../../platform/disk.ts';
+import { copyUnchanged } from '../../platform/files/node-file-probes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { nodeStoragePlatform } from '../../storage/disk/storage-platform.ts';
 import { RecoveryRefused } from '../../storage/errors.ts';
@@ -71,8 +72,9 @@ export async function importDatabase(options: ImportOptions): Promise<NewCluster
       throw new RecoveryRefused('unreadable', `${file} cannot be imported: ${messageOf(cause)}`, { cause });
     };
     try {
-      if (script === null)
-        withConnection(connect, file, (source) => prepare(source, 'VACUUM INTO ?').run(path));
+      // SQLite accepts an empty file, and keeps its permissions.
+      await (await disk.open(path, { create: true })).close();
+      if (script === null) copyDatabase(connect, file, path);
       else runScript(connect, path, script);
       withConnection(connect, path, (copy) => adopt(copy, options.version));
     } catch (cause) {
@@ -162,6 +164,7 @@ export async function exportDatabase({ backup, out, driver, signal }: ExportOpti
         })
         .finally(() => Promise.all([files.database.close(), files.wal.close()]));
     });
+    await (await create(plain)).close();
     withConnection(connect, path, (copy) => {
       for (const { name } of prepare(copy, `${OWN_OBJECTS} AND type = 'table'`).all())
         copy.exec(`DROP TABLE ${quoteName(name)}`);
@@ -198,6 +201,16 @@ async function scriptIn(disk: Disk, path: string): Promise<string | null> {
   } finally {
     await file.close();
   }
+}
+
+/**
+ * The last connection to close checkpoints a database and deletes its WAL, so the source is opened only as a copy. If it
+ * changes meanwhile, its own program has it open, and only SQLite can read it consistently.
+ */
+function copyDatabase(connect: Connect, file: string, path: string): void {
+  const raw = `${path}.source`;
+  const source = copyUnchanged(file, raw, ['-wal', '-journal']) ? raw : file;
+  withConnection(connect, source, (connection) => prepare(connection, 'VACUUM INTO ?').run(path));
 }
 
 const FOR_LOADING = 'PRAGMA foreign_keys = OFF; PRAGMA synchronous = OFF';

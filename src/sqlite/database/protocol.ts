@@ -61,6 +61,18 @@ export interface Failure {
 
 export type Answer = readonly WireResult[] | Failure;
 
+/**
+ * A client that has a timeout of its own appends it to a command that runs statements, and to the query `step`. Only the
+ * time limit of a trial depends on it, and every release ignores it otherwise.
+ */
+export function withTimeout<Message extends SqlCommand | SqlQuery>(
+  message: Message,
+  timeoutMs: number | undefined,
+): Message {
+  const runsInWriter = message.length > 2 && message[0] !== 'read';
+  return timeoutMs === undefined || !runsInWriter ? message : ([...message, timeoutMs] as unknown as Message);
+}
+
 /** A ticket that was not renewed for this long is removed by the next command of another caller. */
 export const LEASE_MS = 2000;
 

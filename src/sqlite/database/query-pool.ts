@@ -1,16 +1,19 @@
+import { dirname } from 'node:path';
 import type { Clock } from '../../platform/clock.ts';
-import { type ChildProcess, forkModule } from '../../platform/node-processes.ts';
 import { onAbort } from '../../platform/on-abort.ts';
+import type { Child, ChildExit, Spawn, WorkLimits } from '../../platform/processes.ts';
 import { Timer } from '../../platform/timer.ts';
+import type { QueryStart } from './answer-queries.ts';
 import type { Answer, Failure, WireStatement } from './protocol.ts';
+import { refusal, refusalAfter } from './refusals.ts';
 
 export interface PoolSettings {
   readonly driver: string;
   readonly path: string;
   readonly processesMax: number;
-  readonly timeoutMs: number;
+  readonly limits: WorkLimits;
   readonly clock: Clock;
-  readonly fork?: typeof forkModule | undefined;
+  readonly spawn: Spawn;
 }
 
 interface Job {
@@ -20,15 +23,17 @@ interface Job {
 }
 
 interface Process {
-  readonly child: ChildProcess;
+  readonly child: Child;
   /** Limits the running query, or the time without one. */
   readonly timer: Timer;
   isReady: boolean;
   job: Job | null;
 }
 
+export const QUERY_MODULE = 'dist/src/sqlite/database/query-process.js';
 /** A process takes about 50 MB, and a host can have many databases. */
 const IDLE_MS = 60_000;
+const STOPPED = refusal('INTERRUPT', 'the database is being closed or replaced');
 
 /**
  * Runs queries in child processes, one at a time in each. No driver can interrupt a statement, and an endless one in
@@ -39,6 +44,9 @@ export class QueryPool {
   readonly #processes = new Set<Process>();
   #waiting = new Set<Job>();
   readonly #exits = new Set<Promise<unknown>>();
+  #isStopped = false;
+  /** Set while new queries wait for a checkpoint. */
+  #onDrained: (() => void) | null = null;
 
   constructor(settings: PoolSettings) {
     this.#settings = settings;
@@ -50,6 +58,7 @@ export class QueryPool {
     isUrgent: boolean,
     signal: AbortSignal | undefined,
   ): Promise<Answer> {
+    if (this.#isStopped || signal?.aborted) return Promise.resolve(STOPPED);
     return new Promise((resolve) => {
       const job: Job = {
         statements,
@@ -62,81 +71,110 @@ export class QueryPool {
       this.#waiting = isUrgent ? new Set([job, ...this.#waiting]) : this.#waiting.add(job);
       const stopListening = onAbort(signal, () => {
         this.#waiting.delete(job);
-        for (const each of this.#processes) if (each.job === job) this.#end(each, 'the caller has given up');
+        for (const each of this.#processes) if (each.job === job) this.#end(each, STOPPED);
       });
       this.#dispatch();
     });
   }
 
-  /** Fails all queries, and resolves once no process has the database open. Later queries start new processes. */
+  /** Fails all queries until `resume`, and resolves once no process has the database open. */
   async stop(): Promise<void> {
-    const why = 'the database is being closed or replaced';
-    this.#failWaiting(why);
-    for (const each of this.#processes) this.#end(each, why);
+    this.#isStopped = true;
+    this.#failWaiting(STOPPED);
+    for (const each of this.#processes) this.#end(each, STOPPED);
     await Promise.all(this.#exits);
   }
 
+  resume(): void {
+    this.#isStopped = false;
+  }
+
+  /** Holds new queries back, and runs `work` once the running ones have ended. Does nothing during an earlier call. */
+  async makeWayFor(work: () => Promise<unknown>): Promise<void> {
+    if (this.#onDrained !== null) return;
+    await new Promise<void>((resolve) => {
+      this.#onDrained = resolve;
+      this.#dispatch();
+    });
+    await Promise.allSettled([this.#isStopped || work()]);
+    this.#onDrained = null;
+    this.#dispatch();
+  }
+
   #dispatch(): void {
-    const { timeoutMs, processesMax } = this.#settings;
+    const { processesMax } = this.#settings;
     const processes = [...this.#processes];
+    if (processes.every(({ job }) => job === null)) this.#onDrained?.();
+    const ordinaryMax = this.#onDrained === null ? processesMax : 0;
     for (const job of this.#waiting) {
-      if (!job.isUrgent && processes.filter((each) => each.job?.isUrgent === false).length >= processesMax)
+      if (!job.isUrgent && processes.filter((each) => each.job?.isUrgent === false).length >= ordinaryMax)
         return;
       const idle = processes.find((each) => each.isReady && each.job === null);
       if (idle === undefined) {
         if (processes.length <= processesMax && processes.every((each) => each.isReady)) this.#start();
         return;
       }
-      this.#waiting.delete(job);
-      idle.job = job;
-      idle.timer.start(timeoutMs, () =>
-        this.#end(idle, `the query ran for longer than ${timeoutMs} ms (queryTimeoutMs)`),
-      );
-      idle.child.send(job.statements);
+      this.#assign(job, idle);
     }
   }
 
-  #start(): void {
-    const { driver, path, timeoutMs, clock, fork = forkModule } = this.#settings;
-    const child = fork('dist/src/sqlite/database/query-process.js', [driver, path, String(timeoutMs)]);
-    const started: Process = { child, timer: new Timer(clock), isReady: false, job: null };
-    this.#processes.add(started);
-    const exit = new Promise<string>((resolve) => {
-      child.on('error', (error) => resolve(error.message));
-      child.on('exit', (code, signal) => resolve(signal ?? `exit code ${code}`));
-    }).then((cause) => {
-      this.#exits.delete(exit);
-      // Another process would fail to start in the same way.
-      if (!started.isReady && this.#processes.has(started))
-        this.#failWaiting(`a query process could not start (${cause})`);
-      this.#end(started, `the query's process has ended (${cause})`);
-    });
-    this.#exits.add(exit);
-    child.on('message', (answer) => {
-      // Others use the channel too: under `node --watch`, Node reports each module that the process loads.
-      const isOwn = started.isReady
-        ? Array.isArray(answer) || 'rawCode' in Object(answer)
-        : answer === 'ready';
-      if (!isOwn || !this.#processes.has(started)) return;
-      started.job?.settle(answer as Answer);
-      [started.job, started.isReady] = [null, true];
-      started.timer.start(IDLE_MS, () => this.#end(started, ''));
-      this.#dispatch();
-    });
+  #assign(job: Job, idle: Process): void {
+    const { limits } = this.#settings;
+    this.#waiting.delete(job);
+    idle.job = job;
+    idle.timer.start(limits.timeMs, () =>
+      this.#end(idle, refusalAfter({ cause: '', exceeded: 'timeMs' }, 'query', limits)),
+    );
+    idle.child.send(job.statements);
   }
 
-  #end(ended: Process, why: string): void {
-    if (!this.#processes.delete(ended)) return;
-    ended.timer.stop();
-    ended.child.kill('SIGKILL');
-    ended.job?.settle(interrupted(why));
+  #start(): void {
+    const { driver, path, limits, clock, spawn } = this.#settings;
+    const exit = new Promise<void>((resolve) => {
+      const child = spawn(
+        { module: QUERY_MODULE, directory: dirname(path) },
+        {
+          onMessage: ([answer]: [Answer]) => this.#onAnswer(started, answer),
+          onExit: (how) => {
+            this.#exits.delete(exit);
+            this.#onExit(started, how);
+            resolve();
+          },
+        },
+      );
+      const started: Process = { child, timer: new Timer(clock), isReady: false, job: null };
+      this.#processes.add(started);
+      child.send([driver, path, limits] satisfies QueryStart);
+    });
+    this.#exits.add(exit);
+  }
+
+  #onAnswer(process: Process, answer: Answer): void {
+    if (!this.#processes.has(process)) return;
+    process.job?.settle(answer);
+    process.job = null;
+    process.isReady = true;
+    process.timer.start(IDLE_MS, () => this.#end(process, STOPPED));
     this.#dispatch();
   }
 
-  #failWaiting(why: string): void {
-    for (const job of this.#waiting) job.settle(interrupted(why));
+  #onExit(process: Process, exit: ChildExit): void {
+    // Another process would fail to start in the same way.
+    if (!process.isReady && this.#processes.has(process))
+      this.#failWaiting(refusal('INTERRUPT', `a query process could not start (${exit.cause})`));
+    this.#end(process, refusalAfter(exit, 'query', this.#settings.limits));
+  }
+
+  #end(ended: Process, failure: Failure): void {
+    if (!this.#processes.delete(ended)) return;
+    ended.timer.stop();
+    ended.child.kill();
+    ended.job?.settle(failure);
+    this.#dispatch();
+  }
+
+  #failWaiting(failure: Failure): void {
+    for (const job of this.#waiting) job.settle(failure);
     this.#waiting.clear();
   }
 }
-
-const interrupted = (message: string): Failure => ({ message, code: 'SQLITE_INTERRUPT', rawCode: 9 });

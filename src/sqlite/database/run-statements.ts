@@ -1,5 +1,6 @@
 import { CommandRefused } from '../../common/errors.ts';
 import type { SqlConnection, SqlParameters, SqlValue } from '../connection.ts';
+import { convertCells } from '../rules/exact-queries.ts';
 import { refusedStatements } from '../rules/sql-runner.ts';
 import { type Failure, fromWire, toWire, type WireResult, type WireStatement } from './protocol.ts';
 
@@ -27,24 +28,6 @@ export function runStatements(
   });
 }
 
-/**
- * Runs a query if its whole plan is to look up rows by their rowid, so that it ends at once. Returns null for any
- * other query, and for one that fails.
- */
-export function runLookup(db: SqlConnection, statement: WireStatement): WireResult | null {
-  const [sql, values] = statement;
-  if (values === null) return null;
-  try {
-    const [, , plan] = runStatement(db, [`EXPLAIN QUERY PLAN ${sql}`, values]);
-    return plan.length === 1 && LOOKUP.test(String(plan[0]?.[3])) ? runStatement(db, statement) : null;
-  } catch (error) {
-    if (error instanceof CommandRefused) return null;
-    throw error;
-  }
-}
-
-const LOOKUP = /^SEARCH \S+ USING INTEGER PRIMARY KEY \(rowid=\?\)$/;
-
 export function runStatement(db: SqlConnection, [sql, values]: WireStatement): WireResult {
   if (values === null) {
     db.exec(sql);
@@ -71,7 +54,7 @@ export function runStatement(db: SqlConnection, [sql, values]: WireStatement): W
   return [
     columns.map(({ name }) => toWire(name)),
     columns.map(({ type }) => type ?? ''),
-    rows.map((row) => row.map(toWire)),
+    convertCells(rows, toWire),
     Number(changes),
     rowid,
   ];
@@ -83,9 +66,4 @@ const COUNTS = 'SELECT changes(), last_insert_rowid()';
 export function failureOf(error: unknown): Failure {
   if (!(error instanceof CommandRefused)) throw error;
   return { code: 'SQLITE_ERROR', rawCode: 1, ...(error.details as object), message: error.message };
-}
-
-/** Any client can propose any value, and an unexpected error in `apply` would stop every replica. */
-export function isStatement(value: unknown): value is WireStatement {
-  return Array.isArray(value) && typeof value[0] === 'string' && typeof value[1] === 'object';
 }

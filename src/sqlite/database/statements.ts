@@ -4,7 +4,7 @@ import type { ReadConsistency } from '../../common/requests/read-options.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import { statementsOf } from '../rules/sql-text.ts';
 import { kindOf } from '../rules/statement-rules.ts';
-import { withArray } from './named-parameters.ts';
+import { withArray } from './client/named-parameters.ts';
 import {
   type Failure,
   fromWire,
@@ -13,6 +13,7 @@ import {
   type WireStatement,
   type WireValue,
 } from './protocol.ts';
+import { refusalIn } from './refusals.ts';
 
 export type Value = null | string | number | bigint | ArrayBuffer;
 export type InValue = Value | boolean | Uint8Array | Date;
@@ -53,7 +54,8 @@ export class SqlError extends Error {
   /** The position of the statement that failed in a batch or script, from 0. */
   readonly statementIndex: number | undefined;
 
-  constructor(failure: Pick<Failure, 'message' | 'code'> & Partial<Failure>) {
+  constructor(reported: Pick<Failure, 'message' | 'code'> & Partial<Failure>) {
+    const failure = refusalIn(reported.message) ?? reported;
     const { message, code, rawCode, statementIndex } = failure;
     const primary = /^SQLITE_[A-Z]+/.exec(code)?.[0] ?? code;
     super(`${primary}: ${message}`);

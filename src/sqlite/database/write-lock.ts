@@ -1,5 +1,4 @@
 import type { Stamp } from '../../node/base/state-machine.ts';
-import { type DriverConnection, type DriverStatement, prepare } from '../driver.ts';
 import { LEASE_MS, type Ticket } from './protocol.ts';
 
 interface Place {
@@ -23,16 +22,18 @@ interface Place {
 export class WriteLock {
   #places: Place[];
   #isChanged = false;
-  #store: DriverStatement | null = null;
 
-  constructor(writer: DriverConnection) {
-    const exists = prepare(writer, "SELECT 1 FROM sqlite_schema WHERE name = 'kontiki_lock'").get();
-    const row = exists && prepare(writer, 'SELECT queue FROM kontiki_lock').get();
-    this.#places = JSON.parse(String(row?.queue ?? '[]'));
+  /** @param stored - The content of the table `kontiki_lock`. */
+  constructor(stored = '[]') {
+    this.#places = JSON.parse(stored);
   }
 
-  get isChanged(): boolean {
-    return this.#isChanged;
+  get isEmpty(): boolean {
+    return this.#places.length === 0;
+  }
+
+  copy(): WriteLock {
+    return new WriteLock(JSON.stringify(this.#places));
   }
 
   /** Returns the stamp of the transaction that holds the lock, if it has this ticket. */
@@ -74,15 +75,16 @@ export class WriteLock {
     for (const { ticket } of this.#places) this.leave(ticket);
   }
 
-  /** Stores the queue at the end of a command, in the transaction that also stores the command's position. */
-  save(writer: DriverConnection, stamp: Stamp | undefined): void {
+  /** Called at the end of each command, which may have handed the lock to a transaction. */
+  grant({ time, seed }: Stamp): void {
     const [first] = this.#places;
-    if (first?.isTransaction && stamp) first.granted ??= { time: stamp.time, seed: stamp.seed };
-    if (this.#store === null) {
-      writer.exec('CREATE TABLE IF NOT EXISTS kontiki_lock (id INTEGER PRIMARY KEY, queue TEXT NOT NULL)');
-      this.#store = prepare(writer, 'REPLACE INTO kontiki_lock VALUES (1, ?)');
-    }
-    this.#store.run(JSON.stringify(this.#places));
+    if (first?.isTransaction) first.granted ??= { time, seed };
+  }
+
+  /** Returns the queue if it has changed since the last call. It must be stored with the position of that change. */
+  takeChange(): string | undefined {
+    if (!this.#isChanged) return undefined;
     this.#isChanged = false;
+    return JSON.stringify(this.#places);
   }
 }

@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { quarantineFiles } from '../../node/state/persistence/quarantine.ts';
 import { type DirectoryLock, type Disk, nullWhenMissing } from '../../platform/disk.ts';
 import { createMarkerFile, fileSizeOf } from '../../platform/files/node-file-probes.ts';
@@ -39,14 +39,15 @@ export class StateDirectory {
   /**
    * Locks the directory, and completes or undoes an interrupted restore.
    *
+   * @param keepsStaged - True if another process of this member may be staging a snapshot.
    * @returns The reason why the database must not be opened, or null.
    */
-  async open(): Promise<string | null> {
+  async open(keepsStaged = false): Promise<string | null> {
     await this.#disk.makeDirectory(this.#directory);
     this.#lock = await this.#disk.lock(this.#directory);
     const names = await this.#disk.list(this.#directory);
     for (const name of [STAGED, READY]) if (names.includes(name)) await this.#refuseForeign(name);
-    await this.removeStaged();
+    if (!keepsStaged) await this.removeStaged();
     if (names.includes(READY)) await this.#installReady();
     else if (names.includes(DAMAGED)) return `an earlier run found ${this.currentPath} unusable`;
     // SQLite would delete such a WAL.
@@ -130,6 +131,21 @@ export class StateDirectory {
   #pathOf(name: string): string {
     return join(this.#directory, name);
   }
+}
+
+/** Replaces a small file atomically and durably. */
+export async function replaceFile(disk: Disk, path: string, text: string): Promise<void> {
+  const staged = `${path}.new`;
+  const file = await disk.open(staged, { create: true });
+  try {
+    await file.truncate(0);
+    await file.append(Buffer.from(text));
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  await disk.rename(staged, path);
+  await disk.syncDirectory(dirname(path));
 }
 
 function companionsOf(name: string): string[] {

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
-import { fileSizeOf } from '../../platform/files/node-file-probes.ts';
+import { fileSizeOf, restrictFile } from '../../platform/files/node-file-probes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { type Connect, classifyError, type DriverConnection, prepare, quoteName } from '../driver.ts';
 import { encodeSnapshot, type SnapshotPart } from './snapshot-format.ts';
@@ -9,6 +9,8 @@ import { encodeSnapshot, type SnapshotPart } from './snapshot-format.ts';
 const CHECKPOINT_BYTES = 4 * 1024 * 1024;
 /** A snapshot whose first chunk was not read while the WAL grew by this much counts as abandoned. */
 const ABANDONED_BYTES = 16 * CHECKPOINT_BYTES;
+/** The growth of the WAL after which readers that block its checkpoints have to make way. */
+const BLOCKED_BYTES = 4 * CHECKPOINT_BYTES;
 const BUSY_TIMEOUT_MS = 5_000;
 /** Marks a database file as Kontiki's: "Knti". */
 export const APPLICATION_ID = 0x4b6e7469;
@@ -45,9 +47,13 @@ export class WalDatabase {
   #writer!: DriverConnection;
   #pin!: DriverConnection;
   #checkpointAtBytes = CHECKPOINT_BYTES;
+  /** The length of the WAL that the latest checkpoint has left, and that the latest forced one has. */
+  #remainingBytes = 0;
+  #forcedBytes = 0;
   #commits = 0;
   /** The size of the WAL's file after the latest commit. */
   #walBytes = 0;
+  #tempStore = 'DEFAULT';
   #isClosed = false;
 
   private constructor(path: string, connect: Connect) {
@@ -84,7 +90,8 @@ export class WalDatabase {
 
   /** Opens a connection that cannot write. It is closed by `closeReader` or with the database. */
   openReader(): DriverConnection {
-    return this.#openConnection('PRAGMA query_only = ON');
+    const tempStore = this.#tempStore === 'MEMORY' ? 'PRAGMA temp_store = MEMORY;' : '';
+    return this.#openConnection(`${tempStore} PRAGMA query_only = ON`);
   }
 
   closeReader(reader: DriverConnection): void {
@@ -101,6 +108,36 @@ export class WalDatabase {
     if (walBytes <= this.#checkpointAtBytes) return;
     for (const hold of this.#holds) if (walBytes > hold.untilWalBytes) this.#holds.delete(hold);
     if (this.#holds.size === 0) return this.#checkpoint();
+  }
+
+  /** Whether the readers of other processes have kept the WAL from being reused for too long. */
+  get isBlocked(): boolean {
+    return this.#holds.size === 0 && this.#remainingBytes > this.#forcedBytes + BLOCKED_BYTES;
+  }
+
+  /** Call it after a commit, once those readers have ended. A reader that is not ours may still block it. */
+  async forceCheckpoint(): Promise<void> {
+    if (this.#holds.size > 0) return;
+    await this.#checkpoint();
+    this.#forcedBytes = this.#remainingBytes;
+  }
+
+  /**
+   * Whether an `SQLITE_CORRUPT` can only have come from a full-text index that is out of step with its external content.
+   * That is a mistake in the data, which every replica has, so stopping for it would stop them all.
+   */
+  hasOnlyStaleIndex(): boolean {
+    let reader: DriverConnection | undefined;
+    try {
+      reader = this.openReader();
+      if (prepare(reader, EXTERNAL_CONTENT).get() === undefined) return false;
+      const findings = prepare(reader, 'PRAGMA main.integrity_check').all();
+      return findings.every(({ integrity_check: text }) => /^ok$|inverted index|^fts5: /.test(String(text)));
+    } catch {
+      return false;
+    } finally {
+      if (reader !== undefined) this.closeReader(reader);
+    }
   }
 
   /**
@@ -241,6 +278,11 @@ export class WalDatabase {
     const { application_id: id } = prepare(writer, 'PRAGMA application_id').get() ?? {};
     if (id !== BigInt(APPLICATION_ID) && prepare(writer, 'SELECT 1 FROM sqlite_schema').get() !== undefined)
       throw foreignDatabase(this.#path);
+    // SQLite gives a new WAL the permissions of the database file.
+    for (const suffix of ['', '-wal', '-shm']) restrictFile(this.#path + suffix);
+    this.#tempStore = hasTemporaryFiles(writer) ? 'DEFAULT' : 'MEMORY';
+    // Each change of this setting also discards the temporary database.
+    writer.exec(`PRAGMA temp_store = MEMORY; PRAGMA temp_store = ${this.#tempStore}`);
     if (prepare(writer, 'PRAGMA journal_mode = WAL').get()?.journal_mode !== 'wal')
       throw new Error(
         `SQLite cannot use WAL mode for ${this.#path}: connect() must open that file on a local disk`,
@@ -270,7 +312,9 @@ export class WalDatabase {
     this.#pin.exec('COMMIT');
     const remainingBytes = this.#passiveCheckpoint();
     this.#pin.exec(BEGIN_READ);
-    // A reader in another process can block the checkpoint. That is harmless, and the next attempt comes later.
+    // A reader in another process can block the checkpoint. The WAL then grows until an attempt meets no reader.
+    this.#remainingBytes = remainingBytes;
+    this.#forcedBytes = Math.min(this.#forcedBytes, remainingBytes);
     this.#checkpointAtBytes = remainingBytes + CHECKPOINT_BYTES;
   }
 
@@ -319,6 +363,23 @@ export class WalDatabase {
 export function foreignDatabase(path: string): Error {
   return new Error(`${path} was not created by kontiki/sqlite: move it away, or use another directory`);
 }
+
+/**
+ * The journal of a savepoint spills into a temporary file at 64 KiB, and a failure there would stop every replica. A
+ * child process keeps such files in the database's directory, but in the application's process the place is not ours to set.
+ */
+function hasTemporaryFiles(connection: DriverConnection): boolean {
+  try {
+    connection.exec('PRAGMA temp.cache_size = 1; CREATE TEMP TABLE kontiki_probe AS SELECT zeroblob(200000)');
+    return true;
+  } catch {
+    return false;
+  } finally {
+    attempt(connection, 'DROP TABLE IF EXISTS temp.kontiki_probe');
+  }
+}
+
+const EXTERNAL_CONTENT = "SELECT 1 FROM sqlite_schema WHERE sql LIKE 'CREATE VIRTUAL TABLE%content%'";
 
 /** Runs SQL that fails if no transaction is open, or whose work the next opening repeats. */
 function attempt(connection: DriverConnection, sql: string): void {

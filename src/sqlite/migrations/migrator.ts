@@ -20,7 +20,7 @@ import {
 import { type Outlook, refusalAmong, rowOf } from './plans.ts';
 import { type RefusedWrite, refusedWrites } from './refused-writes.ts';
 import { blameFor, flawAmong, type RunnableStep, runStep, stepFailed } from './run-step.ts';
-import { areReadAlike } from './steps.ts';
+import { areReadAlike, withoutHistory } from './steps.ts';
 import { isDeferred, type MemberSteps, type SchemaFacts, Survey } from './survey.ts';
 
 export interface MigratorSettings extends MemberSteps {
@@ -36,11 +36,12 @@ export interface MigratorSettings extends MemberSteps {
  * steps up to that position. Format 2 reads files differently, and with `sqlDatabase` runs the text in the log instead.
  */
 export class Migrator implements MigrationHooks {
-  readonly #settings: MigratorSettings;
+  #settings: MigratorSettings;
   #facts: SchemaFacts = { format: FORMATS.firstRules, version: 0, journal: null };
   #knownSurvey: Survey | null = null;
   #commandFormat = 1;
-  #isAttached = false;
+  /** Stops the replica. It is null unless a node uses these hooks. */
+  stopReplica: ((error: unknown) => void) | null = null;
   /** The stamps of the steps that were activated while the active version was below `versionMin`. */
   readonly #waitingSteps = new Map<number, Stamp>();
   /** The stamp of the first of those activations, with which other replicas have run their provisional steps. */
@@ -58,8 +59,19 @@ export class Migrator implements MigrationHooks {
     return isDeferred(this.#facts);
   }
 
-  attach(): void {
-    this.#isAttached = true;
+  attach(stop: (error: unknown) => void): void {
+    this.stopReplica = stop;
+  }
+
+  forgetHistory(): void {
+    this.#settings = { ...this.#settings, steps: withoutHistory(this.#settings.steps) };
+    this.#settings.remembered.steps = this.#settings.steps;
+    this.#knownSurvey = null;
+  }
+
+  /** The highest version in command format 1. */
+  get versionMax(): number {
+    return Math.max(this.#settings.versionMin, this.#settings.steps.original.length);
   }
 
   view(): MigrationView {
@@ -104,7 +116,7 @@ export class Migrator implements MigrationHooks {
   /** Gives an empty database its initial steps, unless only the log can say what these are. */
   async create(): Promise<void> {
     const { mayHaveJournal, steps, versionMin, hasSecondRules } = this.#settings;
-    if (this.#isAttached && (mayHaveJournal || (hasSecondRules() && !areReadAlike(steps)))) {
+    if (this.stopReplica !== null && (mayHaveJournal || (hasSecondRules() && !areReadAlike(steps)))) {
       this.#state.setFormat(FORMATS.provisional);
       await this.#state.commit(null);
     } else await this.#createSchema(versionMin, PROVISIONAL_STAMP);

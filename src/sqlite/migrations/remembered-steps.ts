@@ -1,7 +1,8 @@
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { Disk } from '../../platform/disk.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { readWholeFile } from '../../storage/disk/format/record.ts';
+import { replaceFile } from '../files/state-directory.ts';
 import type { AppliedStep } from './comparison.ts';
 import type { Step, StepIdentity, StepList } from './steps.ts';
 
@@ -20,13 +21,13 @@ export class RememberedSteps {
   readonly path: string;
   readonly warnings: string[] = [];
   readonly #disk: Disk;
-  readonly #steps: StepList;
+  steps: StepList;
   #lists: Lists;
 
   constructor(disk: Disk, directory: string, steps: StepList) {
     this.path = join(directory, 'migrations.json');
     this.#disk = disk;
-    this.#steps = steps;
+    this.steps = steps;
     this.#lists = steps;
   }
 
@@ -43,28 +44,14 @@ export class RememberedSteps {
       const stored = (await readWholeFile(this.#disk, this.path))?.toString() ?? '';
       const applied = parse(stored, reading).slice(0, count);
       this.#lists = {
-        original: continued(applied, this.#steps.original),
-        current: continued(applied, this.#steps.current),
+        original: continued(applied, this.steps.original),
+        current: continued(applied, this.steps.current),
       };
       const text = JSON.stringify(this.#lists);
-      if (text !== stored) await this.#write(text);
+      if (text !== stored) await replaceFile(this.#disk, this.path, text);
     } catch (error) {
       this.warnings.push(`this member cannot remember its migrations in ${this.path}: ${messageOf(error)}`);
     }
-  }
-
-  async #write(text: string): Promise<void> {
-    const staged = `${this.path}.new`;
-    const file = await this.#disk.open(staged, { create: true });
-    try {
-      await file.truncate(0);
-      await file.append(Buffer.from(text));
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await this.#disk.rename(staged, this.path);
-    await this.#disk.syncDirectory(dirname(this.path));
   }
 }
 

@@ -41,6 +41,16 @@ export function unnamedSteps(list: readonly SqlMigration[]): StepList {
   return { current, original, warnings: [] };
 }
 
+/** Returns steps that have their intended effect in command format 1 too. Entries of 0.3.0 would replay differently. */
+export function withoutHistory({ current, warnings }: StepList): StepList {
+  const steps = current.map((step) =>
+    typeof step.body === 'string'
+      ? { ...step, body: withoutOuterTransaction([step.body])[0] as string }
+      : step,
+  );
+  return { current: steps, original: steps, warnings };
+}
+
 /** Returns the name of a step for a message, or its number if it has none. */
 export function labelOf({ name }: Pick<StepIdentity, 'name'>, at: number): string {
   return name ?? String(at + 1);

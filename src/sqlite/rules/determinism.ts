@@ -25,6 +25,8 @@ export class Determinism {
   #stamp: Stamp | undefined;
   #statements = 0;
   #draws = 0;
+  /** Counts the random values of all statements. */
+  drawsTotal = 0;
   /** The date functions that an index depends on. With the current time, its entries could not be found again. */
   indexed: ReadonlySet<string> = new Set();
 
@@ -80,6 +82,7 @@ export class Determinism {
   #draw(bytes: number): Buffer {
     if (bytes > RANDOM_BYTES_MAX) throw new CommandRefused('string or blob too big');
     this.#draws += 1;
+    this.drawsTotal += 1;
     return shake256(`${this.#stamp?.seed} ${this.#statements} ${this.#draws}`, bytes);
   }
 

@@ -121,10 +121,17 @@ export class ExactQueries {
         // Inside another statement, a union's column that is REAL in one part converts the integers of the others.
         // If that may have rounded one, the query is run again as it was written.
         if (isUnion && rows.some((row) => row.some(isLarge))) return plain.rows(given, isFirstEnough);
-        return rows.map((row) => row.map(decodeText));
+        return convertCells(rows, decodeText);
       },
     };
   }
+}
+
+/** Converts the values in place, because a copy of a million rows takes a hundred megabytes. */
+export function convertCells<From, To>(rows: From[][], convert: (value: From) => To): To[][] {
+  for (const row of rows as unknown[][])
+    for (let at = 0; at < row.length; at += 1) row[at] = convert(row[at] as From);
+  return rows as unknown as To[][];
 }
 
 const isLarge = (value: DriverValue): boolean => typeof value === 'number' && Math.abs(value) >= 2 ** 53;

@@ -10,7 +10,7 @@ import {
   extendedCodeOf,
   lacksCode,
 } from '../driver.ts';
-import { type ArrayStatement, ExactQueries, plainStatement } from './exact-queries.ts';
+import { type ArrayStatement, convertCells, ExactQueries, plainStatement } from './exact-queries.ts';
 import { sortsByRank } from './ranked-search.ts';
 import { isSymbol, isWord, type ParsedStatement, statementsOf } from './sql-text.ts';
 import {
@@ -155,7 +155,7 @@ export class SqlRunner {
       );
       const read = (value: DriverValue = null): SqlValue =>
         shape.hasBigInts && typeof value === 'bigint' ? value : readValue(value);
-      if (shape.isRaw) return rows.map((row) => row.map(read));
+      if (shape.isRaw) return convertCells(rows, read);
       const columns = statement.columns();
       return rows.map((row) => Object.fromEntries(columns.map(({ name }, at) => [name, read(row[at])])));
     });

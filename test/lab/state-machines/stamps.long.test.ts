@@ -46,19 +46,23 @@ const migrations = [
   "INSERT INTO visits (name) VALUES ('ada')",
 ];
 
-it.each([{}, { versionMin: 2, startAtLatest: true }])(
-  'SQL may use the time and randomness, with %o',
-  async (more) => {
-    const stateMachine = () =>
-      sqliteStateMachine({
-        directory: replicaDirectory(),
-        connect: (path) => new DatabaseSync(path),
-        migrations,
-        ...more,
-        apply: (db, name: string) => db.prepare('INSERT INTO visits (name) VALUES (?)').run(name).changes,
-        query: (db, name: string) => db.prepare('SELECT max(at) AS at FROM visits WHERE name = ?').get(name),
-      });
-    const { warnings = [] } = await underFaults({ ...options, stateMachine });
-    expect(warnings.join()).not.toMatch(/refused|depends on/);
+it.each([
+  {},
+  {
+    versionMin: 2,
+    startAtLatest: true,
+    migrations: migrations.map((sql) => `-- Up\n${sql};\n-- Down\nDROP TABLE visits`),
   },
-);
+])('SQL may use the time and randomness, with %o', async (more) => {
+  const stateMachine = () =>
+    sqliteStateMachine({
+      directory: replicaDirectory(),
+      connect: (path) => new DatabaseSync(path),
+      migrations,
+      ...more,
+      apply: (db, name: string) => db.prepare('INSERT INTO visits (name) VALUES (?)').run(name).changes,
+      query: (db, name: string) => db.prepare('SELECT max(at) AS at FROM visits WHERE name = ?').get(name),
+    });
+  const { warnings = [] } = await underFaults({ ...options, stateMachine });
+  expect(warnings.join()).not.toMatch(/refused|depends on/);
+});

@@ -1,14 +1,13 @@
 import { createHook } from 'node:async_hooks';
-import { EventEmitter, once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { CommandRefused } from 'kontiki';
 import { SqlClient } from 'kontiki/sqlite';
-import { describe, expect, it, onTestFinished } from 'vitest';
-import { connectSqlite, sqliteDriverName } from '../../../bench/support/sqlite-driver.ts';
-import { forkModule } from '../../../src/platform/node-processes.ts';
-import { ClusterLink } from '../../../src/sqlite/database/cluster-link.ts';
+import { describe, expect, it } from 'vitest';
+import { sqliteDriverName } from '../../../bench/support/sqlite-driver.ts';
+import { spawnInThread } from '../../../src/platform/processes.ts';
+import { ClusterLink } from '../../../src/sqlite/database/client/cluster-link.ts';
 import { loadDriver } from '../../../src/sqlite/database/driver-module.ts';
 import { LEASE_MS } from '../../../src/sqlite/database/protocol.ts';
 import { QueryPool } from '../../../src/sqlite/database/query-pool.ts';
@@ -173,17 +172,13 @@ it.each([
 
 describe('query processes', () => {
   it('leave no promise in the pool once they have ended', async () => {
-    const fork = () => {
-      const child = new EventEmitter();
-      return Object.assign(child, { kill: () => child.emit('exit', 0) }) as never;
-    };
     const pool = new QueryPool({
       driver: '',
       path: '',
-      timeoutMs: 1,
+      limits: { timeMs: 1, memoryBytes: 1 },
       processesMax: 1,
       clock: new ManualClock(),
-      fork,
+      spawn: spawnInThread(() => {}),
     });
     const created = new Map<string, WeakRef<object>>();
     const hook = createHook({
@@ -219,18 +214,6 @@ describe('query processes', () => {
     expect(await valuesOf(db, 'SELECT 2, pid()')).toEqual([[2, pid]]);
   });
 
-  it('end an endless query by themselves if the thread that started them does not', async () => {
-    const child = forkModule('dist/src/sqlite/database/query-process.js', [
-      sqliteDriverName,
-      ':memory:',
-      '1',
-    ]);
-    onTestFinished(() => void child.kill('SIGKILL'));
-    await once(child, 'message');
-    child.send([[ENDLESS, []]]);
-    expect(await once(child, 'exit')).not.toEqual([0, null]);
-  });
-
   it('serve a transaction while endless queries take them all', async () => {
     const { client } = await sqlCluster({ migrations, queryProcessesMax: 1, queryTimeoutMs: 60_000 });
     const db = client();
@@ -243,29 +226,6 @@ describe('query processes', () => {
     await tx.execute('INSERT INTO t VALUES (1, 1)');
     await tx.commit();
     expect(ended).toBe(0);
-  });
-
-  it("are not asked for a transaction's lookup by rowid, but limit its other queries", async () => {
-    const driver = join(temporaryFolder(), 'driver.cjs');
-    const real = createRequire(import.meta.url).resolve(sqliteDriverName);
-    writeFileSync(
-      driver,
-      `const loaded = require(${JSON.stringify(real)});
-      exports.connect = (path) => {
-        const connection = new (loaded.DatabaseSync ?? loaded)(path);
-        connection.function('is_child', () => Number(process.pid !== ${process.pid}));
-        return connection;
-      };`,
-    );
-    const db = (await sqlCluster({ driver, migrations })).client();
-    await db.execute('INSERT INTO t VALUES (1, 1)');
-    const tx = await db.transaction();
-    const places = [];
-    for (const where of ['id = 1', 'id > 0', 'id = (SELECT max(v) FROM t)'])
-      places.push(await valuesOf(tx, `SELECT is_child() FROM t WHERE ${where}`));
-    expect(places.flat(2)).toEqual([0, 1, 1]);
-    await expect(tx.execute('SELECT missing FROM t WHERE id = 1')).rejects.toThrow('no such column');
-    await tx.commit();
   });
 
   it('run the pragmas that read, and keep a script of queries out of the log', async () => {
@@ -369,20 +329,18 @@ describe('interactive transactions', () => {
   });
 
   it.each([1, -1])('lose the lock for good when the time moves past their lease (direction %i)', (sign) => {
-    const writer = connectSqlite(':memory:');
     const at = (time: number) => ({ time: sign * time, seed: String(time) });
-    const lock = new WriteLock(writer);
+    const lock = new WriteLock();
     for (const ticket of ['a', 'b']) lock.join(ticket, true, at(0));
     lock.renew('b', at(LEASE_MS));
     expect([lock.isGranted('a'), lock.isGranted('b')]).toEqual([true, false]);
     for (const ticket of ['b', 'a']) lock.renew(ticket, at(LEASE_MS + 1));
-    lock.save(writer, at(LEASE_MS + 1));
-    const stored = new WriteLock(writer);
+    lock.grant(at(LEASE_MS + 1));
+    const stored = new WriteLock(lock.takeChange());
     expect([stored.isGranted('a'), stored.stampOf('a'), stored.stampOf('b')]).toEqual([
       null,
       undefined,
       at(LEASE_MS + 1),
     ]);
-    writer.close();
   });
 });

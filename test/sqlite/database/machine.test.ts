@@ -2,8 +2,6 @@ import { hooks, type Persistence } from 'kontiki';
 import { type SqlCommand, sqlDatabase } from 'kontiki/sqlite';
 import { expect, it, onTestFinished } from 'vitest';
 import { sqliteDriverName as driver } from '../../../bench/support/sqlite-driver.ts';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
-import { Database } from '../../../src/sqlite/database/machine.ts';
 import { goldenFile } from '../../golden-file.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { nextTurn } from '../../support/waiting.ts';
@@ -35,33 +33,10 @@ it('gives a transaction other random values than the group of writes that hands 
   const apply = (...command: SqlCommand) =>
     machine.apply(command, { index: ++index, term: 1, version: 1, stamp: { time: 0, seed: `${index}` } });
   const insert = ['INSERT INTO t VALUES (random())', []] as const;
-  apply('write', null, [['CREATE TABLE t (v UNIQUE)', null]]);
+  await apply('write', null, [['CREATE TABLE t (v UNIQUE)', null]]);
   const [[group], [transaction]] = [apply('lock', false), apply('lock', true)] as [[string], [string]];
-  apply('each', group, [insert]);
-  expect(apply('commit', transaction, [[insert, false]])).toEqual([]);
-});
-
-it('ends a transaction whose writes take too long to repeat', async () => {
-  let now = 0;
-  const clock = Object.assign(Object.create(nodeClock()), { now: () => (now += 1000) });
-  const machine = new Database({ directory: temporaryFolder(), driver }, { clock });
-  const persistence = machine[hooks].persistence as Persistence;
-  await persistence.open();
-  onTestFinished(() => persistence.close());
-  let index = 0;
-  const apply = async (command: SqlCommand): Promise<unknown> => {
-    index += 1;
-    const result = machine.apply(command, { index, term: 1, version: 1, stamp: { time: 0, seed: 'a' } });
-    await persistence.commit({ position: { index, term: 1, cluster: 'c' }, records: new Map() });
-    return result;
-  };
-  const [ticket] = (await apply(['lock', true])) as [string];
-  const step = (at: number) => machine.query(['step', ticket, [`CREATE TABLE t${at} (v)`, []], at, null]);
-  for (let at = 0; at < 6; at += 1) {
-    expect(step(at)).toHaveLength(1);
-    await apply(['renew', ticket]);
-  }
-  expect(() => step(6)).toThrow('use batch()');
+  await apply('each', group, [insert]);
+  expect(await apply('commit', transaction, [[insert, false]])).toEqual([]);
 });
 
 // Logs hold these commands, so the recorded results must never change.
@@ -94,10 +69,11 @@ it('gives the commands of the first format their recorded results', async () => 
     [5000, ['each', null, [insert, ['DELETE FROM missing', []], insert]]],
     [5000, ['write', null, [['SELECT *, :text AS text FROM t ORDER BY rowid', { text: ['.\uFEFF'] }]]]],
   ];
-  const results = log.map(([time, command], at) => {
+  const results = [];
+  for (const [at, [time, command]] of log.entries()) {
     const stamp = { time, seed: String(at + 1).repeat(64) };
-    return machine.apply(command, { index: at + 1, term: 1, version: 1, stamp });
-  });
+    results.push(await machine.apply(command, { index: at + 1, term: 1, version: 1, stamp }));
+  }
   const text = JSON.stringify(results, (_, value) => (typeof value === 'bigint' ? `${value}n` : value));
   expect(text).toBe(String(await goldenFile('sql-database/commands-1.txt', () => text)));
 });

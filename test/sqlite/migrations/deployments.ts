@@ -10,6 +10,7 @@ import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
 import { SqlFiles } from '../../../lab/world/simulated/service/sql-files.ts';
 import { SimulatedThread } from '../../../lab/world/simulated/service/thread.ts';
 import { migrationHooks } from '../../../src/node/base/migrations.ts';
+import { writerHooks } from '../../../src/node/base/writer.ts';
 import { listOf, stepsInFolder } from '../../../src/sqlite/migrations/folder.ts';
 import { leaderOf, membersOf } from '../../support/replicas.ts';
 import { sleepOn } from '../../support/waiting.ts';
@@ -104,9 +105,9 @@ export class Deployments {
     const disk = this.disks.get(id) ?? { storage: memoryStorage(), files: new SqlFiles() };
     this.disks.set(id, disk);
     const migrations = release === undefined || Array.isArray(release) ? release : listOf(stepsIn(release));
-    const stateMachine = disk.files.open(this.thread, { ...this.options, directory: id, driver, migrations });
+    const stateMachine = disk.files.open(this.thread, { driver, ...this.options, directory: id, migrations });
     if (this.isEarlierRelease)
-      for (const key of [migrationHooks, 'tryMigrate']) delete stateMachine[hooks][key];
+      for (const key of [migrationHooks, writerHooks, 'tryMigrate']) delete stateMachine[hooks][key];
     const node = await RaftNode.open({
       id,
       stateMachine,

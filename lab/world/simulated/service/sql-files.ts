@@ -4,36 +4,54 @@
  * two. The faults of the simulated disk do not reach these files, and a power cut loses none of their writes.
  */
 
-import { EventEmitter } from 'node:events';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Disk, DiskFile } from '../../../../src/platform/disk.ts';
-import type { ChildProcess } from '../../../../src/platform/node-processes.ts';
-import { answerQueries } from '../../../../src/sqlite/database/answer-queries.ts';
+import type { Spawn } from '../../../../src/platform/processes.ts';
+import { serveQueries } from '../../../../src/sqlite/database/answer-queries.ts';
 import { DEFAULT_DRIVER, loadDriver } from '../../../../src/sqlite/database/driver-module.ts';
 import {
   type SqlDatabase,
   type SqlDatabaseOptions,
   sqlDatabaseOn,
 } from '../../../../src/sqlite/database/machine.ts';
-import type { WireStatement } from '../../../../src/sqlite/database/protocol.ts';
+import { serveWriter } from '../../../../src/sqlite/database/writer/serve-writer.ts';
+import { WRITER_MODULE } from '../../../../src/sqlite/database/writer/writer-link.ts';
 import type { Connect, DriverConnection } from '../../../../src/sqlite/driver.ts';
 import type { SimulatedRandom } from '../engine/random.ts';
+import { SimulatedChild } from './sql-child.ts';
 import type { SimulatedThread } from './thread.ts';
 
 /** The SQL database of one machine, which outlives the machine's processes. */
 export class SqlFiles {
+  /** The latest process that writes the database. Faults kill it, or make its trials fail. */
+  writer: SimulatedChild | null = null;
   #root: string | null = null;
   /** The functions that close the connections and files that are open. */
   readonly #closers = new Set<() => void>();
 
   open(thread: SimulatedThread, options: SqlDatabaseOptions): SqlDatabase {
-    const access = new FileAccess(thread, loadDriver(options.driver ?? DEFAULT_DRIVER), this.#closers);
-    const { disk, connect, fork } = access;
+    const driver = loadDriver(options.driver ?? DEFAULT_DRIVER);
+    const { disk, connect } = new FileAccess(thread, driver, this.#closers);
+    const spawn: Spawn = ({ module }, owner) => {
+      const own = thread.spawn();
+      const [child, access] = [
+        new SimulatedChild(thread, own, owner),
+        new FileAccess(own, driver, this.#closers),
+      ];
+      // If the whole instance dies, `onKilled` closes its files.
+      own.onKill(() => thread.alive && access.release());
+      if (module !== WRITER_MODULE) serveQueries(child.parent, () => access.connect);
+      else {
+        this.writer = child;
+        serveWriter(child.parent, () => access.connect, { clock: own.clock, disk: access.disk });
+      }
+      return child;
+    };
     this.#root ??= fs.mkdtempSync(join(tmpdir(), 'kontiki-sql-'));
     const directory = join(this.#root, 'current');
-    return sqlDatabaseOn({ clock: thread.clock, disk, connect, fork }, { ...options, directory });
+    return sqlDatabaseOn({ clock: thread.clock, disk, connect, spawn }, { ...options, directory });
   }
 
   /** Leaves the files as the kill of their process found them. Closing a connection changes them, so they are copied first. */
@@ -65,6 +83,8 @@ class FileAccess {
   readonly #random: SimulatedRandom;
   readonly #driver: Connect;
   readonly #closers: Set<() => void>;
+  /** Those of `#closers` that belong to this thread. */
+  readonly #own = new Set<() => void>();
 
   constructor(thread: SimulatedThread, driver: Connect, closers: Set<() => void>) {
     this.#thread = thread;
@@ -75,27 +95,23 @@ class FileAccess {
 
   readonly connect = (path: string): DriverConnection => {
     const connection = this.#driver(path);
-    return Object.defineProperty(connection, 'close', {
-      value: this.#held(connection.close.bind(connection)),
+    const close = connection.close.bind(connection);
+    const value = this.#held(() => {
+      try {
+        // A driver may keep a closed connection, and its transaction, until its statements are garbage-collected.
+        connection.exec('ROLLBACK');
+      } catch {
+        // No transaction was open.
+      }
+      close();
     });
+    return Object.defineProperty(connection, 'close', { value });
   };
 
-  /** Starts a query process. Like a real one, it can see the commands that were applied after the query was sent. */
-  readonly fork = (_module: string, [, path = '']: readonly string[]): ChildProcess => {
-    const [child, connection] = [new EventEmitter(), this.connect(path)];
-    const answer = answerQueries(connection);
-    let isKilled = false;
-    this.#delay(() => child.emit('message', 'ready'));
-    return Object.assign(child, {
-      send: (statements: WireStatement[]) =>
-        this.#delay(() => isKilled || child.emit('message', answer(statements))),
-      kill: () => {
-        isKilled = true;
-        connection.close();
-        this.#delay(() => child.emit('exit', null, 'SIGKILL'));
-      },
-    }) as unknown as ChildProcess;
-  };
+  /** Closes what a process that has died alone has left open. */
+  release(): void {
+    for (const close of [...this.#own].reverse()) if (this.#closers.delete(close)) close();
+  }
 
   readonly disk: Disk = {
     open: (path, { create, exclusive } = {}) => {
@@ -134,7 +150,9 @@ class FileAccess {
   /** Registers a resource, and returns the function that closes it once. */
   #held(close: () => void): () => void {
     this.#closers.add(close);
+    this.#own.add(close);
     return () => {
+      this.#own.delete(close);
       if (this.#closers.delete(close)) close();
     };
   }

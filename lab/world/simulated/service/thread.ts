@@ -15,6 +15,8 @@ export class SimulatedThread extends SimulatedProcess {
   readonly random: SimulatedRandom;
   readonly #process: SimulatedProcess;
   readonly #enter: EnterThread;
+  readonly #machineClock: SimulatedClock;
+  #children = 0;
   #lastCallback = -1;
   #lastEvent = -1;
 
@@ -27,6 +29,7 @@ export class SimulatedThread extends SimulatedProcess {
     super(process.simulation, `${process.name} ${name}`);
     this.#process = process;
     this.#enter = enter;
+    this.#machineClock = clock;
     this.clock = clock.forProcess(this);
     this.random = this.simulation.random.stream(this.name);
     process.onKill((power) => this.kill(power));
@@ -48,6 +51,12 @@ export class SimulatedThread extends SimulatedProcess {
       this.#enter(this, callback);
     };
     this.#process.deliver(label, kind, () => super.deliver(label, kind, execute));
+  }
+
+  /** Returns the thread of a new child process. */
+  spawn(): SimulatedThread {
+    this.#children += 1;
+    return new SimulatedThread(this, `child ${this.#children}`, this.#machineClock);
   }
 
   /** Starts `work` on this thread, in an event of its own. The promise never settles if the thread dies first. */

@@ -121,6 +121,8 @@ export class MigrationTrial {
       reads.answerReady();
     };
     this.isRunning = true;
+    const isAlone = this.#settings.members().length === 1;
+    versions.migrations?.limitTrials?.(isAlone ? Number.POSITIVE_INFINITY : this.#settings.waitMs);
     applier
       .exclusively(() =>
         versions.tryMigration(

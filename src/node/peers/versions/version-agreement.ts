@@ -185,6 +185,12 @@ export class VersionAgreement implements BootService {
     return !this.#isStartOverdue && this.#appended === null && this.#targets.unasked() !== null;
   }
 
+  /** The last index of this leader's log that may hold an activation, or an entry of an earlier leader. */
+  get foreignIndex(): Index {
+    const { hardState, termStartIndex } = this.#state;
+    return this.#appended?.term === hardState.term ? this.#appended.index : termStartIndex;
+  }
+
   /** Whether the state must stay as it is, because a migration is being tried on it. */
   get isTrying(): boolean {
     return this.#trial !== null;
@@ -350,26 +356,17 @@ export class VersionAgreement implements BootService {
   }
 
   #onTried(poll: Poll, outcome: TrialOutcome, waitMs: number, stamp: Stamp | undefined): void {
-    const { failure, tookMs, content } = outcome;
+    const { tookMs, content } = outcome;
     const { version } = poll;
     const isTooSlow = tookMs > waitMs && this.#members().length > 1;
+    // A trial that can be interrupted fails once it is too slow.
+    const failure = isTooSlow && this.#parts.versions.migrations?.limitTrials ? null : outcome.failure;
     this.#endTrial();
     poll.beganAt = this.#clock.now();
     if (failure === null && !isTooSlow)
       this.#passed = { ...poll, lastIndex: this.#state.log.lastIndex, stamp, content };
     else {
-      const why =
-        failure === null
-          ? `took ${Math.ceil(tookMs)} ms, but the followers wait only ${waitMs} ms for the leader. Activate it with a longer timeout`
-          : `failed, and nothing was changed: ${messageOf(failure.error)}`;
-      const error = new ActivationRefused(
-        `${notReached(poll)}: the trial${poll.plan ? '' : ' of its migration'} ${why}`,
-        [],
-        {
-          reason: failure === null ? 'timed-out' : 'migration-failed',
-          cause: failure?.error,
-        },
-      );
+      const error = failure === null ? tooSlow(poll, tookMs, waitMs) : trialFailed(poll, failure.error);
       const calls = this.#callsFor(poll);
       this.#parts.versions.failedTrial = { version, message: error.message };
       for (const call of calls) call.fail(error);
@@ -478,4 +475,18 @@ export class VersionAgreement implements BootService {
   #failAll(error: Error): void {
     for (const call of this.#requests.splice(0)) call.fail(error);
   }
+}
+
+function tooSlow(target: Target, tookMs: number, waitMs: number): ActivationRefused {
+  const why = `took ${Math.ceil(tookMs)} ms, but the followers wait only ${waitMs} ms for the leader. Activate it with a longer timeout`;
+  return new ActivationRefused(`${trialOf(target)} ${why}`, [], { reason: 'timed-out' });
+}
+
+function trialFailed(target: Target, cause: unknown): ActivationRefused {
+  const why = `failed, and nothing was changed: ${messageOf(cause)}`;
+  return new ActivationRefused(`${trialOf(target)} ${why}`, [], { reason: 'migration-failed', cause });
+}
+
+function trialOf(target: Target): string {
+  return `${notReached(target)}: the trial${target.plan ? '' : ' of its migration'}`;
 }

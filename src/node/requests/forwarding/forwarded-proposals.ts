@@ -6,6 +6,7 @@ import { currentConfiguration } from '../../../raft/membership/membership.ts';
 import type { ProposeAnswer, ProposeRequest } from '../../../raft/message.ts';
 import type { ProposeResult } from '../../../raft/raft.ts';
 import type { RaftState } from '../../../raft/state.ts';
+import type { CommandTrials } from '../command-trials.ts';
 
 /**
  * A member that forwards proposals to this leader, and the answer to its latest request, cached in case the
@@ -27,6 +28,7 @@ export interface ForwardedProposalsActions {
     isHighPriority: boolean,
   ): ProposeResult | null;
   send(to: ReplicaId, answer: ProposeAnswer): void;
+  readonly trials?: CommandTrials | null;
 }
 
 /**
@@ -84,14 +86,17 @@ export class ForwardedProposals {
     this.#actions.send(from, answer);
   }
 
-  #answerTo(
-    from: ReplicaId,
-    { requestId, proposals }: ProposeRequest,
-    isHighPriority: boolean,
-  ): ProposeAnswer | null {
+  #answerTo(from: ReplicaId, request: ProposeRequest, isHighPriority: boolean): ProposeAnswer | null {
+    const { requestId, proposals } = request;
     const refused = { kind: 'ProposeAnswer', requestId, accepted: false } as const;
     if (this.#state.role !== 'leader') return { ...refused, reason: 'not-leader' };
     if (proposals.length === 0) return { ...refused, reason: 'not-received' };
+    // To the sender, a request that waits for its trial is like one that the network has delayed.
+    const isHeld = this.#actions.trials?.holds(from.id, proposals, {
+      proposals: () => proposals,
+      release: (tried) => this.receive(from, { ...request, proposals: tried }, isHighPriority),
+    });
+    if (isHeld) return null;
     const result = this.#actions.propose(proposals, from, isHighPriority);
     if (result === null) return null;
     if (!result.accepted) {

@@ -8,6 +8,7 @@ import type { Instruments } from '../../base/instruments.ts';
 import { type BootService, Change } from '../../base/service.ts';
 import type { Negotiation } from '../../peers/negotiation/negotiation.ts';
 import type { SessionStamps } from '../../sessions/session-stamps.ts';
+import type { CommandTrials } from '../command-trials.ts';
 import type { LogReserves } from '../log-reserves.ts';
 import type { OutgoingProposals } from '../outgoing-proposals.ts';
 import { answerForwardingProbe } from './capability-probe.ts';
@@ -21,6 +22,7 @@ interface ForwardingParts {
   readonly negotiation: Negotiation;
   readonly agreement: { readonly holdsProposals: boolean };
   readonly reserves: LogReserves;
+  readonly trials: CommandTrials | null;
 }
 
 /**
@@ -39,7 +41,7 @@ export class Forwarding implements BootService {
     boot: Boot,
     clock: Clock,
     outgoing: OutgoingProposals,
-    { instruments, stamps, negotiation, agreement, reserves }: ForwardingParts,
+    { instruments, stamps, negotiation, agreement, reserves, trials }: ForwardingParts,
     actions: BootActions,
   ) {
     const { state } = boot.core;
@@ -49,6 +51,7 @@ export class Forwarding implements BootService {
     this.#forwarder = new Forwarder(state, clock, outgoing, negotiation, { send, wake: actions.wake });
     this.#forwarded = new ForwardedProposals(state, {
       send,
+      trials,
       propose: (proposals, forwardedBy, isHighPriority) => {
         // This refusal makes the sender try again after a pause.
         if (agreement.holdsProposals) return { accepted: false, reason: 'transferring-leadership' };

@@ -22,8 +22,16 @@ export class FirstAttempts {
   readonly #clock: Clock;
   readonly #codec: CommandCodec<unknown>;
   readonly #replica: ReplicaHandle;
+  readonly #isStandIn: (command: unknown) => boolean;
 
-  constructor(clock: Clock, codec: CommandCodec<unknown>, replica: ReplicaHandle) {
+  /** @param isStandIn - Whether a leader has appended a command in the place of one that it refused. */
+  constructor(
+    clock: Clock,
+    codec: CommandCodec<unknown>,
+    replica: ReplicaHandle,
+    isStandIn = (_command: unknown) => false,
+  ) {
+    this.#isStandIn = isStandIn;
     this.#clock = clock;
     this.#codec = codec;
     this.#replica = replica;
@@ -39,7 +47,8 @@ export class FirstAttempts {
     try {
       // Compare the decoded values, because another release of the program may encode the same command
       // differently.
-      return !isDeepStrictEqual(this.#codec.decode(record.command), this.#codec.decode(command));
+      const first = this.#codec.decode(record.command);
+      return !this.#isStandIn(first) && !isDeepStrictEqual(first, this.#codec.decode(command));
     } catch {
       return true;
     }

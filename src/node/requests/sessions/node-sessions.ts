@@ -20,6 +20,7 @@ import type { Index } from '../../../raft/log/entry.ts';
 import type { Allocate } from '../../../transport/wire/byte-writer.ts';
 import type { Emit } from '../../base/events.ts';
 import type { ReplicaHandle } from '../../base/replica-handle.ts';
+import type { WriterHooks } from '../../base/writer.ts';
 import { AppliedSessions } from '../../sessions/applied-sessions.ts';
 import { resolveSessionLimits, type SessionSettings } from '../../sessions/session-limits.ts';
 import { SessionStamps } from '../../sessions/session-stamps.ts';
@@ -45,8 +46,12 @@ interface NodeSessionsParts<Command, Result> {
   readonly settings: { readonly random: Random; readonly isHosted: boolean };
   readonly queue: ProposalQueue<Command, Result>;
   readonly replica: ReplicaHandle & {
-    readonly running: { readonly agreement: { readonly isTrying: boolean } } | null;
+    readonly running: {
+      readonly agreement: { readonly isTrying: boolean };
+      readonly trials: { readonly isBusy: boolean } | null;
+    } | null;
   };
+  readonly writer?: WriterHooks | undefined;
   readonly emit: Emit;
 }
 
@@ -69,7 +74,7 @@ export class NodeSessions<Command, Result> {
   readonly #port: SessionPort<Command, Result>;
 
   constructor(
-    { clock, settings, queue, replica, emit }: NodeSessionsParts<Command, Result>,
+    { clock, settings, queue, replica, emit, writer }: NodeSessionsParts<Command, Result>,
     options: NodeSessionsOptions<Result>,
     defaults: ProposalLimits,
     codec: CommandCodec<Command>,
@@ -86,7 +91,7 @@ export class NodeSessions<Command, Result> {
     // encoded bytes to user code, which could transfer the underlying ArrayBuffer and so detach the other
     // commands in it.
     this.#memory = options.codec === undefined ? logMemory() : Buffer.alloc;
-    this.#firstAttempts = new FirstAttempts(clock, codec, replica);
+    this.#firstAttempts = new FirstAttempts(clock, codec, replica, writer?.isStandIn);
     this.applied = new AppliedSessions(
       results,
       (index, error) => emit('result-not-kept', { index, error }),
@@ -100,7 +105,12 @@ export class NodeSessions<Command, Result> {
     };
     this.stamps = new SessionStamps(
       clock,
-      { table: () => this.applied.table, append, isHeld: () => replica.running?.agreement.isTrying === true },
+      {
+        table: () => this.applied.table,
+        append,
+        isHeld: () =>
+          replica.running?.agreement.isTrying === true || replica.running?.trials?.isBusy === true,
+      },
       { defers: settings.isHosted },
     );
     this.#port = {

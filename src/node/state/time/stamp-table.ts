@@ -26,6 +26,10 @@ export class StampTable implements LibraryTable {
   #calls = 0;
   #onChanged: RowListener | null = null;
 
+  get latest(): Stamp | null {
+    return this.#latest;
+  }
+
   set(stamp: Stamp): void {
     this.#latest = stamp;
     this.#onChanged?.(KEY, encodeStamp(stamp));
@@ -36,7 +40,7 @@ export class StampTable implements LibraryTable {
     if (this.#latest === null) throw new Error(`stamps are active at entry ${index}, but none is stored`);
     this.#calls = index === this.#index ? this.#calls + 1 : 0;
     this.#index = index;
-    return deriveStamp(this.#latest, `${index} ${this.#calls}`);
+    return stampOfCall(this.#latest, index, this.#calls);
   }
 
   freeze(): Iterable<Row> {
@@ -55,6 +59,11 @@ export class StampTable implements LibraryTable {
   track(onChanged: RowListener): void {
     this.#onChanged = onChanged;
   }
+}
+
+/** Returns the stamp that a call of the state machine gets from the latest one in the log. */
+export function stampOfCall(recorded: Stamp, index: Index, call = 0): Stamp {
+  return deriveStamp(recorded, `${index} ${call}`);
 }
 
 /** Returns a stamp with the same time, whose seed reveals neither the original nor that of another label. */

@@ -1,8 +1,8 @@
-import { Timer } from '../../platform/timer.ts';
-import { statementsOf } from '../rules/sql-text.ts';
-import { type ClusterLink, type HeldTicket, resultsOf } from './cluster-link.ts';
-import { locatedInBatch, locatedInScript } from './failed-statement.ts';
-import type { Answer, TransactionWrite, WireResult, WireStatement } from './protocol.ts';
+import { messageOf } from '../../../platform/thrown-value.ts';
+import { Timer } from '../../../platform/timer.ts';
+import { statementsOf } from '../../rules/sql-text.ts';
+import type { Answer, TransactionWrite, WireResult, WireStatement } from '../protocol.ts';
+import { refusalIn } from '../refusals.ts';
 import {
   decodeResult,
   encodeStatement,
@@ -13,7 +13,9 @@ import {
   type ResultSet,
   roleOf,
   SqlError,
-} from './statements.ts';
+} from '../statements.ts';
+import { type ClusterLink, type HeldTicket, resultsOf } from './cluster-link.ts';
+import { locatedInBatch, locatedInScript } from './failed-statement.ts';
 
 /** An interactive transaction, as in `@libsql/client`. It holds the write lock until it ends. */
 export interface SqlTransaction {
@@ -129,6 +131,9 @@ export class Transaction implements SqlTransaction {
     let answer: Answer | null = null;
     try {
       answer = await this.#send(statement, role === 'query');
+    } catch (error) {
+      const refusal = refusalIn(messageOf(error));
+      throw refusal === null ? error : new SqlError(refusal);
     } finally {
       // Without an answer it is not known what the statement did, so the transaction cannot continue.
       if (answer === null) void this.#abandon('one of its statements was interrupted');

@@ -1,5 +1,5 @@
-import { statementsOf, visitTokens } from '../rules/sql-text.ts';
-import type { WireStatement, WireValue } from './protocol.ts';
+import { statementsOf, visitTokens } from '../../rules/sql-text.ts';
+import type { WireStatement, WireValue } from '../protocol.ts';
 
 /**
  * SQLite numbers named parameters too, in the order of their first use, so an array can fill `$1` or `:id`. Replicas

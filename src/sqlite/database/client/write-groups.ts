@@ -1,7 +1,7 @@
-import { ProposalDropped } from '../../common/errors.ts';
-import type { Clock } from '../../platform/clock.ts';
-import { type Failure, ROW_CHANGE, type WireResult, type WireStatement } from './protocol.ts';
-import { SqlError } from './statements.ts';
+import { ProposalDropped } from '../../../common/errors.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { type Failure, ROW_CHANGE, type WireResult, type WireStatement } from '../protocol.ts';
+import { SqlError } from '../statements.ts';
 
 type Outcomes = readonly (WireResult | Failure)[];
 

@@ -1,20 +1,17 @@
-import { InvalidOptions } from '../../common/errors.ts';
-import { assertOptions } from '../../common/option-checks.ts';
-import type { ReadConsistency } from '../../common/requests/read-options.ts';
-import type { Clock } from '../../platform/clock.ts';
-import { nodeClock } from '../../platform/node-clock.ts';
+import { InvalidOptions } from '../../../common/errors.ts';
+import { assertOptions } from '../../../common/option-checks.ts';
+import type { ReadConsistency } from '../../../common/requests/read-options.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { nodeClock } from '../../../platform/node-clock.ts';
 import {
   anInteger,
   expecting,
   formatValue,
   isOptions,
   type OptionTable,
-} from '../../raft/option-validation.ts';
-import { type ParsedStatement, statementsOf } from '../rules/sql-text.ts';
-import { migrationSteps } from './client-migrations.ts';
-import { ClusterLink, resultsOf, type SqlCluster } from './cluster-link.ts';
-import { locatedInBatch, locatedInScript } from './failed-statement.ts';
-import type { Answer, SqlCommand, Ticket, WireResult, WireStatement } from './protocol.ts';
+} from '../../../raft/option-validation.ts';
+import { type ParsedStatement, statementsOf } from '../../rules/sql-text.ts';
+import type { Answer, SqlCommand, Ticket, WireResult, WireStatement } from '../protocol.ts';
 import {
   decodeResult,
   encodeStatement,
@@ -26,7 +23,10 @@ import {
   type ResultSet,
   roleOf,
   SqlError,
-} from './statements.ts';
+} from '../statements.ts';
+import { migrationSteps } from './client-migrations.ts';
+import { ClusterLink, resultsOf, type SqlCluster } from './cluster-link.ts';
+import { locatedInBatch, locatedInScript } from './failed-statement.ts';
 import { readOnly, type SqlTransaction, Transaction } from './transaction.ts';
 import { WriteGroups } from './write-groups.ts';
 

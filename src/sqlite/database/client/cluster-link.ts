@@ -1,9 +1,9 @@
-import { CommandRefused, ProposalDropped, ReadFailed, SessionExpired } from '../../common/errors.ts';
-import type { ReadOptions } from '../../common/requests/read-options.ts';
-import type { ProposeOptions } from '../../common/requests/request.ts';
-import type { ClientSession } from '../../node/requests/sessions/client-session.ts';
-import type { Clock } from '../../platform/clock.ts';
-import { Timer } from '../../platform/timer.ts';
+import { CommandRefused, ProposalDropped, ReadFailed, SessionExpired } from '../../../common/errors.ts';
+import type { ReadOptions } from '../../../common/requests/read-options.ts';
+import type { ProposeOptions } from '../../../common/requests/request.ts';
+import type { ClientSession } from '../../../node/requests/sessions/client-session.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
 import {
   type Answer,
   LEASE_MS,
@@ -11,9 +11,10 @@ import {
   type SqlQuery,
   type Ticket,
   type WireResult,
-} from './protocol.ts';
-import { failureOf } from './run-statements.ts';
-import { SqlError } from './statements.ts';
+  withTimeout,
+} from '../protocol.ts';
+import { failureOf } from '../run-statements.ts';
+import { SqlError } from '../statements.ts';
 
 /** A `RaftNode` that runs `sqlDatabase`, or a client of such nodes. */
 export interface SqlCluster {
@@ -55,7 +56,8 @@ export class ClusterLink {
     this.#options = { timeoutMs, forward: true };
   }
 
-  async propose<Result>(command: SqlCommand): Promise<Result> {
+  async propose<Result>(plain: SqlCommand): Promise<Result> {
+    const command = withTimeout(plain, this.#options.timeoutMs);
     for (;;) {
       const session = this.#sessions.find(({ room }) => room > 0);
       let sequence = 0;
@@ -82,7 +84,8 @@ export class ClusterLink {
   }
 
   read<Result>(query: SqlQuery, options: ReadOptions): Promise<Result> {
-    return this.#cluster.read(query, { timeoutMs: this.#options.timeoutMs, ...options }) as Promise<Result>;
+    const { timeoutMs } = this.#options;
+    return this.#cluster.read(withTimeout(query, timeoutMs), { timeoutMs, ...options }) as Promise<Result>;
   }
 
   /**

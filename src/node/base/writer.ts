@@ -1,0 +1,56 @@
+// The contract between the node and a state machine whose commands run in a process that can be killed. It is not
+// public: only `sqlDatabase` has it.
+import type { Emit } from './events.ts';
+import type { ApplyMeta } from './state-machine.ts';
+
+/** The key of the `WriterHooks` among a state machine's hooks. */
+export const writerHooks: unique symbol = Symbol.for('kontiki.writer');
+
+export interface WriterHooks {
+  /** Called before the state machine opens. */
+  attach(host: WriterHost): void;
+  /** Grows while a command is being worked on, so that a long one does not count as a stall. */
+  progress(): number;
+  /** Called when the node closes. A command that is still running need not finish. */
+  interrupt(): void;
+  /** Whether a command of this encoded size is harmless on every state with the schema that the last trial has left. */
+  needsNoTrial(command: unknown, bytes: number): boolean;
+  /** Runs the commands in order on the applied state, under limits, and undoes them. Never rejects. */
+  try(candidates: readonly Candidate[]): Promise<TrialVerdict>;
+  /** Whether a trial may have put this command in the place of another. */
+  isStandIn(command: unknown): boolean;
+  /** The names of the functions that commands can call on this member. They are known once the state machine is open. */
+  readonly functions: {
+    readonly all: readonly string[];
+    /** The user's functions that this member has never seen all members report. */
+    readonly unconfirmed: readonly string[];
+    confirm(names: readonly string[]): void;
+  };
+}
+
+export interface WriterHost {
+  readonly emit: Emit;
+  readonly requestTimeoutMs: number;
+  /** During `apply`, yields the commands that probably follow at once. A session may yet find one to be a duplicate. */
+  upcoming(): Iterable<PlacedCommand>;
+  /** Maps each function that a command must not call to a member that has not reported it. */
+  lackingFunctions(): ReadonlyMap<string, string>;
+}
+
+/** A command with the `meta` that it is expected to get. */
+export interface PlacedCommand {
+  readonly command: unknown;
+  readonly bytes: number;
+  readonly meta: ApplyMeta;
+}
+
+export interface Candidate extends PlacedCommand {
+  /** How long the caller waits. It is unknown for a forwarded command. */
+  readonly timeoutMs: number | undefined;
+}
+
+export type TrialVerdict =
+  /** If the commands have drawn no random values, the trial also holds for other indexes. */
+  | { readonly hasPassed: true; readonly usesSeed: boolean }
+  /** The trial must be repeated, with these commands in place of those at their positions. */
+  | { readonly hasPassed: false; readonly standIns: ReadonlyMap<number, unknown> };

@@ -1,0 +1,93 @@
+import { backoffMs } from '../../../platform/backoff.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { sha256 } from '../../../platform/digest.ts';
+import { type MemberId, sameMember } from '../../../raft/identity.ts';
+import { members } from '../../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../../raft/membership/membership.ts';
+import type { RaftState } from '../../../raft/state.ts';
+import { type BootService, Change } from '../../base/service.ts';
+import type { WriterHooks } from '../../base/writer.ts';
+import type { Negotiation } from './negotiation.ts';
+
+/** A member that has this feature also has one for each of its functions. Release 0.3.0 is taken to have them all. */
+const FUNCTIONS = 'functions';
+
+/**
+ * Finds out which of this member's SQL functions another member lacks. That member would refuse a command that calls
+ * one, while this member applies it.
+ *
+ * A member that is down reports nothing, and must not stop the use of every function. So each member confirms a function
+ * once it has seen all members report it, and silence counts only against the unconfirmed ones.
+ */
+export class SharedFunctions implements BootService {
+  readonly watches = Change.cluster | Change.deadline;
+  readonly #state: RaftState;
+  readonly #clock: Clock;
+  readonly #negotiation: Negotiation;
+  readonly #functions: WriterHooks['functions'];
+  /** The feature of each function, whose own name may have any character. */
+  readonly #features: ReadonlyMap<string, string>;
+
+  /** @param clock - The clock of the boot. */
+  constructor(state: RaftState, clock: Clock, negotiation: Negotiation, functions: WriterHooks['functions']) {
+    this.#state = state;
+    this.#clock = clock;
+    this.#negotiation = negotiation;
+    this.#functions = functions;
+    this.#features = new Map(functions.all.map((name) => [name, featureOf(name)]));
+    for (const feature of [FUNCTIONS, ...this.#features.values()]) negotiation.offer(feature);
+    negotiation.onReport(() => this.#confirm());
+  }
+
+  begin(): void {
+    this.#askLater(0);
+  }
+
+  afterDrain({ role }: RaftState): boolean {
+    for (const peer of role === 'leader' ? this.#peers() : [])
+      if (this.#negotiation.reportOf(peer) === null) this.#negotiation.ask(peer);
+    return false;
+  }
+
+  /** See `WriterHost.lackingFunctions`. */
+  lacking(): Map<string, string> {
+    const lacking = new Map<string, string>();
+    for (const peer of this.#peers()) for (const name of this.#lackingOn(peer)) lacking.set(name, peer.id);
+    return lacking;
+  }
+
+  #lackingOn(peer: MemberId): readonly string[] {
+    const reported = this.#negotiation.reportOf(peer)?.features;
+    if (reported === undefined) return this.#functions.unconfirmed;
+    if (!reported.has(FUNCTIONS)) return [];
+    return this.#functions.all.filter((name) => !reported.has(this.#features.get(name) ?? ''));
+  }
+
+  #confirm(): void {
+    if (this.#functions.unconfirmed.length === 0 || this.#peers().length === 0) return;
+    const lacking = this.lacking();
+    const shared = this.#functions.unconfirmed.filter((name) => !lacking.has(name));
+    if (shared.length > 0) this.#functions.confirm(shared);
+  }
+
+  #askLater(attempts: number): void {
+    if (this.#functions.unconfirmed.length === 0) return;
+    const fromMs = this.#state.options.heartbeatIntervalMs;
+    this.#clock.setTimer(backoffMs({ fromMs, toMs: 16 * fromMs }, attempts), () => {
+      for (const peer of this.#peers()) this.#negotiation.ask(peer);
+      this.#askLater(attempts + 1);
+    });
+  }
+
+  #peers(): MemberId[] {
+    return members(currentConfiguration(this.#state)).filter(
+      (member) => !sameMember(member, this.#state.self),
+    );
+  }
+}
+
+function featureOf(name: string): string {
+  const hash = sha256();
+  hash.update(Buffer.from(name));
+  return `f${hash.finish().slice(0, 10)}`;
+}

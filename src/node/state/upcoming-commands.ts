@@ -1,0 +1,50 @@
+import type { CommandCodec } from '../../common/codec/command-codec.ts';
+import { parseSessionRecord, type SessionCommand } from '../../common/sessions/session-record.ts';
+import type { Entry } from '../../raft/log/entry.ts';
+import type { CommandProposal } from '../../raft/log/proposal.ts';
+import { parseStampRecord } from '../../storage/library-format.ts';
+import type { PlacedCommand } from '../base/writer.ts';
+import type { AppliedVersions } from './applied-versions.ts';
+import { stampOfCall } from './time/stamp-table.ts';
+
+export interface DecodedCommand {
+  readonly command: unknown;
+  /** The session's record around the command, if it has one. */
+  readonly record: SessionCommand | null;
+}
+
+/** Returns the command in a proposal or entry, or null if it holds none. An invalid one fails when it is applied. */
+export function commandIn(
+  { kind, payload }: CommandProposal,
+  codec: CommandCodec<unknown>,
+): DecodedCommand | null {
+  try {
+    const record = kind === 'session' ? parseSessionRecord(payload) : null;
+    if (record !== null && record.kind !== 'command') return null;
+    return { command: codec.decode(record?.command ?? payload), record };
+  } catch {
+    return null;
+  }
+}
+
+/** Yields the commands from a position in a batch on, up to the first entry that is neither a command nor a stamp. */
+export function* upcomingCommands(
+  entries: readonly Entry[],
+  from: number,
+  versions: AppliedVersions,
+  codec: CommandCodec<unknown>,
+): Generator<PlacedCommand> {
+  let stamp = versions.stamps.latest;
+  for (let position = from; position < entries.length && stamp !== null; position += 1) {
+    const entry = entries[position];
+    if (entry?.kind !== 'command' && entry?.kind !== 'session') return;
+    const { index, term, payload } = entry;
+    const recorded = entry.kind === 'session' ? parseStampRecord(payload) : null;
+    const decoded = recorded === null ? commandIn(entry, codec) : null;
+    if (decoded === null) stamp = recorded;
+    else {
+      const meta = { index, term, version: versions.active.stateMachine, stamp: stampOfCall(stamp, index) };
+      yield { command: decoded.command, bytes: payload.length, meta };
+    }
+  }
+}

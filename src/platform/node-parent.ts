@@ -1,0 +1,66 @@
+import { Worker } from 'node:worker_threads';
+import type { Parent } from './processes.ts';
+
+/** The descriptor of the pipe between a child's watchdog and its parent. */
+export const LIFELINE_FD = 4;
+/** What a watchdog writes to that pipe. */
+export const LIFELINE_MARKS = { busy: '.', timeMs: 't', memoryBytes: 'm' } as const;
+
+const INT32_MAX = 2 ** 31 - 1;
+
+/**
+ * The watchdog has a thread of its own, because the main thread can be inside SQLite for any time. The pipe closes when
+ * the parent's process or thread ends. `shared` holds a counter that is odd during limited work, and that work's limits.
+ * The watchdog counts its own samples instead of the clock, so that a paused machine exceeds no limit.
+ */
+const WATCHDOG = `
+  const shared = require('node:worker_threads').workerData;
+  const lifeline = new (require('node:net').Socket)({ fd: ${LIFELINE_FD}, readable: true, writable: true });
+  const die = () => process.kill(process.pid, 'SIGKILL');
+  lifeline.on('error', die).on('end', die).resume();
+  let usedUs = 0;
+  setInterval(() => {
+    const { user, system } = process.cpuUsage();
+    if (user + system - usedUs > 5000) lifeline.write('${LIFELINE_MARKS.busy}');
+    usedUs = user + system;
+    if (process.ppid !== ${process.ppid}) die();
+  }, 500);
+  let work = { count: 0 };
+  (function sample() {
+    const [count, now] = [Atomics.load(shared, 0), performance.now()];
+    if (count === work.count && count % 2 === 0)
+      return Promise.resolve(Atomics.waitAsync(shared, 0, count).value).then(sample);
+    const rss = process.memoryUsage.rss();
+    if (count !== work.count) work = { count, rss, at: now, ms: 0 };
+    work.ms += Math.min(now - work.at, 200);
+    work.at = now;
+    if (work.ms > shared[1]) lifeline.write('${LIFELINE_MARKS.timeMs}', die);
+    else if (rss - work.rss > 1024 * shared[2]) lifeline.write('${LIFELINE_MARKS.memoryBytes}', die);
+    else setTimeout(sample, 20);
+  })()`;
+
+/**
+ * Connects a process that `spawnProcess` has started to its parent, which it does not outlive. It ignores the signals
+ * that a terminal or a service manager sends to the whole group, because the parent may still be finishing its requests.
+ */
+export function nodeParent(): Parent {
+  const shared = new Int32Array(new SharedArrayBuffer(12));
+  new Worker(WATCHDOG, { eval: true, workerData: shared, env: {}, execArgv: [] }).unref();
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
+  process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
+  return {
+    send: (message) => new Promise((resolve) => process.send?.(message, () => resolve())),
+    listen: (listener) => void process.on('message', listener as (message: unknown) => void),
+    limited({ timeMs, memoryBytes }, work) {
+      shared[1] = Math.min(timeMs, INT32_MAX);
+      shared[2] = Math.min(memoryBytes / 1024, INT32_MAX);
+      Atomics.add(shared, 0, 1);
+      Atomics.notify(shared, 0);
+      try {
+        return work();
+      } finally {
+        Atomics.add(shared, 0, 1);
+      }
+    },
+  };
+}

@@ -1,0 +1,63 @@
+// The refusals of trials and of limits. They travel as text, because that reaches the clients of every release.
+import type { ChildExit, WorkLimits } from '../../platform/processes.ts';
+import type { Failure, WireResult, WireStatement } from './protocol.ts';
+
+const RAW_CODES = { ERROR: 1, INTERRUPT: 9, IOERR: 10, TOOBIG: 18 } as const;
+const PREFIX = 'refused before its commit';
+const REFUSAL = new RegExp(`^(?:no such table: |the query failed: )?${PREFIX} \\((\\w+)\\): (.*)$`, 's');
+const MESSAGE_LENGTH_MAX = 500;
+
+/** The replica decodes and encodes a result in one piece, on its own thread. */
+const RESULT_BYTES_MAX = 16 * 1024 * 1024;
+const VALUE_BYTES = 16;
+
+export function refusal(code: keyof typeof RAW_CODES, message: string): Failure {
+  return { message, code: `SQLITE_${code}`, rawCode: RAW_CODES[code] };
+}
+
+/** Describes the end of a process that was running a statement. */
+export function refusalAfter(
+  { cause, exceeded }: ChildExit,
+  subject: 'query' | 'write' | 'statement',
+  limits: WorkLimits,
+): Failure {
+  const option = subject === 'query' ? 'queryTimeoutMs' : 'raise timeoutMs or writeTimeoutMs, or split it up';
+  if (exceeded === 'timeMs')
+    return refusal('INTERRUPT', `the ${subject} ran for longer than ${limits.timeMs} ms (${option})`);
+  if (exceeded === undefined) return refusal('INTERRUPT', `the ${subject}'s process has ended (${cause})`);
+  return refusal(
+    'TOOBIG',
+    `the ${subject} needs more than ${limits.memoryBytes} bytes of memory (memoryBytesMax): split it up`,
+  );
+}
+
+/** Returns the refusal of results that are too large, or null. */
+export function refusalOfSize(results: readonly (WireResult | Failure)[]): Failure | null {
+  let bytes = 0;
+  for (const result of results)
+    for (const row of 'code' in result ? [] : result[2])
+      for (const value of row)
+        bytes += VALUE_BYTES + (((Array.isArray(value) ? value[0] : value) as string)?.length ?? 0);
+  return bytes > RESULT_BYTES_MAX
+    ? refusal('TOOBIG', `the result is larger than ${RESULT_BYTES_MAX} bytes: read it in pages`)
+    : null;
+}
+
+export function textOf({ code, message }: Failure): string {
+  return `${PREFIX} (${code.slice('SQLITE_'.length)}): ${message.slice(0, MESSAGE_LENGTH_MAX)}`;
+}
+
+/** Returns the refusal that the message of an error holds, or null. */
+export function refusalIn(message: string): Failure | null {
+  const [, code = '', why = ''] = REFUSAL.exec(message) ?? [];
+  return Object.hasOwn(RAW_CODES, code) ? refusal(code as keyof typeof RAW_CODES, why) : null;
+}
+
+/** Returns a statement that every release refuses with this text, as the name of a missing table. */
+export function refusingStatement(failure: Failure): WireStatement {
+  return [`DELETE FROM "${textOf(failure).replaceAll('"', "'").replace(/\p{C}/gu, ' ')}"`, []];
+}
+
+export function isRefusingStatement([sql]: WireStatement): boolean {
+  return sql.startsWith(`DELETE FROM "${PREFIX} `) && /^[^"]*"[^"]*"$/.test(sql);
+}

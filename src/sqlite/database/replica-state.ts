@@ -1,0 +1,274 @@
+import { resolve } from 'node:path';
+import { CommandRefused, StateDamaged } from '../../common/errors.ts';
+import type { StateCommit, StoredState } from '../../node/base/persistence.ts';
+import type { ApplyMeta, RestoreMeta } from '../../node/base/state-machine.ts';
+import type { WriterHost } from '../../node/base/writer.ts';
+import { nodeDisk } from '../../platform/files/node-disk.ts';
+import { nodeClock } from '../../platform/node-clock.ts';
+import { spawnProcess } from '../../platform/node-processes.ts';
+import { type Spawn, spawnInThread, type WorkLimits } from '../../platform/processes.ts';
+import { Timer } from '../../platform/timer.ts';
+import type { Index } from '../../raft/log/entry.ts';
+import type { Connect } from '../driver.ts';
+import { StateDirectory } from '../files/state-directory.ts';
+import { stepsOf } from '../migrations/folder.ts';
+import { restoredState, type SqlitePlatform } from '../state-machine.ts';
+import { decide, decodeCommand, type Work } from './commands.ts';
+import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
+import { queryLimits, type SqlDatabaseOptions, writeLimits } from './options.ts';
+import type { Ticket } from './protocol.ts';
+import { QueryPool } from './query-pool.ts';
+import { WriteLock } from './write-lock.ts';
+import { ConfirmedFunctions } from './writer/confirmed-functions.ts';
+import { EntryStream } from './writer/entry-stream.ts';
+import { serveWriter } from './writer/serve-writer.ts';
+import { WriteTrials } from './writer/write-trials.ts';
+import { type TrialSettings, Writer, type WriterStatus } from './writer/writer.ts';
+import { type Method, type ParametersOf, WriterDied, WriterLink } from './writer/writer-link.ts';
+
+/** The parts that a simulation replaces. */
+export interface DatabasePlatform extends SqlitePlatform {
+  readonly connect?: Connect;
+  readonly spawn?: Spawn;
+}
+
+const UPCOMING_BYTES_MAX = 128 * 1024;
+/** A closing node kills a writer that takes longer than this. That loses nothing, but leaves a WAL to recover. */
+const CLOSE_GRACE_MS = 1000;
+const MIGRATION_ATTEMPTS_MAX = 3;
+
+/**
+ * The part of a `sqlDatabase` that lives on the replica's thread: the write lock, and the links to the processes that
+ * open the database. The lock is here so that tickets are renewed while the writer is busy.
+ */
+export class ReplicaState {
+  readonly link: WriterLink;
+  readonly stream: EntryStream;
+  readonly pool: QueryPool;
+  readonly trials: WriteTrials;
+  readonly functions: ConfirmedFunctions;
+  /** The checks of the queries that wait. They are called after each commit and restore. */
+  readonly waits = new Set<() => void>();
+  status: WriterStatus;
+  lock = new WriteLock();
+  /** The transaction whose statement the writer has run last. */
+  servedTicket: Ticket | null = null;
+  /** The node sets these three. */
+  host: WriterHost | null = null;
+  stopReplica: ((error: unknown) => void) | null = null;
+  migrationTimeoutMs = Number.POSITIVE_INFINITY;
+  readonly #options: SqlDatabaseOptions;
+  readonly #directory: StateDirectory;
+  readonly #closeTimer: Timer;
+  #snapshots = 0;
+  #phase: 'new' | 'damaged' | 'open' | 'closed' = 'new';
+
+  constructor(options: SqlDatabaseOptions, platform: DatabasePlatform) {
+    const { driver = DEFAULT_DRIVER, migrations, queryProcessesMax: processesMax = 4 } = options;
+    const {
+      clock = nodeClock(),
+      disk = nodeDisk(),
+      spawn = spawnProcess,
+      connect = loadDriver(driver),
+    } = platform;
+    const directory = resolve(options.directory);
+    const settings = { driver, directory, steps: migrations ? stepsOf(migrations) : null, isAttached: false };
+    const inThread = spawnInThread((parent) => serveWriter(parent, () => connect, { clock, disk }));
+    this.#options = options;
+    this.#directory = new StateDirectory(disk, directory);
+    this.#closeTimer = new Timer(clock);
+    // A writer that is never opened describes the state before the opening.
+    this.status = new Writer(settings, {
+      clock,
+      disk,
+      connect,
+      limited: (_, work) => work(),
+      stop() {},
+    }).status(false);
+    this.functions = new ConfirmedFunctions(disk, directory);
+    this.pool = new QueryPool({
+      driver,
+      path: this.#directory.currentPath,
+      processesMax,
+      limits: queryLimits(options),
+      clock,
+      spawn,
+    });
+    this.link = new WriterLink({
+      clock,
+      writer: () => ({ ...settings, isAttached: this.stopReplica !== null }),
+      spawn: (program, owner) => (this.#hasProcess ? spawn : inThread)(program, owner),
+      onDied: (cause) => {
+        this.stream.onWriterDied();
+        this.host?.emit('writer-restarted', { cause });
+      },
+      onFailed: (error) => this.stopReplica?.(error),
+    });
+    this.stream = new EntryStream(this.link, clock, {
+      upcoming: () => this.#upcoming(),
+      isServingTransaction: () => this.lock.stampOf(this.servedTicket) !== undefined,
+      onSchemaChanged: () => this.trials.small.clear(),
+      onCheckpointBlocked: () => void this.pool.makeWayFor(() => this.stream.commit(true)),
+    });
+    this.trials = new WriteTrials(this);
+  }
+
+  limitsFor(timeoutMs: number | undefined): WorkLimits {
+    return writeLimits(this.#options, timeoutMs ?? this.host?.requestTimeoutMs ?? Number.POSITIVE_INFINITY);
+  }
+
+  async open(): Promise<StoredState | null> {
+    if (this.#phase !== 'new') throw new Error('the SQLite state machine is closed: create a new one');
+    this.#phase = 'damaged';
+    const found = await this.link
+      .open()
+      .catch((error: unknown) => (error instanceof StateDamaged ? error : Promise.reject(error)));
+    await this.functions.open(await this.link.insist('functions'), found !== null);
+    if (found instanceof StateDamaged) {
+      this.status = await this.link.insist('status', false);
+      throw found;
+    }
+    await this.#resumeAt(found?.position.index ?? 0);
+    return found;
+  }
+
+  apply(value: unknown, meta: ApplyMeta): unknown {
+    const command = decodeCommand(value);
+    if (command === null) throw new CommandRefused('the command is not one of sqlDatabase: use a SqlClient');
+    const decision = decide(command, meta, this.lock);
+    return 'result' in decision ? decision.result : this.stream.run(decision);
+  }
+
+  /** Without a node, the error of a later commit could reach no caller. */
+  commit(commit: StateCommit): Promise<void> | undefined {
+    this.stream.endEntry(commit, this.lock.takeChange());
+    for (const check of this.waits) check();
+    return this.stopReplica === null ? this.stream.commit() : undefined;
+  }
+
+  /** Makes a call of an activation. */
+  async migrate<Name extends Method>(method: Name, ...parameters: ParametersOf<Name>): Promise<void> {
+    const before = this.status.version;
+    await this.stream.migrate(method, ...parameters);
+    this.status = await this.link.insist('status', true);
+    this.trials.small.clear();
+    // A transaction's writes must not replay on a schema that it has not seen.
+    if (this.status.version > before) this.lock.clear();
+  }
+
+  async tryMigration<Result>(
+    trial: (settings: TrialSettings) => Promise<Result>,
+    attempt = 1,
+  ): Promise<Result> {
+    const limits = { timeMs: this.migrationTimeoutMs, memoryBytes: Number.POSITIVE_INFINITY };
+    this.stream.settleData();
+    try {
+      return await trial({ limits, lacking: this.host?.lackingFunctions() ?? new Map() });
+    } catch (error) {
+      const isAccident = error instanceof WriterDied && !(error.wasRunning && error.exit.exceeded);
+      if (!isAccident || attempt === MIGRATION_ATTEMPTS_MAX) throw error;
+      return this.tryMigration(trial, attempt + 1);
+    }
+  }
+
+  /** A generator would not release the snapshot if it were closed before its first chunk. */
+  snapshot(): AsyncIterableIterator<Uint8Array> {
+    const id = ++this.#snapshots;
+    this.stream.settle();
+    const begun = this.link.ask('beginSnapshot', id);
+    begun.catch(() => {});
+    const end = async (): Promise<IteratorResult<Uint8Array>> => {
+      this.link.ask('endSnapshot', id).catch(() => {});
+      return { done: true, value: undefined };
+    };
+    const iterator: AsyncIterableIterator<Uint8Array> = {
+      [Symbol.asyncIterator]: () => iterator,
+      return: end,
+      next: () =>
+        begun
+          .then(() => this.link.ask('nextChunk', id))
+          .then(
+            (step) => (step.done ? end() : step),
+            (error: unknown) => end().then(() => Promise.reject(error)),
+          ),
+    };
+    return iterator;
+  }
+
+  /** This thread stages the snapshot, so that a writer that dies does not take the chunks with it. */
+  async restore(chunks: AsyncIterable<Uint8Array>, meta: RestoreMeta | undefined): Promise<void> {
+    const state = restoredState(meta);
+    try {
+      const walBytes = await this.#directory.stage(chunks);
+      await this.#replace(state.position.index, () =>
+        this.link.call('install', [state, walBytes], { repeatWith: [state] }),
+      );
+    } finally {
+      // After `close`, the directory may belong to another instance. Opening removes the staged files anyway.
+      if (this.#phase !== 'closed') await this.#directory.removeStaged();
+    }
+  }
+
+  empty(how: 'discard' | 'quarantine'): Promise<unknown> {
+    return this.#replace(0, () => this.link.insist('empty', how));
+  }
+
+  interrupt(): void {
+    if (this.#hasProcess) this.#closeTimer.start(CLOSE_GRACE_MS, () => void this.link.end(closed()));
+  }
+
+  async close(): Promise<void> {
+    const hasWriter = this.#phase !== 'new';
+    this.#phase = 'closed';
+    this.stream.close(closed());
+    await Promise.all([this.pool.stop(), this.functions.saved]);
+    if (hasWriter) await this.link.ask('close').catch(() => {});
+    this.#closeTimer.stop();
+    await this.link.end(closed());
+  }
+
+  /** A function cannot be sent to a process, and a test harness that drives the state machine may simulate time. */
+  get #hasProcess(): boolean {
+    return (
+      this.host !== null && this.#options.migrations?.some((step) => typeof step === 'function') !== true
+    );
+  }
+
+  async #replace(index: Index, replace: () => Promise<unknown>): Promise<unknown> {
+    await this.pool.stop();
+    try {
+      this.stream.settle();
+      if (this.#phase === 'open') await this.stream.commit();
+      this.link.onStored(null);
+      const result = await replace();
+      await this.#resumeAt(index);
+      return result;
+    } finally {
+      if (this.#phase !== 'closed') this.pool.resume();
+      for (const check of this.waits) check();
+    }
+  }
+
+  async #resumeAt(index: Index): Promise<void> {
+    this.stream.resumeAt(index);
+    this.status = await this.link.insist('status', true);
+    this.lock = new WriteLock(this.status.lock);
+    this.trials.small.clear();
+    if (this.#phase === 'damaged') this.#phase = 'open';
+  }
+
+  /** While the queue of the lock is empty, every write runs, and none changes the queue. */
+  #upcoming(): (Work & { readonly bytes: number })[] {
+    const upcoming: (Work & { readonly bytes: number })[] = [];
+    let total = 0;
+    for (const { command: value, meta, bytes } of (this.lock.isEmpty && this.host?.upcoming()) || []) {
+      const command = decodeCommand(value);
+      total += bytes;
+      if (command?.kind !== 'run' || command.sql.kind === 'commit' || total > UPCOMING_BYTES_MAX) break;
+      if (upcoming.push({ sql: command.sql, meta, bytes }) >= this.stream.upcomingMax) break;
+    }
+    return upcoming;
+  }
+}
+
+const closed = (): Error => new Error('the SQLite database is closed');

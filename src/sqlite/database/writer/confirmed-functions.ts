@@ -1,0 +1,40 @@
+import { join } from 'node:path';
+import type { Disk } from '../../../platform/disk.ts';
+import { readWholeFile } from '../../../storage/disk/format/record.ts';
+import { replaceFile } from '../../files/state-directory.ts';
+import type { FunctionNames } from './bytecode.ts';
+
+/** The SQL functions of this member, and a file of those that it has seen every member report. See `SharedFunctions`. */
+export class ConfirmedFunctions {
+  all: readonly string[] = [];
+  unconfirmed: readonly string[] = [];
+  /** Resolves when the file is written. If that fails, the functions are merely confirmed again after a restart. */
+  saved: Promise<void> = Promise.resolve();
+  readonly #disk: Disk;
+  readonly #path: string;
+  #own: readonly string[] = [];
+
+  constructor(disk: Disk, directory: string) {
+    this.#disk = disk;
+    this.#path = join(directory, 'functions.txt');
+  }
+
+  /** @param hasEntries - Without the file, such a database comes from 0.3.0, where all its functions were in use. */
+  async open({ all, own }: FunctionNames, hasEntries: boolean): Promise<void> {
+    const stored = (await readWholeFile(this.#disk, this.#path))?.toString();
+    const confirmed = stored?.split('\n') ?? (hasEntries ? own : []);
+    this.all = all;
+    this.#own = own;
+    this.unconfirmed = own.filter((name) => !confirmed.includes(name));
+    if (stored !== this.#text) this.confirm([]);
+  }
+
+  confirm(names: readonly string[]): void {
+    this.unconfirmed = this.unconfirmed.filter((name) => !names.includes(name));
+    this.saved = this.saved.then(() => replaceFile(this.#disk, this.#path, this.#text)).catch(() => {});
+  }
+
+  get #text(): string {
+    return this.#own.filter((name) => !this.unconfirmed.includes(name)).join('\n');
+  }
+}

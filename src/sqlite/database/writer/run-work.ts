@@ -1,0 +1,74 @@
+import { CommandRefused } from '../../../common/errors.ts';
+import type { Stamp } from '../../../node/base/state-machine.ts';
+import type { SqlConnection } from '../../connection.ts';
+import type { Sqlite } from '../../state-machine.ts';
+import { stampAt, type Work } from '../commands.ts';
+import type { Failure, MigrationStep, TransactionWrite, WireResult } from '../protocol.ts';
+import { failureOf, NO_RESULT, runStatement, runStatements } from '../run-statements.ts';
+import { type PackedError, packError } from './messages.ts';
+
+type Body = (db: SqlConnection) => unknown;
+
+/** The SQLite state machine inside a writer, whose commands are functions. */
+export type Engine = Sqlite<Body, unknown, Body, unknown>;
+
+/** The results of a command, or its refusal. */
+export type Outcome = (WireResult | Failure)[] | PackedError;
+
+/** @throws Any error that other replicas need not get. */
+export function runWork(engine: Engine, work: Work): Outcome {
+  try {
+    return resultsOf(engine, work) as Outcome;
+  } catch (error) {
+    if (error instanceof CommandRefused) return packError(error);
+    throw error;
+  }
+}
+
+export function replay(db: SqlConnection, [statement, hasFailed]: TransactionWrite): void {
+  try {
+    runStatement(db, statement);
+  } catch (error) {
+    if (!hasFailed || !(error instanceof CommandRefused)) throw error;
+  }
+}
+
+function resultsOf(engine: Engine, { sql, meta, granted }: Work): unknown {
+  const { commandFormat } = engine.migrator;
+  switch (sql.kind) {
+    case 'write':
+      return engine.apply((db) => runStatements(db, sql.statements, commandFormat), meta);
+    case 'migrate':
+      return engine.apply((db) => migrate(db, sql.steps, commandFormat), meta);
+    case 'each':
+      return sql.statements.map((statement, position) => {
+        try {
+          const stamp = stampAt(meta.stamp as Stamp, sql.first + position);
+          return engine.apply((db) => runStatement(db, statement), { ...meta, stamp });
+        } catch (error) {
+          return failureOf(error);
+        }
+      });
+    case 'commit':
+      return engine.apply((db) => {
+        for (const [position, write] of sql.writes.entries()) {
+          engine.useStamp(stampAt(granted as Stamp, position));
+          replay(db, write);
+        }
+        return [];
+      }, meta);
+  }
+}
+
+function migrate(db: SqlConnection, steps: readonly MigrationStep[], commandFormat: number): WireResult[] {
+  db.exec('PRAGMA foreign_keys = OFF');
+  let count = 0;
+  return steps.flatMap(([statements, unless]) => {
+    // In format 1, a failure counts the statements from the beginning of its step.
+    const firstIndex = commandFormat === 1 ? 0 : count;
+    count += statements.length;
+    return unless !== null && runStatement(db, unless)[2].length > 0
+      ? statements.map(() => NO_RESULT)
+      : runStatements(db, statements, commandFormat, firstIndex);
+  });
+}

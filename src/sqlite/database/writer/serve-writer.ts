@@ -1,0 +1,58 @@
+import type { Parent } from '../../../platform/processes.ts';
+import type { Connect } from '../../driver.ts';
+import type { SqlitePlatform } from '../../state-machine.ts';
+import { CONCURRENT, packError, type Reply, type Request } from './messages.ts';
+import { Writer, type WriterSettings } from './writer.ts';
+
+/** After an error in one of these, the database lacks an entry. A later commit would store a position beyond it. */
+const ESSENTIAL = new Set<string>([
+  'run',
+  'stage',
+  'commit',
+  'abandon',
+  'store',
+  'activate',
+  'onActivated',
+  'migrateTo',
+] satisfies (keyof Writer)[]);
+
+/**
+ * The program of a writer. It runs the calls in order, and sends each reply before it begins the next call. So if the
+ * process dies, the replica knows which call it was running.
+ */
+export function serveWriter(
+  parent: Parent,
+  load: (driver: string) => Connect,
+  platform: SqlitePlatform,
+): void {
+  let writer: Writer;
+  let failure: { readonly error: unknown } | null = null;
+  let turn: Promise<unknown> = Promise.resolve();
+  const reply = (...message: Reply): Promise<void> => parent.send(message);
+  const serve = async ([id, method, parameters, repeatedIndex]: Request): Promise<void> => {
+    try {
+      if (failure !== null && method !== 'close') throw failure.error;
+      const isStored = repeatedIndex !== undefined && repeatedIndex <= writer.storedIndex();
+      const result = isStored ? undefined : await Reflect.get(writer, method).apply(writer, parameters);
+      if (id !== 0) await reply('result', id, result);
+    } catch (error) {
+      if (ESSENTIAL.has(method)) failure ??= { error };
+      await reply('error', id, packError(error));
+    }
+  };
+  parent.listen((requests: readonly Request[]) => {
+    for (const request of requests) {
+      const [, method, [first]] = request;
+      if (method === 'start') {
+        const settings = first as WriterSettings;
+        const stop = (error: unknown): void => void reply('error', 0, packError(error));
+        writer = new Writer(settings, {
+          ...platform,
+          connect: load(settings.driver),
+          limited: parent.limited,
+          stop,
+        });
+      } else turn = turn.then(() => (CONCURRENT.has(method) ? void serve(request) : serve(request)));
+    }
+  });
+}

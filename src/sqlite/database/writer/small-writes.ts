@@ -1,0 +1,37 @@
+import { type Statements, statementsIn } from '../commands.ts';
+
+const STATEMENTS_MAX = 2000;
+export const SMALL_SQL_LENGTH_MAX = 10_000;
+/** Each instruction can copy a parameter, so the product of their numbers bounds a row and a result. */
+const COPIED_BYTES_MAX = 16 * 1024 * 1024;
+
+/** The weights of statements under one schema. See `weightOf`. */
+export class SmallWrites {
+  readonly #weights = new Map<string, number | null>();
+
+  get(sql: string): number | null | undefined {
+    return this.#weights.get(sql);
+  }
+
+  set(sql: string, weight: number | null): void {
+    if (this.#weights.size >= STATEMENTS_MAX) this.clear();
+    this.#weights.set(sql, weight);
+  }
+
+  clear(): void {
+    this.#weights.clear();
+  }
+}
+
+/** Whether a command of this encoded size has only small statements. */
+export function isSmall(
+  sql: Statements,
+  bytes: number,
+  weigh: (sql: string) => number | null | undefined,
+): boolean {
+  const isLight = (text: string): boolean =>
+    (weigh(text) ?? Number.POSITIVE_INFINITY) * bytes <= COPIED_BYTES_MAX;
+  return (
+    sql.kind !== 'migrate' && statementsIn(sql).every(([text, values]) => values !== null && isLight(text))
+  );
+}

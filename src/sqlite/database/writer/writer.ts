@@ -1,0 +1,339 @@
+import type { MigrationView, StepActivation } from '../../../node/base/migrations.ts';
+import type { Persistence, StateCommit, StoredState } from '../../../node/base/persistence.ts';
+import { hooks, type Stamp, type StampHooks } from '../../../node/base/state-machine.ts';
+import type { Parent, WorkLimits } from '../../../platform/processes.ts';
+import { messageOf } from '../../../platform/thrown-value.ts';
+import type { Index } from '../../../raft/log/entry.ts';
+import type { ContentPart } from '../../../storage/library-format.ts';
+import { type Connect, type DriverStatement, prepare } from '../../driver.ts';
+import { FORMATS } from '../../files/library-state.ts';
+import { listOf } from '../../migrations/folder.ts';
+import { labelOf, type StepList } from '../../migrations/steps.ts';
+import { Sqlite, type SqlitePlatform } from '../../state-machine.ts';
+import { statementsIn, type TransactionStep, type Work } from '../commands.ts';
+import type { Answer, Failure } from '../protocol.ts';
+import { refusal, refusalOfSize } from '../refusals.ts';
+import { type FunctionNames, functionsCalledBy, functionsOf, weightOf } from './bytecode.ts';
+import { type Engine, type Outcome, runWork } from './run-work.ts';
+import { ServedTransaction } from './served-transaction.ts';
+import { isSmall, SMALL_SQL_LENGTH_MAX, SmallWrites } from './small-writes.ts';
+
+export interface WriterSettings {
+  readonly driver: string;
+  readonly directory: string;
+  readonly steps: StepList | null;
+  /** Whether a node uses the hooks of migrations. */
+  readonly isAttached: boolean;
+}
+
+export interface WriterPlatform extends SqlitePlatform {
+  readonly connect: Connect;
+  readonly limited: Parent['limited'];
+  stop(error: unknown): void;
+}
+
+/** The facts that the replica needs without asking. They change only with an activation, or with the whole database. */
+export interface WriterStatus {
+  readonly view: MigrationView;
+  readonly stampMode: StampHooks['mode'];
+  readonly environment: string;
+  readonly sqliteVersion: string | null;
+  /** False until the first activation, which a new cluster makes once all its members have answered. */
+  readonly isCreated: boolean;
+  readonly version: number;
+  readonly lock: string | undefined;
+}
+
+export interface TrialSettings {
+  readonly limits: WorkLimits;
+  /** Maps the functions that must not be called to a member that lacks them. */
+  readonly lacking: ReadonlyMap<string, string>;
+}
+
+export interface TrialSummary {
+  readonly usesSeed: boolean;
+  /** The small statements of the trial with their weights, or null if it has changed the schema. */
+  readonly weights: ReadonlyMap<string, number> | null;
+}
+
+/** The only code that writes the database of a `sqlDatabase`. Its methods take and return plain data. */
+export class Writer {
+  readonly #engine: Engine;
+  readonly #persistence: Required<Persistence>;
+  readonly #platform: WriterPlatform;
+  readonly #steps: StepList | null;
+  readonly #transaction: ServedTransaction;
+  readonly #snapshots = new Map<number, AsyncIterator<Uint8Array>>();
+  readonly #small = new SmallWrites();
+  /** The database and the schema to which `#small` belongs. */
+  #smallSchema = '';
+  #functions: FunctionNames | null = null;
+  #storeLock: DriverStatement | null = null;
+  #trial: { draws: number; schemaChanges: number; hasFailed: boolean; weights: Map<string, number> } | null =
+    null;
+
+  constructor({ directory, steps, isAttached }: WriterSettings, platform: WriterPlatform) {
+    this.#engine = new Sqlite(
+      {
+        directory,
+        migrations: steps === null ? undefined : listOf(steps),
+        connect: platform.connect,
+        rules: 2,
+        mayHaveJournal: true,
+        apply: (db, body) => body(db),
+        query: (db, body) => body(db),
+      },
+      platform,
+    );
+    if (isAttached) this.#engine.migrator.attach(platform.stop);
+    this.#persistence = this.#engine[hooks].persistence as Required<Persistence>;
+    this.#platform = platform;
+    this.#steps = steps;
+    this.#transaction = new ServedTransaction(this.#engine);
+  }
+
+  open(isRestart: boolean): Promise<StoredState | null> {
+    return this.#engine.open(isRestart);
+  }
+
+  /** @param isOpen - False if the database is damaged, or has not been opened. */
+  status(isOpen: boolean): WriterStatus {
+    const { migrator, sqliteVersion, [hooks]: own } = this.#engine;
+    const state = isOpen ? this.#engine.state : null;
+    const format = state?.library.format;
+    return {
+      view: migrator.view(),
+      stampMode: own.stamps?.mode ?? 'off',
+      environment: own.environment?.() ?? '',
+      sqliteVersion,
+      isCreated: format === FORMATS.secondRules || format === FORMATS.secondCommands,
+      version: state?.version ?? 0,
+      lock: isOpen ? this.#storedLock() : undefined,
+    };
+  }
+
+  functions(): FunctionNames {
+    this.#functions ??= functionsOf(this.#platform.connect);
+    return this.#functions;
+  }
+
+  storedIndex(): Index {
+    const { writer } = this.#engine.state.database;
+    return Number(prepare(writer, 'SELECT log_index FROM kontiki_position').get()?.log_index ?? 0);
+  }
+
+  // ---- entries
+
+  /** Runs a command. If it is small, the upcoming ones run too for as long as they are, and their outcomes follow. */
+  run(
+    work: Work,
+    upcoming: readonly (Work & { readonly bytes: number })[],
+  ): { outcomes: Outcome[]; isSchemaChanged: boolean } {
+    const { state } = this.#engine;
+    const { schemaChanges } = state;
+    const outcomes = [runWork(this.#engine, work)];
+    const mayContinue = upcoming.length > 0 && isSmall(work.sql, 1, this.#weigh);
+    for (const next of mayContinue ? upcoming : []) {
+      if (!isSmall(next.sql, next.bytes, this.#weigh)) break;
+      outcomes.push(runWork(this.#engine, next));
+    }
+    return { outcomes, isSchemaChanged: state.schemaChanges !== schemaChanges };
+  }
+
+  /** Marks the end of an entry. @param lock - The queue of the write lock, if it has changed. */
+  stage(commit: StateCommit, lock: string | undefined): void {
+    if (lock !== undefined) {
+      this.#engine.state.writeOwn((writer) => {
+        if (this.#storeLock === null)
+          writer.exec(
+            'CREATE TABLE IF NOT EXISTS kontiki_lock (id INTEGER PRIMARY KEY, queue TEXT NOT NULL)',
+          );
+        this.#storeLock ??= prepare(writer, 'REPLACE INTO kontiki_lock VALUES (1, ?)');
+        this.#storeLock.run(lock);
+      });
+    }
+    this.#engine.state.stage(commit);
+  }
+
+  /** Commits the staged entries. Returns true if queries must make way for a checkpoint. */
+  async commit(forcesCheckpoint: boolean): Promise<boolean> {
+    const { state } = this.#engine;
+    await state.commit(null);
+    if (forcesCheckpoint) await state.database.forceCheckpoint();
+    return state.database.isBlocked;
+  }
+
+  /** Undoes all that is not committed. */
+  abandon(): void {
+    const { state } = this.#engine;
+    this.#storeLock = null;
+    state.abandon();
+    if (state.schemaChanges !== this.#trial?.schemaChanges) this.#small.clear();
+  }
+
+  // ---- migrations
+
+  store(part: ContentPart): void {
+    this.#engine.migrator.store(part);
+  }
+
+  activate(activation: StepActivation): Promise<void> {
+    return this.#engine.migrator.activate(activation);
+  }
+
+  onActivated(activation: Pick<StepActivation, 'from' | 'to' | 'stamp'>): Promise<void> {
+    return this.#engine.migrator.onActivated(activation);
+  }
+
+  migrateTo(version: number, stamp: Stamp | undefined): void {
+    this.#engine.migrator.migrateTo(version, stamp);
+  }
+
+  tryMigrate(version: number, stamp: Stamp | undefined, settings: TrialSettings): void {
+    this.#tryMigration(version, settings, () => this.#engine.migrator.try(version, stamp));
+  }
+
+  prepare(version: number, stamp: Stamp, settings: TrialSettings): Uint8Array {
+    return this.#tryMigration(version, settings, () => this.#engine.migrator.prepare(version, stamp));
+  }
+
+  // ---- work that is always undone
+
+  /** Runs a command after the earlier ones of the same trial. Returns why it must not be committed, or null. */
+  try(work: Work, { limits, lacking }: TrialSettings): Failure | null {
+    const { state } = this.#engine;
+    if (this.#trial === null) state.committed();
+    this.#trial ??= {
+      draws: state.draws,
+      schemaChanges: state.schemaChanges,
+      hasFailed: false,
+      weights: new Map(),
+    };
+    const trial = this.#trial;
+    if (trial.hasFailed) return null;
+    const texts = [...new Set(statementsIn(work.sql).map(([text]) => text))];
+    const failure = this.#platform.limited(limits, () => {
+      const found = this.#whyLacking(texts, lacking) ?? this.#whyHarmful(work);
+      for (const text of found === null ? texts.slice(0, WEIGHED_MAX) : []) {
+        const weight = this.#weigh(text);
+        if (weight !== null) trial.weights.set(text, weight);
+      }
+      return found;
+    });
+    trial.hasFailed = failure !== null;
+    return failure;
+  }
+
+  endTrial(): TrialSummary {
+    const [trial, { draws, schemaChanges }] = [this.#trial, this.#engine.state];
+    this.abandon();
+    this.#trial = null;
+    return {
+      usesSeed: draws !== trial?.draws,
+      weights: schemaChanges === trial?.schemaChanges ? trial.weights : null,
+    };
+  }
+
+  step(step: TransactionStep, granted: Stamp, limits: WorkLimits): Answer | 'unknown' {
+    return this.#platform.limited(limits, () => this.#transaction.step(step, granted));
+  }
+
+  // ---- the database as a whole
+
+  beginSnapshot(id: number): void {
+    this.#snapshots.set(id, this.#engine.snapshot()[Symbol.asyncIterator]());
+  }
+
+  nextChunk(id: number): Promise<IteratorResult<Uint8Array>> {
+    const chunks = this.#snapshots.get(id);
+    if (chunks === undefined) throw new Error('the SQL writer was restarted during the snapshot');
+    return chunks.next();
+  }
+
+  async endSnapshot(id: number): Promise<void> {
+    await this.#snapshots.get(id)?.return?.();
+    this.#snapshots.delete(id);
+  }
+
+  async digest(): Promise<string> {
+    return (await this.#engine[hooks].digest?.()) as string;
+  }
+
+  async sync(): Promise<void> {
+    await this.#persistence.sync();
+  }
+
+  /** Called when a query process has reported that the database is corrupt. */
+  suspectDamage(message: string): void {
+    this.#engine.state.onReadError(Object.assign(new Error(message), { errcode: 11 }));
+  }
+
+  install(state: StateCommit, walBytes: number | undefined): Promise<void> {
+    this.#storeLock = null;
+    return this.#engine.install(state, walBytes);
+  }
+
+  async empty(how: 'discard' | 'quarantine'): Promise<unknown> {
+    this.#storeLock = null;
+    return this.#persistence[how]();
+  }
+
+  async close(): Promise<void> {
+    await this.#persistence.close();
+  }
+
+  readonly #weigh = (sql: string): number | null => {
+    const { state, generation } = this.#engine;
+    // Without foreign keys, the bytecode lacks their checks and cascades.
+    if (sql.length > SMALL_SQL_LENGTH_MAX || state.areKeysOff) return null;
+    const schema = `${generation} ${state.schemaChanges}`;
+    if (schema !== this.#smallSchema) this.#small.clear();
+    this.#smallSchema = schema;
+    if (this.#small.get(sql) === undefined)
+      this.#small.set(sql, weightOf(state.database.writer, sql, this.functions().own));
+    return this.#small.get(sql) ?? null;
+  };
+
+  #whyHarmful(work: Work): Failure | null {
+    try {
+      const outcome = runWork(this.#engine, work);
+      return Array.isArray(outcome) ? refusalOfSize(outcome) : null;
+    } catch (error) {
+      return refusal('ERROR', `the write would stop the replicas: ${messageOf(error)}`);
+    }
+  }
+
+  #whyLacking(scripts: readonly string[], lacking: TrialSettings['lacking']): Failure | null {
+    if (lacking.size === 0) return null;
+    const { writer } = this.#engine.state.database;
+    const name = scripts
+      .flatMap((script) => functionsCalledBy(writer, script))
+      .find((one) => lacking.has(one));
+    if (name === undefined) return null;
+    return refusal(
+      'ERROR',
+      `${lacking.get(name)} has not reported the function ${name}(): deploy it on every member first`,
+    );
+  }
+
+  #tryMigration<T>(version: number, { limits, lacking }: TrialSettings, trial: () => T): T {
+    const { applied, pending } = this.#engine.migrator.view().status;
+    const names = new Set(pending.slice(0, Math.max(0, version - applied.length)).map(({ name }) => name));
+    const steps = this.#steps?.current.filter((step, at) => names.has(labelOf(step, at))) ?? [];
+    const failure = this.#whyLacking(
+      steps.flatMap(({ body }) => (typeof body === 'string' ? body : [])),
+      lacking,
+    );
+    if (failure !== null) throw new Error(failure.message);
+    return this.#platform.limited(limits, trial);
+  }
+
+  #storedLock(): string | undefined {
+    const { writer } = this.#engine.state.database;
+    const exists = prepare(writer, "SELECT 1 FROM sqlite_schema WHERE name = 'kontiki_lock'").get();
+    return exists && (prepare(writer, 'SELECT queue FROM kontiki_lock').get()?.queue as string | undefined);
+  }
+}
+
+/** A command with more different statements than this has its values in their text, and is never sent again. */
+const WEIGHED_MAX = 32;
