@@ -19,7 +19,8 @@ export type Open = (file: string, options?: BrowserContextOptions) => Promise<Pa
 export function itInBrowser(name: string, run: (open: Open) => Promise<void>): void {
   // Register the hook on every call, because test files share this module and each must close the browser.
   afterAll(close);
-  it(name, async ({ skip }) => {
+  // `.ci/run browser` selects the tests by this prefix.
+  it(`in Chromium: ${name}`, async ({ skip }) => {
     if (executable === null) return skip('Chromium is not installed; on Debian: apt-get install chromium');
     const opened: OpenedPage[] = [];
     try {

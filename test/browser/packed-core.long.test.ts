@@ -20,7 +20,7 @@ function packedPackage(): string {
   return join(cwd, 'package');
 }
 
-itInBrowser("the guide's three cores commit in Chromium, from the packed package", async (open) => {
+itInBrowser("the guide's three cores commit, from the packed package", async (open) => {
   const folder = packedPackage();
   const [program] = blocksOf(readFileSync(join(root, 'docs/guide/raft-core.md'), 'utf8'));
   const input = join(folder, 'main.js');
