@@ -46,8 +46,12 @@ export default defineConfig({
     reporters: ['default', new ClosingLineReporter()],
     // Use more workers than cores, because many tests spend their time waiting for real elections and disks.
     maxWorkers: 4,
-    // Many tests give `underFaults` little time on purpose.
-    execArgv: [...engineFlags, '--disable-warning=KONTIKI_TESTED_LITTLE'],
+    // Many tests give `underFaults` little time, or a nondeterministic state machine, on purpose.
+    execArgv: [
+      ...engineFlags,
+      '--disable-warning=KONTIKI_TESTED_LITTLE',
+      '--disable-warning=KONTIKI_NONDETERMINISM',
+    ],
     // Node loads the mutated copies of the build directly. Transforming each copy would take much longer.
     server: { deps: { external: [/\/\.kontiki\/mutant-/] } },
     // `npm run coverage` runs the tests on the sources, because vitest does not measure the external build.

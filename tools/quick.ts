@@ -52,7 +52,7 @@ await runTool(definition, async ({ since }, env) => {
   // These tests do not wait, so more workers than cores would only load the modules more often.
   process.env.VITEST_MAX_WORKERS ??= String(availableParallelism());
   const steps = {
-    types: ['.', 'lab/report/viewer', 'lab/playground/page'].map((project, at) => [
+    types: ['tsconfig.check.json', 'lab/report/viewer', 'lab/playground/page'].map((project, at) => [
       tsc,
       '--project',
       project,

@@ -13,7 +13,7 @@ import { refuseInput, runTool } from '../tool.ts';
 import { killByFuzzing, runnersIn } from './fuzz-stage.ts';
 import { describeMutant, type GeneratedMutant, mutantsOf, sampleOf } from './generate.ts';
 import { formatSummary, formatVerdict, Results, type Verdict } from './results.ts';
-import { isLayerTest, killByTests, readTestFiles, writeSqlCampaign } from './test-stage.ts';
+import { isLayerTest, killByTests, readTestFiles } from './test-stage.ts';
 import { vitestIn } from './vitest.ts';
 import { Workspace } from './workspace.ts';
 
@@ -22,7 +22,7 @@ const definition = {
   description: 'Measure how many mechanically generated mutants the fuzzer and the tests kill.',
   parameters: {
     '[paths...]':
-      'mutate the files whose paths start like this (default: raft, node, host, client, coordination, level and sqlite in src)',
+      'mutate the files whose paths start like this (default: raft, node, host, client, coordination, level, sqlite and service in src)',
     '--sample <n>': { help: 'number of mutants to draw', default: '200' },
     '--seed <n>': { help: 'seed of the sample and of the fuzzer', default: '1' },
     '--runs <n>': {
@@ -47,7 +47,7 @@ Exit codes:
   130  interrupted`,
 } as const satisfies CommandDefinition;
 
-const DEFAULT_PATHS = ['raft', 'node', 'host', 'client', 'coordination', 'level', 'sqlite'].map(
+const DEFAULT_PATHS = ['raft', 'node', 'host', 'client', 'coordination', 'level', 'sqlite', 'service'].map(
   (layer) => `src/${layer}/`,
 );
 
@@ -134,12 +134,6 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
               survived: [...survived(mutant), batch],
             }),
         };
-        await killByTests(survivors(), {
-          ...tests,
-          files: writeSqlCampaign(workspace.folder, seed, Math.ceil(runs / 10)),
-          onlyRelated: false,
-          onVerdict: (mutant, { detail }) => onVerdict(mutant, { killedBy: 'fuzzer', detail }),
-        });
         const files = [...readTestFiles(workspace.folder)].filter(
           ([path]) => args.tests !== 'layers' || isLayerTest(path),
         );

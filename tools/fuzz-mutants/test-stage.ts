@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { GeneratedMutant } from './generate.ts';
 import { findCulprit, inBatches, inParallel, type Stage } from './search.ts';
@@ -18,28 +18,12 @@ export interface TestStage extends Stage {
 const NOT_UNIT_TESTS = /^test\/(lab\/(zoo|fuzz)\b|cli\/lab\/fuzzing\/|tools\/|examples\/ci\.)/;
 /** The folders that test the mutated code most directly. A kill there is cheaper to confirm than one elsewhere. */
 const FIRST_FOLDERS =
-  /^test\/(raft|node|client|host|coordination|level|sqlite|admin|common|adapters|metrics)\//;
+  /^test\/(raft|node|client|host|coordination|level|sqlite|service|admin|common|adapters|metrics)\//;
 const FILES_PER_BATCH = 20;
-const SQL_SEEDS_PER_FILE = 4;
 
 /** Whether this is one of the fast tests of the mutated layers. The others mostly run simulations or real processes. */
 export function isLayerTest(path: string): boolean {
   return FIRST_FOLDERS.test(path) && !path.endsWith('.long.test.ts');
-}
-
-/** Writes the seeded SQL campaign, which needs Vitest, into `folder` as test files. Returns their texts by path. */
-export function writeSqlCampaign(folder: string, seed: number, runs: number): Map<string, string> {
-  const seeds = Array.from({ length: runs }, (_, at) => seed * 1_000 + at);
-  const files = new Map<string, string>();
-  for (const batch of inBatches(seeds, SQL_SEEDS_PER_FILE)) {
-    const path = `test/tools/sql-seeds-${batch[0]}.test.ts`;
-    const text = `import { test } from 'vitest';
-      import { simulateSql } from '../sqlite/simulation/simulate.ts';
-      test.each([${batch}])('SQL simulation with seed %i', async (seed) => void (await simulateSql(seed, 12)));`;
-    writeFileSync(join(folder, path), text);
-    files.set(path, text);
-  }
-  return files;
 }
 
 /** Returns the text of each test file, by its path. */
