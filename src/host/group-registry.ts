@@ -132,9 +132,13 @@ export class GroupRegistry {
     return [...live, ...unregistered.filter((name) => name !== REGISTRY)];
   }
 
-  /** Whether the log that is named after the group has been taken out of use. Its record is kept for ever. */
-  wasRetired(group: GroupId): boolean {
-    return (this.#records.of(group)?.use ?? 'live') !== 'live';
+  /**
+   * Whether the host has ever removed the group. The record of the log that is named after the group shows that, and is
+   * kept for ever. A wipe or a quarantine also takes that log out of use, but marks its successor.
+   */
+  wasRemoved(group: GroupId): boolean {
+    const isRetired = (this.#records.of(group)?.use ?? 'live') !== 'live';
+    return isRetired && this.find(group)?.wasNeverRemoved !== true;
   }
 
   /** Whether any log of this storage has ever been taken out of use. */

@@ -1,5 +1,7 @@
 import type { Random } from '../platform/random.ts';
 import { type GroupId, incarnationIn } from '../raft/identity.ts';
+import { emptyConfiguration, members } from '../raft/membership/configuration.ts';
+import type { BootstrapMember } from '../raft/message.ts';
 import type { LogStorage, Storage, StorageInstance, StorageOpenRequest } from '../storage/contract.ts';
 import { QUARANTINES_MAX, StorageFailed, StorageRefused } from '../storage/errors.ts';
 import { DEFAULT_GROUP, type LogRecord, newLogName } from '../storage/log-records.ts';
@@ -12,7 +14,7 @@ import type { SharedStorage } from './shared-storage.ts';
  * (incarnation) and a new log. `before` is the record of its previous log, updated to show that it is no
  * longer in use.
  */
-interface NewIncarnation extends Pick<LogRecord, 'clusterId' | 'putAside'> {
+interface NewIncarnation extends Pick<LogRecord, 'clusterId' | 'putAside' | 'seeds'> {
   readonly before?: LogRecord;
 }
 
@@ -30,6 +32,8 @@ export class GroupStorage implements Storage {
   readonly #random: Random;
   /** Whether `open` found that the storage did not know the group. */
   #isNew = false;
+  /** The members that the log listed when it was last opened. */
+  #members: readonly BootstrapMember[] = [];
 
   constructor(shared: SharedStorage, group: GroupId, random: Random) {
     this.#shared = shared;
@@ -51,7 +55,8 @@ export class GroupStorage implements Storage {
       const mustWipe = request.forget === (known.incarnation ?? storage.identity.incarnation);
       const before: LogRecord = { ...known, use: 'gone' };
       if (mustWipe) {
-        const created = await this.#newIncarnation(instance, { clusterId: null, before });
+        const seeds = this.#members.length > 0 && { seeds: this.#members };
+        const created = await this.#newIncarnation(instance, { clusterId: null, before, ...seeds });
         this.#shared.clear(instance, [before]);
         return await this.#openLog(instance, created, { ...request, isNew: true });
       }
@@ -117,7 +122,15 @@ export class GroupStorage implements Storage {
       Buffer.from(this.#random.bytes(8)).toString('hex'),
     );
     const log = newLogName(group, this.#random);
-    const record: LogRecord = { group, log, use: 'live', incarnation, ...fields };
+    const wasNeverRemoved = before !== undefined && !instance.registry.wasRemoved(group);
+    const record: LogRecord = {
+      group,
+      log,
+      use: 'live',
+      incarnation,
+      ...fields,
+      ...(wasNeverRemoved && { wasNeverRemoved }),
+    };
     await (before === undefined ? instance.registry.append([record]) : instance.retire([before, record]));
     return record;
   }
@@ -137,6 +150,7 @@ export class GroupStorage implements Storage {
     const hasNoCluster = record.clusterId === null && !mayBeStandalone;
     instance.opened.add(record.log);
     const log = await storage.openLog(record.log, { snapshot, isNew: isNew ?? hasNoCluster });
+    this.#members = membersIn(log);
     const isStandaloneLog = record.clusterId === null && !(isEmpty(log) && snapshot === null);
     const clusterId = isStandaloneLog ? storage.identity.clusterId : record.clusterId;
     this.#shared.addSpaceListener(onSpace);
@@ -156,6 +170,11 @@ function refuseTooManyQuarantines(group: GroupId, { registry }: SharedInstance, 
       'unchanged. Check the disk. If the other members have the data, delete the logs with `host.remove`, and open the group again.',
     { cause },
   );
+}
+
+function membersIn({ recovered: { configurations, floor } }: LogStorage): BootstrapMember[] {
+  const latest = configurations.at(-1)?.configuration ?? floor.configuration ?? emptyConfiguration;
+  return members(latest).map(({ id, address }) => ({ id, address }));
 }
 
 function isEmpty({ recovered: { lastIndex, floor, hardState, damage } }: LogStorage): boolean {

@@ -13,6 +13,7 @@ import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { type Member, membersWithId } from '../raft/membership/configuration.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import { defaultRaftOptions } from '../raft/options.ts';
+import { StorageRefused } from '../storage/errors.ts';
 import { DrainMarks } from './drain-marks.ts';
 import type { GroupAnnouncer } from './group-announcer.ts';
 import type { AnyGroupOptions, RaftHostOptions } from './host-options.ts';
@@ -60,8 +61,8 @@ export class PlacedGroups {
   /**
    * Opens the stored groups, and the initial groups that this host has never removed. Only the latter get a
    * bootstrap list. Otherwise a group that has moved away from all of its initial members would be created again
-   * when they restart. A stored copy without a cluster id stays closed, because a bootstrap could count it as an
-   * empty member.
+   * when they restart. A copy without a cluster id is opened as a joiner if it replaces a wiped one. Any other stays
+   * closed, because a bootstrap could count it as an empty member.
    *
    * @throws InvalidOptions if the factory returns invalid options. Other failures affect only their group.
    */
@@ -69,12 +70,15 @@ export class PlacedGroups {
     if (this.#options.groups === undefined) return;
     const instance = await this.#host.storage();
     const startups = new Map<GroupId, Startup>();
-    for (const { group, clusterId } of instance.copies()) if (clusterId !== null) startups.set(group, {});
+    for (const { group, clusterId } of instance.copies()) {
+      const startup = clusterId === null ? this.#startupOfEmpty(group, instance) : {};
+      if (startup !== null) startups.set(group, startup);
+    }
     for (const [group, members] of this.#initial)
-      if (this.isInitial(group) && !instance.registry.wasRetired(group))
+      if (this.isInitial(group) && !instance.registry.wasRemoved(group))
         startups.set(group, { bootstrap: { members } });
     const opening = settleInSlices(this.#host.clock, [...startups], ([group, startup]) =>
-      this.#open(group, startup).catch((error: unknown) => {
+      this.#openStored(group, startup).catch((error: unknown) => {
         if (error instanceof InvalidOptions)
           throw new InvalidOptions(error.problems.map((problem) => `group ${group}: ${problem}`));
         this.#host.reportFailure(group, error);
@@ -158,6 +162,33 @@ export class PlacedGroups {
     for (const { id } of deletion.committed.voters) this.#successors.add(id);
     await this.#host.remove(group, deletion.clusterId);
     return null;
+  }
+
+  /** Release 0.3.0 recorded no seeds when it wiped a copy, so an initial member falls back on the bootstrap list. */
+  #startupOfEmpty(group: GroupId, { registry }: SharedInstance): Startup | null {
+    const initial = this.isInitial(group) ? this.#initial.get(group) : undefined;
+    return this.#asJoiner(registry.find(group)?.seeds ?? initial ?? []);
+  }
+
+  /** A node quarantines a log whose votes are lost only if its options name members that can readmit it. */
+  async #openStored(group: GroupId, startup: Startup): Promise<void> {
+    try {
+      await this.#open(group, startup);
+    } catch (error) {
+      if (!(error instanceof StorageRefused) || error.lostPromises === null) throw error;
+      const voters = error.lostPromises.configurations.flatMap((one) => one?.voters ?? []);
+      const joiner = this.#asJoiner([...(this.#initial.get(group) ?? []), ...voters]);
+      if (joiner === null) throw error;
+      await this.#open(group, joiner);
+    }
+  }
+
+  /** Returns null if there is no other member to ask, or if this host knows no address to advertise. */
+  #asJoiner(members: readonly BootstrapMember[]): Startup | null {
+    const { id, transport } = this.#options;
+    const seeds = new Map(members.map(({ id, address }) => [id, { id, address }]));
+    if (transport.listensEverywhere !== true) seeds.set(id, { id, address: transport.address });
+    return seeds.has(id) && seeds.size > 1 ? { join: { seeds: [...seeds.values()] } } : null;
   }
 
   async #isDrained(): Promise<boolean> {

@@ -97,7 +97,7 @@ export class SharedStorage {
   }
 
   /**
-   * Makes `registry.wasRetired(group)` true before the group is removed. That is needed only if its log has a
+   * Makes `registry.wasRemoved(group)` true before the group is removed. That is needed only if its log has a
    * generated name, because the record of such a log is dropped.
    */
   async rememberRemoval(group: GroupId): Promise<void> {

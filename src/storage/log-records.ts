@@ -1,6 +1,7 @@
 import type { Random } from '../platform/random.ts';
 import type { ClusterId, GroupId, Incarnation } from '../raft/identity.ts';
 import type { Index } from '../raft/log/entry.ts';
+import type { BootstrapMember } from '../raft/message.ts';
 import type { LogStorage, SnapshotMeta, SnapshotStorage, StorageInstance } from './contract.ts';
 
 /**
@@ -44,6 +45,10 @@ export interface LogRecord {
    * and why it was set aside.
    */
   readonly putAside?: { readonly log: GroupId; readonly why: string };
+  /** Present if the group's earlier logs were only ever wiped or quarantined, so the host has never removed the group. */
+  readonly wasNeverRemoved?: true;
+  /** Present if this log replaced a wiped one that had a configuration: the members that can readmit the replica. */
+  readonly seeds?: readonly BootstrapMember[];
   /** Present only in the record that says whether the host has been drained (host/drain-marks.ts). */
   readonly isDrained?: boolean;
 }

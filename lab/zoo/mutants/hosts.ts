@@ -72,8 +72,8 @@ export const hostMutants: readonly Mutant[] = [
     file: 'src/host/group-storage.js',
     edits: [
       {
-        find: "{ group, log, use: 'live', incarnation, ",
-        plant: "{ group, log, use: 'live', incarnation: null, ",
+        find: '...fields,',
+        plant: '...fields, incarnation: null,',
       },
     ],
   },

@@ -26,7 +26,7 @@ export const placementMutants: readonly Mutant[] = [
     name: 'moved-group-is-bootstrapped-again',
     description: 'A host that restarts bootstraps an initial group that has moved to other hosts.',
     file: 'src/host/placed-groups.js',
-    edits: [{ find: '!instance.registry.wasRetired(group)', plant: 'true' }],
+    edits: [{ find: '!instance.registry.wasRemoved(group)', plant: 'true' }],
   },
   {
     ...common,

@@ -6,7 +6,7 @@ import { envelopeOf } from '../../raft/context.ts';
 import { type ClusterId, type NodeId, sameMember } from '../../raft/identity.ts';
 import { logIsEmpty } from '../../raft/membership/bootstrap.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
-import { members } from '../../raft/membership/configuration.ts';
+import { members, SERVICE_MEMBER } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { BootstrapQuery, Envelope, JoinAnswer, JoinRequest, Message } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
@@ -78,7 +78,7 @@ export class ClusterStartup implements BootService {
           this.diagnostics.peers.onJoinAnswer(from, answer);
           actions.emit('joining', { from, answer, leader });
         },
-        retired: () => actions.stop(Retired.replaced(boot.self)),
+        retired: () => this.#onRetired(),
         bootRolledBack: (coordinator) => {
           const { clusterId } = boot.core.state;
           if (coordinator !== null && clusterId !== null) settings.releasedBy.set(clusterId, coordinator);
@@ -213,6 +213,17 @@ export class ClusterStartup implements BootService {
    */
   #isFalseRelease({ answer, leader }: JoinAnswer): boolean {
     return answer === 'boot-went-back' && leader === null && this.#isReplacement() && this.#logIsEmpty();
+  }
+
+  /**
+   * A replaced server usually stops for good: it may be an old machine that runs beside its successor, and with a new
+   * incarnation it would take the membership back whenever that successor is down. Each id of a service has one endpoint,
+   * so its member is the successor itself, on an old copy of its volume. Nothing is lost by the wipe, because only a leader
+   * with a quorum gives this answer, and only once the replacement is committed.
+   */
+  #onRetired(): void {
+    if (this.#settings.metadata[SERVICE_MEMBER] === 'true') this.#actions.wipeAndReopen();
+    else this.#actions.stop(Retired.replaced(this.#boot.self));
   }
 
   #onQuery(envelope: Envelope, query: BootstrapQuery): void {
