@@ -166,4 +166,12 @@ export const replicationMutants: readonly Mutant[] = [
       },
     ],
   },
+  {
+    name: 'repeated-boot-goes-unnoticed',
+    description:
+      'A leader repeats one rejected append for ever, because a restored directory has the boot number that it knows.',
+    source: 'Kontiki 0.3.0',
+    file: 'src/raft/replication/heartbeats.js',
+    edits: [{ find: 'detectRepeatedBoot(state, progress, from.boot, message);', plant: '' }],
+  },
 ];

@@ -11,6 +11,7 @@ import { holdOffEnd } from '../reads/lease.ts';
 import type { RaftState } from '../state.ts';
 import { progressOf } from './progress.ts';
 import { onAcknowledged } from './replication.ts';
+import { detectRepeatedBoot } from './rollback-detection.ts';
 import { onTransferRound } from './snapshot-transfer.ts';
 
 /**
@@ -65,6 +66,7 @@ export function handleHeartbeatResponse(context: Context, from: ReplicaId, messa
   if (message.round <= progress.answeredRound) return;
 
   progress.answeredRound = message.round;
+  detectRepeatedBoot(state, progress, from.boot, message);
   progress.nearlyFull = message.nearlyFull ?? false;
   const sentAt = roundSentAt(state, message.round);
   if (sentAt !== null) {

@@ -37,6 +37,11 @@ export interface Progress {
    */
   earlierMatchIndex: Index;
   /**
+   * Set while the peer's heartbeat responses report less than `matchIndex`: that index and the latest round, at the time
+   * of the first such response. See `detectRepeatedBoot`.
+   */
+  regression?: { readonly matchIndex: Index; readonly round: number } | undefined;
+  /**
    * The index of the next entry to send. It advances optimistically in `replicate` mode, and is the index
    * after the snapshot in `snapshot` mode.
    */
@@ -223,6 +228,7 @@ export function restartProgress(progress: Progress, boot: number, nextIndex: Ind
   progress.boot = boot;
   progress.earlierMatchIndex = Math.max(progress.earlierMatchIndex, progress.matchIndex);
   progress.matchIndex = 0;
+  if (progress.regression !== undefined) progress.regression = undefined;
   progress.recoveringAt = null;
   progress.stamped = null;
   progress.provenFreshness = null;

@@ -2,11 +2,11 @@ import type { Context } from '../context.ts';
 import { send } from '../context.ts';
 import type { ReplicaId } from '../identity.ts';
 import { leaderContact } from '../membership/membership.ts';
-import type { AppendRejected, RaftMessage } from '../message.ts';
+import type { AppendRejected, HeartbeatResponse, RaftMessage } from '../message.ts';
 import type { RaftState } from '../state.ts';
 import { knownBoot } from './boots.ts';
 import { isSilent } from './presence.ts';
-import type { Progress } from './progress.ts';
+import { type Progress, restartProgress } from './progress.ts';
 
 /**
  * Lets the leader detect that a peer's data directory was copied or restored from an older backup
@@ -25,6 +25,28 @@ export function isBootRolledBack(state: RaftState, from: ReplicaId, message: Raf
   const known = knownBoot(state, from);
   if (known === null || from.boot >= known.boot) return false;
   return message.term === state.hardState.term && message.round > known.sinceRound && isSilent(state, from);
+}
+
+/**
+ * Treats a peer as restarted if it has forgotten its acknowledgements without changing its boot number. That happens when
+ * a directory is copied, opened once more, and then replaced by the copy, whose next boot has the same number. The leader
+ * never probes below `matchIndex`, so it would otherwise repeat one rejected append for ever.
+ *
+ * Within one term and boot, a follower's `verifiedIndex` never decreases. One low response may just have been overtaken,
+ * but a response to a heartbeat that was sent after the acknowledgement had arrived must come from another process.
+ * `hasLostAcknowledgedEntries` then decides whether that process lacks anything.
+ */
+export function detectRepeatedBoot(
+  state: RaftState,
+  progress: Progress,
+  boot: number,
+  { round, verifiedIndex }: HeartbeatResponse,
+): void {
+  const { regression, matchIndex } = progress;
+  if (regression === undefined) {
+    if (verifiedIndex < matchIndex) progress.regression = { matchIndex, round: state.lastRound };
+  } else if (verifiedIndex >= regression.matchIndex) progress.regression = undefined;
+  else if (round > regression.round) restartProgress(progress, boot, state.log.lastIndex + 1);
 }
 
 /**

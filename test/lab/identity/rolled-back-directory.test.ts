@@ -44,3 +44,19 @@ it.each(seeds)(
     await world.end();
   },
 );
+
+it('a rollback is detected although the copy opens with the boot number that the leader knows', async () => {
+  const world = await new IdentityWorld(1).begin();
+  const disk = world.cluster.machine('n2').copyDisk();
+  world.cluster.restartIfAlive('n2');
+  await world.for(1_000);
+
+  world.cluster.rollBack('n2', disk);
+  world.cluster.restart('n2');
+  await world.until('n2 learns of the rollback', () => world.answersTo('n2').includes('boot-went-back'));
+  await world.for(500);
+  world.cluster.restartIfAlive('n2');
+  await world.for(5_000);
+  expect(world.listedIncarnation('n2')).toBe(world.status('n2').incarnation);
+  await world.end();
+});
