@@ -28,7 +28,8 @@ export interface Feature extends SimulatedFeature, ProcessFeature {
   generateLast?(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument;
   /**
    * Whether a generated scenario has the feature. The fuzzer then combines it with every other such feature, and
-   * counts each pair as a situation. To get the feature, it calls the generator until this returns true.
+   * counts a pair in the runs that reach one of the `situations` of each. To get
+   * the feature, it calls the generator until this returns true.
    */
   isUsed?(document: ScenarioDocument): boolean;
   /** The feature without which a scenario cannot have this one. */

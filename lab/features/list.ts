@@ -2,6 +2,7 @@ import { withMemoryBounds } from '../generators/generate-limits.ts';
 import { adminFeature, callsFeature } from './calls/feature.ts';
 import type { Feature } from './contract.ts';
 import { coordinationFeature } from './coordination/feature.ts';
+import { modelFeature } from './coordination/model/feature.ts';
 import { drillsFeature } from './drills/feature.ts';
 import { failoverFeature } from './failover/feature.ts';
 import { hostsFeature } from './hosts/feature.ts';
@@ -15,6 +16,7 @@ import { damageFeature, divergenceFeature, limitsFeature, standardFeatures } fro
 import { tcpFeature } from './tcp/feature.ts';
 import { telemetryFeature } from './telemetry/feature.ts';
 import { hookFeatures, upgradesFeature } from './upgrades/feature.ts';
+import { volumesFeature } from './volumes/feature.ts';
 
 /**
  * The features of the lab. Their settings are listed, and their generators and hooks are called, in this order. A
@@ -24,6 +26,7 @@ export const features: readonly Feature[] = [
   ...standardFeatures,
   hostsFeature,
   damageFeature,
+  volumesFeature,
   callsFeature,
   limitsFeature,
   tcpFeature,
@@ -35,6 +38,7 @@ export const features: readonly Feature[] = [
   { name: 'memory bounds', generate: withMemoryBounds },
   coordinationFeature,
   jobsFeature,
+  modelFeature,
   failoverFeature,
   adminFeature,
   longQueriesFeature,

@@ -80,6 +80,7 @@ export const standardFeatures: readonly Feature[] = [
     isUsed: ({ workload }) => 'sessions' in workload,
     situations: {
       'src/node/sessions/session-table.js': {
+        'a command is applied in a session': '#command(index, record) {',
         'a retry gets the stored result': 'this.#counts.repeated += 1;',
         'a retry finds its result dropped': 'if (bytes === null)',
         'a command finds its session gone': [
@@ -97,6 +98,7 @@ export const standardFeatures: readonly Feature[] = [
     isUsed: ({ workload }) => workload.reads === 'lease',
     situations: {
       'src/raft/reads/read-index.js': {
+        'a lease serves a read': ['const waiting = [];', 'byLease'],
         'a lease read finds no valid lease': [
           'const waiting = [];',
           '!byLease && state.reads.some(({ lease }) => lease)',
@@ -119,6 +121,7 @@ export const standardFeatures: readonly Feature[] = [
     aim: atMembership,
     situations: {
       'src/raft/membership/active-change.js': {
+        'a requested change takes a step': ['function enterPhase(', '!change.automatic'],
         'a new leader completes a joint change': 'else if (mayAppend)',
         'a change is aborted halfway': 'const old = isJoint(configuration)',
         'a leader commits its own removal': 'if (!isMember(configuration, state.self))',
@@ -143,6 +146,9 @@ export const standardFeatures: readonly Feature[] = [
     focusPerMille: 15,
     aim: atClients,
     situations: {
+      'src/client/client-call.js': {
+        'a call succeeds': 'onSucceeded(value) {',
+      },
       'src/client/managed-session.js': {
         'a retry of unknown outcome finds its session gone': [
           'if (gone === null || this.outcomeUnknown)',
@@ -170,6 +176,9 @@ export const damageFeature: Feature = {
   focusPerMille: 30,
   aim: atDamage,
   situations: {
+    'lab/world/cluster.js': {
+      'stored data is damaged': "kind: 'rotted'",
+    },
     'src/node/storage/repairer.js': {
       'a peer supplies lost entries': 'if (bytes <= this.#writableBytes())',
       'a peer lacks the lost entries': 'if (!answer.held)',

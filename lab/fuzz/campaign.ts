@@ -33,7 +33,7 @@ export interface Progress {
   /** The number of faults in the scenarios, and how many of them found no trigger or no target. */
   readonly planned: number;
   readonly missed: number;
-  /** The number of runs that reached each situation. Those in the code are counted only if the pool has their probes. */
+  /** The number of runs that reached each situation. They are counted only if the pool has the probes. */
   readonly situations: ReadonlyMap<string, number>;
   /**
    * The violations found, one per distinct kind. The key comes from `bucketOf`: the checker's name and the
@@ -94,7 +94,8 @@ export async function runCampaign(options: CampaignOptions): Promise<Progress> {
       for (const kind of outcome.injected) injected.set(kind, (injected.get(kind) ?? 0) + 1);
       progress.planned += request.scenario.timeline.length;
       progress.missed += outcome.missed ?? 0;
-      for (const name of [...(outcome.situations ?? []), ...pairsIn(candidate.document)]) {
+      const reached = outcome.situations ?? [];
+      for (const name of [...reached, ...pairsIn(candidate.document, reached)]) {
         const times = situations.get(name);
         if (times !== undefined) situations.set(name, times + 1);
       }

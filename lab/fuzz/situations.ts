@@ -40,8 +40,11 @@ function pairsOf(some: readonly Feature[]): string[] {
   );
 }
 
-export const pairsIn = (document: ScenarioDocument): string[] =>
-  pairsOf(optionalFeatures.filter((one) => one.isUsed?.(document)));
+/** Returns the pairs of a scenario's features that both acted in its run, as the situations that it `reached` show. */
+export function pairsIn(document: ScenarioDocument, reached: readonly string[]): string[] {
+  const hasActed = ({ name }: Feature): boolean => reached.some((one) => one.startsWith(`${name}: `));
+  return pairsOf(optionalFeatures.filter((one) => one.isUsed?.(document) && hasActed(one)));
+}
 
 /** Returns the names of all situations, or of those in the code of one feature. */
 export function situationsOf(focus?: Feature): string[] {

@@ -34,7 +34,7 @@ const RESTART_WITHIN_S = 4;
  * meet. The restrictions are:
  *
  * - At most one server is lost, once, and only in a cluster of three or more. A server is lost when its disk
- *   is wiped or corrupted, or when it moves to a new address. A moved server is unreachable until it contacts
+ *   is wiped, rolled back or corrupted, or when it moves to a new address. A moved server is unreachable until it contacts
  *   a leader, which it must find among the members that it knows. Bit rot that names its replicas may instead
  *   hit a minority of them, any number of times.
  * - An `unmount` may take the directories of any number of servers, once. The members then stay the same, no group is
@@ -153,7 +153,7 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
 }
 
 /**
- * Whether a fault makes the cluster lose a server, rather than just interrupting it: its disk is wiped or
+ * Whether a fault makes the cluster lose a server, rather than just interrupting it: its disk is wiped, rolled back or
  * corrupted, a group is removed from it or takes its vote away, or it restarts at an address that its peers do
  * not know.
  */
@@ -161,6 +161,7 @@ export function losesServer(fault: Settings): boolean {
   const losesData = has(fault.disk, 'rot') && !isRedundant(Object(fault.disk).rot);
   return (
     'wipe' in fault ||
+    'old-volume' in fault ||
     losesData ||
     has(fault.crash, 'moves') ||
     isGroupFault(fault, 'remove', 'leave', 'demote')

@@ -63,7 +63,7 @@ function generateSnapshots(
 }
 
 /** Generates bit rot on one replica, and usually a fault that makes the replica read the damaged data. */
-function generateDamage(random: SimulatedRandom, on: string, duration: number): StepDocument[] {
+export function generateDamage(random: SimulatedRandom, on: string, duration: number): StepDocument[] {
   const at = random.integer(500, duration * 1_000 - 2_000);
   const [rot, extents] = pick(random, damages);
   const damage = { at, fault: { disk: { on, rot, places: pick(random, extents) } } };

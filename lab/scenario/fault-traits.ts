@@ -22,7 +22,7 @@ export function whyEndsByItself(fault: Fault): string | null {
 /** The faults that a feature of the lab injects. */
 export type FeatureFault = Extract<
   Fault,
-  { readonly kind: 'group' | 'drill' | 'upgrade' | 'consistency' | 'deploy' | 'writer' }
+  { readonly kind: 'group' | 'drill' | 'upgrade' | 'consistency' | 'deploy' | 'writer' | 'old-volume' }
 >;
 
 /** Returns the start of the fault's description in a report. The affected replicas follow it. */
@@ -30,6 +30,7 @@ export function describeFeatureFault(fault: FeatureFault): string {
   if (fault.kind === 'group') return `group ${fault.action}: ${fault.group} on`;
   if (fault.kind === 'drill') return `drill ${fault.action}:`;
   if (fault.kind === 'writer') return `writer: ${fault.action} on`;
+  if (fault.kind === 'old-volume') return 'old volume:';
   if (fault.kind === 'deploy') return `deploy: migrations [${fault.migrations.join(', ')}] on`;
   return `${fault.action}:${fault.kind === 'upgrade' ? ` version ${fault.version}` : ''} on`;
 }

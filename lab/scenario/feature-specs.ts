@@ -88,6 +88,10 @@ export interface CoordinationSpec {
   readonly entryWorkMax?: number;
   readonly valueBytes: number;
   readonly bulkWriters: number;
+  /** The share of answers that are lost or late. */
+  readonly unreliablePerMille?: number;
+  /** Present if the participants compare their calls with a model. */
+  readonly model?: { readonly large: boolean };
   readonly jobs?: number;
 }
 

@@ -329,6 +329,7 @@ export type Fault =
   /** Takes data from the selected replicas, on which the offline tools run at the end. */
   | ({ readonly kind: 'drill'; readonly on: Selector } & Drill)
   /** Closes the selected instances of the service, and starts a release on them. */
+  | { readonly kind: 'old-volume'; readonly on: Selector; readonly again: boolean }
   | ({ readonly kind: 'deploy'; readonly on: Selector; readonly losesDatabase: boolean } & ServiceRelease)
   /** Kills the SQL writers of the selected instances, at once or at the time limit of their next trial. */
   | { readonly kind: 'writer'; readonly on: Selector; readonly action: 'kill' | 'fail-trial' }

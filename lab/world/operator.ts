@@ -30,7 +30,11 @@ export interface OperatedCluster {
   /** Returns this replica's current configuration and commit index, or null if it is down. */
   localConfiguration(
     replica: NodeId,
-  ): { readonly configuration: Configuration; readonly commitIndex: Index } | null;
+  ): {
+    readonly configuration: Configuration;
+    readonly commitIndex: Index;
+    readonly appliedIndex?: Index;
+  } | null;
   /**
    * Returns the leader's committed configuration, or null if there is no leader or a membership change is in
    * progress.
@@ -64,6 +68,8 @@ const RETRY_DELAY_MS = 100;
  * is gone and retrying.
  */
 const RESPONSE_TIMEOUT_MS = 5_000;
+/** How long a running leader may take to answer a request whose change it has completed. */
+const ANSWER_WITHIN_MS = 2_000;
 
 /**
  * The reasons for refusing a membership change that are temporary and worth a retry: leadership has changed
@@ -202,10 +208,28 @@ export class Operator {
         retry(refusal);
       },
     );
+    // After the timeout, the retry would find the change applied, and so hide that this request was never answered.
+    const isAnswerOwed = (): boolean => this.#attempt === attempt && this.#hasCompleted(leader, change);
+    schedule(ANSWER_WITHIN_MS, 'the operator looks at the leader', () => {
+      if (!isAnswerOwed()) return;
+      schedule(ANSWER_WITHIN_MS, 'the operator expects an answer', () => {
+        if (isAnswerOwed()) reportWrongAnswer(`${leader} completed the change without answering`);
+      });
+    });
     schedule(RESPONSE_TIMEOUT_MS, 'the operator waits no longer', () => {
       if (this.#attempt === attempt) this.#mayBeApplied = true;
       retry(`${leader} did not answer`);
     });
+  }
+
+  #hasCompleted(leader: NodeId, change: ResolvedChange): boolean {
+    const { cluster } = this.#options;
+    const known = cluster.leader() === leader ? cluster.localConfiguration(leader) : null;
+    return (
+      known !== null &&
+      isApplied(change, known.configuration) &&
+      indexOf(known.configuration) <= (known.appliedIndex ?? 0)
+    );
   }
 
   #isExpectedRefusal(error: unknown): boolean {

@@ -315,12 +315,12 @@ export class ScenarioRun<AnyStage extends Stage> {
 
   /** Returns the verdicts on the properties that have no `Checker`. */
   #judgeExpectations(): CheckerResult[] {
-    const { features, violation } = this.stage;
+    const { features, examined, violation } = this.stage;
     // A property that depends on a fault was tested only if that fault took effect.
-    const tested = expectationsOf({ ...this.#scenario, timeline: this.#timeline.effectiveSteps }, features);
+    const tested = expectationsOf({ ...this.#scenario, timeline: this.#timeline.effectiveSteps }, []);
     const isChecked = (name: string): boolean =>
       this.#isComplete &&
-      tested.some((one) => one.name === name) &&
+      (examined?.has(name) === true || tested.some((one) => one.name === name)) &&
       this.#monitors.some((monitor) => !monitor.hasSkipped(name));
     return expectationsOf(this.#scenario, features).map((one) => ({
       ...one,

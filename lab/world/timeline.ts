@@ -284,9 +284,9 @@ export class Timeline {
     const { heal, step } = injected;
     if (heal === null) return;
     injected.heal = null;
-    // Later effects belong to other faults.
+    // Later effects belong to other faults. Only an old volume takes effect after its step has ended.
     const why = injected.whyNoEffect();
-    injected.whyNoEffect = () => why;
+    if (step.fault.kind !== 'old-volume') injected.whyNoEffect = () => why;
     const { on, atMs } = injected.injection;
     const { world, onMissed, nowMs } = this.#options;
     if (needsProcess(step.fault) && !on.some((id) => world.machine(id).livedSince(atMs))) {

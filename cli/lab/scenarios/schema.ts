@@ -43,6 +43,7 @@ const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
   suspend: 'leader',
   wipe: '{on: one follower, joins: true}',
   unmount: 'all',
+  'old-volume': '{on: n2}',
   'state-machine': '{on: leader, latency: 50ms}',
   'transfer-leadership': 'one follower',
   membership: '{add: n4, remove: leader}',

@@ -30,6 +30,7 @@ export async function stepDown(caller: Caller): Promise<void> {
       caller.disruptedAtMs.push(caller.nowMs);
     } finally {
       const after = node.status();
+      caller.examines('outcome-is-true', 'only-what-was-asked');
       const call = `stepDown() on ${replica} ${isRefused ? 'was refused' : 'returned'}`;
       if (isRefused ? after.role !== before.role : before.role !== 'leader' || after.role === 'leader')
         caller.report('outcome-is-true', `${call}, and its role went from ${before.role} to ${after.role}`);
@@ -53,6 +54,7 @@ export async function transfer(caller: Caller): Promise<void> {
   await caller.call(replica, contract, async (node) => {
     if (node.status().role === 'leader') caller.disruptedAtMs.push(caller.nowMs);
     const { id } = await node.transferLeadership(to, options);
+    caller.examines('outcome-is-true');
     if (id === replica || (to !== null && id !== to))
       caller.report('outcome-is-true', `transferLeadership(${to}) on ${replica} resolved with ${id}`);
   });
@@ -75,6 +77,7 @@ export async function abortChange(caller: Caller): Promise<void> {
       const { voters, outgoing } = node.status().configuration;
       const after = await node.abortMembershipChange({ timeoutMs });
       const [was, is] = [outgoing.length > 0 ? outgoing : voters, after.voters].map(identities);
+      caller.examines('only-what-was-asked');
       if (was === is && after.outgoing.length === 0) return;
       const message = `abortMembershipChange() on ${replica} resolved with ${describe(after)}, but the voters before the change were ${was}`;
       caller.report('only-what-was-asked', message);
@@ -115,6 +118,7 @@ export async function updateMember(caller: Caller): Promise<void> {
       const isOutdated = caller.chance(150);
       const expected = isOutdated ? '0.0' : before.id;
       const after = await node.changeMembership({ update: [update] }, { timeoutMs, expected });
+      caller.examines('outcome-is-true', 'only-what-was-asked');
       const call = `the update ${JSON.stringify(update)} on ${replica}`;
       if (isOutdated)
         caller.report('outcome-is-true', `${call} succeeded, although it expected configuration ${expected}`);

@@ -30,6 +30,7 @@ export interface CallerOptions {
   readonly connect: (client: number) => ExternalClient;
   readonly group: GroupId;
   readonly platformOf: (client: number) => ClientPlatform;
+  readonly examined: Set<string>;
   readonly found: (violation: Violation) => void;
 }
 
@@ -111,6 +112,11 @@ export class Caller {
     return new Promise((resolve) => this.options.clock.setTimer(ms, resolve));
   }
 
+  /** Records that these properties have had something to judge. */
+  examines(...properties: readonly CallProperty[]): void {
+    for (const property of properties) this.options.examined.add(property);
+  }
+
   report(checker: CallProperty, message: string): void {
     this.options.found({ checker, message, atMs: this.nowMs });
   }
@@ -181,6 +187,7 @@ export class Caller {
     const operation = history.call(clients.newClientNumber(), call, this.nowMs);
     const ending = await make();
     if ('value' in ending) {
+      this.examines('outcome-is-true');
       history.ok(operation, ending.value, this.nowMs);
       return true;
     }
@@ -203,6 +210,7 @@ export class Caller {
   }
 
   async #documented<T>(name: string, { errors }: Contract, make: () => Promise<T>): Promise<T> {
+    this.examines('requests-end');
     try {
       return await make();
     } catch (error) {

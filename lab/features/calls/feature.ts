@@ -14,6 +14,9 @@ export const callsFeature: Feature = {
   generate: withCalls,
   isUsed: ({ workload }) => 'calls' in workload,
   situations: {
+    'lab/features/calls/caller.js': {
+      'a call reaches a replica or a client': "this.examines('requests-end');",
+    },
     'src/node/requests/proposal-queue.js': {
       'proposals that wait and that fail are refused together': [
         'const noLeader = error',
@@ -40,7 +43,7 @@ export const callsFeature: Feature = {
   notOnProcesses: ({ workload }) => ({
     'the calls of `workload.calls`: they are not made': workload.calls !== undefined,
   }),
-  simulate({ scenario, simulation, cluster, runUntil }) {
+  simulate({ scenario, simulation, cluster, examined, runUntil }) {
     if (scenario.workload.calls === undefined) return undefined;
     const { admin } = scenario.workload.calls;
     let first: ApiCalls | undefined;
@@ -60,6 +63,7 @@ export const callsFeature: Feature = {
           connect: (client) => group.connect(client),
           group: group.name,
           platformOf: (client) => group.platformOf(client),
+          examined,
           found: (violation) => group.found(violation),
         });
         if (group.name === firstGroup) {
@@ -86,6 +90,9 @@ export const adminFeature: Feature = {
   isUsed: ({ workload }) => 'admin' in Object(workload.calls),
   needs: 'calls',
   situations: {
+    'lab/features/calls/caller.js': {
+      'a call of the admin API is made': ["this.examines('requests-end');", "name.startsWith('admin.')"],
+    },
     'src/client/admin/targets.js': {
       'the endpoints lead to different clusters': ['const found = targets.map(', 'targets.length > 1'],
     },

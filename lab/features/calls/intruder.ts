@@ -25,11 +25,15 @@ export function serveAdminOn(transport: Transport): { readonly serveAdmin: Serve
   return { serveAdmin: { insecure: true } };
 }
 
-/** Calls an operation on the first member without the admin right. Returns what that revealed, or null. */
+/**
+ * Calls an operation on the first member without the admin right. Returns what that revealed, or null.
+ * `onRefused` is called if the member refused the call, which may otherwise have been lost.
+ */
 export async function intrude(
   options: AdminOptions,
   operation: string,
   timeoutMs: number,
+  onRefused: () => void,
 ): Promise<string | null> {
   const settings = clientSettings(options);
   const dial: Dial = (to, _hello, owner) => settings.dial(to, { group: INTRUDER_CHANNEL }, owner);
@@ -45,6 +49,7 @@ export async function intrude(
   } catch (error) {
     if (values > 0) return `${values} messages`;
     const isRefusal = error instanceof AdminRefused && error.reason === 'not-admin';
+    if (isRefusal) onRefused();
     const isLost = error instanceof AdminFailed && error.reason !== 'operation-failed';
     return isRefusal || isLost ? null : `the error ${error}`;
   } finally {

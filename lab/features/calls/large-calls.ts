@@ -6,10 +6,10 @@ import type { Caller } from './caller.ts';
 import { readErrors, sessionErrors } from './request-calls.ts';
 
 /**
- * The transport sends payloads above 16 KiB as separate pieces. The two larger sizes exceed the small
+ * The transport sends payloads above 16 KiB as separate pieces. The two largest sizes exceed the small
  * `commandBytesMax` and `frameBytesMax` that the fuzzer sets.
  */
-const sizes = [17_000, 17_000, 17_000, 32_000, 40_000, 100_000];
+const sizes = [16_000, 16_300, 16_384, 17_000, 17_000, 32_000, 40_000, 100_000];
 /** Large calls are rare, so that they do not saturate the network. */
 const LARGE_PER_MILLE = 400;
 
@@ -61,6 +61,7 @@ export async function awaitLargeAnswer(caller: Caller): Promise<void> {
   const contract = { name: 'a large read', errors: readErrors };
   for (;;) {
     const ending = await caller.callClient(contract, () => client.read(query, { timeoutMs: ATTEMPT_MS }));
+    caller.examines('serves-own-callers');
     if ('value' in ending) break;
     if (caller.nowMs >= endsAtMs) {
       const message = `no large answer reached a client within ${withinMs} ms after the faults: ${ending.error}`;

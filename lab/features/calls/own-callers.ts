@@ -42,6 +42,7 @@ export class OwnCallers {
     const kind = caller.pick(['read', 'write'] as const);
     const duty = this.#dutyOf(replica);
     if (duty === null || this.#probed.has(replica) || !isServiceExpected(caller.options.scenario)) return;
+    caller.examines('serves-own-callers');
     this.#probed.add(replica);
     const sinceMs = caller.nowMs;
     let isOwed = true;

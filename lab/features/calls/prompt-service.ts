@@ -112,6 +112,7 @@ async function promptly(caller: Caller, what: string, attempt: () => Promise<unk
   const { cluster, expect } = caller.options.scenario;
   const withinMs = Math.max(cluster.heartbeatMs / 2, PROMPT_MS_MIN);
   const endsAtMs = caller.nowMs + expect.recoveryWithinMs;
+  caller.examines('serves-promptly');
   let last = '';
   while (caller.nowMs < endsAtMs) {
     const beganAtMs = caller.nowMs;

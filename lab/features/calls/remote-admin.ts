@@ -112,6 +112,7 @@ export class RemoteAdmin implements RemoteOperator {
     // A backup has no time limit once it has begun.
     const ending = await this.#make('backup', [BackupFailed, ReadFailed, Closed], read, {});
     if ('error' in ending || ending.value === null) return;
+    this.#caller.examines('outcome-is-true');
     const problem = await problemInBackup(caller, ending.value, indexMin).catch(String);
     if (problem !== null)
       caller.report(
@@ -132,6 +133,7 @@ export class RemoteAdmin implements RemoteOperator {
       admin.changeMembership(change, { expected: configuration.id, timeoutMs: TIMEOUT_MS }),
     );
     if ('value' in ending) {
+      this.#caller.examines('outcome-is-true');
       if (!marksIn(ending.value).includes(mark))
         caller.report(
           'outcome-is-true',
@@ -175,7 +177,9 @@ export class RemoteAdmin implements RemoteOperator {
 
   async #intrude(): Promise<void> {
     const operation = this.#caller.pick(OPERATIONS);
-    const revealed = await intrude(this.#options(), operation, TIMEOUT_MS);
+    const revealed = await intrude(this.#options(), operation, TIMEOUT_MS, () =>
+      this.#caller.examines('admin-right'),
+    );
     if (revealed !== null)
       this.#caller.report(
         'admin-right',

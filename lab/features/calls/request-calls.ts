@@ -82,6 +82,7 @@ export async function localRead(caller: Caller): Promise<void> {
       { ...options, consistency: 'local', maxStalenessMs },
     );
     const found = answer.kind === 'read' ? caller.states.find(key, answer.value) : null;
+    caller.examines('outcome-is-true');
     const report = (problem: string): void =>
       caller.report(
         'outcome-is-true',

@@ -77,6 +77,7 @@ export async function setUp(caller: Caller): Promise<void> {
 }
 
 function checkDiagnosis(caller: Caller, node: KvNode, expected: string, innocent: NodeId | null): void {
+  caller.examines('names-the-cause');
   const text = node.status().notReady ?? 'that it is ready';
   if (!new RegExp(expected).test(text) || (innocent !== null && text.includes(innocent)))
     caller.report(
@@ -100,6 +101,7 @@ async function misdirectClient(caller: Caller, side: SideCluster): Promise<void>
   // A host may still open the group, so it gives no final refusal.
   const reasons = ['not-served', 'timed-out'];
   const reason = await reasonOf(client.read({ kind: 'read', key: '' }, { timeoutMs: 500 }));
+  caller.examines('names-the-cause');
   if (!reasons.includes(reason))
     caller.report('names-the-cause', `a client of a missing group got: ${reason}`);
   await client.close();
@@ -122,6 +124,7 @@ async function replaceCluster(caller: Caller, side: SideCluster): Promise<void> 
     const follows = whenClusterChanges === 'follow';
     const isRight =
       reason === (follows ? 'success' : 'cluster-changed') && follows !== (client.clusterId === clusterId);
+    caller.examines('names-the-cause');
     if (!isRight || tookMs > FAILS_WITHIN_MS)
       caller.report(
         'names-the-cause',

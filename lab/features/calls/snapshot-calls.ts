@@ -24,6 +24,7 @@ export async function snapshot(caller: Caller): Promise<void> {
     const after = node.status();
     // Reopening a damaged storage can take the state machine back to an older snapshot.
     if (before.state !== 'running' || after.state !== 'running' || after.boot !== before.boot) return;
+    caller.examines('outcome-is-true');
     const storedIndex = after.snapshot?.index ?? 0;
     if (index >= before.appliedIndex && index <= storedIndex) return;
     const message = `snapshot() on ${replica} resolved with entry ${index}, but the replica had applied entry ${before.appliedIndex} before the call, and its latest snapshot is at entry ${storedIndex}`;
@@ -57,6 +58,7 @@ export async function backup(caller: Caller): Promise<void> {
     if ('error' in next || isAbandoned) return;
     step = next.value;
   }
+  caller.examines('outcome-is-true');
   const problem = await problemInBackup(caller, Buffer.concat(chunks), before.appliedIndex).catch(String);
   if (problem !== null) caller.report('outcome-is-true', `the backup of ${replica} is wrong: ${problem}`);
 }

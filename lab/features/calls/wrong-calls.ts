@@ -103,6 +103,7 @@ export async function misuse(caller: Caller): Promise<void> {
         () => 'was accepted',
         (error: unknown) => error,
       );
+      caller.examines('only-what-was-asked', 'names-the-cause');
       const call = `${name} with the invalid ${key} ${JSON.stringify(wrong[key])}`;
       if (node.status().lastIndex !== lastIndex)
         caller.report('only-what-was-asked', `${call} changed the log`);

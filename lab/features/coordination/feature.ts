@@ -33,6 +33,7 @@ export const coordinationFeature: Feature = {
       'a grant is postponed to a later entry': 'if (this.#budget.left === 0)',
     },
     'src/coordination/machine/transaction.js': {
+      'a key is put': 'const before = keys.put(key, value, lease);',
       'a transaction is refused after it has written': [
         'keys.rollBack();\n        throw error;\n    }\n    keys.commit(meta);\n    return [',
         'keys.uncommittedChanges > 0',

@@ -25,6 +25,7 @@ export function withCoordination(random: SimulatedRandom, document: ScenarioDocu
     ...(hasRoom && random.chance(500) ? { 'value-size': '64KiB' } : {}),
     ...(random.chance(200) ? { 'watchers-max': random.integer(1, 3) } : {}),
     ...(random.chance(400) ? { 'entry-work-max': random.integer(1, 3) } : {}),
+    ...(random.stream('answers').chance(400) ? { 'unreliable-answers': '3%' } : {}),
   };
   const hasSmallLimits = /"(uncommitted|pending-requests|pendingRequestsMax|sessionWindow)"/.test(
     JSON.stringify(document),

@@ -5,6 +5,7 @@ import type { Random } from '../../../src/platform/random.ts';
 import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
 import { PausableThread } from './pausable-thread.ts';
 import type { Recorder } from './records.ts';
+import { makeAnswersUnreliable } from './unreliable-answers.ts';
 
 export interface ParticipantOptions {
   /** A name that no other participant of the run has. */
@@ -58,6 +59,7 @@ export class Participant {
       }
       return answer;
     };
+    makeAnswersUnreliable(connected, spec, this.thread, random);
     this.coordinator = new Coordinator(connected, {
       ttlMs: spec.ttlMs,
       clockDriftMaxRatio,

@@ -16,6 +16,7 @@ export type CoordinationRecord =
   | WatchRecord
   | MirrorRecord
   | Misbehavior
+  | ModelComparison
   | RenewalOutcome;
 
 /** A record with the true time at which it was made. */
@@ -98,6 +99,12 @@ export interface RenewalOutcome {
   readonly kind: 'renewal';
   readonly by: string;
   readonly refusal: string | null;
+}
+
+/** A call's answer was compared with the model. */
+export interface ModelComparison {
+  readonly kind: 'compared';
+  readonly difference: string | null;
 }
 
 /** A call ended in a way that its documentation does not allow. */

@@ -1,4 +1,4 @@
-import { duration, integer, percentage, section, size } from '../../scenario/settings.ts';
+import { duration, flag, integer, percentage, section, size } from '../../scenario/settings.ts';
 
 const settings = section({
   clients: integer(0, 100).default(2).describe('The number of participants that run in external clients.'),
@@ -27,6 +27,18 @@ const settings = section({
   'bulk-writers': integer(0, 1000)
     .default(0)
     .describe('The number of loops that write without a pause while a participant holds a lock.'),
+  'unreliable-answers': percentage()
+    .optional()
+    .describe(
+      'The share of the answers to a coordinator that are lost, or late by up to one and a half times `ttl`.',
+    ),
+  model: section({
+    large: flag().default(false).describe('Whether some calls have sizes around the internal thresholds.'),
+  })
+    .optional()
+    .describe(
+      'The participants instead draw calls from the whole API, and compare each answer with a model.',
+    ),
   jobs: integer(1, 100)
     .optional()
     .describe('The number of instances that share a scheduled job. A further one has a wrong date.'),
@@ -40,6 +52,8 @@ const settings = section({
   valueBytes: given['value-size'],
   bulkWriters: given['bulk-writers'],
   ...(given['entry-work-max'] === undefined ? {} : { entryWorkMax: given['entry-work-max'] }),
+  ...(given.model && { model: given.model }),
+  ...(given['unreliable-answers'] ? { unreliablePerMille: given['unreliable-answers'] } : {}),
   ...(given.jobs === undefined ? {} : { jobs: given.jobs }),
 }));
 

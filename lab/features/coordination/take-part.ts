@@ -1,5 +1,6 @@
 import { type Member, workWhileLeader } from './leader-activity.ts';
 import { useLocks } from './lock-activities.ts';
+import { useModel } from './model/use-model.ts';
 import { Participant, type ParticipantOptions } from './participant.ts';
 import { useStore } from './store-activities.ts';
 
@@ -12,7 +13,9 @@ import { useStore } from './store-activities.ts';
 export async function takePart(options: ParticipantOptions, member?: Member): Promise<void> {
   const participant = new Participant(options);
   const { thread, coordinator } = participant;
-  const activities = Promise.all([useLocks(participant), useStore(participant)]);
+  const activities = options.spec.model
+    ? useModel(participant)
+    : Promise.all([useLocks(participant), useStore(participant)]);
   const ended = new AbortController();
   if (member !== undefined) void workWhileLeader(participant, member, options.clock, ended.signal);
   const lifeMs = participant.integer(500, 3000);

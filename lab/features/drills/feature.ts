@@ -17,6 +17,12 @@ export const drillsFeature: Feature = {
   generate: withDrills,
   isUsed: (document) => hasStep(document, 'drill'),
   situations: {
+    'lab/features/drills/drills.js': {
+      'a drill has data for the tools': [
+        'async finish() {',
+        'this.#copies.length > 0 || this.#rebuild !== null',
+      ],
+    },
     'src/host/adopt-group.js': {
       'a host adopts a recovered group': 'async function adopt(copy, to)',
     },
@@ -33,13 +39,18 @@ export const drillsFeature: Feature = {
   simulate(run) {
     const { scenario, simulation, cluster, report, runUntil, isOver } = run;
     const drills = hasFault(scenario, 'drill') ? new Drills(run) : undefined;
+    const rotted = new Set<string>();
     return {
+      observe(world) {
+        if (world.kind === 'rotted' && world.what === 'blocks') rotted.add(world.replica);
+      },
       servesClients: drills !== undefined,
       drive: (group) => drills?.drive(group),
       inject: (fault, { on }) => (fault.kind === 'drill' ? drills?.begin(fault, on) : undefined),
       async checkDirectories() {
         const random = simulation.random.stream('scrub');
         const damage = await findUnscrubbed(scenario, cluster, random, (atMs) => runUntil(atMs, () => false));
+        if (cluster.members.some((id) => rotted.has(id))) run.examined.add(scrubRepairs);
         if (!isOver()) report(scrubRepairs, damage);
         if (!isOver()) report(hostsAtRest.name, await findUnerased(scenario, cluster, random));
         if (!isOver()) await drills?.finish();

@@ -20,6 +20,9 @@ export const hostsFeature: Feature = {
   focusPerMille: 30,
   aim: atQuiescentReads,
   situations: {
+    'lab/features/hosts/other-group.js': {
+      'a further group commits an entry': ['trace.observe(event);', 'replicas.hasCommitted'],
+    },
     'src/host/quiescence-coordinator.js': {
       'a quiescent leader is woken by a silent host': 'const missedTicks = Math.max(0,',
     },

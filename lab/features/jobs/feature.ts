@@ -16,6 +16,7 @@ export const jobsFeature: Feature = {
   focusPerMille: 30,
   situations: {
     'src/coordination/jobs/job-runner.js': {
+      'job claims an occurrence': 'let claim = record.current;',
       'job repeats an interrupted run': [
         'let claim = record.current;',
         'record.current?.attempts > record.current?.failures',

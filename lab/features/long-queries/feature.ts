@@ -13,6 +13,9 @@ export const longQueriesFeature: Feature = {
   focusPerMille: 25,
   aim: atLongQueries,
   situations: {
+    'lab/features/long-queries/long-queries-stay.js': {
+      'a long query runs': 'this.hasExamined = true;',
+    },
     'src/client/replica-link.js': {
       'the leader changes while a long query runs': ['if (handler.onSent)', 'handler.isLong'],
       'a connection breaks while a long query runs': 'this.#orphans.push(',

@@ -16,6 +16,7 @@ export const persistenceFeature: Feature = {
   isUsed: ({ cluster }) => 'persistence' in cluster,
   situations: {
     'src/level/transaction.js': {
+      'a command writes': 'put(key, value) {',
       'a command reads its own write': ['let value = this.#writes.has(name)', 'this.#writes.has(name)'],
       'a command reads an uncommitted write of an earlier one': [
         'let value = this.#writes.has(name)',

@@ -1,5 +1,6 @@
 import type { ScenarioDocument, Settings, StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
+import { generateLoss } from '../../generators/generate-loss.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 
@@ -7,7 +8,7 @@ const DURATION_S = 8;
 
 /**
  * Generates a scenario in which two operators move three groups between four to six hosts, with at most two faults at
- * a time. Half of the scenarios have zones, and half change the number of replicas.
+ * a time, and usually one host that loses data. Half of the scenarios have zones, and half change the number of replicas.
  */
 export function generatePlacement(random: SimulatedRandom): ScenarioDocument {
   const spares = random.integer(1, 4);
@@ -17,11 +18,15 @@ export function generatePlacement(random: SimulatedRandom): ScenarioDocument {
   const series = [some, hosts.filter((id) => !some.includes(id))].filter(({ length }) => length > 0);
   const timeline = series.flatMap((targets) => generateFaults(random, targets, hosts));
   // A second lost disk could take a group's majority with it.
-  const wipe = timeline.find(({ fault }) => 'wipe' in fault);
+  const loss = random.chance(750)
+    ? generateLoss(random, ['wipe', 'rot', 'old-volume'], pick(random, hosts), DURATION_S)
+    : [];
   const placement = {
     ...(random.chance(500) ? { zones: random.integer(2, 3) } : {}),
     // A group with fewer than three voters would not survive the lost disk.
-    ...(random.chance(500) ? { replicas: pick(random, [wipe ? 4 : 2, Math.min(5, hosts.length)]) } : {}),
+    ...(random.chance(500)
+      ? { replicas: pick(random, [loss.length > 0 ? 4 : 2, Math.min(5, hosts.length)]) }
+      : {}),
   };
   return {
     name: 'placement',
@@ -30,7 +35,7 @@ export function generatePlacement(random: SimulatedRandom): ScenarioDocument {
     disk: { latency: '0ms..1ms' },
     workload: { clients: 2, 'operations-per-second': 4, keys: 1, outside: 'half', placement },
     duration: DURATION_S,
-    timeline: timeline.filter((step) => step === wipe || !('wipe' in step.fault)),
+    timeline: [...loss, ...timeline],
     expect: { 'recovery-within': '30s' },
   };
 }
@@ -49,7 +54,6 @@ function generateFaults(
     const latency = pick(random, ['0ms..20ms', '0ms..300ms']);
     const fault = pick<Settings>(random, [
       { crash: { on, power: random.chance(500) } },
-      { wipe: on },
       { pause: on },
       { partition: on },
       { network: { on, latency } },

@@ -4,6 +4,7 @@ import type { Observation } from '../../../src/node/base/observation.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { GroupId, MemberId, NodeId } from '../../../src/raft/identity.ts';
 import { isVoter } from '../../../src/raft/membership/configuration.ts';
+import { hasFault } from '../../scenario/fault-traits.ts';
 import type { PlacementSpec } from '../../scenario/feature-specs.ts';
 import type { CheckedGroup, GroupDriver } from '../../world/simulated/checked-group.ts';
 import type { StartingProcess } from '../../world/simulated/cluster-extension.ts';
@@ -54,7 +55,8 @@ export class PlacedHosts implements Extension {
 
   onProcessStart({ machine, groups }: StartingProcess): Partial<RaftHostOptions> {
     const members = this.#run.cluster.bootstrapIds.map((id) => ({ id, address: id }));
-    const hasWipes = this.#run.scenario.timeline.some(({ fault }) => fault.kind === 'wipe');
+    const hasWipes =
+      hasFault(this.#run.scenario, 'wipe', 'old-volume') || this.#run.cluster.machine(machine).hasRotted;
     this.#checker.drains.onRestart(machine, hasWipes);
     return {
       zone: this.#zoneOf(machine),
@@ -93,6 +95,8 @@ export class PlacedHosts implements Extension {
     if (isOver()) return;
     const hosts = new Map(cluster.machineIds.map((id) => [id, cluster.machine(id).hostUsage.groups]));
     report(PlacementChecker.checker, problem === undefined ? 'the last rebalance did not end' : problem);
+    if (this.#checker.hasSeenMove || this.#operators.steppedAtMs.length > 0)
+      this.#run.examined.add(PlacementChecker.checker);
     this.#checker.checkLayout(this.#groups, hosts, cluster.machineIds, (id) => this.#zoneOf(id));
   }
 

@@ -42,6 +42,10 @@ export class PlacementChecker {
     this.drains = new DrainChecker(report);
   }
 
+  get hasSeenMove(): boolean {
+    return [...this.#groups.values()].some(({ deleted }) => deleted.length > 0);
+  }
+
   committedConfiguration(group: GroupId): Configuration {
     return this.#groups.get(group)?.committed ?? emptyConfiguration;
   }

@@ -11,10 +11,10 @@ export const serviceFeature: Feature = {
   findConflicts,
   // A service has two more groups, so it takes over a whole scenario and keeps the rest of it small.
   generateLast: (random, document) =>
-    random.chance(20) ? { ...generateService(random), name: document.name } : document,
+    random.chance(10) ? { ...generateService(random), name: document.name } : document,
   isUsed: ({ workload }) => 'service' in workload,
   excludes: 'all',
-  focusPerMille: 30,
+  focusPerMille: 25,
   situations: {
     'src/sqlite/migrations/comparison.js': {
       'a pending migration sorts before an applied one': [

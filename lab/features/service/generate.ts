@@ -1,12 +1,24 @@
 import type { ScenarioDocument, Settings, StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
+import { generateLoss, type Loss } from '../../generators/generate-loss.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 
 const DURATION_MS = 8000;
 const MIGRATION_NUMBERS_MAX = 9;
+const LOSSES: readonly Loss[] = [
+  'wipe',
+  'unmount',
+  'rot',
+  'rot',
+  'old-volume',
+  'old-volume',
+  'old-volume-twice',
+];
 
 /** Generates a scenario with a service on three machines. It does not depend on whether an SQLite driver is installed. */
 export function generateService(random: SimulatedRandom): ScenarioDocument {
+  const victim = pick(random, ['n1', 'n2', 'n3']);
+  const loss = random.chance(600) ? generateLoss(random, LOSSES, victim, DURATION_MS / 1000) : [];
   return {
     name: 'service',
     cluster: {
@@ -15,6 +27,7 @@ export function generateService(random: SimulatedRandom): ScenarioDocument {
       ...(random.chance(300) ? { sessions: { max: random.integer(4, 17) } } : {}),
       ...(random.chance(500) ? { slices: { steps: 50 } } : {}),
       ...(random.chance(150) ? { codec: 'gzip' } : {}),
+      ...(loss.length > 0 && random.chance(500) ? { segment: '4KiB', scrub: '2s' } : {}),
     },
     network: {},
     disk: {},
@@ -27,7 +40,12 @@ export function generateService(random: SimulatedRandom): ScenarioDocument {
       service: { jobs: random.chance(500) },
     },
     duration: DURATION_MS / 1000,
-    timeline: [...generateFaults(random), ...generateDeploys(random), ...generateWriterFaults(random)],
+    timeline: [
+      ...loss,
+      ...generateFaults(random),
+      ...generateDeploys(random),
+      ...generateWriterFaults(random),
+    ],
     expect: { 'recovery-within': '30s' },
   };
 }
@@ -43,10 +61,14 @@ function generateFaults(random: SimulatedRandom): StepDocument[] {
       { crash: { on, power: random.chance(500) } },
       { crash: { on: pick(random, [on, 'all']), power: random.chance(500) } },
       { pause: on },
+      { suspend: on },
       { partition: on },
       { partition: { on, direction: pick(random, ['incoming', 'outgoing']) } },
       { network: { on, latency: '0ms..300ms' } },
-      { disk: { on, ...pick<Settings>(random, [{ hang: true }, { full: true }]) } },
+      { network: { on, loss: '20%', duplicate: '30%' } },
+      {
+        disk: { on, ...pick<Settings>(random, [{ hang: true }, { full: true }, { latency: '10ms..50ms' }]) },
+      },
       { clock: { on: 'n1', offset: pick(random, ['+5s', '-1s']) } },
     ]);
     steps.push({ at, for: forMs, fault });

@@ -23,6 +23,8 @@ export interface InstanceHooks {
   /** Called on the application's thread. */
   onReady(running: Running): void;
   onEnded(power: boolean): void;
+  /** Returns whether a loss of data explains why the service failed. The service is then restarted. */
+  handleLoss(error: unknown): boolean;
   /** Called with a failure that no fault explains. */
   onProblem(message: string): void;
 }
@@ -50,6 +52,15 @@ export class ServiceInstance {
 
   get writer(): ServiceMachine['sqlFiles']['writer'] {
     return this.#machine.sqlFiles.writer;
+  }
+
+  get sqlFiles(): ServiceMachine['sqlFiles'] {
+    return this.#machine.sqlFiles;
+  }
+
+  /** Null unless the member is running. It does so before the service is ready. */
+  get host(): ServiceProcess['host'] {
+    return this.#threads?.host ?? null;
   }
 
   onProcessStart(process: SimulatedProcess): void {
@@ -104,20 +115,26 @@ export class ServiceInstance {
     threads.app
       .run(() => this.#run(threads))
       .catch((error) => {
-        if (device.failedOperations === failedOperations)
+        if (!this.#hooks.handleLoss(error) && device.failedOperations === failedOperations)
           this.#hooks.onProblem(`the service on ${this.id} did not start: ${messageOf(error)}`);
-        process.simulation.schedule(RESTART_DELAY_US, `${process.name} restarts`, () => {
-          process.kill();
-          this.#start();
-        });
+        this.#restartLater(process);
       });
+  }
+
+  #restartLater(process: SimulatedProcess): void {
+    process.simulation.schedule(RESTART_DELAY_US, `${process.name} restarts`, () => {
+      process.kill();
+      this.#start();
+    });
   }
 
   async #run(threads: ServiceProcess): Promise<void> {
     const service = await threads.start(this.#hooks.optionsOf(this.release));
-    service.on('error', ({ message }) =>
-      this.#hooks.onProblem(`the service on ${this.id} failed: ${message}`),
-    );
+    service.on('error', (error) => {
+      this.#shutdown.abort();
+      if (this.#hooks.handleLoss(error)) this.#restartLater(threads.process);
+      else this.#hooks.onProblem(`the service on ${this.id} failed: ${error.message}`);
+    });
     this.running = { service, threads, signal: this.#shutdown.signal };
     this.#hooks.onReady(this.running);
   }

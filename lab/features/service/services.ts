@@ -1,3 +1,4 @@
+import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { SqlClient } from '../../../src/sqlite/index.ts';
@@ -22,6 +23,7 @@ import type {
   SimulatedServiceOptions,
 } from '../../world/simulated/service/service-process.ts';
 import { SqlFiles } from '../../world/simulated/service/sql-files.ts';
+import { DataLosses } from './data-losses.ts';
 import { type Running, ServiceInstance } from './instance.ts';
 import { JobWorkload } from './job-workload.ts';
 import { MigrationsOnce } from './migrations-once.ts';
@@ -54,6 +56,9 @@ export class Services implements Extension {
     hasExamined: false,
   };
   readonly #raftCheckers = new Map(['default', 'sql'].map((group) => [group, raftCheckers()]));
+  readonly #losses: DataLosses;
+  /** The groups that have committed an entry. */
+  readonly #committed = new Set<string>();
   readonly #allMigrations = new Set<number>();
   /** Resolves when the latest deploy has ended. Deploys take turns. */
   #deploys: Promise<void> = Promise.resolve();
@@ -67,6 +72,7 @@ export class Services implements Extension {
     const hasTrueDates = !hasFault(scenario, 'clock');
     this.#run = run;
     this.#spec = spec;
+    this.#losses = new DataLosses(run);
     this.#driver = spec.sql ? findSqlDriver() : null;
     this.#sql = new SqlWorkload(run, wall);
     this.#jobs = new JobWorkload(hasTrueDates ? wall : () => Number.POSITIVE_INFINITY);
@@ -83,7 +89,31 @@ export class Services implements Extension {
   }
 
   onProcessStart({ machine, process }: StartingProcess): undefined {
-    this.#instances.find(({ id }) => id === machine)?.onProcessStart(process);
+    this.#instanceOn(machine)?.onProcessStart(process);
+  }
+
+  observe(world: WorldObservation): void {
+    if (world.kind === 'replica' || world.kind === 'crashed') return;
+    if (world.kind === 'rolled-back') this.#losses.onRolledBack(world.replica);
+    for (const group of this.#groups) this.#check(group, world);
+  }
+
+  onWiped(machine: NodeId): void {
+    this.#instanceOn(machine)?.sqlFiles.delete();
+  }
+
+  copyFiles(machine: NodeId): (() => void) | undefined {
+    return this.#instanceOn(machine)?.sqlFiles.copy();
+  }
+
+  hasCommitted(): boolean {
+    return this.#groups.every((group) => this.#committed.has(group));
+  }
+
+  statusesOfOwnGroups(): NodeStatus[][] {
+    return this.#groups.map((group) =>
+      this.#instances.flatMap(({ host }) => host?.nodes.get(group)?.status() ?? []),
+    );
   }
 
   inject(fault: FeatureFault, { on }: Targets): FaultHandle | undefined {
@@ -135,6 +165,14 @@ export class Services implements Extension {
     return { ...effective(), whyNoEffect: () => (hasStruck() ? null : 'no write was tried afterwards') };
   }
 
+  get #groups(): string[] {
+    return this.#driver === null ? ['default'] : ['default', 'sql'];
+  }
+
+  #instanceOn(machine: NodeId): ServiceInstance | undefined {
+    return this.#instances.find(({ id }) => id === machine);
+  }
+
   #createInstance(id: NodeId): ServiceInstance {
     const { cluster, report } = this.#run;
     const machine: ServiceMachine = {
@@ -143,8 +181,10 @@ export class Services implements Extension {
       hardware: cluster.machine(id),
       network: cluster.network,
       sqlFiles: new SqlFiles(),
-      observe: (group, observation) =>
-        this.#check(group, { atMs: cluster.nowMs, replica: id, kind: 'replica', observation }),
+      observe: (group, observation) => {
+        if (observation.kind === 'step' && observation.state.commitIndex > 1) this.#committed.add(group);
+        this.#check(group, { atMs: cluster.nowMs, replica: id, kind: 'replica', observation });
+      },
     };
     return new ServiceInstance(machine, {
       optionsOf: (release) => this.#optionsOf(id, release),
@@ -156,6 +196,7 @@ export class Services implements Extension {
         for (const group of this.#raftCheckers.keys())
           this.#check(group, { atMs: cluster.nowMs, replica: id, kind: 'crashed', power });
       },
+      handleLoss: (error) => this.#losses.handle(id, error),
       onProblem: (message) => report('no-failure', message),
     });
   }

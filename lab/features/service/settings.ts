@@ -48,7 +48,7 @@ const excludedSettings = [
   ['network', 'tcp'],
 ] as const;
 /** After these steps, an operator would have to change the members of the service too. */
-const excludedFaults: readonly Fault['kind'][] = ['membership', 'wipe', 'unmount', 'drill'];
+const excludedFaults: readonly Fault['kind'][] = ['membership', 'drill'];
 
 export function findConflicts({ written, timeline }: PartialScenario): Contradiction[] {
   const pathsOf = (isMeant: (fault: Fault) => boolean): Contradiction['path'][] =>
@@ -60,8 +60,6 @@ export function findConflicts({ written, timeline }: PartialScenario): Contradic
     }));
   return [
     ...excludedSettings.filter(([part, key]) => written[part][key] !== undefined),
-    ...pathsOf(
-      (fault) => excludedFaults.includes(fault.kind) || (fault.kind === 'disk' && fault.how === 'rots'),
-    ),
+    ...pathsOf((fault) => excludedFaults.includes(fault.kind)),
   ].map((path) => ({ path, expected: 'this only without `workload.service`' }));
 }

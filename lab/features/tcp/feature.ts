@@ -12,6 +12,9 @@ export const tcpFeature: Feature = {
   generate: withTcp,
   isUsed: ({ network }) => 'tcp' in network,
   situations: {
+    'lab/features/tcp/frame-count.js': {
+      'a message arrives': 'if (this.#hasHandshake)',
+    },
     'src/transport/tcp/keep-alive.js': {
       'a silent connection is closed': 'if (this.#unanswered >= SILENT_TICKS_MAX)',
     },
@@ -40,7 +43,7 @@ export const tcpFeature: Feature = {
   notOnProcesses: ({ network }) => ({
     'the settings under `network.tcp`: real processes use TCP with its defaults': network.tcp !== undefined,
   }),
-  simulate({ scenario, cluster, report, runUntil }) {
+  simulate({ scenario, cluster, report, examined, runUntil }) {
     if (scenario.network.tcp === undefined) return undefined;
     const network = new TcpNetwork(cluster.network, scenario.network.tcp, report);
     startStalledClients(network, scenario, cluster.machineIds);
@@ -53,6 +56,7 @@ export const tcpFeature: Feature = {
           runUntil(cluster.nowMs + forMs, when),
         );
         report(connectionsBounded, excess);
+        for (const property of network.examined) examined.add(property);
       },
     };
   },

@@ -6,6 +6,8 @@ export interface NameServiceOptions {
   /** How long the lookup of a replica that is down takes to fail. */
   readonly timeoutMs: number;
   readonly isUp: (host: string) => boolean;
+  /** Called if the name of a running replica is looked up while a slow lookup is in progress. */
+  readonly onContended: () => void;
   /** Called if a lookup has to wait for threads that the process should have kept free. */
   readonly onStarved: (message: string) => void;
 }
@@ -60,13 +62,14 @@ class LookupPool {
   }
 
   submit(lookup: Lookup): void {
+    const { process, isUp, onContended, onStarved } = this.#options;
+    const hosts = [...this.#running].map(({ host }) => host);
+    if (isUp(lookup.host) && !hosts.every(isUp)) onContended();
     if (this.#running.size < THREADS) {
       this.#run(lookup);
       return;
     }
     this.#waiting.push(lookup);
-    const { process, isUp, onStarved } = this.#options;
-    const hosts = [...this.#running].map(({ host }) => host);
     // Two names can become slow at once, and nothing can prevent that.
     const isAvoidable = new Set(hosts).size === 1 || hosts.every((host) => this.#slow.has(host));
     if (isAvoidable && isUp(lookup.host) && !hosts.some(isUp))

@@ -53,6 +53,8 @@ export class TcpNetwork implements Wiring {
   readonly timersPerPeer = 2;
   readonly addressOf = tcpAddress;
   readonly spec: TcpSpec;
+  /** The properties that have had something to judge. */
+  readonly examined = new Set<string>();
   readonly #network: SimulatedNetwork;
   readonly #stacks: TcpStacks;
   readonly #servers: ServingProcess[] = [];
@@ -160,6 +162,7 @@ export class TcpNetwork implements Wiring {
       process,
       timeoutMs,
       isUp: (host) => this.#stacks.isListening(tcpAddress(host)),
+      onContended: () => this.examined.add(namesIsolated),
       onStarved: (message) => this.#report(namesIsolated, message),
     });
   }
@@ -170,6 +173,7 @@ export class TcpNetwork implements Wiring {
     const { name } = net.process;
     const { clientConnectionsMax } = this.spec.transport;
     return (socket, chunk, read) => {
+      this.examined.add(framesIntact).add(connectionsBounded);
       if (!counts.has(socket)) {
         const isFromPeer = socket.isAccepted && this.#servers.some((one) => one.net === socket.peer.owner);
         counts.set(socket, isFromPeer ? new FrameCount() : null);

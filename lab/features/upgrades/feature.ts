@@ -19,6 +19,9 @@ export const upgradesFeature: Feature = {
   focusPerMille: 30,
   aim: atTrials,
   situations: {
+    'lab/features/upgrades/rollout.js': {
+      'a version is deployed': 'deploy(machine, version) {',
+    },
     'src/node/peers/versions/version-agreement.js': {
       'a trial of a migration fails': [
         '#onTried(poll, outcome, waitMs, stamp) {',
@@ -54,6 +57,9 @@ export const hookFeatures: readonly Feature[] = [
     focusPerMille: 20,
     aim: atIsolation,
     situations: {
+      'lab/features/upgrades/divergence.js': {
+        'a check or a repair is requested': 'async #call(machine, make) {',
+      },
       'src/node/peers/consistency/state-repair.js': {
         'a replica is repaired from a peer': 'return { from: source.id',
         'the leader itself is repaired': "if (core.state.role === 'leader')",
@@ -69,6 +75,7 @@ export const hookFeatures: readonly Feature[] = [
     isUsed: ({ cluster }) => 'refused-timers' in Object(cluster.hooks),
     situations: {
       'src/node/state/time/timed-state.js': {
+        'a timer fires': 'this.counts.fired += 1;',
         'a timer fires after a refused one in the same entry': [
           'this.counts.fired += 1;',
           'this.#advanced === TIMER_REFUSED',
@@ -83,6 +90,7 @@ export const hookFeatures: readonly Feature[] = [
     isUsed: ({ cluster }) => 'stamps' in Object(cluster.hooks),
     situations: {
       'src/node/state/time/stamp-table.js': {
+        'a stamp is recorded': 'set(stamp) {',
         'a stamp is restored from a snapshot': 'this.#latest = parseStamp(bytes);',
       },
     },

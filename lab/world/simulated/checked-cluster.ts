@@ -35,6 +35,7 @@ const SLICE_US = 50_000;
 /** A simulated cluster with its clients and checkers, running in virtual time. */
 export class CheckedCluster implements Stage {
   readonly repairedAtMs: number[] = [];
+  readonly examined = new Set<string>();
   readonly simulation: Simulation;
   readonly cluster: KvCluster;
   readonly features: readonly SimulatedFeature[];
@@ -101,6 +102,7 @@ export class CheckedCluster implements Stage {
       cluster,
       group: (name) => this.#group(name),
       newGroup,
+      examined: this.examined,
       report: (checker, message) => this.#report(checker, message),
       runUntil: (atMs, when) => this.runUntil(atMs, when),
       runUnsampled: (atMs, when) => this.#runWithExtensions(atMs, when, () => {}),

@@ -7,6 +7,7 @@ import type { Checker, Violation, WorldObservation } from '../../checkers/checke
 import { CheckerSet } from '../../checkers/checker-set.ts';
 import { conductCheckers } from '../../checkers/conduct-checkers.ts';
 import { RestartReplay } from '../../checkers/durability/restart-replay.ts';
+import { AppliedIsAnswered } from '../../checkers/liveness/applied-is-answered.ts';
 import { clusterCheckers, premiseCheckers, replicaCheckers } from '../../checkers/scenario-checkers.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { type ExternalClient, machineOfClient } from '../../workload/external-clients.ts';
@@ -102,11 +103,12 @@ export class CheckedGroup<Replicas extends GroupReplicas = GroupReplicas> implem
     this.clock = new SimulatedClock({ simulation, name: clients, originUs: simulation.nowUs }).forProcess(
       process,
     );
+    const answers = new AppliedIsAnswered();
     this.clients = new KvClients({
       clock: this.clock,
       random: simulation.random.stream(clients),
       spec: scenario.workload,
-      target: clientTarget(replicas, scenario.workload.reads),
+      target: answers.follow(clientTarget(replicas, scenario.workload.reads)),
       connect: (client) => this.connect(client),
     });
     this.drivers = options.createDrivers(this);
@@ -127,6 +129,7 @@ export class CheckedGroup<Replicas extends GroupReplicas = GroupReplicas> implem
           return node.status().appliedIndex;
         }, name),
       ),
+      answers,
       ...checkers,
       ...this.drivers.flatMap((driver) => driver.checkers ?? []),
       ...premiseCheckers(scenario, this.clients.history),

@@ -1,3 +1,4 @@
+import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import type { AnyGroupOptions, RaftHostOptions } from '../../../src/host/host-options.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import type { StateMachine } from '../../../src/node/base/state-machine.ts';
@@ -26,6 +27,12 @@ export interface ClusterExtension<Command, Result, Query, Answer> {
   inject?(fault: FeatureFault, targets: Targets): FaultHandle | undefined;
   /** Called just before a partition cuts these links. */
   onCut?(links: readonly Link[]): void;
+  /** Whether every Raft group that the feature runs outside `groups` has committed an entry. */
+  hasCommitted?(): boolean;
+  /** Returns the statuses of the running replicas of each such group. */
+  statusesOfOwnGroups?(): NodeStatus[][];
+  /** Copies what the feature stores on a machine outside its simulated disk. The returned function puts that copy back. */
+  copyFiles?(machine: NodeId): (() => void) | undefined;
   /** Called when a `wipe` has erased the machine's Raft directory. */
   onWiped?(machine: NodeId): void;
   /**

@@ -17,8 +17,8 @@ import type { MachineHooks, StartupFlags } from '../machine.ts';
 import type { ClusterExtension, GroupOnMachines } from './cluster-extension.ts';
 import type { SimulatedProcess } from './engine/process.ts';
 import type { Simulation } from './engine/simulation.ts';
-import type { DiskCopy } from './hardware.ts';
-import { rangeUs, SimulatedMachine } from './machine.ts';
+import { type DiskCopy, withoutFolder } from './hardware.ts';
+import { DIRECTORY, rangeUs, SimulatedMachine } from './machine.ts';
 import { type EnvelopeCodec, type LinkQuality, SimulatedNetwork, wireCodec } from './network/network.ts';
 import type { Wiring } from './wiring.ts';
 import { messageWiring } from './wiring.ts';
@@ -116,6 +116,10 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     return this.extensions.flatMap(({ groups = [] }) => groups);
   }
 
+  get #haveOthersCommitted(): boolean {
+    return [...this.#groups, ...this.extensions].every((one) => one.hasCommitted?.() !== false);
+  }
+
   override machine(id: NodeId): SimulatedMachine<Command, Result, Query, Answer> {
     return this.#duplicates.get(id) ?? super.machine(id);
   }
@@ -137,7 +141,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
 
   /** Does nothing until every group has committed an entry, for the same reason as with a single group. */
   override rotDisk(replica: NodeId, what: RotTarget, places: RotPlaces): boolean {
-    if (!this.#groups.every((group) => group.hasCommitted())) return false;
+    if (!this.#haveOthersCommitted) return false;
     const isDamaged = super.rotDisk(replica, what, places);
     this.#rotted.add(replica);
     return isDamaged;
@@ -154,7 +158,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
    * them has the first committed entry. Otherwise the states of one initial member are protected.
    */
   unmount(on: readonly NodeId[]): (() => void) | null {
-    const hasCommitted = this.hasCommitted && this.#groups.every((group) => group.hasCommitted());
+    const hasCommitted = this.hasCommitted && this.#haveOthersCommitted;
     if (!hasCommitted || this.#unmounted.size > 0) return null;
     const hasMajority = 2 * this.replicas.filter((id) => !on.includes(id)).length > this.replicas.length;
     const owner = this.extensions.find(({ protectStates }) => protectStates);
@@ -231,6 +235,15 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     return error instanceof Retired
       ? isDuplicate || this.#rolledBack.has(machine)
       : isDuplicate && error instanceof Removed;
+  }
+
+  /** Restarts a machine with an empty Raft directory. Unlike `wipe`, it keeps the other files, such as those of a service. */
+  emptyDirectory(replica: NodeId): void {
+    const machine = this.machine(replica);
+    this.crash(replica, { power: false });
+    machine.replaceDisk(withoutFolder(machine.copyDisk(), DIRECTORY));
+    this.#observe({ atMs: this.nowMs, replica, kind: 'wiped' });
+    this.restart(replica);
   }
 
   /** Kills the process and restores its disk from an earlier copy. */

@@ -29,6 +29,8 @@ export interface SimulatedRun {
   ) => CheckedGroup<Replicas>;
   /** Reports a violation that is found now. Does nothing if `message` is null. */
   readonly report: (checker: string, message: string | null) => void;
+  /** The features add each of their `properties` once they have had something to judge by it. */
+  readonly examined: Set<string>;
   /** Runs the simulation until `atMs` or until `when` returns true. */
   readonly runUntil: (atMs: number, when: () => boolean) => Promise<void>;
   /** Like `runUntil`, but does not call `sample`, whose checks cannot follow a cluster that is replaced. */

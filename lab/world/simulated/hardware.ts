@@ -24,6 +24,18 @@ export interface DiskCopy {
   readonly databases: DatabasesCopy;
 }
 
+export function withoutFolder({ files, databases }: DiskCopy, folder: string): DiskCopy {
+  const isKept = (path: string): boolean => !`${path}/`.startsWith(`${folder}/`);
+  return {
+    files: {
+      ...files,
+      folders: files.folders.filter(isKept),
+      files: files.files.filter(([path]) => isKept(path)),
+    },
+    databases: databases.filter(([path]) => isKept(path)),
+  };
+}
+
 /** The clock and the disk of a simulated machine, which outlive its processes. */
 export class Hardware {
   readonly clock: SimulatedClock;

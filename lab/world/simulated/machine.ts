@@ -147,6 +147,11 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     return this.hasRotted || this.device.failedOperations > this.#failedBeforeStart || ownFailures > 0;
   }
 
+  /** The number of calls that the process has yet to settle, even if their callers have given up. */
+  get unansweredCalls(): number {
+    return this.#calls.size;
+  }
+
   get hasRotted(): boolean {
     return this.#rots > 0;
   }

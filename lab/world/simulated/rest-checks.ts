@@ -30,5 +30,6 @@ export function whyNotAtRest(
       findLeftovers(id, usage, () => machine.hadStorageFault(firstGroup));
     if (why !== null) return why;
   }
-  return null;
+  const silent = cluster.members.find((id) => cluster.machine(id).unansweredCalls > 0);
+  return silent === undefined ? null : `${silent} has never answered a call`;
 }

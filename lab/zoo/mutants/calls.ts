@@ -104,4 +104,23 @@ export const callMutants: readonly Mutant[] = [
     file: 'src/raft/membership/active-change.js',
     edits: [{ find: 'beforeJoint(configuration, learners)', plant: 'change.plan.target' }],
   },
+  {
+    name: 'some-proposals-are-never-answered',
+    description: 'Every seventh proposal is applied, but its caller waits until the timeout.',
+    source: 'a common mistake',
+    file: 'src/node/state/pending-requests.js',
+    edits: [
+      {
+        find: 'registered.waiter.succeed(result);',
+        plant: 'entry.index % 7 === 0 || registered.waiter.succeed(result);',
+      },
+    ],
+  },
+  {
+    name: 'completed-change-is-never-answered',
+    description: 'A membership change completes, but its caller waits until the timeout.',
+    source: 'a common mistake',
+    file: 'src/node/requests/membership-requests.js',
+    edits: [{ find: 'pending?.succeed(configuration);', plant: ';' }],
+  },
 ];

@@ -329,4 +329,27 @@ export const coordinationMutants: readonly Mutant[] = [
     file: 'src/coordination/jobs/job-runner.js',
     edits: [{ find: 'claim.failures < retriesMax', plant: 'true' }],
   },
+  {
+    name: 'large-event-loses-a-change',
+    description: 'A watch misses the first of its changes in an event that is large enough to be indexed.',
+    source: 'a common mistake',
+    file: 'src/coordination/watches/key-events.js',
+    edits: [
+      { find: 'index.slice(firstFrom(sortKey(from)),', plant: 'index.slice(firstFrom(sortKey(from)) + 1,' },
+    ],
+  },
+  {
+    name: 'shared-request-overtakes',
+    description: 'A shared request joins the holders although an exclusive one is waiting.',
+    source: 'docs/reference/coordination.md',
+    file: 'src/coordination/machine/lock-table.js',
+    edits: [{ find: 'isShared && lock.firstWaiting === null &&', plant: 'isShared &&' }],
+  },
+  {
+    name: 'less-than-includes-equal',
+    description: 'The comparison `<` of a transaction also holds for equal operands.',
+    source: 'a common mistake',
+    file: 'src/coordination/machine/transaction.js',
+    edits: [{ find: 'order < 0 :', plant: 'order <= 0 :' }],
+  },
 ];

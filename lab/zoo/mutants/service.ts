@@ -30,6 +30,20 @@ export const serviceMutants: readonly Mutant[] = [
     edits: [{ find: "versionActivation: 'automatic'", plant: "versionActivation: 'explicit'" }],
   },
   {
+    name: 'wiped-group-stays-closed',
+    description: 'A member that is put back to an old copy of its volume promises to rejoin, and never does.',
+    source: 'Kontiki 0.3.0; etcd#13509',
+    testOnly: true,
+    file: 'src/host/placed-groups.js',
+    edits: [
+      { find: 'this.#startupOfEmpty(group, instance)', plant: 'null' },
+      {
+        find: '!instance.registry.wasRemoved(group)',
+        plant: "(instance.registry.recordOf(group)?.use ?? 'live') === 'live'",
+      },
+    ],
+  },
+  {
     name: 'service-leaves-its-host-open',
     description: 'A service reports that it has closed while its replicas still run.',
     source: 'docs/guide/service.md: probes and shutdown',

@@ -67,9 +67,10 @@ describe('the generator', () => {
   it('draws every pair of features that can be combined', () => {
     const random = SimulatedRandom.fromSeed(1);
     const missing = new Set(situationsOf().slice(probes.length));
+    const reached = probes.map(({ situation }) => situation);
     expect(missing).toContain('timers + persistence');
     for (let run = 0; run < 1_000 && missing.size > 0; run += 1)
-      for (const pair of pairsIn(generateScenario(random))) missing.delete(pair);
+      for (const pair of pairsIn(generateScenario(random), reached)) missing.delete(pair);
     expect([...missing]).toEqual([]);
   });
 
@@ -113,4 +114,24 @@ it('a missed fault makes a fuzzer run inconclusive only if no other was injected
     isInconclusive: true,
   });
   expect((await runScenario(scenario, { seed: 1, tellsSteps: false })).verdict).toBe('undecided');
+});
+
+it('a pair of features counts only if both have acted', () => {
+  const base = { name: '', cluster: { replicas: 3 }, disk: {}, expect: {}, duration: 8, timeline: [] };
+  const document = { ...base, network: { tcp: {} }, workload: { reads: 'lease' } };
+  const reached = ['tcp: a message arrives', 'clients: a call succeeds'];
+  expect(pairsIn(document, reached)).toEqual([]);
+  expect(pairsIn(document, [...reached, 'leases: a lease serves a read'])).toEqual(['leases + tcp']);
+});
+
+it("a feature's property is passed only if the run gave it something to judge", async () => {
+  const text =
+    'cluster: {replicas: 1}\nworkload: {operations-per-second: 10, calls: {kinds: [pipeline]}}\nduration: 1s';
+  const { checkers, notChecked } = await runScenario(parseScenario({ text, file: 'calls.yaml' }), {
+    seed: 1,
+  });
+  expect(checkers).toContainEqual(expect.objectContaining({ name: 'requests-end', passed: true }));
+  expect(notChecked).toEqual(
+    expect.arrayContaining(['admin-right', 'names-the-cause', 'only-what-was-asked']),
+  );
 });

@@ -37,7 +37,7 @@ it('a deploy needs a service', () => {
   expect(() => parseScenario(`duration: 2s\n${DEPLOY}`)).toThrow('this only with `workload.service`');
 });
 
-it.each(['cluster: {groups: 2}', 'network: {tcp: {}}', 'timeline: [{at: 1s, for: 1s, wipe: n1}]'])(
+it.each(['cluster: {groups: 2}', 'network: {tcp: {}}', 'timeline: [{at: 1s, drill: {on: n1, do: verify}}]'])(
   'a service cannot be combined with %s',
   (rest) => {
     expect(() => parse(rest)).toThrow('this only without `workload.service`');

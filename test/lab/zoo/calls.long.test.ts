@@ -12,6 +12,8 @@ const demoting = { steps: '{at: 1s, membership: {demote: one follower}}' };
 const cutOff = { steps: '{at: 500ms, for: 1s, partition: one follower}' };
 
 it.each([
+  ['some-proposals-are-never-answered', 'applied-is-answered', /let it time out/, calling('wait')],
+  ['completed-change-is-never-answered', 'membership', /without answering/, calling('wait', demoting)],
   ['abort-is-ignored', 'requests-end', /had to end within/, calling('pipeline', cutOff)],
   [
     'aborted-command-called-dropped',

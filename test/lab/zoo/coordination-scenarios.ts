@@ -25,6 +25,7 @@ const shortHistory = scenario(
 );
 const brokenConnections = scenario('clients: 3, members: 0', '', '', ', lost-answers: 10%');
 const largeValues = scenario('clients: 4, members: 0, value-size: 256KiB', '', '', ', lost-answers: 5%');
+const model = scenario('clients: 2, members: 2, model: {large: true}', '');
 const manyWriters = scenario('clients: 6, members: 2', '');
 const smallEntries = scenario('clients: 3, members: 1, ttl: 500ms, entry-work-max: 1', '');
 const bulkWork = scenario(
@@ -39,6 +40,9 @@ const replaced = (action: string): string =>
 
 /** Each mutant of the coordination workload, with a scenario that exposes it and the checker that reports it. */
 export const coordinationCases: readonly (readonly [mutant: string, checker: string, scenario: string])[] = [
+  ['large-event-loses-a-change', 'calls-equal-model', model],
+  ['shared-request-overtakes', 'calls-equal-model', model],
+  ['less-than-includes-equal', 'calls-equal-model', model],
   ['election-renews-leases', 'lease-expiry', elections],
   ['election-loses-lease-time', 'lease-expiry', elections],
   ['former-leader-expires-leases', 'lease-expiry', elections],

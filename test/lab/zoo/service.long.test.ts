@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { parseScenario, runScenario } from '../../../lab/index.ts';
 import { firstServiceViolation } from './service-search.ts';
 
 // `npm run campaign sql` runs more scenarios, and all mutants.
@@ -12,4 +13,17 @@ it.each([
   ['service-leaves-its-host-open', 'service-recovers'],
 ])('generated service scenarios detect %s', async (mutant, checker) => {
   expect(await firstServiceViolation(1, 30, mutant)).toContain(checker);
+});
+
+it('a member rejoins twice from the same old copy of its volume', async () => {
+  const scenario = parseScenario(`
+workload: {clients: 1, operations-per-second: 2, service: {sql: false}}
+duration: 12s
+timeline:
+  - {at: 2s, for: 2s, old-volume: {on: n3}}
+  - {at: 11s, for: 1ms, old-volume: {on: n3, again: true}}
+expect: {recovery-within: 30s}`);
+  const { violation, injections } = await runScenario(scenario, { seed: 1 });
+  expect(violation).toBeNull();
+  expect(injections).toHaveLength(2);
 });

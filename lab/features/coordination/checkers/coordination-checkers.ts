@@ -31,7 +31,19 @@ export function coordinationCheckers(scenario: Scenario, history: CoordinationHi
         record.kind === 'misbehaved' ? `in the participant ${record.by}, ${record.message}` : null,
       ),
   };
+  const model: Checker = {
+    name: 'calls-equal-model',
+    property:
+      'Keys, leases, locks, elections and watches answer as a sequential model does (docs/reference/coordination.md).',
+    watches: [],
+    get hasExamined() {
+      return history.has('compared');
+    },
+    finish: () =>
+      history.findViolation(model.name, (record) => (record.kind === 'compared' ? record.difference : null)),
+  };
   return [
+    ...(spec.model ? [model] : []),
     new FencedLocks(history),
     new LeaseExpiry(history, clocks),
     ...(isWithinDrift ? [new HoldersStop(history)] : []),

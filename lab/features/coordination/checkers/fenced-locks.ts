@@ -1,6 +1,6 @@
 import { GRANT_TIMER } from '../../../../src/coordination/machine/lock-table.ts';
 import type { Checker, Finding } from '../../../checkers/checker.ts';
-import type { LockUse, Timed, Transition } from '../records.ts';
+import { LOCKS, type LockUse, type Timed, type Transition } from '../records.ts';
 import type { CoordinationHistory } from './coordination-history.ts';
 import { LeaseLedger } from './lease-ledger.ts';
 
@@ -10,7 +10,7 @@ import { LeaseLedger } from './lease-ledger.ts';
  * In the log, holders never conflict, tokens only grow, and every request belongs to a lease that exists. A
  * removal or a grant may be late only while the timer to which an entry has left it is pending.
  *
- * Does not check: that locks are granted in the order of their requests.
+ * Does not check: that locks are granted in the order of their requests (calls-equal-model does).
  */
 export class FencedLocks implements Checker {
   readonly name = 'fenced-locks';
@@ -57,7 +57,7 @@ export class FencedLocks implements Checker {
   #checkWrite({ cause, index }: Transition): string | null {
     if (!('command' in cause) || cause.command[0] !== 'transaction' || cause.result === null) return null;
     const [condition] = cause.command[1];
-    if (condition?.[0] !== 'lock') return null;
+    if (condition?.[0] !== 'lock' || !LOCKS.some((one) => one === condition[1])) return null;
     const [, name, token] = condition;
     const isHeld = this.#queues[name]?.some((request) => request[2] === token) === true;
     const [, succeeded] = cause.result as readonly [number, boolean];

@@ -48,7 +48,9 @@ export class WatchesEqualLog implements Checker {
       if (record.kind === 'transition') return this.#apply(record);
       if (record.kind === 'lock-used' || record.kind === 'leader-worked' || record.kind === 'mirror-read')
         return null;
-      return record.kind === 'misbehaved' || record.kind === 'renewal' ? null : this.#check(record);
+      return record.kind === 'misbehaved' || record.kind === 'renewal' || record.kind === 'compared'
+        ? null
+        : this.#check(record);
     });
   }
 

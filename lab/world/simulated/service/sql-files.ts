@@ -6,7 +6,7 @@
 
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { Disk, DiskFile } from '../../../../src/platform/disk.ts';
 import type { Spawn } from '../../../../src/platform/processes.ts';
 import { serveQueries } from '../../../../src/sqlite/database/answer-queries.ts';
@@ -49,8 +49,7 @@ export class SqlFiles {
       }
       return child;
     };
-    this.#root ??= fs.mkdtempSync(join(tmpdir(), 'kontiki-sql-'));
-    const directory = join(this.#root, 'current');
+    const directory = this.#directory();
     return sqlDatabaseOn({ clock: thread.clock, disk, connect, spawn }, { ...options, directory });
   }
 
@@ -64,6 +63,20 @@ export class SqlFiles {
     fs.renameSync(image, current);
   }
 
+  /** Copies the files into memory. The returned function puts them back, and no process may be using them then. */
+  copy(): () => void {
+    const current = this.#root && join(this.#root, 'current');
+    const files = current !== null && fs.existsSync(current) ? readTree(current) : [];
+    return () => {
+      this.delete();
+      for (const [name, bytes] of files) {
+        const path = join(this.#directory(), name);
+        fs.mkdirSync(dirname(path), { recursive: true });
+        fs.writeFileSync(path, bytes);
+      }
+    };
+  }
+
   /** Deletes the files. No process may use them afterwards, except through a new `open`. */
   delete(): void {
     this.#closeAll();
@@ -71,10 +84,22 @@ export class SqlFiles {
     this.#root = null;
   }
 
+  #directory(): string {
+    this.#root ??= fs.mkdtempSync(join(tmpdir(), 'kontiki-sql-'));
+    return join(this.#root, 'current');
+  }
+
   #closeAll(): void {
     for (const close of [...this.#closers].reverse()) close();
     this.#closers.clear();
   }
+}
+
+function readTree(directory: string): [name: string, bytes: Buffer][] {
+  return fs
+    .readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .filter((name) => !name.endsWith('-shm') && fs.statSync(join(directory, name)).isFile())
+    .map((name) => [name, fs.readFileSync(join(directory, name))]);
 }
 
 /** One thread's access to real files and connections. */

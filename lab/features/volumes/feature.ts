@@ -1,0 +1,48 @@
+import { hasStep } from '../../generators/document.ts';
+import { pick } from '../../generators/families.ts';
+import { generateOldVolume } from '../../generators/generate-loss.ts';
+import { hasFault } from '../../scenario/fault-traits.ts';
+import type { Fault } from '../../scenario/scenario.ts';
+import { flag, section, selector } from '../../scenario/settings.ts';
+import type { Feature } from '../contract.ts';
+import { OldVolumes } from './old-volumes.ts';
+
+const OLD_VOLUME_PER_MILLE = 50;
+
+const oldVolume = section({
+  on: selector.describe('The machines whose disks are copied.'),
+  again: flag()
+    .default(false)
+    .describe("Reuses the copy from the machine's previous `old-volume` step, if there is one."),
+})
+  .transform((given): Fault => ({ kind: 'old-volume', ...given }))
+  .describe(
+    'Copies the disk of a running machine. When the step ends, the machine crashes, and restarts from that copy once the other voters hold all that it acknowledged. Only in the simulator.',
+  );
+
+/** The `old-volume` fault: a machine is put back to an earlier copy of its disk. */
+export const volumesFeature: Feature = {
+  name: 'old-volume',
+  settings: { timeline: { 'old-volume': oldVolume.optional() } },
+  generate(random, document) {
+    const { cluster, duration, timeline } = document;
+    if (cluster.replicas < 3 || 'spares' in cluster || !random.chance(OLD_VOLUME_PER_MILLE)) return document;
+    const steps = generateOldVolume(random, pick(random, ['n1', 'n2', 'n3']), duration);
+    return { ...document, timeline: [...steps, ...timeline] };
+  },
+  isUsed: (document) => hasStep(document, 'old-volume'),
+  // A server that has forgotten a membership change can vote by an outdated configuration, which Raft does not tolerate.
+  excludes: ['membership'],
+  situations: {
+    'lab/features/volumes/old-volumes.js': {
+      'a machine starts from an old copy': 'cluster.rollBack(id, disk);',
+    },
+    'src/raft/replication/rollback-detection.js': {
+      'a leader detects a rollback': 'export function sendRollbackNotice(',
+    },
+  },
+  notOnProcesses: (scenario) => ({
+    '`old-volume` steps: they are skipped': hasFault(scenario, 'old-volume'),
+  }),
+  simulate: (run) => (hasFault(run.scenario, 'old-volume') ? new OldVolumes(run) : undefined),
+};
