@@ -64,6 +64,14 @@ groups:
           summary: The disk of replica {{ $labels.replica }} is nearly full.
           description: The replica accepts no entries. Free some space, and see docs/reference/disk-space.md.
 
+      - alert: KontikiShortOfMemory
+        expr: raft_short_of_memory == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: Replica {{ $labels.replica }} refuses puts, because a member of group {{ $labels.group }} is short of memory.
+          description: Its log names the member. Delete keys or give it a larger heap, and see docs/reference/coordination.md.
+
       - alert: KontikiReplicasDiverged
         expr: raft_consistency_verdict{verdict="diverged"} == 1
         labels:

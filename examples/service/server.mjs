@@ -3,7 +3,8 @@ import { start } from 'kontiki/service';
 import { setUp } from './app.mjs';
 
 const app = Fastify({ logger: { level: process.env.LOG_LEVEL ?? 'warn' } });
-const cluster = await start({ logger: app.log }); // The KONTIKI_* variables name the members and the files.
+// The KONTIKI_* variables name the members and the files.
+const cluster = await start({ logger: app.log, onGroupFailure: 'isolate' });
 await setUp(app, cluster);
 app.addHook('preClose', async () => void Object.assign(app.server, { keepAliveTimeout: 1 })); // Or wait 72 s.
 app.addHook('onClose', () => cluster.close());

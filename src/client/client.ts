@@ -198,7 +198,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     notStartedError: GiveUp,
     priority?: CallLimits['priority'],
   ): CallLimits {
-    if (this.#closing !== null) throw new Closed(null, 'client');
+    if (this.#closing !== null) throw new Closed(stoppedBy.get(this), 'client');
     const refused = refusalOf(options, notStartedError) ?? validatePriority(priority);
     if (refused !== null) throw refused;
     const { timeoutMs, signal, pin } = options;
@@ -223,3 +223,6 @@ const CLOSE_WITHIN_MS = 1000;
 
 const readNotStarted: GiveUp = (_isSent, why, interruption) =>
   new ReadFailed(`the call was not started: ${why}`, interruption);
+
+/** The error of the replica whose failure made a service close this client. */
+export const stoppedBy = new WeakMap<object, unknown>();

@@ -1,3 +1,4 @@
+import { sharedByCopies } from '../platform/copies.ts';
 import { isInstance, messageOf } from '../platform/thrown-value.ts';
 import { CommandRefused } from './errors.ts';
 
@@ -30,7 +31,7 @@ export function asRefusal(error: unknown): CommandRefused | null {
  * The errors that a value caused while a command was applied. They keep their class until they have left the state
  * machine, because a program may catch them, and its old entries must replay as they first did.
  */
-const invalidValues = new WeakMap<object, 'thrown' | 'undone'>();
+const invalidValues = sharedByCopies('invalidValues', new WeakMap<object, 'thrown' | 'undone'>());
 
 /**
  * Records that an error follows from a value alone, so that every replica gets it. Never pass one that depends on the

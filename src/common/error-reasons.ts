@@ -39,6 +39,8 @@ export type ProposalDroppedReason =
   | 'overwritten'
   /** The request exceeds `commandBytesMax` or the replica's frame size. */
   | 'too-large'
+  /** The command would grow the store of `coordination()`, and a member has no memory for that. */
+  | 'short-of-memory'
   /** The replica's codec cannot decode the client's command, or encode it again. */
   | 'undecodable';
 

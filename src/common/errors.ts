@@ -1,3 +1,4 @@
+import { recognizeAcrossCopies } from '../platform/copies.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import type { TransferRefusal } from '../raft/election/leadership-transfer.ts';
 import type { MemberId, NodeId } from '../raft/identity.ts';
@@ -26,6 +27,7 @@ export abstract class KontikiError extends Error {
     this.name = new.target.name;
   }
 }
+recognizeAcrossCopies(KontikiError);
 
 /** The base class of the errors that take their `reason` as an option, and so can be created without one. */
 export abstract class ErrorWithReason<Reason extends string> extends KontikiError {

@@ -400,6 +400,8 @@ export function abortingOnReturn<Item>(
 }
 
 function translateRefusal(error: unknown): unknown {
+  if (error instanceof ProposalDropped && error.reason === 'short-of-memory')
+    return new CoordinationRefused('store-full', error.message);
   if (!(error instanceof CommandRefused)) return error;
   const reason = (error.details as { coordination?: CoordinationRefusal } | undefined)?.coordination;
   return reason === undefined ? error : new CoordinationRefused(reason, error.message);

@@ -213,3 +213,6 @@ export const LIMITS = {
   ttlMaxMs: 30 * 24 * 3_600_000,
   jump: 1e14,
 } as const;
+
+/** The record of a job is stored under this prefix and the job's name. */
+export const JOB_KEY_PREFIX = '.kontiki/jobs/';

@@ -1,3 +1,4 @@
+import { losesMark } from '../common/codec/value-packer.ts';
 import { commandLimits, pendingFlushes } from '../common/requests/joined-calls.ts';
 import { ProposalDropped, type RequestOptions } from '../index.ts';
 import { type Connection, type Pin, wasForeign } from './connection.ts';
@@ -51,11 +52,12 @@ export class PutBatcher {
     const length = key.length + (typeof value === 'number' ? 8 : value.length);
     const hasOwnLimits = options.signal !== undefined || options.timeoutMs !== undefined;
     const isElsewhere = pin.clusterId !== null && pin.clusterId !== clusterId;
-    // A put that is alone does not wait for others.
+    // A put that is alone does not wait for others. One that the codec refuses would make its whole batch fail.
     if (
       connection.writes.isEmpty ||
       hasOwnLimits ||
       isElsewhere ||
+      losesMark(key) ||
       length > LENGTH_MAX / 2 ||
       this.#isTooLarge
     )

@@ -1,4 +1,6 @@
+import { losesMark } from '../common/codec/value-packer.ts';
 import { untrustedMsgpackCodec } from '../index.ts';
+import { bufferOf } from '../platform/buffer-of.ts';
 import type { Row, Stored } from './protocol.ts';
 
 /** A key with its value and its revisions. */
@@ -25,11 +27,23 @@ const codec = untrustedMsgpackCodec<unknown>();
 
 /** @throws ValueRefused if the default codec cannot encode the value. */
 export function encodeValue(value: unknown): Stored {
+  if (typeof value === 'string' && losesMark(value)) return packedText(value);
   return typeof value === 'string' || Number.isFinite(value) ? (value as Stored) : codec.encode(value);
 }
 
 export function decodeValue<Value>(stored: Stored): Value {
-  return (typeof stored === 'object' ? codec.decode(stored) : stored) as Value;
+  if (typeof stored !== 'object') return stored as Value;
+  return (stored[0] === STR_32 ? bufferOf(stored).toString('utf8', 5) : codec.decode(stored)) as Value;
+}
+
+/** MessagePack's tag for a string, after which come four bytes of length. */
+const STR_32 = 0xdb;
+
+/** Replicas of every release store bytes without decoding them, so the byte order mark survives on all of them. */
+function packedText(text: string): Uint8Array {
+  const bytes = Buffer.concat([Buffer.of(STR_32, 0, 0, 0, 0), Buffer.from(text)]);
+  bytes.writeUInt32BE(bytes.length - 5, 1);
+  return bytes;
 }
 
 export function entryOf<Value>([key, value, createRevision, modRevision, version, lease]: Row): Entry<Value> {

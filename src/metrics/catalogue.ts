@@ -169,7 +169,12 @@ export const metricCatalogue = {
     help: 'Pending proposals plus pending reads; pendingRequestsMax limits each kind separately.',
   },
 
-  // ---- versions
+  // ---- built-in state machines
+  raft_short_of_memory: {
+    kind: 'gauge',
+    unit: 'count',
+    help: '1 if this replica refuses puts because the store of keys is as large as some member can hold, otherwise 0.',
+  },
   raft_sql_writes_refused_total: {
     kind: 'counter',
     unit: 'count',
@@ -180,6 +185,8 @@ export const metricCatalogue = {
     unit: 'count',
     help: 'Number of times the process that writes the SQL database ended or could not start.',
   },
+
+  // ---- versions
   raft_state_machine_version: {
     kind: 'gauge',
     unit: 'count',

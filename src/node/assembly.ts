@@ -1,5 +1,6 @@
 import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { logCodec, userCodec } from '../common/codec/command-codec.ts';
+import { type MemoryHooks, memoryHooks } from '../common/memory-hooks.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeRandom } from '../platform/node-random.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
@@ -67,6 +68,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly applier: Applier<Command, Result>;
   readonly codec: CommandCodec<Command>;
   readonly writer: WriterHooks | undefined;
+  readonly memory: MemoryHooks | undefined;
   readonly taker: SnapshotTaker;
   readonly reads: ReadQueue<Query, Answer>;
   readonly consistency: Consistency;
@@ -91,6 +93,7 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.clock = clock;
     this.codec = codec;
     this.writer = Reflect.get(stateMachine[hooks] ?? {}, writerHooks);
+    this.memory = Reflect.get(stateMachine[hooks] ?? {}, memoryHooks);
     this.instruments = new Instruments({ id, group }, clock);
     this.storage = new ObservedStorage(options.storage, this.instruments);
     this.settings = {

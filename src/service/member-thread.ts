@@ -10,7 +10,7 @@ import type { Dial } from '../transport/client-channel.ts';
 import { MemberFailed, unpackErrors } from './errors.ts';
 import { serveMember } from './member.ts';
 import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
-import type { MemberModule, ServiceOptions } from './options.ts';
+import type { MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
 import type { Port, ServicePlatform } from './platform.ts';
 import type { MemberSettings } from './settings.ts';
 
@@ -18,6 +18,8 @@ export interface MemberOwner {
   onReport(report: Extract<FromMember, { kind: 'log' | 'event' }>): void;
   /** Called if the member fails after it has opened. */
   onFailed(error: MemberFailed): void;
+  /** Called if a group has stopped, and the member goes on without it. */
+  onIsolated(group: ServiceGroup, error: unknown): void;
 }
 
 /** A host needs at most 10 s to close its nodes, and as long again for its storage. */
@@ -26,8 +28,8 @@ const MODULE_FAILED = 'module-failed';
 
 /**
  * The first code of the worker. It must work as a script and as a module, because a worker inherits `--input-type`. If the
- * application's module has a copy of Kontiki, that copy must run the replicas: they would not recognize the
- * `CommandRefused` of another copy, and would stop.
+ * application's module is a bundle, its copy of Kontiki runs the replicas, because a minifier can remove the names by which
+ * two copies recognize each other's errors.
  */
 const WORKER_SCRIPT = `import('node:worker_threads').then(async ({ workerData: { port, settings, entry, script } }) => {
   const refuse = (why) => { throw Object.assign(new Error(why), { code: '${MODULE_FAILED}' }); };
@@ -139,6 +141,7 @@ export class MemberThread {
   #onMessage(message: FromMember): void {
     if (message.kind === 'answer') this.#questions.get(message.id)?.(message.answer);
     else if (message.kind === 'closed') this.#end();
+    else if (message.kind === 'isolated') this.#owner.onIsolated(message.group, message.error);
     else if (message.kind === 'opened') {
       this.#opening?.resolve(message);
       this.#opening = null;

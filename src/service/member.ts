@@ -57,6 +57,8 @@ export class Member {
   readonly #added = new Set<string>();
   /** The groups whose stored cluster had only this member at the start, although the endpoints list others. */
   readonly #alone = new Set<string>();
+  /** The groups that have stopped under `onGroupFailure: 'isolate'`. */
+  readonly #isolated = new Set<string>();
   #host: RaftHost | null = null;
 
   constructor(port: Port, settings: MemberSettings, module: MemberModule, platform: MemberPlatform) {
@@ -139,8 +141,8 @@ export class Member {
     this.#host = host;
     for (const name of ['admin-call', 'admin-refused'] as const)
       host.on(name, (event: object) => this.#post({ kind: 'event', group: null, name, event }));
-    const [stopped] = stoppedReplicasOf(host.nodes.values());
-    if (stopped !== undefined) throw this.#errors.get(stopped.group);
+    for (const { group } of stoppedReplicasOf(host.nodes.values()))
+      if (!this.#isolate(group)) throw this.#errors.get(group);
     if (host.nodes.get('default')?.clusterId === null) this.#added.clear();
     for (const [group, node] of host.nodes) {
       const { voters } = node.status().configuration;
@@ -150,8 +152,12 @@ export class Member {
     if (sql !== undefined && this.#settings.members === null) {
       // A developer expects a new migration to have been applied, or to have failed, when `start` settles.
       const timeoutMs = 2 ** 30;
-      await sql.ready({ timeoutMs });
-      await sql.activateVersion(sql.status().versions.supported.stateMachine.max, { timeoutMs });
+      try {
+        await sql.ready({ timeoutMs });
+        await sql.activateVersion(sql.status().versions.supported.stateMachine.max, { timeoutMs });
+      } catch (error) {
+        if (host.nodes.has('sql') || !this.#isolate('sql')) throw error;
+      }
     }
     return { address, groups: this.#groups, hasCodecs: this.#module.codecs !== undefined };
   }
@@ -225,6 +231,8 @@ export class Member {
 
   #whyNotReady(group: string): string | null {
     const status = this.#host?.nodes.get(group)?.status();
+    // A command that stops one replica stops them all, so a failed probe would take every instance out of service.
+    if (this.#isolated.has(group)) return null;
     if (status === undefined) return 'this member has no replica of it';
     const admit = `\`kontiki hosts replicas ${this.#settings.members?.length}\``;
     if (this.#isAlone(group)) {
@@ -253,10 +261,19 @@ export class Member {
     this.#errors.set(group, error);
     // The host knows whether this is a failure of one of its own replicas, once it has seen the event too.
     queueMicrotask(() => {
-      if (stoppedReplicasOf(this.#host?.nodes.values() ?? []).some((one) => one.group === group))
-        this.#post({ kind: 'failed', error, group });
+      const isOwn = stoppedReplicasOf(this.#host?.nodes.values() ?? []).some((one) => one.group === group);
+      if (isOwn && !this.#isolate(group)) this.#post({ kind: 'failed', error, group });
     });
   };
+
+  /** Returns false if the whole member must fail. `default` runs none of the user's code, so a restart is its remedy. */
+  #isolate(group: string): boolean {
+    if (this.#settings.onGroupFailure !== 'isolate' || group === 'default') return false;
+    if (!this.#isolated.has(group))
+      this.#post({ kind: 'isolated', group: group as ServiceGroup, error: this.#errors.get(group) });
+    this.#isolated.add(group);
+    return true;
+  }
 
   /** Returns as much of a pino logger as a host uses. */
   #logger(bindings: object): Logger {

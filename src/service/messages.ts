@@ -25,6 +25,7 @@ export interface Opened {
 }
 
 export type FromMember =
+  | { readonly kind: 'isolated'; readonly group: ServiceGroup; readonly error: unknown }
   | ({ readonly kind: 'opened' } & Opened)
   | { readonly kind: 'answer'; readonly id: number; readonly answer: Answers[keyof Answers] }
   | {

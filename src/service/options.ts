@@ -88,6 +88,11 @@ export interface ServiceOptions {
   readonly storage?: Omit<FileStorageOptions, 'directory' | 'platform' | 'doors'> | undefined;
   /** The options of the coordinator, which runs on the application's thread. */
   readonly coordinator?: CoordinatorOptions | undefined;
+  /**
+   * What happens if the replica of `sql` or of your state machine stops, or cannot open. With `isolate`, only the calls to
+   * that group fail, and the member stays ready. Default: `stop`, which closes the service and emits `error`.
+   */
+  readonly onGroupFailure?: 'stop' | 'isolate' | undefined;
   /** Where the replicas run. Default: `worker`. */
   readonly thread?: 'worker' | 'main' | undefined;
   /** The limits of the worker's heap. Default: Node's. */
@@ -162,6 +167,7 @@ export const serviceOptions: OptionTable<ServiceOptions> = {
   }),
   coordinator: anObject,
   thread: expecting("'worker' or 'main'", (value) => value === 'worker' || value === 'main'),
+  onGroupFailure: expecting("'stop' or 'isolate'", (value) => value === 'stop' || value === 'isolate'),
   resourceLimits: anObject,
   logger: withMethods('info', 'warn', 'error'),
   waitUntilReady: aBoolean,

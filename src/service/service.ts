@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { inspect } from 'node:util';
 import { MessageChannel } from 'node:worker_threads';
 import type { CoordinatorMetricsSource, MetricsSource } from '../adapters/metrics-source.ts';
-import { Client } from '../client/client.ts';
+import { Client, stoppedBy } from '../client/client.ts';
 import { clientSettings } from '../client/options.ts';
 import { Closed, InvalidOptions } from '../common/errors.ts';
 import type { Anything } from '../common/requests/read-options.ts';
@@ -13,6 +13,7 @@ import { nodeClock } from '../platform/node-clock.ts';
 import { processName } from '../platform/node-machine.ts';
 import { nodeRandom } from '../platform/node-random.ts';
 import { onAbort } from '../platform/on-abort.ts';
+import { messageOf } from '../platform/thrown-value.ts';
 import { sleep } from '../platform/timer.ts';
 import { SqlClient } from '../sqlite/index.ts';
 import { type MemberFailed, unpackErrors } from './errors.ts';
@@ -145,6 +146,7 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
           } as never);
       },
       onFailed: (error) => this.#fail(error),
+      onIsolated: (group, error) => this.#isolate(group, error),
     });
     try {
       this.coordinator = new Coordinator(this.#connect('default'), {
@@ -243,7 +245,7 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
     this.#opened = await this.#member.open(settings, options);
     const { address, groups, hasCodecs } = this.#opened;
     if (this.#closing !== null) throw new Closed();
-    if (groups.includes('machine'))
+    if (groups.includes('machine') && !this.#clients.has('machine'))
       this.#connect('machine', hasCodecs ? loadModule(settings, options).codecs : {});
     if (settings.members === null && options.allowStandalone !== true) {
       this.#logger.warn(
@@ -290,6 +292,16 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
       this.#failure?.message ??
       (this.#closing === null ? 'the worker does not answer' : 'the service is closed')
     );
+  }
+
+  #isolate(group: ServiceGroup, error: unknown): void {
+    this.#logger.error(
+      { group, err: error },
+      `the replica of group ${group} has stopped, and its calls fail until ${this.id} is restarted. The other groups keep running: ${messageOf(error)}`,
+    );
+    const client = this.#clients.get(group) ?? this.#connect(group);
+    stoppedBy.set(client, error);
+    void client.close();
   }
 
   #fail(error: MemberFailed): void {

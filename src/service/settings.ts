@@ -28,6 +28,7 @@ export interface MemberSettings {
     readonly steps?: StepList;
   } | null;
   readonly node: ServiceOptions['node'];
+  readonly onGroupFailure?: ServiceOptions['onGroupFailure'];
   /** The URL of the application's module. */
   readonly module: string | null;
 }
@@ -116,6 +117,7 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
     sql: options.sql === undefined ? null : sqlSettings(options.sql),
     storage: options.storage,
     node: options.node,
+    onGroupFailure: options.onGroupFailure,
     module: moduleUrl(options.module),
   };
   if (problems.length > 0) throw new InvalidOptions(problems);

@@ -1,3 +1,4 @@
+import { recognizeAcrossCopies } from '../platform/copies.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
 
 export type StorageRefusal =
@@ -134,3 +135,13 @@ export class SnapshotMismatch extends Error {
 
 /** How many quarantined copies a replica keeps. If it is damaged again after that, it refuses to start. */
 export const QUARANTINES_MAX = 10;
+
+for (const type of [
+  StorageRefused,
+  RecoveryRefused,
+  InspectionRefused,
+  StorageFailed,
+  EntriesGone,
+  SnapshotMismatch,
+])
+  recognizeAcrossCopies(type);

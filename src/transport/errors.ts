@@ -1,3 +1,4 @@
+import { recognizeAcrossCopies } from '../platform/copies.ts';
 /**
  * A transport endpoint could not be opened, for example because its port is in use. The error message says
  * how to fix the problem.
@@ -23,3 +24,5 @@ export class MalformedFrame extends Error {
     this.reason = reason;
   }
 }
+
+for (const type of [TransportFailed, MalformedFrame]) recognizeAcrossCopies(type);

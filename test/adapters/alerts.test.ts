@@ -3,6 +3,7 @@ import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { collectMetrics, type MetricsSources } from '../../src/adapters/prom-client.ts';
+import { memoryHooks } from '../../src/common/memory-hooks.ts';
 import { hooks, type RaftHost } from '../../src/index.ts';
 import { ServedCluster } from '../client/served-cluster.ts';
 import { SimulatedHosts } from '../support/simulated-hosts.ts';
@@ -33,14 +34,20 @@ async function monitored() {
   const members = [...'abc'].map((id) => ({ id, address: id }));
   const hosts = new Map<string, RaftHost>();
   const start = async (id: string) => {
-    let total = 0;
+    let [total, size] = [0, 0];
+    const memory = {
+      size: () => size,
+      capacity: () => (id === 'c' ? 1e7 : 1e9),
+      grows: (command) => command === 'grow',
+    };
     const stateMachine = {
       apply(command: string) {
         if (id === 'c' && command === 'throw') throw new Error('a bug');
+        if (command === 'grow') size += 1e7;
         total += id === 'c' && command === 'diverge' ? 2 : 1;
       },
       query: () => total,
-      [hooks]: { digest: () => String(total) },
+      [hooks]: { digest: () => String(total), [memoryHooks]: memory },
     };
     const options = { groups: () => ({ stateMachine, raft }), initialGroups: [{ name: 'g', members }] };
     hosts.set(
@@ -91,6 +98,13 @@ const causes: Record<string, (cluster: Monitored) => unknown> = {
     const { device } = world.machine('b');
     device.registerUsage(() => 1e9);
     device.fill(1e7);
+    await write('any');
+  },
+  async KontikiShortOfMemory({ world, write, kill }) {
+    await write('grow');
+    await world.advance(1000);
+    kill('c');
+    await expect(write('grow')).rejects.toThrow('member c is short of memory');
     await write('any');
   },
   async KontikiReplicasDiverged({ world, write, node }) {

@@ -83,11 +83,8 @@ export class ValuePacker {
   }
 
   #text(text: string, depth: number): void {
-    if (text.startsWith('\uFEFF') && Buffer.byteLength(text) > 64) {
-      // Without its native addon, msgpackr drops a leading byte order mark when it decodes a string of more
-      // than 64 bytes, so the string would not decode unchanged.
+    if (losesMark(text))
       this.#refuse(depth, 'is a string that begins with a byte order mark', 'Pass bytes or text.slice(1)');
-    }
     // Lone surrogates are common, because programs truncate user input in the middle of an emoji. Replace
     // them with U+FFFD, as any UTF-8 encoder does, instead of refusing the value.
     this.#writer.text(text.isWellFormed() ? text : text.toWellFormed());
@@ -400,3 +397,8 @@ const BINARY_TYPES: ReadonlyMap<string, number> = new Map([
   ['DataView', 17],
 ]);
 const KEYS_SHOWN = 10;
+
+/** Without its native addon, msgpackr drops a leading byte order mark when it decodes a string of more than 64 bytes. */
+export function losesMark(text: string): boolean {
+  return text.startsWith('\uFEFF') && Buffer.byteLength(text) > 64;
+}

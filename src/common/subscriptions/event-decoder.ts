@@ -11,7 +11,7 @@ const NOT_PLAIN = Symbol('not plain');
  * The key of an option with which a reader inside Kontiki promises not to modify its events, which are objects. Such
  * readers get one value for a large event, so its cost does not grow with their number.
  */
-export const sharesEvents: unique symbol = Symbol('kontiki.sharesEvents');
+export const sharesEvents: unique symbol = Symbol.for('kontiki.sharesEvents');
 
 /**
  * Decodes the events of several subscriptions. Each gets a value of its own, because a reader may modify it. The

@@ -9,6 +9,7 @@ import type { Lock } from '../lock-runner.ts';
 import type { Locks } from '../locks.ts';
 import { runSteps } from '../machine/work.ts';
 import type { Condition } from '../protocol.ts';
+import { JOB_KEY_PREFIX } from '../protocol.ts';
 import type { Fence } from '../transactions.ts';
 import { JobClock, READING_TTLS, type Verdict } from './job-clock.ts';
 import { JobProblem } from './job-problem.ts';
@@ -97,7 +98,7 @@ export class JobRunner {
   constructor(context: JobContext, job: JobDefinition) {
     this.#context = context;
     this.#job = job;
-    this.#key = `.kontiki/jobs/${job.name}`;
+    this.#key = JOB_KEY_PREFIX + job.name;
     this.#time = new JobClock(job.name, context.locks, context.connection.clock, context.ttlMs);
     this.#recordedSchedule = job.schedule;
   }

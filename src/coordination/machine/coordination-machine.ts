@@ -1,3 +1,4 @@
+import { memoryHooks } from '../../common/memory-hooks.ts';
 import {
   hooks,
   InvalidOptions,
@@ -29,6 +30,7 @@ import { check, checkInteger, checkKey, checkList, checkValue, refuse, sizeOf } 
 import { answerOf } from './item.ts';
 import type { HistoryLimits } from './key-store.ts';
 import { GRANT_TIMER, type Label } from './lock-table.ts';
+import { memoryOf } from './memory.ts';
 import { State } from './state.ts';
 import { putAlone, putEach, transact } from './transaction.ts';
 import { runSteps, type Steps } from './work.ts';
@@ -96,6 +98,9 @@ export class CoordinationMachine
       },
       clusterChanged: (meta) => runSteps(this.#clock, this.#onClusterChanged(meta)),
     };
+    // A simulation must not depend on the real heap.
+    if (options.platform?.clock === undefined)
+      Object.assign(this[hooks], { [memoryHooks]: memoryOf(() => this.#state, historyBytes) });
   }
 
   apply(command: CoordinationCommand, meta: TimedMeta): unknown {

@@ -84,6 +84,8 @@ export interface RaftNodeEvents {
   'activation-failed': [{ readonly version: number; readonly error: Error }];
   /** This member's migrations do not match those that its database has had, or their folder has a file that is left out. */
   'migration-warning': [{ readonly message: string }];
+  /** The store of `coordination()` has become as large as `member` can hold, so puts are refused. */
+  'short-of-memory': [{ readonly member: string; readonly message: string }];
   /** The leader of a `sqlDatabase` has refused a write in its trial, or a member has stopped a statement of a transaction. */
   'write-refused': [{ readonly message: string }];
   /** The process that writes a `sqlDatabase` has ended or could not start. Another one takes its place. */

@@ -11,7 +11,9 @@ import type { RequestKind } from './instruments.ts';
  */
 export interface ReplicaHandle {
   readonly boot: Boot | null;
-  readonly running: WaitingBoot | null;
+  readonly running:
+    | (WaitingBoot & { readonly memory?: { refusalOf(command: unknown): Error | null } | null })
+    | null;
   readonly lastState: RaftState | null;
   readonly stopped: Error | null | undefined;
   readonly leader: LeaderAddress | null;

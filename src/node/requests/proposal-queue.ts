@@ -141,11 +141,14 @@ export class ProposalQueue<Command, Result> {
   /**
    * Encodes a command and checks its size.
    *
-   * @throws ProposalDropped if it is too large, ValueRefused, or any error from a custom codec.
+   * @param isRetry - An earlier attempt may have been applied, so a shortage of memory must not report the opposite.
+   * @throws ProposalDropped if it is too large or a member is short of memory, ValueRefused, or any error from a custom codec.
    */
-  encode(command: Command): Uint8Array {
+  encode(command: Command, isRetry = false): Uint8Array {
     let payload: Uint8Array;
     try {
+      const shortage = isRetry ? null : this.#replica.running?.memory?.refusalOf(command);
+      if (shortage) throw shortage;
       payload = this.#codec.encode(command);
     } catch (error) {
       this.#instruments.requestRefused('proposal', error);

@@ -1,3 +1,4 @@
+import type { MemoryHooks } from '../../common/memory-hooks.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { BootClock } from '../base/boot-clock.ts';
@@ -5,6 +6,7 @@ import type { Instruments } from '../base/instruments.ts';
 import type { BootService } from '../base/service.ts';
 import { ClusterStartup, type ClusterStartupSettings } from '../cluster/cluster-startup.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
+import { MemoryGuard } from '../peers/memory-guard.ts';
 import { Negotiation } from '../peers/negotiation/negotiation.ts';
 import { SharedFunctions } from '../peers/negotiation/shared-functions.ts';
 import { MigrationWarnings } from '../peers/versions/migration-warnings.ts';
@@ -39,6 +41,7 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
   readonly timed: TimedState;
   readonly sessions: CommandTrialParts['sessions'] & { readonly stamps: SessionStamps };
   readonly codec: CommandTrialParts['codec'];
+  readonly memory?: MemoryHooks | undefined;
 }
 
 /** The features that run beside the Raft core for one boot (one opening of the storage). */
@@ -50,6 +53,7 @@ export class RunningBoot {
   /** These two are null unless the state machine has a writer. */
   readonly trials: CommandTrials | null;
   readonly functions: SharedFunctions | null;
+  readonly memory: MemoryGuard | null;
   readonly time: TimeKeeper;
   readonly reserves: LogReserves;
   readonly startup: ClusterStartup;
@@ -60,7 +64,7 @@ export class RunningBoot {
   readonly #clock: BootClock;
 
   constructor(boot: Boot, parts: RunningBootParts, actions: BootActions) {
-    const { instruments, timed, writer = null } = parts;
+    const { instruments, timed, writer = null, memory = null } = parts;
     const { stamps } = parts.sessions;
     const { persistent } = parts.applier;
     const { state } = boot.core;
@@ -85,6 +89,7 @@ export class RunningBoot {
       stampKeeper &&
       new CommandTrials(state, parts, { writer, agreement, stamps: stampKeeper, actions });
     this.functions = writer && new SharedFunctions(state, clock, negotiation, writer.functions);
+    this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
     const forwardingParts = {
       trials: this.trials,
       instruments,
@@ -111,6 +116,7 @@ export class RunningBoot {
       persistent?.serviceFor(actions.emit),
       agreement,
       parts.versions.migrations && new MigrationWarnings(parts.versions.migrations, actions.emit),
+      this.memory,
       this.functions,
       this.trials,
       timed.isDeclared ? this.time : null,

@@ -87,6 +87,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
       `version ${event.active.stateMachine} of the ${event.active.commandFormat ? 'schema' : 'state machine'} is active since entry ${event.active.index}`,
     ),
   );
+  node.on('short-of-memory', ({ member, message }) => logger.warn({ member }, message));
   node.on('write-refused', ({ message }) => logger.warn({}, message));
   node.on('writer-restarted', (event) =>
     logger.warn(event, `the SQL writer has ended (${event.cause}), and is restarted`),

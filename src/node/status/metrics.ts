@@ -132,6 +132,7 @@ export function metricsOf(
     raft_subscriptions_compacted_total: parts.subscriptions.compactions,
     raft_subscription_events_total: parts.subscriptions.delivered,
 
+    raft_short_of_memory: Number(running && replica.running?.memory?.isShort() === true),
     raft_sql_writes_refused_total: counters.writesRefused,
     raft_sql_writer_restarts_total: counters.writerRestarts,
     raft_state_machine_version: parts.versions.active.stateMachine,

@@ -1,6 +1,7 @@
 // Converts between the statements and results of libSQL's interface and those that are sent.
 
 import type { ReadConsistency } from '../../common/requests/read-options.ts';
+import { recognizeAcrossCopies } from '../../platform/copies.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import { statementsOf } from '../rules/sql-text.ts';
 import { kindOf } from '../rules/statement-rules.ts';
@@ -66,6 +67,7 @@ export class SqlError extends Error {
     if (rawCode !== undefined) failures.set(this, { ...failure, rawCode });
   }
 }
+recognizeAcrossCopies(SqlError, /^SQLITE_|_CLOSED$/);
 
 const failures = new WeakMap<object, Failure>();
 

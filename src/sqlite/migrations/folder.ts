@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path';
 import { InvalidOptions } from '../../common/errors.ts';
+import { sharedByCopies } from '../../platform/copies.ts';
 import { listFolder, readFileBytes } from '../../platform/files/node-file-probes.ts';
 import { parseSqlFile } from '../files/sql-file.ts';
 import type { SqlMigration } from '../options.ts';
@@ -7,7 +8,7 @@ import { layoutOf, originalNames, whyTemplate } from './folder-layout.ts';
 import { areReadAlike, type Step, type StepList, stepOf, unnamedSteps } from './steps.ts';
 
 // `readMigrations` returns only texts, so the names and the original reading of a folder are kept here.
-const folderOfList = new WeakMap<object, StepList>();
+const folderOfList = sharedByCopies('folderOfList', new WeakMap<object, StepList>());
 /** These folders are also recognized in a copy of their list, because old entries would otherwise replay differently. */
 const irregularFolders = new Map<string, StepList>();
 

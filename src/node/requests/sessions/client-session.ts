@@ -12,7 +12,7 @@ export interface SessionPort<Command, Result> {
    *
    * @throws ProposalDropped if the encoded command is too large.
    */
-  encode(command: Command): Uint8Array;
+  encode(command: Command, isRetry?: boolean): Uint8Array;
   decode(result: Uint8Array): Result;
   /**
    * Proposes a session record. Rejects with the same errors as `RaftNode.propose`.
@@ -162,7 +162,7 @@ export class ClientSession<Command, Result> {
     if (which === undefined) throw new RangeError('there is no command to retry: every command was answered');
     if (!this.#unanswered.has(which))
       throw new RangeError(`cannot retry sequence ${which}: it is not among the unanswered commands`);
-    return this.#attempt(which, this.#port.encode(command), options);
+    return this.#attempt(which, this.#port.encode(command, true), options);
   }
 
   /**

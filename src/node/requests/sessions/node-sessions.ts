@@ -114,7 +114,7 @@ export class NodeSessions<Command, Result> {
       { defers: settings.isHosted },
     );
     this.#port = {
-      encode: (command) => queue.encode(command),
+      encode: (command, isRetry) => queue.encode(command, isRetry),
       // Decode from a copy, so that the caller cannot modify the stored bytes through the result.
       decode: (result) => results.decode(new Uint8Array(result)),
       propose: (record, request, onLost) =>

@@ -1,0 +1,41 @@
+import type { MemoryHooks } from '../../common/memory-hooks.ts';
+import { oldGeneration } from '../../platform/node-heap.ts';
+import { JOB_KEY_PREFIX } from '../protocol.ts';
+import type { State } from './state.ts';
+
+/** What a key, a lease or a lock request takes besides its text. */
+const ROW_BYTES = 200;
+/** What a member needs with an empty store. */
+const BASE_BYTES = 24 * 2 ** 20;
+/** A member holds two states while it restores a snapshot, and the garbage collector needs room as well. */
+const STORE_SHARE = 0.4;
+/** V8 collects before garbage takes more than half of the free heap, so beyond this share most of the heap is in use. */
+const FULL_SHARE = 0.92;
+
+/** @param historyBytes - The most that the history of changes keeps alive. */
+export function memoryOf(state: () => State, historyBytes: number): MemoryHooks {
+  const size = (): number => {
+    const { keys, leases, locks } = state();
+    return keys.bytes + ROW_BYTES * (keys.size + leases.size + locks.size);
+  };
+  return {
+    size,
+    capacity() {
+      const { limit, used } = oldGeneration();
+      const share = Math.max(0, STORE_SHARE * (limit - BASE_BYTES - Math.min(historyBytes, limit / 4)));
+      // Something else on this thread may have filled the heap.
+      return used > FULL_SHARE * limit ? Math.min(share, size()) : share;
+    },
+    grows(command) {
+      if (!Array.isArray(command)) return false;
+      if (command[0] === 'transaction') return command.slice(2).flat().some(isUsersPut);
+      return command[0] === 'puts' || isUsersPut(command);
+    },
+  };
+}
+
+/** Jobs keep running, because one of them may be what deletes old keys. */
+function isUsersPut(step: unknown): boolean {
+  if (!Array.isArray(step) || step[0] !== 'put') return false;
+  return !(typeof step[1] === 'string' && step[1].startsWith(JOB_KEY_PREFIX));
+}

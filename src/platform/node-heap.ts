@@ -1,0 +1,21 @@
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import { resourceLimits } from 'node:worker_threads';
+
+const MIB = 2 ** 20;
+
+/** Returns how many bytes of long-lived objects this thread may have, and how many it has, including garbage. */
+export function oldGeneration(): { readonly limit: number; readonly used: number } {
+  // V8 reports only the sum of both generations' limits. Its flag overrides the limit of a worker.
+  const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
+  const flag = [...flags.matchAll(/--max[-_]old[-_]space[-_]size[= ](\d+)/g)].at(-1)?.[1];
+  const limits = [
+    getHeapStatistics().heap_size_limit,
+    Number(flag ?? resourceLimits.maxOldGenerationSizeMb) * MIB,
+    process.constrainedMemory(),
+  ];
+  const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith('new_'));
+  return {
+    limit: Math.min(...limits.filter((limit) => limit > 0)),
+    used: spaces.reduce((sum, space) => sum + space.space_used_size, 0),
+  };
+}
