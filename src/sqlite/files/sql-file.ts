@@ -1,7 +1,7 @@
 // Reads the SQL files of `kontiki sql --file`, `kontiki sql-import` and migration folders.
 import { isUtf8 } from 'node:buffer';
 import { bufferOf } from '../../platform/buffer-of.ts';
-import { hasStatements, lineAt, lineCommentsOf } from '../rules/sql-text.ts';
+import { hasStatements, lineAt, lineCommentsOf, statementsOf } from '../rules/sql-text.ts';
 
 /** The SQL of a file, or the reason why it must not run. The reason is worded to follow the file's name. */
 export type SqlText =
@@ -19,7 +19,7 @@ export function parseSqlFile(bytes: Uint8Array): SqlText {
       problem: `has a zero character in line ${lineAt(text, text.indexOf('\0'))}: save it as text in UTF-8`,
     };
   // Only a line feed ends a comment of SQLite, so the first comment would hide the rest of such a file.
-  return upwardPartOf(text.includes('\n') ? text : text.replaceAll('\r', '\n'));
+  return upwardPartOf(terminateAtBreakpoints(text.includes('\n') ? text : text.replaceAll('\r', '\n')));
 }
 
 function decode(bytes: Buffer): SqlText {
@@ -85,5 +85,37 @@ function markersOf(text: string): Marker[] {
       return beginsLine ? { at, isUp: direction.toLowerCase() === 'up' } : [];
     });
   const ofTools = matching(TOOL_MARKER);
-  return ofTools.length > 0 ? ofTools : matching(PLAIN_MARKER);
+  if (ofTools.length > 0) return ofTools;
+  // A section can end without a semicolon, but the first cannot begin inside a statement.
+  const plain = matching(PLAIN_MARKER);
+  const inner = insideStatements(text, plain);
+  const first = plain.findIndex((marker) => !inner.has(marker));
+  return first < 0 ? [] : plain.slice(first);
+}
+
+const BREAKPOINT = '--> statement-breakpoint';
+
+/** Drizzle splits a file at its breakpoints, so a statement before one needs no semicolon. */
+function terminateAtBreakpoints(text: string): string {
+  if (!text.includes(BREAKPOINT)) return text;
+  const breakpoints = [...lineCommentsOf(text)].filter(
+    ({ comment, at }) => comment.startsWith(BREAKPOINT) && !text.slice(0, at).trimEnd().endsWith(';'),
+  );
+  const starts = [0, ...Array.from(insideStatements(text, breakpoints), ({ at }) => at)];
+  return starts.map((start, part) => text.slice(start, starts[part + 1])).join(';');
+}
+
+/** Returns the comments that lie between the first token of a statement and its end. They must be in the text's order. */
+function insideStatements<T extends { readonly at: number }>(text: string, comments: readonly T[]): Set<T> {
+  const inner = new Set<T>();
+  let next = 0;
+  for (const statement of statementsOf(text)) {
+    if (next === comments.length) break;
+    const end = statement.start + statement.text.length;
+    for (; (comments[next]?.at ?? end) < end; next += 1) {
+      const comment = comments[next] as T;
+      if (comment.at > statement.start) inner.add(comment);
+    }
+  }
+  return inner;
 }

@@ -53,6 +53,9 @@ it.each([
 it.each([
   ['-- migrate:up\na\n-- migrate:down\nb;\n-- migrate:up transaction:false\nc;\n-- migrate:down\nd', '2 6'],
   ['-- +goose Down\na;\n-- +goose Up\nb;\n-- down\nc;', '4 6'],
+  ['INSERT INTO moves VALUES\n-- up\n(1)\n-- down\n, (2);\nb;', '1 6'],
+  ['CREATE TABLE votes (\n-- down\nn);\n-- Up\na\n-- Down\nb;', '1 5'],
+  ["a\n--> statement-breakpoint\nb;--> statement-breakpoint\nc '\n--> statement-breakpoint\n'", '1 3 4'],
   ['-- Up\r\na;\r\n-- Down\r\nb;', '2'],
   ["-- Up\na '\n-- Down\n';\n/*\n-- Down\n*/ b; -- down\nc", '2 7 8'],
 ])('of %j, the statements in lines %s remain', (text, lines) => {
