@@ -1,5 +1,5 @@
 import { hasStatements, statementsOf, type Token } from '../rules/sql-text.ts';
-import { labelOf, type Step, type StepIdentity } from './steps.ts';
+import { identityOf, labelOf, type Step, type StepIdentity } from './steps.ts';
 
 /** A step that the database has had. */
 export interface AppliedStep {
@@ -38,12 +38,17 @@ export class Comparison {
     this.#matchByPosition(({ identities }) => identities.length === 0);
     this.#exact = this.#matchExactly();
     const edited = this.#matchBy(({ name }) => name);
+    this.#matchFunctions();
     this.#matchBy(({ hash }) => hash);
     const replaced = this.#matchByPosition(
       ({ identities }, step) => step.name === null || identities.every(({ name }) => name === null),
     );
     this.pending = [...this.#unmatched];
-    this.obstacle = this.#whyRenumbered(edited) ?? this.#whyListChanged(replaced) ?? this.#whyReplaced();
+    this.obstacle =
+      this.#whyRenumbered(edited) ??
+      this.#whyTextReturned() ??
+      this.#whyListChanged(replaced) ??
+      this.#whyReplaced();
     this.#replaced = new Set(replaced);
   }
 
@@ -53,7 +58,7 @@ export class Comparison {
     return this.#applied.flatMap(({ identities }, at) => {
       const step = this.#fileOf(at);
       if (step === undefined || this.#exact.has(at) || this.#replaced.has(at)) return [];
-      return step.name === null && identities.length > 0 ? [] : [[at, { name: step.name, hash: step.hash }]];
+      return step.name === null && identities.length > 0 ? [] : [[at, identityOf(step)]];
     });
   }
 
@@ -103,6 +108,14 @@ export class Comparison {
     return exact;
   }
 
+  /** The closures of one function share their source text, so only a text that occurs once identifies a step. */
+  #matchFunctions(): void {
+    const lists = [this.#steps, this.#applied.flatMap(({ identities }) => identities)];
+    const isUnique = (hash: string): boolean =>
+      lists.every((list) => list.filter(({ sourceHash }) => sourceHash === hash).length === 1);
+    this.#matchBy(({ sourceHash }) => (sourceHash !== undefined && isUnique(sourceHash) ? sourceHash : null));
+  }
+
   /** Pairs the remaining steps that have equal keys, in their order. Returns the applied ones among them. */
   #matchBy(keyOf: (identity: StepIdentity) => string | null): number[] {
     const candidates = new Map<string | null, number[]>();
@@ -136,12 +149,33 @@ export class Comparison {
       const holders = this.#applied[at]?.identities.map(({ hash }) => byHash.get(hash));
       const holder = holders?.find((one) => one !== undefined && one !== this.matches[at]);
       if (holder === undefined || isBlank(this.#steps[holder] as Step)) continue;
-      return (
-        `migration ${this.#stepLabel(holder)} has the text that was applied as ${this.labelOf(at)}, and one of these names ` +
-        'now stands for another text, so no migration is applied. Restore the names of the applied files, and give a new file a new name'
-      );
+      return this.#describeRenumbering(holder, at);
     }
     return null;
+  }
+
+  /** A pending step can have the text of one that is not missing, but retired or overwritten in an earlier deploy. */
+  #whyTextReturned(): string | null {
+    const byHash = new Map(this.pending.map((at) => [this.#steps[at]?.hash, at]));
+    for (const [at, { identities, isRetired }] of this.#applied.entries()) {
+      const hash = identities[0]?.hash;
+      const holder = byHash.get(hash);
+      if (holder === undefined || isBlank(this.#steps[holder] as Step)) continue;
+      if (isRetired)
+        return (
+          `migration ${this.#stepLabel(holder)} has the text of ${this.labelOf(at)}, which ran before the journal began, ` +
+          'so no migration is applied. Remove the file, or add a comment to it if it should run again'
+        );
+      if (this.#fileOf(at)?.hash !== hash) return this.#describeRenumbering(holder, at);
+    }
+    return null;
+  }
+
+  #describeRenumbering(step: number, applied: number): string {
+    return (
+      `migration ${this.#stepLabel(step)} has the text that was applied as ${this.labelOf(applied)}, and one of these names ` +
+      'now stands for another text, so no migration is applied. Restore the names of the applied files, and give a new file a new name'
+    );
   }
 
   /** A step without a name is clearly new only at the end of an otherwise unchanged list. */
@@ -161,11 +195,8 @@ export class Comparison {
   /** A pending step may replace applied ones that are gone: it stands in their place, or has all statements of one. */
   #whyReplaced(): string | null {
     const missing = this.#missing();
-    const last = missing.at(-1);
-    if (last === undefined) return null;
-    const successor = this.matches
-      .slice(last)
-      .reduce<number>((least, match = least) => Math.min(least, match), this.#steps.length);
+    if (missing.length === 0 || this.pending.length === 0) return null;
+    const successor = this.#successorOf(missing);
     for (const at of this.pending) {
       const statements = new Set(statementKeysOf(this.#steps[at]?.body));
       const repeated = missing.filter((gone) => isRepeatedIn(statements, this.#applied[gone]?.sql));
@@ -180,6 +211,20 @@ export class Comparison {
     return null;
   }
 
+  /**
+   * Returns the position of the member's first applied file that follows all of these steps. A merged file ran after
+   * steps with higher numbers, but does not follow them in the folder.
+   */
+  #successorOf(missing: readonly number[]): number {
+    const numbers = this.#applied.map(({ identities }) => numberOf(identities.at(-1)?.name));
+    const highest = Math.max(...missing.map((at) => numbers[at] ?? 0));
+    const last = missing.at(-1) as number;
+    const later = this.matches.flatMap((match, at) =>
+      match !== undefined && at > last && (numbers[at] ?? highest) >= highest ? match : [],
+    );
+    return Math.min(this.#steps.length, ...later);
+  }
+
   #stepLabel(at: number): string {
     return labelOf(this.#steps[at] as Step, at);
   }
@@ -189,6 +234,12 @@ export class Comparison {
     const others = applied.length > names.length ? ` and ${applied.length - names.length} earlier ones` : '';
     return `${applied.length === 1 ? 'migration' : 'migrations'} ${names.join(', ')}${others}`;
   }
+}
+
+/** Returns the sequence number or the date with which a name begins. */
+function numberOf(name: string | null | undefined): number | undefined {
+  const digits = /^v?(\d{4}-\d\d-\d\d(?:-\d{6})?|\d+)/i.exec(name ?? '')?.[1];
+  return digits === undefined ? undefined : Number(digits.replaceAll('-', ''));
 }
 
 function isBlank({ body }: Step): boolean {

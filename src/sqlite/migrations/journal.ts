@@ -29,7 +29,10 @@ export interface JournalChange {
 export interface NewRow {
   readonly identities: readonly StepIdentity[];
   readonly origin: Origin;
-  /** The text of the step. A function has none, so a replica runs its own, from this position of its list. */
+  /**
+   * The text of the step. A function has none, so a replica runs its own. The number counts only the functions of the
+   * list, from 0, because files can be added before them.
+   */
   readonly source: string | number | null;
 }
 

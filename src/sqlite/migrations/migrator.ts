@@ -20,7 +20,7 @@ import {
 import { type Outlook, refusalAmong, rowOf } from './plans.ts';
 import { type RefusedWrite, refusedWrites } from './refused-writes.ts';
 import { blameFor, flawAmong, type RunnableStep, runStep, stepFailed } from './run-step.ts';
-import { areReadAlike, withoutHistory } from './steps.ts';
+import { areReadAlike, functionPositions, withoutHistory } from './steps.ts';
 import { isDeferred, type MemberSteps, type SchemaFacts, Survey } from './survey.ts';
 
 export interface MigratorSettings extends MemberSteps {
@@ -162,7 +162,7 @@ export class Migrator implements MigrationHooks {
     if (!this.#settings.mayHaveJournal) return new Uint8Array();
     return encodeChange({
       ...updates,
-      steps: [...updates.steps, ...steps.map((step) => rowOf(step, 'logged'))],
+      steps: [...updates.steps, ...steps.map((step) => rowOf(step, 'logged', this.#settings.steps.current))],
     });
   }
 
@@ -221,10 +221,11 @@ export class Migrator implements MigrationHooks {
   #stepIn({ source, identities }: NewRow): RunnableStep {
     if (typeof source === 'string')
       return { name: identities[0]?.name ?? null, body: source, at: this.#state.version };
-    const at = Number(source);
-    const body = this.#settings.steps.current[at]?.body;
-    if (typeof body !== 'function') throw lacksStep(at);
-    return { name: null, body, at };
+    const { current } = this.#settings.steps;
+    const at = functionPositions(current)[Number(source)] ?? -1;
+    const step = current[at];
+    if (step === undefined) throw lacksStep(this.#state.version);
+    return { ...step, at };
   }
 
   /** Runs the initial steps under the first rules, as earlier releases did, or under the second if those refuse them. */

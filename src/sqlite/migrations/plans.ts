@@ -2,7 +2,16 @@
 import type { MigrationPlan, PlannedStep } from '../../node/base/migrations.ts';
 import { type AppliedStep, Comparison } from './comparison.ts';
 import type { JournalChange, NewRow } from './journal.ts';
-import { hashOf, labelOf, runAlike, type Step, type StepList, stepOf } from './steps.ts';
+import {
+  functionPositions,
+  hashOf,
+  identityOf,
+  labelOf,
+  runAlike,
+  type Step,
+  type StepList,
+  stepOf,
+} from './steps.ts';
 
 /** A step with its position in the member's list. */
 export interface PlacedStep extends Step {
@@ -26,8 +35,9 @@ export function fingerprintAt(commandFormat: number, at: number, { hash }: Step)
   return hashOf(`${commandFormat} ${at} ${hash}`).slice(0, 16);
 }
 
-export function fingerprintOf(step: Step, at: number): string {
-  return hashOf(`journal ${step.hash} ${labelOf(step, at)}`).slice(0, 16);
+export function fingerprintOf(step: Step, at: number, list: readonly Step[]): string {
+  const text = typeof step.body === 'string' ? step.hash : `function ${functionPositions(list).indexOf(at)}`;
+  return hashOf(`journal ${text} ${labelOf(step, at)}`).slice(0, 16);
 }
 
 /** With a journal, every step that it does not know is pending, wherever it sorts. */
@@ -37,7 +47,7 @@ export function journalOutlook(journal: readonly AppliedStep[], steps: readonly 
   const pending = comparison.pending.map((at) => ({ ...(steps[at] as Step), at }));
   const planned = (at: number): PlannedStep => {
     const step = steps[at] as Step;
-    return { name: labelOf(step, at), fingerprint: fingerprintOf(step, at) };
+    return { name: labelOf(step, at), fingerprint: fingerprintOf(step, at, steps) };
   };
   const plan = {
     commandFormat: 2,
@@ -71,7 +81,7 @@ export function adoptionOutlook(
   if (!files.every((step) => step !== undefined)) return null;
   const names = new Set(steps.current.map(({ name }) => name));
   const rows = files.map((step, at) =>
-    rowOf({ ...step, at }, names.has(step.name) ? 'unverified' : 'retired'),
+    rowOf({ ...step, at }, names.has(step.name) ? 'unverified' : 'retired', files),
   );
   const outlook = journalOutlook(
     rows.map((row) => ({ ...row, isRetired: row.origin === 'retired' })),
@@ -125,8 +135,9 @@ export function positionalOutlook(
   return { plan, comparison, pending, updates: NO_UPDATES, warnings: [...comparison.warnings, ...skipped] };
 }
 
-export function rowOf({ name, hash, body, at }: PlacedStep, origin: NewRow['origin']): NewRow {
-  return { identities: [{ name, hash }], origin, source: typeof body === 'string' ? body : at };
+export function rowOf(step: PlacedStep, origin: NewRow['origin'], list: readonly Step[]): NewRow {
+  const source = typeof step.body === 'string' ? step.body : functionPositions(list).indexOf(step.at);
+  return { identities: [identityOf(step)], origin, source };
 }
 
 export function refusalAmong(pending: readonly PlacedStep[]): string | null {

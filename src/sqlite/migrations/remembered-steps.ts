@@ -4,7 +4,7 @@ import { messageOf } from '../../platform/thrown-value.ts';
 import { readWholeFile } from '../../storage/disk/format/record.ts';
 import { replaceFile } from '../files/state-directory.ts';
 import type { AppliedStep } from './comparison.ts';
-import type { Step, StepIdentity, StepList } from './steps.ts';
+import { identityOf, type Step, type StepIdentity, type StepList } from './steps.ts';
 
 type Reading = 'original' | 'current';
 type Lists = Partial<Record<Reading, readonly StepIdentity[]>>;
@@ -55,10 +55,14 @@ export class RememberedSteps {
   }
 }
 
-/** An applied step whose text is still at its position takes the name that it has now. */
+/** An applied step whose text is still at its position takes the name that it has now, and a rebuilt function its new hash. */
 function continued(applied: readonly StepIdentity[], steps: readonly Step[]): StepIdentity[] {
-  const renamed = applied.map((identity, at) => (steps[at]?.hash === identity.hash ? steps[at] : identity));
-  return [...renamed, ...steps.slice(applied.length)].map(({ name, hash }) => ({ name, hash }));
+  const isListedFunction = ({ sourceHash }: StepIdentity): boolean =>
+    sourceHash !== undefined && steps.some((step) => step.sourceHash === sourceHash);
+  const renamed = applied.map((identity, at) =>
+    steps[at]?.hash === identity.hash && !isListedFunction(identity) ? steps[at] : identity,
+  );
+  return [...renamed, ...steps.slice(applied.length)].map(identityOf);
 }
 
 /** A damaged file counts as a missing one. */

@@ -10,6 +10,8 @@ export interface StepIdentity {
   readonly name: string | null;
   /** The hash of its upward text. All functions have the same one, because a bundler changes their text. */
   readonly hash: string;
+  /** The hash of a function's source text. An equal one shows that a function has moved. A different one means nothing. */
+  readonly sourceHash?: string;
 }
 
 export interface Step extends StepIdentity {
@@ -28,8 +30,18 @@ export interface StepList {
 }
 
 export function stepOf(name: string | null, body: SqlMigration, refusal: string | null = null): Step {
-  if (typeof body !== 'string') return { name, body, refusal, hash: 'function' };
+  if (typeof body !== 'string')
+    return { name, body, refusal, hash: 'function', sourceHash: hashOf(String(body)) };
   return { name, body, refusal, hash: hashOf(body.replace(/\r\n?/g, '\n').trim()) };
+}
+
+export function identityOf({ name, hash, sourceHash }: StepIdentity): StepIdentity {
+  return { name, hash, ...(sourceHash !== undefined && { sourceHash }) };
+}
+
+/** Returns the positions of the steps that are functions. */
+export function functionPositions(steps: readonly Step[]): number[] {
+  return steps.flatMap(({ body }, at) => (typeof body === 'string' ? [] : at));
 }
 
 export function unnamedSteps(list: readonly SqlMigration[]): StepList {

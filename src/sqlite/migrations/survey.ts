@@ -115,7 +115,7 @@ export class Survey {
     return [
       ...steps.original.map((step, at) => fingerprintAt(1, at, steps.original[matches[at] ?? at] ?? step)),
       ...steps.current.map((step, at) =>
-        mayHaveJournal ? fingerprintOf(step, at) : fingerprintAt(2, at, step),
+        mayHaveJournal ? fingerprintOf(step, at, steps.current) : fingerprintAt(2, at, step),
       ),
     ];
   }

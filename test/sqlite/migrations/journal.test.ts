@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { listOf } from '../../../src/sqlite/migrations/folder.ts';
 import { valuesOf } from '../database/sql-cluster.ts';
-import { Deployments, FIRST, step } from './deployments.ts';
+import { Deployments, FIRST, type Folder, step, stepsIn } from './deployments.ts';
 
 const BASE = { '1_init.sql': FIRST, '3_cents.sql': step('cents') };
 const MERGED = { ...BASE, '2_coupons.sql': step('coupons') };
@@ -48,6 +49,40 @@ describe('with a journal', () => {
       await cluster.deploy({ '1_init.sql': FIRST, '5.sql': step('edited'), '6.sql': step('new') });
       expect(await cluster.runs()).toEqual(['cents', 'new']);
       expect(cluster.messages[0]).toContain('migration 4.sql was edited');
+    }));
+
+  it('a file that is overwritten, and returns under the next number, does not run again', () =>
+    alone(async (cluster) => {
+      await cluster.deploy({ '1.sql': FIRST, '2.sql': step('a') });
+      await cluster.deploy({ '1.sql': FIRST, '2.sql': step('b') });
+      await cluster.deploy({ '1.sql': FIRST, '2.sql': step('b'), '3.sql': step('a') });
+      expect(await cluster.runs()).toEqual(['a']);
+      expect(cluster.status.obstacle).toContain('3.sql has the text that was applied as 2.sql');
+      await cluster.deploy({ '1.sql': FIRST, '2.sql': step('a'), '3.sql': step('b') });
+      expect(await cluster.runs()).toEqual(['a', 'b']);
+    }));
+
+  it('a function that is inserted before an applied one holds both back', () =>
+    alone(async (cluster) => {
+      const [a, b] = [(db) => db.exec(step('a')), (db) => db.exec(step('b'))];
+      await cluster.deploy([FIRST, a]);
+      await cluster.deploy([FIRST, b, a]);
+      expect(await cluster.runs()).toEqual(['a']);
+      await cluster.deploy([FIRST, (bundled) => a(bundled), b]);
+      expect([await cluster.runs(), cluster.status.warnings]).toEqual([['a', 'b'], []]);
+    }));
+
+  it('a wiped member replays the functions that follow a folder, although the folder has grown', () =>
+    play(async (cluster) => {
+      const withFunctions = (folder: Folder) => {
+        const list = listOf(stepsIn(folder));
+        for (const id of ['a', 'b']) list.push((db) => db.exec(step(id)));
+        return list;
+      };
+      await cluster.deploy(withFunctions(BASE));
+      await cluster.wipe('n1');
+      await cluster.deploy(withFunctions(MERGED));
+      expect(await cluster.runs()).toEqual(['cents', 'a', 'b', 'coupons']);
     }));
 
   it('the first step runs although the cluster began without any, or with a failing one', () =>
@@ -153,6 +188,15 @@ describe('a database of 0.3.0', () => {
       await cluster.leader.activateVersion(3, { journal: true });
       await cluster.sleep(2000);
       expect([await cluster.runs(), cluster.status.warnings]).toEqual([['a', 'not a', 'undo', 'b'], []]);
+    }));
+
+  it('does not repeat a file that only 0.3.0 took for a migration, when that file gets a number', () =>
+    alone(async (cluster) => {
+      await upgraded(cluster, { '1.up.sql': FIRST, 'seed.sql': step('seed') });
+      await cluster.leader.activateVersion(2, { journal: true });
+      await cluster.deploy({ '1.up.sql': FIRST, '2_seed.up.sql': step('seed') });
+      expect(await cluster.runs()).toEqual(['seed']);
+      expect(cluster.status.obstacle).toContain('has the text of seed.sql');
     }));
 
   it('compares the text of a pending step, and survives a rollback', () =>

@@ -35,12 +35,14 @@ function member(directory = temporaryFolder()) {
   };
 }
 
-it('sqliteStateMachine activates nothing while its applied steps have shifted', async () => {
+it.each([
+  ['texts', step('a'), step('b')],
+  ['functions', (db) => db.exec(step('a')), (db) => db.exec(step('b'))],
+])('sqliteStateMachine activates nothing while its applied %s have shifted', async (_kind, a, b) => {
   const deploy = member();
-  await deploy([FIRST, step('a')]);
-  for (const _start of [1, 2])
-    await expect(deploy([FIRST, step('b'), step('a')])).rejects.toThrow('skipped or repeated');
-  expect(await deploy([FIRST, step('a'), step('b')])).toEqual(['a', 'b']);
+  await deploy([FIRST, a]);
+  for (const _start of [1, 2]) await expect(deploy([FIRST, b, a])).rejects.toThrow('skipped or repeated');
+  expect(await deploy([FIRST, a, b])).toEqual(['a', 'b']);
 });
 
 it.each([FIRST, `-- migrate:up\n${FIRST};\n-- migrate:down\nDROP TABLE runs`])(
