@@ -34,7 +34,14 @@ const FILE_CHANGES = [
   'rm',
   'rmdir',
   'unlink',
+  'mkdtemp',
+  'link',
+  'symlink',
+  'chmod',
+  'chown',
+  'utimes',
 ];
+const PROCESS_EVENTS = /^(SIG[A-Z\d]+|exit|beforeExit|uncaughtException|unhandledRejection)$/;
 const REAL_WORK =
   /^(FSREQ|FSEVENT|FILEHANDLE|STATWATCHER|TCP|UDP|PIPECONNECT|PROCESS|GET\w+INFO|QUERYWRAP$|WORKER$|[A-Z\d]+REQUEST$)/;
 
@@ -72,11 +79,38 @@ export function refuseRealEffects(patches: Patches): void {
   forbid('fs.', fs.promises, FILE_CHANGES);
   for (const name of FILE_CHANGES) {
     patches.substitute(fs, `${name}Sync`, (thread, _given, real) => {
-      // The member's thread keeps the files of SQLite, and a module loader may keep a cache.
-      if (!thread.name.endsWith(' app') || loadingThreads.has(thread)) return real();
+      if (mayChangeFiles(thread)) return real();
       throw refuse(thread, `fs.${name}Sync()`);
     });
   }
+  refuseOpeningToWrite(patches, fs, 'open');
+  refuseOpeningToWrite(patches, fs, 'openSync');
+  refuseOpeningToWrite(patches, fs.promises, 'open');
+}
+
+/** The member's thread keeps the files of SQLite, and a module loader may keep a cache. */
+function mayChangeFiles(thread: SimulatedThread): boolean {
+  return !thread.name.endsWith(' app') || loadingThreads.has(thread);
+}
+
+function refuseOpeningToWrite(patches: Patches, object: object, name: string): void {
+  const { O_WRONLY, O_RDWR, O_CREAT, O_TRUNC } = fs.constants;
+  patches.substitute(object, name, (thread, [, flags], real) => {
+    const writes =
+      typeof flags === 'string'
+        ? /[wa+]/.test(flags)
+        : (Number(flags) & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) !== 0;
+    if (!writes || mayChangeFiles(thread)) return real();
+    throw refuse(thread, `fs.${name}()`);
+  });
+}
+
+/** The signals and the end of the real process do not concern a simulated one, whose listeners would disable Ctrl-C. */
+export function ignoreProcessListeners(patches: Patches): void {
+  for (const name of ['on', 'addListener', 'prependListener'])
+    patches.substitute(process, name, (_thread, [event], real) =>
+      PROCESS_EVENTS.test(String(event)) ? process : real(),
+    );
 }
 
 /** Lets the application print. A test runner or a logger may use real timers and I/O for that. */
@@ -102,14 +136,19 @@ export function watchForRealWork(): AsyncHook {
 
 function checkResource(thread: SimulatedThread, type: string): void {
   const isTimer = type === 'Timeout' || type === 'Immediate';
-  if (!isTimer && type !== 'ZLIB' && !REAL_WORK.test(type)) return;
+  if (!isTimer && type !== 'ZLIB' && type !== 'MESSAGEPORT' && !REAL_WORK.test(type)) return;
+  const { stack } = Object(captureStack());
   // The synchronous functions of crypto and zlib create resources too, and `node:http` caches its date with a timer.
-  if (/(Sync|syncBufferWrapper|utcDate)\b.*\(node:/.test(Object(captureStack()).stack)) return;
+  if (/(Sync|syncBufferWrapper|utcDate)\b.*\(node:/.test(stack)) return;
   if (isTimer)
     refuse(
       thread,
       'a real timer',
       'The timer function was saved before the test began: give `app` as the path of a module',
     );
-  else refuse(thread, `real asynchronous work (${type})`, `${USE_OUTSIDE}, or call the synchronous function`);
+  // Node reads the module's file, or first asks the thread of the resolve hook through a port.
+  else if (stack.includes('node:internal/modules/esm/'))
+    refuse(thread, 'a dynamic import()', 'Use a static import instead');
+  else if (type !== 'MESSAGEPORT')
+    refuse(thread, `real asynchronous work (${type})`, `${USE_OUTSIDE}, or call the synchronous function`);
 }

@@ -2,7 +2,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { simulateClocks } from './clocks.ts';
 import { Patches, threadContext } from './context.ts';
 import { simulateRandomness } from './randomness.ts';
-import { allowOutput, refuseRealEffects, watchForRealWork } from './real-io.ts';
+import { allowOutput, ignoreProcessListeners, refuseRealEffects, watchForRealWork } from './real-io.ts';
 import { simulateTimers } from './timers.ts';
 
 let users = 0;
@@ -25,7 +25,14 @@ export async function withSandbox<Result>(work: () => Promise<Result>): Promise<
 
 function install(): () => void {
   const patches = new Patches();
-  for (const patch of [simulateTimers, simulateClocks, simulateRandomness, refuseRealEffects, allowOutput])
+  for (const patch of [
+    simulateTimers,
+    simulateClocks,
+    simulateRandomness,
+    refuseRealEffects,
+    ignoreProcessListeners,
+    allowOutput,
+  ])
     patch(patches);
   syncBuiltinESMExports();
   const hook = watchForRealWork();

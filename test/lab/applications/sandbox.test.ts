@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import fs, { readdirSync, writeFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
+import nodeModule from 'node:module';
 import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import timers, { setTimeout as sleep } from 'node:timers/promises';
@@ -77,6 +78,9 @@ it('real effects are refused with their line before they happen, even if the err
     async () => connect(port, '127.0.0.1'),
     async () => writeFile(join(folder, 'a'), ''),
     async () => writeFileSync(join(folder, 'b'), ''),
+    async () => fs.openSync(join(folder, 'c'), 'a'),
+    async () => fs.promises.open(join(folder, 'd'), fs.constants.O_CREAT),
+    async () => fs.mkdtempSync(join(folder, 'e')),
   ];
   for (const effect of effects)
     await expect(storing(() => effect().catch(() => {}))).rejects.toThrow(
@@ -174,4 +178,24 @@ it.each(['mjs', 'cjs'])('each instance loads the %s files of the application afr
     check: async ({ kv }) => expect((await kv.list()).entries.map(({ value }) => value)).toEqual([1, 1]),
   });
   expect(warnings).toBeUndefined();
+});
+
+it("the application's listeners do not reach the real process", async () => {
+  const listener = vi.fn();
+  await storing(() => process.once('SIGINT', listener).on('unhandledRejection', listener));
+  expect([...process.listeners('SIGINT'), ...process.listeners('unhandledRejection')]).not.toContain(
+    listener,
+  );
+});
+
+// With `registerHooks`, Node may load the module synchronously, which is repeatable.
+it.skipIf('registerHooks' in nodeModule)('a dynamic import does not race with simulated time', async () => {
+  const folder = temporaryFolder();
+  const app = join(folder, 'app.mjs');
+  writeFileSync(join(folder, 'late.mjs'), '');
+  writeFileSync(
+    app,
+    "export default ({ kv }) => import('./late.mjs').then(() => kv.put('key', 1), () => {});",
+  );
+  await expect(serviceUnderFaults({ ...SMALL, app })).rejects.toThrow('a dynamic import()');
 });
