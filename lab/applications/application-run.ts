@@ -90,6 +90,7 @@ export class ApplicationRun {
     await run.simulation.sleep((run.plan.window.toMs + 10) * 1000);
     await this.#recover();
     await this.#stopApplications();
+    await this.#restartClosed();
     if (!this.#isCancelled()) await this.#check();
   }
 
@@ -142,6 +143,8 @@ export class ApplicationRun {
     const run = this.context;
     run.isEnding = true;
     for (const instance of this.#instances) instance.signalShutdown();
+    // The listeners of the signals run in events of their own, and can start work even if `app` has returned.
+    await run.simulation.sleep(1);
     const findBusy = (): Instance | undefined =>
       this.#instances.find(({ boot }) => boot?.hasReturned !== true);
     await run.until(() => findBusy() === undefined, this.#patienceMs);
@@ -156,6 +159,16 @@ export class ApplicationRun {
     const isIdle = ({ boot }: Instance): boolean =>
       [...(boot?.tracer.pending ?? [])].every(({ shape }) => shape.startsWith('elections.campaign'));
     await run.until(() => this.#instances.every(isIdle), this.#patienceMs);
+  }
+
+  /** `check` needs a quorum and open clients. An instance that starts now does not run the application. */
+  async #restartClosed(): Promise<void> {
+    const run = this.context;
+    for (const instance of this.#instances)
+      if (instance.boot?.tracer.hasClosed) void instance.deploy(instance.release);
+    const isOpen = ({ isReady, boot }: Instance): boolean => isReady && !boot?.tracer.hasClosed;
+    if (!(await run.until(() => this.#instances.every(isOpen), this.#patienceMs)))
+      run.fail('The cluster did not recover', new Error('an instance that was closed did not start again'));
   }
 
   async #check(): Promise<void> {

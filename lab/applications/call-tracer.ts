@@ -20,6 +20,8 @@ export class CallTracer implements Tracer {
   readonly pending = new Set<Call>();
   /** The calls of `outside` whose answers a fault has lost. */
   readonly unanswered = new Set<Call>();
+  /** Whether the application has closed its service, or one of the service's clients. */
+  hasClosed = false;
   readonly #run: RunContext;
   readonly #instance: NodeId;
   readonly #thread: SimulatedThread;
@@ -83,8 +85,12 @@ export class CallTracer implements Tracer {
     this.#run.outlast(ttlMs);
   }
 
-  runsJobs(): boolean {
-    return !this.#run.isEnding;
+  onClose(): void {
+    this.hasClosed = true;
+  }
+
+  isEnding(): boolean {
+    return this.#run.isEnding;
   }
 
   /** Returns whether the call must wait for the gate. */

@@ -45,13 +45,11 @@ interface Event {
 /** Returns the calls and the restarts in the order of time. Of calls that end together, the inner one comes first. */
 export function eventsOf({ calls, notes }: RunContext): Event[] {
   const events = [
-    ...calls
-      .toReversed()
-      .map((call) => ({
-        source: call,
-        atMs: call.outcome?.atMs ?? call.atMs,
-        text: () => describeCall(call),
-      })),
+    ...calls.toReversed().map((call) => ({
+      source: call,
+      atMs: call.outcome?.atMs ?? call.atMs,
+      text: () => describeCall(call),
+    })),
     ...notes.map(({ atMs, text }) => ({ source: null, atMs, text: () => text })),
   ];
   return events.sort((a, b) => a.atMs - b.atMs);

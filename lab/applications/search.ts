@@ -16,7 +16,7 @@ export class Search {
   readonly #options: AnyOptions;
   readonly #random: SimulatedRandom;
   readonly #planners: Planner[] = [];
-  #surveyed: RunContext | null = null;
+  readonly #surveyed: RunContext[] = [];
 
   constructor(options: AnyOptions, seed: number) {
     this.#options = options;
@@ -47,8 +47,24 @@ export class Search {
 
   /** Repeats a run of the survey, and describes the first difference. Returns null if there is none. */
   async findNondeterminism(): Promise<string | null> {
-    const first = this.#surveyed as RunContext;
+    const first = this.#surveyed[0] as RunContext;
     return differenceBetween(first, (await this.execute(first.plan)).context);
+  }
+
+  /** Describes each kind of call that only failed in the survey. A job's retries or a `catch` would hide that. */
+  findFailingCalls(): string[] {
+    const calls = this.#surveyed.flatMap((run) => run.calls);
+    const working = new Set(calls.filter(({ outcome }) => outcome?.kind === 'ok').map(({ shape }) => shape));
+    // A call that waits until the end of the run is aborted then, which is no failure.
+    const failed = this.#surveyed.flatMap(({ calls, plan }) =>
+      calls.filter(
+        ({ shape, outcome }) => !working.has(shape) && outcome !== null && outcome.atMs <= plan.window.toMs,
+      ),
+    );
+    const examples = new Map(failed.map((call) => [call.shape, call]));
+    return [...examples.values()].map(
+      (call) => `a call never succeeded, even without faults: ${describeCall(call)}`,
+    );
   }
 
   planOf(number: number): RunPlan {
@@ -98,7 +114,7 @@ export class Search {
     );
     const survey = { window: run.plan.window, calls: run.calls, outlastMs: run.outlastMs };
     this.#planners.push(new Planner(survey, kinds, this.#random.stream(`plans ${this.#planners.length}`)));
-    this.#surveyed ??= run;
+    this.#surveyed.push(run);
     return null;
   }
 }

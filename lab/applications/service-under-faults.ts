@@ -94,7 +94,11 @@ class ApplicationTest {
       if (wasCancelled) break;
       this.#count(context);
     }
-    return [...(nondeterminism === null ? [] : [nondeterminism]), ...this.#shortfalls()];
+    return [
+      ...(nondeterminism === null ? [] : [nondeterminism]),
+      ...search.findFailingCalls(),
+      ...this.#shortfalls(),
+    ];
   }
 
   /** A run in which the faults kept the application from doing anything has shown nothing. */

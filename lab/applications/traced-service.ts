@@ -9,8 +9,10 @@ export interface Tracer {
   onSchedule(name: string, schedule: Schedule): void;
   /** Called with each time to live that the application asks for. */
   onLease(ttlMs: number): void;
-  /** Whether a job's handler may still start. */
-  runsJobs(): boolean;
+  /** Called when the application closes its service, or one of the service's clients. */
+  onClose(): void;
+  /** Whether all instances have been asked to return. No job's handler starts then. */
+  isEnding(): boolean;
 }
 
 type Method = (...given: unknown[]) => Promise<unknown>;
@@ -32,16 +34,34 @@ export function tracedService(service: Service, tracer: Tracer): Service {
   let [sql, machine]: (object | undefined)[] = [];
   return overlay(service, {
     ...parts,
-    coordinator: overlay(service.coordinator, parts),
+    // At the end the member stays up, because the other instances need a quorum to finish their work.
+    ...closers(tracer, () => (tracer.isEnding() ? service.coordinator : service).close()),
+    coordinator: closable(overlay(service.coordinator, parts), tracer),
     get sql() {
-      sql ??= traced('sql', service.sql, tracer);
+      sql ??= closable(traced('sql', service.sql, tracer), tracer);
       return sql;
     },
     machine() {
-      machine ??= traced('machine', service.machine(), tracer);
+      machine ??= closable(traced('machine', service.machine(), tracer), tracer);
       return machine;
     },
   });
+}
+
+function closable<Client extends { close(): unknown }>(client: Client, tracer: Tracer): Client {
+  return overlay(
+    client,
+    closers(tracer, () => client.close()),
+  );
+}
+
+/** Returns the methods that close an object, which also report that to `tracer`. */
+function closers(tracer: Tracer, perform: () => unknown): object {
+  const close = (): unknown => {
+    tracer.onClose();
+    return perform();
+  };
+  return { close, [Symbol.asyncDispose]: close };
 }
 
 function traced<Target extends object>(prefix: string, target: Target, tracer: Tracer): Target {
@@ -71,7 +91,7 @@ function tracedJobs(jobs: Jobs, tracer: Tracer): Jobs {
   const schedule = (name: string, when: string | number, handler: JobHandler, options: JobOptions = {}) => {
     const invocation = callbackOf(invocationOf('jobs.schedule', 'write', [name]));
     const tracedHandler: JobHandler = (run) =>
-      tracer.runsJobs() ? tracer.trace(invocation, () => handler(run)) : new Promise(() => {});
+      tracer.isEnding() ? new Promise(() => {}) : tracer.trace(invocation, () => handler(run));
     // Faults interrupt jobs all the time, and the default would print a warning for each.
     const { onError = () => {}, timeZone = 'UTC' } = options;
     const job = jobs.schedule(name, when, typeof handler === 'function' ? tracedHandler : handler, {

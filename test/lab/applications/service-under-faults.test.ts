@@ -122,3 +122,39 @@ it.each([
   const refusal = { name: 'InvalidOptions', message: expect.stringContaining(problem) };
   await expect(serviceUnderFaults({ ...SMALL, ...options } as never)).rejects.toMatchObject(refusal);
 });
+
+it.each<[string, (cluster: Service, signal: AbortSignal) => unknown]>([
+  ['its service at once', (cluster) => cluster.close()],
+  ['its service at the end', (cluster, signal) => signal.addEventListener('abort', () => cluster.close())],
+  ['a client', ({ coordinator }) => coordinator.close()],
+])('an application that closes %s can still be checked', async (_what, close) => {
+  await serviceUnderFaults({
+    ...SMALL,
+    async app(cluster, { signal }) {
+      await cluster.kv.update('starts', (starts = 0) => Number(starts) + 1);
+      await close(cluster, signal);
+    },
+    check: async ({ kv }) => expect((await kv.get('starts'))?.value).toBe(1),
+  });
+});
+
+it('a warning names a job that always throws, although its calls succeed', async () => {
+  const { warnings } = await serviceUnderFaults({
+    ...SMALL,
+    durationMs: 8000,
+    app: ({ jobs, kv }) =>
+      jobs.schedule('report', 1000, async () => {
+        await kv.get('key');
+        throw new Error('no such template');
+      }),
+  });
+  expect(warnings).toEqual([expect.stringMatching(/never succeeded.*'report'.*no such template/)]);
+});
+
+it('the check waits for the calls that a listener of the signal makes', async () => {
+  await serviceUnderFaults({
+    ...SMALL,
+    app: ({ kv }, { signal }) => signal.addEventListener('abort', () => kv.put('flushed', true)),
+    check: async ({ kv }) => (await kv.get('flushed'))?.value === true,
+  });
+});
