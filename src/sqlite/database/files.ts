@@ -265,16 +265,34 @@ function adopt(copy: DriverConnection, version: number | undefined): void {
   copy.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${version ?? 1}`);
 }
 
+/** The tables in which tools record their migrations, with the number of rows that they have after the first. */
+const TOOL_JOURNALS = new Map([
+  ['__drizzle_migrations', 1],
+  ['_prisma_migrations', 1],
+  ['kysely_migration', 1],
+  ['schema_migrations', 1],
+  ['flyway_schema_history', 1],
+  ['__diesel_schema_migrations', 1],
+  ['goose_db_version', 2],
+]);
+
 /** With too low a version, an upgrade would run migrations a second time. */
 function refuseIfMigrated(copy: DriverConnection): void {
-  const counts = `SELECT 'user_version' AS name, user_version AS n FROM pragma_user_version UNION ALL
-    SELECT name, NULL FROM sqlite_schema WHERE name IN ('__drizzle_migrations', '_prisma_migrations', 'kysely_migration')`;
-  for (const { name, n } of prepare(copy, counts).all()) {
-    const count = Number(n ?? prepare(copy, `SELECT count(*) AS n FROM ${name}`).get()?.n);
-    if (count > 1)
-      throw new Error(
-        `its ${name} counts ${count} migrations: set --migrated (version) to the number of steps of \`migrations\` that it has had, or to 1 if you do not use that option`,
-      );
+  const refuse = (evidence: string): never => {
+    throw new Error(
+      `its ${evidence}: set --migrated (version) to the number of steps of \`migrations\` that it has had, or to 1 if you do not use that option`,
+    );
+  };
+  const version = Number(prepare(copy, 'SELECT * FROM pragma_user_version').get()?.user_version);
+  if (version > 1) refuse(`user_version counts ${version} migrations`);
+  for (const [name, rowsAfterFirst] of TOOL_JOURNALS) {
+    if (prepare(copy, 'SELECT 1 FROM sqlite_schema WHERE name = ?').get(name) === undefined) continue;
+    const rows = prepare(copy, `SELECT * FROM ${name}`).all();
+    const count = rows.length - rowsAfterFirst + 1;
+    if (count > 1) refuse(`${name} counts ${count} migrations`);
+    // golang-migrate keeps a single row, with the number of the latest file.
+    const [row] = rows;
+    if (row?.dirty !== undefined && Number(row.version) > 1) refuse(`${name} is at migration ${row.version}`);
   }
 }
 
