@@ -1,0 +1,56 @@
+import { cpSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { connectSqlite as connect, sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts';
+import { temporaryFolder } from '../support/folders.ts';
+import { closedLater, current } from './fourth-workloads.ts';
+
+// Data in command format 2 opens completely, and its logs replay as they first did (docs/reference/compatibility.md).
+
+const fixtures = `${import.meta.dirname}/../fixtures/migrations`;
+const { openReplica, workloads } = await import(`${fixtures}/workloads.mjs`);
+const { replicas } = JSON.parse(readFileSync(join(fixtures, 'directories/recorded.json'), 'utf8'));
+
+async function open(name: string, from: string, changeFiles = (files: object): object => files) {
+  const [folder, workload] = [temporaryFolder(), name.replace('-log', '')];
+  cpSync(join(fixtures, 'directories', name), folder, { recursive: true });
+  if (from === 'snapshot') rmSync(join(folder, 'state'), { recursive: true });
+  const files = changeFiles(workloads[workload].deploys.at(-1));
+  const replica = await openReplica(current, workload, folder, { connect, driver, files });
+  closedLater(replica.node);
+  return replica;
+}
+
+it.each([
+  ['journal', 'state'],
+  ['journal', 'snapshot'],
+  ['journal-log', 'beginning'],
+  ['adopted', 'state'],
+  ['adopted', 'snapshot'],
+  ['positional', 'state'],
+  ['positional', 'snapshot'],
+  ['positional-log', 'beginning'],
+])('the log of %s replays from its %s with the same results, data and digest', async (name, from) => {
+  const { contents, outcomes, snapshotIndex, stateIndex } = replicas[name];
+  const start = from === 'state' ? stateIndex : snapshotIndex;
+  const later = Object.entries(outcomes).filter(([index]) => Number(index) > start);
+  const replica = await open(name, from);
+  expect(await replica.contents()).toMatchObject(contents);
+  expect(later).not.toEqual([]);
+  expect(replica.outcomes).toEqual(Object.fromEntries(later));
+  // The stored hashes still match the files.
+  expect(replica.node.status().versions).toMatchObject({
+    active: { commandFormat: 2 },
+    migrations: { pending: [], obstacle: null, warnings: [] },
+  });
+});
+
+it('a member without the later files replays their text from the log', async () => {
+  const replica = await open('journal-log', 'beginning', (files) => ({ '1.sql': files['1.sql'] }));
+  expect(await replica.contents()).toMatchObject(replicas['journal-log'].contents);
+});
+
+it('a member without a journal finds an edited step through its stored migrations.json', async () => {
+  const { node } = await open('positional', 'state', (files) => ({ ...files, '2.sql': 'SELECT 1' }));
+  expect(node.status().versions.migrations.warnings).toEqual([expect.stringContaining('2.sql was edited')]);
+});
