@@ -50,6 +50,11 @@ export class ApplicationRun {
     void this.#script().then(() => {
       this.#hasEnded = true;
     });
+    const dispose = (): void => {
+      for (const instance of this.#instances) instance.dispose();
+    };
+    // A test runner abandons a test that has timed out, and exits.
+    process.on('exit', dispose);
     try {
       await this.#simulate();
     } catch (error) {
@@ -59,7 +64,8 @@ export class ApplicationRun {
         run.failure = { heading: 'The application was refused', error: error.cause };
       else run.fail('An error was not caught', error.cause);
     } finally {
-      for (const instance of this.#instances) instance.dispose();
+      process.off('exit', dispose);
+      dispose();
     }
     if (run.failure?.error instanceof InvalidOptions && run.faults.length === 0) throw run.failure.error;
     return this;

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { execFile } from 'node:child_process';
 import crypto, { randomBytes, randomInt, randomUUID, scrypt, scryptSync } from 'node:crypto';
 import { once } from 'node:events';
 import fs, { readdirSync, writeFileSync } from 'node:fs';
@@ -12,6 +13,7 @@ import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { serviceUnderFaults } from 'kontiki/lab';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { sqliteDriverName as driver } from '../../../bench/support/sqlite-driver.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 
 const SMALL = { seed: 1, runs: 1, instances: 1, durationMs: 1000, faults: [], html: false } as const;
@@ -198,4 +200,15 @@ it.skipIf('registerHooks' in nodeModule)('a dynamic import does not race with si
     "export default ({ kv }) => import('./late.mjs').then(() => kv.put('key', 1), () => {});",
   );
   await expect(serviceUnderFaults({ ...SMALL, app })).rejects.toThrow('a dynamic import()');
+});
+
+it('the files of SQLite are removed if the process exits during a run', async () => {
+  const folder = temporaryFolder();
+  const program = `import { serviceUnderFaults } from 'kontiki/lab';
+    await new Promise((app) => serviceUnderFaults({ ...${JSON.stringify({ ...SMALL, sql: { driver } })}, app }));
+    process.exit();`;
+  await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], {
+    env: { ...process.env, TMPDIR: folder },
+  });
+  expect(readdirSync(folder)).toEqual([]);
 });
