@@ -147,3 +147,17 @@ it.each([1, 2, 3])(
       expect((await cluster.runs()).sort()).toEqual(acknowledged.sort());
     }, seed),
 );
+
+it('a full-text index that is out of step with its content fails the call, and stops no replica', () =>
+  play(async (cluster) => {
+    await cluster.deploy([
+      `${FIRST}; CREATE TABLE docs (body); CREATE VIRTUAL TABLE words USING fts5(body, content=docs)`,
+    ]);
+    const db = cluster.client();
+    await db.execute("INSERT INTO words (rowid, body) VALUES (1, 'orphan')");
+    const search = "SELECT body FROM words WHERE words MATCH 'orphan'";
+    const calls = [search, `INSERT INTO runs ${search}`].map((sql) => db.execute(sql));
+    expect(await outcomesOf(calls)).toEqual(['SQLITE_CORRUPT', 'SQLITE_CORRUPT']);
+    await db.execute(INSERT, [1]);
+    expect(await cluster.runs()).toEqual([1]);
+  }));

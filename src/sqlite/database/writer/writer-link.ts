@@ -203,7 +203,7 @@ export class WriterLink {
   /** Stops the replica, because the database cannot follow the log. */
   fail(cause: unknown): void {
     if (this.#failure !== null) return;
-    const why = `the SQL writer failed: ${messageOf(cause)}. This replica has stopped. Remove the cause, such as a full disk, and restart it; it continues from its last commit.`;
+    const why = `the SQL writer failed: ${messageOf(cause)}. This replica has stopped. Remove the cause, such as a full disk, and restart it. It then continues from its last commit, or rebuilds a damaged database.`;
     this.#failure =
       cause instanceof StateMachineFailed
         ? cause
