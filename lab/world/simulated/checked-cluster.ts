@@ -259,7 +259,11 @@ export class CheckedCluster implements Stage {
     const { scenario } = this.#first;
     const withinMs = restWithinMs(scenario);
     const whyNot = (): string | null => whyNotAtRest(scenario, this.cluster, this.#groups);
-    await this.runUntil(this.nowMs + withinMs, () => whyNot() === null);
+    const wait = (): Promise<void> => this.runUntil(this.nowMs + withinMs, () => whyNot() === null);
+    const configurationBefore = this.cluster.configuration?.id;
+    await wait();
+    // Queued membership changes can outlast the load, and a leader keeps dialling a removed member for a while.
+    if (this.cluster.configuration?.id !== configurationBefore) await wait();
     const why = this.nowMs < this.#endsAtMs ? whyNot() : null;
     this.#wasAtRest = !this.#isOver;
     this.#report(clusterAtRest.name, why && `${withinMs} ms after the last request, ${why}`);
