@@ -4,7 +4,11 @@ import type { Failure, WireResult, WireStatement } from './protocol.ts';
 
 const RAW_CODES = { ERROR: 1, INTERRUPT: 9, IOERR: 10, TOOBIG: 18 } as const;
 const PREFIX = 'refused before its commit';
-const REFUSAL = new RegExp(`^(?:no such table: |the query failed: )?${PREFIX} \\((\\w+)\\): (.*)$`, 's');
+const REFUSAL = new RegExp(
+  `^(?:no such table: |the query failed: )?${PREFIX} \\((\\w+)(?: at ([\\d,]+))?\\): (.*)$`,
+  's',
+);
+const MISSING_FUNCTION = /(no such|unknown|wrong number of arguments to) function/;
 const MESSAGE_LENGTH_MAX = 500;
 
 /** The replica decodes and encodes a result in one piece, on its own thread. */
@@ -43,14 +47,30 @@ export function refusalOfSize(results: readonly (WireResult | Failure)[]): Failu
     : null;
 }
 
-export function textOf({ code, message }: Failure): string {
-  return `${PREFIX} (${code.slice('SQLITE_'.length)}): ${message.slice(0, MESSAGE_LENGTH_MAX)}`;
+/**
+ * Returns a refusal if a statement has failed for lack of a function, or null. Its command must not reach the log, because
+ * it would succeed on a member that has the function already, or that gets it before applying the entry.
+ */
+export function refusalOfMissingFunction(failure: Failure): Failure | null {
+  const isMissing = failure.code.startsWith('SQLITE_ERROR') && MISSING_FUNCTION.test(failure.message);
+  // The failure of a stand-in quotes the original one.
+  if (!isMissing || refusalIn(failure.message) !== null) return null;
+  return { ...failure, ...refusal('ERROR', failure.message) };
+}
+
+export function textOf({ code, message, statementIndex, inScript }: Failure): string {
+  const place = statementIndex === undefined ? '' : ` at ${[statementIndex, ...(inScript ?? [])]}`;
+  return `${PREFIX} (${code.slice('SQLITE_'.length)}${place}): ${message.slice(0, MESSAGE_LENGTH_MAX)}`;
 }
 
 /** Returns the refusal that the message of an error holds, or null. */
 export function refusalIn(message: string): Failure | null {
-  const [, code = '', why = ''] = REFUSAL.exec(message) ?? [];
-  return Object.hasOwn(RAW_CODES, code) ? refusal(code as keyof typeof RAW_CODES, why) : null;
+  const [, code = '', place, why = ''] = REFUSAL.exec(message) ?? [];
+  if (!Object.hasOwn(RAW_CODES, code)) return null;
+  const failure = refusal(code as keyof typeof RAW_CODES, why);
+  if (place === undefined) return failure;
+  const [statementIndex, position = 0, offset] = place.split(',').map(Number);
+  return { ...failure, statementIndex, ...(offset !== undefined && { inScript: [position, offset] }) };
 }
 
 /** Returns a statement that every release refuses with this text, as the name of a missing table. */

@@ -53,7 +53,15 @@ it.each([
 });
 
 it('finds the functions of triggers and of new indexes, and takes no table for one', () => {
-  expect(
-    functionsCalledBy(db, 'INSERT INTO watched (v) VALUES (1); CREATE INDEX i ON t (Slug(name))'),
-  ).toEqual(['hex', 'slug']);
+  expect(functionsCalledBy(db, 'INSERT INTO watched (v) SELECT 1; CREATE INDEX i ON t (Slug(name))')).toEqual(
+    ['hex', 'slug'],
+  );
+});
+
+it.each([
+  'INSERT INTO child SELECT n FROM (SELECT n, hex(name) FROM t)',
+  'DELETE FROM child WHERE EXISTS (SELECT hex(name) FROM t)',
+  'CREATE TABLE joined AS SELECT n FROM t JOIN pairs ON hex(name) = a',
+])('finds the function in %s', (sql) => {
+  expect(functionsCalledBy(db, sql)).toContain('hex');
 });

@@ -85,6 +85,28 @@ it('a new function is refused until every member has reported it, and then also 
     await write();
   }));
 
+it('a write with a function that only the followers have changes no replica', () =>
+  play(async (cluster) => {
+    await cluster.deploy([FIRST]);
+    cluster.options = { driver: driverWith({ slug: '() => 1' }) };
+    await cluster.deploy([FIRST], ['n2', 'n3']);
+    await cluster.lead('n1');
+    const db = cluster.client();
+    const sql = 'INSERT INTO runs VALUES (slug())';
+    const calls = [db.execute(sql), db.execute(sql), db.migrate([sql]), db.executeMultiple(sql)];
+    expect(await outcomesOf(calls)).toEqual(Array(4).fill('SQLITE_ERROR'));
+    await expect(db.batch(['INSERT INTO runs VALUES (2)', sql])).rejects.toMatchObject({
+      message: expect.stringContaining('SQLITE_ERROR: no such function: slug'),
+      statementIndex: 1,
+    });
+    await expect(db.executeMultiple(`DELETE FROM runs;\n${sql}`)).rejects.toThrow('statement 2, line 2');
+    const tx = await db.transaction();
+    await expect(tx.execute(sql)).rejects.toThrow('no such function: slug');
+    await tx.execute(INSERT, [3]);
+    await tx.commit();
+    expect(await cluster.runs()).toEqual([3]);
+  }));
+
 it('a transaction is not repeated for its renewals, and survives the death of its writer', () =>
   play(async (cluster) => {
     cluster.ids = ['n1'];

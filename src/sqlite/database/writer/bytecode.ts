@@ -80,8 +80,9 @@ export function functionsCalledBy(connection: DriverConnection, script: string):
   for (const statement of statementsOf(script)) {
     const kind = kindOf(statement.tokens);
     const program = kind === 'read' || kind === 'write' ? programOf(connection, statement) : null;
-    for (const name of program?.flatMap((one) => calledBy(one) ?? []) ?? callsIn(statement.tokens))
-      names.add(name);
+    for (const name of program?.flatMap((one) => calledBy(one) ?? []) ?? []) names.add(name);
+    // SQLite also needs the functions that it inlines or optimizes away, which the bytecode does not show.
+    for (const name of callsIn(statement.tokens)) names.add(name);
   }
   return [...names];
 }
@@ -126,8 +127,10 @@ function calledBy({ opcode, p4 }: Instruction): string | null {
 }
 
 function callsIn(tokens: readonly Token[]): string[] {
+  const isIndex = tokens.slice(0, 3).some((token) => isWord(token, 'index'));
   return tokens.flatMap((token, at) => {
-    const isTable = /^(table|exists|into|references|on|view|\.)$/.test(tokens[at - 1]?.text ?? '');
+    const before = tokens[at - 1]?.text ?? '';
+    const isTable = before === 'on' ? isIndex : /^(table|exists|into|references|view|\.)$/.test(before);
     return (isSymbol(tokens[at + 1], '(') && !isTable) || isWord(token, 'regexp') ? token.text : [];
   });
 }

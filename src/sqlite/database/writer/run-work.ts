@@ -15,25 +15,34 @@ export type Engine = Sqlite<Body, unknown, Body, unknown>;
 /** The results of a command, or its refusal. */
 export type Outcome = (WireResult | Failure)[] | PackedError;
 
-/** @throws Any error that other replicas need not get. */
-export function runWork(engine: Engine, work: Work): Outcome {
+type OnFailure = (failure: Failure) => void;
+
+/**
+ * @param onFailure - Called with every failure, also with those after which the command continues.
+ * @throws Any error that other replicas need not get.
+ */
+export function runWork(engine: Engine, work: Work, onFailure?: OnFailure): Outcome {
   try {
-    return resultsOf(engine, work) as Outcome;
+    return resultsOf(engine, work, onFailure) as Outcome;
   } catch (error) {
-    if (error instanceof CommandRefused) return packError(error);
-    throw error;
+    if (!(error instanceof CommandRefused)) throw error;
+    onFailure?.(failureOf(error));
+    return packError(error);
   }
 }
 
-export function replay(db: SqlConnection, [statement, hasFailed]: TransactionWrite): void {
+/** Returns the failure of a write that has also failed in its transaction, or null. */
+export function replay(db: SqlConnection, [statement, hasFailed]: TransactionWrite): Failure | null {
   try {
     runStatement(db, statement);
+    return null;
   } catch (error) {
-    if (!hasFailed || !(error instanceof CommandRefused)) throw error;
+    if (!hasFailed) throw error;
+    return failureOf(error);
   }
 }
 
-function resultsOf(engine: Engine, { sql, meta, granted }: Work): unknown {
+function resultsOf(engine: Engine, { sql, meta, granted }: Work, onFailure: OnFailure | undefined): unknown {
   const { commandFormat } = engine.migrator;
   switch (sql.kind) {
     case 'write':
@@ -46,14 +55,17 @@ function resultsOf(engine: Engine, { sql, meta, granted }: Work): unknown {
           const stamp = stampAt(meta.stamp as Stamp, sql.first + position);
           return engine.apply((db) => runStatement(db, statement), { ...meta, stamp });
         } catch (error) {
-          return failureOf(error);
+          const failure = failureOf(error);
+          onFailure?.(failure);
+          return failure;
         }
       });
     case 'commit':
       return engine.apply((db) => {
         for (const [position, write] of sql.writes.entries()) {
           engine.useStamp(stampAt(granted as Stamp, position));
-          replay(db, write);
+          const failure = replay(db, write);
+          if (failure !== null) onFailure?.({ ...failure, statementIndex: position });
         }
         return [];
       }, meta);

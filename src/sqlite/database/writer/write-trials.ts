@@ -118,7 +118,17 @@ function split(work: Work): Work[] {
 /** The stand-in gives up the same ticket as the command would have. */
 function standInFor({ command: { sql, ticket, timeoutMs }, work }: Piece, failure: Failure): SqlCommand {
   const statement = refusingStatement(failure);
-  if (sql.kind === 'commit') return ['commit', ticket as Ticket, [[statement, false]]];
+  if (sql.kind === 'commit') {
+    // A transaction that has caught the failure of a statement still commits. A script can have run in part.
+    const { statementIndex = -1 } = failure;
+    const [failed, isCaught] = sql.writes[statementIndex] ?? [];
+    if (isCaught && failed?.[1] !== null)
+      return withTimeout(
+        ['commit', ticket as Ticket, sql.writes.with(statementIndex, [statement, true])],
+        timeoutMs,
+      );
+    return ['commit', ticket as Ticket, [[statement, false]]];
+  }
   if (sql.kind !== 'each' || work.sql.kind !== 'each') return ['write', ticket, [statement]];
   return withTimeout(['each', ticket, sql.statements.with(work.sql.first, statement)], timeoutMs);
 }

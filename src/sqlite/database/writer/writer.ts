@@ -12,7 +12,7 @@ import { labelOf, type StepList } from '../../migrations/steps.ts';
 import { Sqlite, type SqlitePlatform } from '../../state-machine.ts';
 import { statementsIn, type TransactionStep, type Work } from '../commands.ts';
 import type { Answer, Failure } from '../protocol.ts';
-import { refusal, refusalOfSize } from '../refusals.ts';
+import { refusal, refusalOfMissingFunction, refusalOfSize } from '../refusals.ts';
 import { type FunctionNames, functionsCalledBy, functionsOf, weightOf } from './bytecode.ts';
 import { type Engine, type Outcome, runWork } from './run-work.ts';
 import { ServedTransaction } from './served-transaction.ts';
@@ -296,8 +296,11 @@ export class Writer {
 
   #whyHarmful(work: Work): Failure | null {
     try {
-      const outcome = runWork(this.#engine, work);
-      return Array.isArray(outcome) ? refusalOfSize(outcome) : null;
+      let missing: Failure | null = null;
+      const outcome = runWork(this.#engine, work, (failure) => {
+        missing ??= refusalOfMissingFunction(failure);
+      });
+      return missing ?? (Array.isArray(outcome) ? refusalOfSize(outcome) : null);
     } catch (error) {
       return refusal('ERROR', `the write would stop the replicas: ${messageOf(error)}`);
     }
