@@ -56,7 +56,7 @@ export class CommandTrials implements BootService {
   readonly #state: RaftState;
   readonly #parts: CommandTrialParts;
   readonly #with: Collaborators;
-  /** At most one batch of each member, in the order of arrival. */
+  /** At most one batch of each member, in the order of their turns. */
   readonly #waiting = new Map<NodeId, WaitingBatch>();
   readonly #standIns = new WeakMap<Proposed, Uint8Array>();
   #phase: 'idle' | 'trying' | 'releasing' = 'idle';
@@ -116,6 +116,11 @@ export class CommandTrials implements BootService {
     this.#phase = 'idle';
     if (actions.isOver()) return;
     actions.wake();
+    // A batch needs another trial for each refused command, and the other members must not wait for them all.
+    if (this.#waiting.get(source) === batch) {
+      this.#waiting.delete(source);
+      this.#waiting.set(source, batch);
+    }
     if (!verdict.hasPassed) {
       for (const [position, standIn] of verdict.standIns)
         this.#replace(candidates[position]?.proposal as Proposed, standIn);

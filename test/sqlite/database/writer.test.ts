@@ -29,6 +29,22 @@ it('a write that would stop the replicas fails alone, also in a group and throug
     expect(await cluster.runs()).toEqual([1, 2, 3, 1, 2, 3]);
   }));
 
+it('the refused writes of one member do not hold back those of another', () =>
+  play(async (cluster) => {
+    cluster.options = { driver: driverWith({ bug: '() => { throw new TypeError("a bug") }' }) };
+    await cluster.deploy([FIRST]);
+    const [own, other] = [cluster.client(), cluster.client(followerOf(cluster))];
+    await Promise.all([own.execute(INSERT, [1]), other.execute(INSERT, [1])]);
+    const refusals = () => cluster.leader.metrics().raft_sql_writes_refused_total;
+    const bad = outcomesOf(
+      Array.from({ length: 60 }, () => other.execute('INSERT INTO runs VALUES (bug())')),
+    );
+    await new Promise((resolve) => cluster.leader.on('write-refused', () => refusals() > 2 && resolve(null)));
+    await own.execute(INSERT, [2]);
+    expect(refusals()).toBeLessThan(60);
+    expect(await bad).toEqual(Array(60).fill('SQLITE_ERROR'));
+  }));
+
 it('a known small write skips the trial until the schema changes', () =>
   play(async (cluster) => {
     await cluster.deploy([FIRST]);
