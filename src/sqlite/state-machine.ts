@@ -235,6 +235,7 @@ export class Sqlite<Command, Result, Query, Answer>
       await this.#closeCurrent();
       await directory.installStaged();
       await this.#openCurrent();
+      this.migrator.onRestored();
       this.#releaseQueries();
     });
   }

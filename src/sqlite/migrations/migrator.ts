@@ -86,6 +86,11 @@ export class Migrator implements MigrationHooks {
     this.#refresh();
   }
 
+  onRestored(): void {
+    if (this.#facts.journal === null) this.#settings.remembered.onRestored(this.#facts.version);
+    this.#knownSurvey = null;
+  }
+
   /** Compares the steps with those of the last start. Call it once, with false if the database holds no applied entry. */
   async remember(hasEntries: boolean): Promise<void> {
     if (hasEntries && this.#facts.journal !== null) return;

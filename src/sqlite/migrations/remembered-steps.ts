@@ -22,6 +22,9 @@ export class RememberedSteps {
   readonly warnings: string[] = [];
   readonly #disk: Disk;
   steps: StepList;
+  /** The version of a snapshot that this member has restored without remembering any applied step, or 0. */
+  assumedVersion = 0;
+  #remembersApplied = false;
   #lists: Lists;
 
   constructor(disk: Disk, directory: string, steps: StepList) {
@@ -38,11 +41,17 @@ export class RememberedSteps {
     }));
   }
 
+  /** A snapshot or backup has only the number of its steps. */
+  onRestored(version: number): void {
+    if (!this.#remembersApplied) this.assumedVersion = version;
+  }
+
   /** Loads the file, and replaces the steps after the first `count`. A full disk must not keep the member from starting. */
   async open(reading: Reading, count: number): Promise<void> {
     try {
       const stored = (await readWholeFile(this.#disk, this.path))?.toString() ?? '';
       const applied = parse(stored, reading).slice(0, count);
+      this.#remembersApplied = applied.length > 0;
       this.#lists = {
         original: continued(applied, this.steps.original),
         current: continued(applied, this.steps.current),

@@ -138,7 +138,20 @@ export class Survey {
         pending.has(at) ? { name: labelOf(step, at), hash: step.hash } : [],
       ),
       obstacle: plan.obstacle,
-      warnings: [...steps.warnings, ...remembered.warnings, ...warnings],
+      warnings: [...steps.warnings, ...remembered.warnings, ...warnings, ...this.#assumptions()],
     };
+  }
+
+  /** After a restore from a backup, no member can tell whether a merged step has shifted the applied ones. */
+  #assumptions(): string[] {
+    const { steps, remembered } = this.#member;
+    const { version, journal } = this.#facts;
+    const list = this.active.plan.commandFormat === 1 ? steps.original : steps.current;
+    const [last, next] = [list[version - 1], list[version]];
+    if (journal !== null || remembered.assumedVersion !== version || !last || !next) return [];
+    return [
+      `this member's database came from a backup or snapshot, which does not say which migrations it has had. They are taken to be those up to ` +
+        `${labelOf(last, version - 1)}. If a step has been inserted before ${labelOf(next, version)} since then, move it to the end before the next activation`,
+    ];
   }
 }

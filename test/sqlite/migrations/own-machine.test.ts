@@ -11,7 +11,7 @@ import { membersOf } from '../../support/replicas.ts';
 import { FIRST, step } from './deployments.ts';
 
 /** Returns a function that starts one member with these steps, activates the last, and returns those that have run. */
-function member(directory = temporaryFolder()) {
+function member(directory = temporaryFolder(), beforeActivation = async (_node) => {}) {
   const storage = memoryStorage();
   return async (migrations: SqlMigration[]) => {
     const query = (db) => db.prepare('SELECT step FROM runs').raw().all().flat();
@@ -27,6 +27,7 @@ function member(directory = temporaryFolder()) {
     node.on('migration-warning', () => {}).on('state-rebuilt', () => {});
     try {
       await node.ready();
+      await beforeActivation(node);
       await node.activateVersion(migrations.length);
       return await node.read(null);
     } finally {
@@ -59,3 +60,15 @@ it.each([FIRST, `-- migrate:up\n${FIRST};\n-- migrate:down\nDROP TABLE runs`])(
     expect(await deploy(steps)).toEqual(['up', 'code']);
   },
 );
+
+it('a member that is restored from a snapshot with later steps says which steps it takes as applied', async () => {
+  const [directory, warnings] = [temporaryFolder(), []];
+  const deploy = member(directory, async (node) => {
+    warnings.push(node.status().versions.migrations.warnings.join());
+    await node.snapshot();
+  });
+  for (const _start of [1, 2]) await deploy([FIRST, step('a')]);
+  rmSync(directory, { recursive: true });
+  await deploy([FIRST, step('a'), step('b')]);
+  expect(warnings).toEqual(['', '', expect.stringContaining('does not say which migrations it has had')]);
+});
