@@ -123,6 +123,21 @@ it('a write with a function that only the followers have changes no replica', ()
     expect(await cluster.runs()).toEqual([3]);
   }));
 
+it.each([
+  ['n1', 'n3 has not reported the function slug()'],
+  ['n3', 'wrong number of arguments'],
+])('a function whose arguments a deploy is changing changes no replica while %s leads', (leader, message) =>
+  play(async (cluster) => {
+    cluster.options = { driver: driverWith({ slug: '(a) => a' }) };
+    await cluster.deploy([FIRST]);
+    cluster.options = { driver: driverWith({ slug: '(a, b) => a + b' }) };
+    await cluster.deploy([FIRST], ['n1', 'n2']);
+    await cluster.lead(leader);
+    await expect(cluster.client().execute('INSERT INTO runs VALUES (slug(1, 2))')).rejects.toThrow(message);
+    expect(await cluster.runs()).toEqual([]);
+  }),
+);
+
 it('a transaction is not repeated for its renewals, and survives the death of its writer', () =>
   play(async (cluster) => {
     cluster.ids = ['n1'];

@@ -13,7 +13,7 @@ interface Instruction {
 
 export interface FunctionNames {
   readonly all: readonly string[];
-  /** The functions that the driver's module defines. */
+  /** The functions that the driver's module defines. Both lists also have each of its overloads, as in `slug/2`. */
   readonly own: readonly string[];
 }
 
@@ -38,11 +38,12 @@ const INSTRUCTIONS_MAX = 5000;
 export function functionsOf(connect: Connect): FunctionNames {
   const connection = connect(':memory:');
   try {
-    const list =
-      'SELECT lower(name) AS name, min(builtin) AS builtin FROM pragma_function_list GROUP BY 1 ORDER BY 1';
+    const list = 'SELECT lower(name) AS name, narg, builtin FROM pragma_function_list ORDER BY 1, 2';
     const rows = prepare(connection, list).all();
-    const own = rows.filter(({ name, builtin }) => builtin === 0n && !EXTENSION_FUNCTIONS.test(String(name)));
-    return { all: rows.map(({ name }) => String(name)), own: own.map(({ name }) => String(name)) };
+    const own = rows
+      .filter(({ name, builtin }) => builtin === 0n && !EXTENSION_FUNCTIONS.test(String(name)))
+      .flatMap(({ name, narg }) => [String(name), `${name}/${narg}`]);
+    return { all: [...new Set([...rows.map(({ name }) => String(name)), ...own])], own: [...new Set(own)] };
   } finally {
     connection.close();
   }

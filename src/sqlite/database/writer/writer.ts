@@ -306,8 +306,10 @@ export class Writer {
     }
   }
 
-  #whyLacking(scripts: readonly string[], lacking: TrialSettings['lacking']): Failure | null {
-    if (lacking.size === 0) return null;
+  #whyLacking(scripts: readonly string[], overloads: TrialSettings['lacking']): Failure | null {
+    if (overloads.size === 0) return null;
+    // A call's arguments are not counted, so a member that lacks one overload counts as lacking the function.
+    const lacking = new Map([...overloads].map(([name, member]) => [name.replace(/\/-?\d+$/, ''), member]));
     const { writer } = this.#engine.state.database;
     const name = scripts
       .flatMap((script) => functionsCalledBy(writer, script))
