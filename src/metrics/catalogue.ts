@@ -173,7 +173,7 @@ export const metricCatalogue = {
   raft_short_of_memory: {
     kind: 'gauge',
     unit: 'count',
-    help: '1 if this replica refuses puts because the store of keys is as large as some member can hold, otherwise 0.',
+    help: 'Whether this replica refuses puts because the store of keys is as large as some member can hold.',
   },
   raft_sql_writes_refused_total: {
     kind: 'counter',

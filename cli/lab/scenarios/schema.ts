@@ -44,6 +44,8 @@ const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
   wipe: '{on: one follower, joins: true}',
   unmount: 'all',
   'old-volume': '{on: n2}',
+  deploy: '{on: all, migrations: [20, 30]}',
+  writer: '{on: n2, do: kill}',
   'state-machine': '{on: leader, latency: 50ms}',
   'transfer-leadership': 'one follower',
   membership: '{add: n4, remove: leader}',

@@ -8,7 +8,8 @@ it('the scenario reference has a valid example for every kind of fault', () => {
   const examples = [...page.matchAll(/^### (\S+)\n[\s\S]*?```yaml\n([\s\S]*?)```/gm)];
   const faults = examples.map(([, fault = '', example = '']) => {
     const cluster = fault === 'group' ? '{groups: 2}' : '{spares: 1}';
-    const text = `duration: 9s\ncluster: ${cluster}\n${example}`;
+    const settings = /deploy|writer/.test(fault) ? 'workload: {service: {}}' : `cluster: ${cluster}`;
+    const text = `duration: 9s\n${settings}\n${example}`;
     return { fault, step: parseScenario({ file: `${fault}.yaml`, text }).timeline[0] };
   });
   expect(faults.map(({ fault }) => fault)).toEqual(faultKeys);
