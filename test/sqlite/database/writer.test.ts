@@ -125,7 +125,7 @@ it('a write with a function that only the followers have changes no replica', ()
 
 it.each([
   ['n1', 'n3 has not reported the function slug()'],
-  ['n3', 'wrong number of arguments'],
+  ['n3', 'n2 has not reported the function slug()'],
 ])('a function whose arguments a deploy is changing changes no replica while %s leads', (leader, message) =>
   play(async (cluster) => {
     cluster.options = { driver: driverWith({ slug: '(a) => a' }) };
