@@ -41,7 +41,7 @@ export class ApplicationRun {
     this.#settings = settings;
     this.#instances = run.ids.map((id) => new Instance(run, id, release));
     this.#injector = new FaultInjector(run, this.#instances);
-    run.strike = this.#injector.strike;
+    run.faultAt = this.#injector.faultAt;
   }
 
   /** @throws InvalidOptions if a module cannot be loaded, or `start` refuses an option. */

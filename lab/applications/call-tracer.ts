@@ -11,7 +11,7 @@ import type { Tracer } from './traced-service.ts';
 
 const OUTSIDE_LATENCY_MS = { from: 1, to: 20 };
 const OUTSIDE_TIMEOUT_MS = 5000;
-/** A fault during a call strikes within this time, which is about as long as a commit takes. */
+/** A fault during a call occurs within this time, which is about as long as a commit takes. */
 const DURING_US = 4000;
 const FAILURES_PER_EVENT_MAX = 100_000;
 
@@ -45,7 +45,7 @@ export class CallTracer implements Tracer {
     const call = run.addCall(this.#instance, invocation);
     this.pending.add(call);
     if (this.#stopsAt(call, 'before')) await this.#gate;
-    const inject = run.strike(call, 'during');
+    const inject = run.faultAt(call, 'during');
     if (inject !== null) run.simulation.schedule(this.#thread.random.integer(0, DURING_US), 'fault', inject);
     try {
       const result = await perform(call);
@@ -96,7 +96,7 @@ export class CallTracer implements Tracer {
   /** Returns whether the call must wait for the gate. */
   #stopsAt(call: Call, edge: Edge): boolean {
     if (this.#gate !== null) return true;
-    const inject = this.#run.strike(call, edge);
+    const inject = this.#run.faultAt(call, edge);
     if (inject === null) return false;
     this.#gate = new Promise((resolve) => {
       this.#run.simulation.schedule(0, 'fault', () => {

@@ -3,7 +3,7 @@ import { type Call, placeOf } from './calls.ts';
 import type { Boot, Instance } from './instance.ts';
 import type { AnyRelease, ServiceFaultKind } from './options.ts';
 import { type PlannedFault, pick } from './plan.ts';
-import type { InjectedFault, RunContext, Striker } from './run-context.ts';
+import type { FaultFinder, InjectedFault, RunContext } from './run-context.ts';
 
 interface Target {
   readonly run: RunContext;
@@ -73,7 +73,7 @@ export class FaultInjector {
     }
   }
 
-  readonly strike: Striker = (call, edge) => {
+  readonly faultAt: FaultFinder = (call, edge) => {
     const { nowMs, plan } = this.#run;
     if (nowMs < plan.window.fromMs || nowMs > plan.window.toMs) return null;
     for (const fault of this.#waiting) {

@@ -18,7 +18,7 @@ export interface ApplicationContext<World> {
   readonly world: World;
   /**
    * Makes a request to a system outside the cluster, and resolves with the result of `effect`. The request takes time, and
-   * faults can strike around it. If its answer is lost, it rejects with the code `ETIMEDOUT` although `effect` has run.
+   * faults can occur around it. If its answer is lost, it rejects with the code `ETIMEDOUT` although `effect` has run.
    */
   readonly outside: <Result>(name: string, effect: () => Result | PromiseLike<Result>) => Promise<Result>;
   /** Aborts when the instance is to shut down, for a deploy or at the end of the run. The application must then return. */

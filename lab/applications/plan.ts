@@ -1,8 +1,8 @@
 /**
  * Chooses the faults of each run. The window in which a fault exposes an application's bug is a few milliseconds wide, so
  * faults at random times find almost nothing. A survey therefore first observes the application without faults. Its calls
- * are grouped by shape, so that a rare call is struck as often as a frequent one, and the runs work through a shuffled list
- * of the strikes that suit each shape.
+ * are grouped by shape, so that a rare call gets a fault as often as a frequent one, and the runs work through a shuffled list
+ * of the injections that suit each shape.
  */
 
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
@@ -15,7 +15,7 @@ export interface PlannedFault {
   /** The fault's position in the plan before shrinking. */
   readonly id: number;
   readonly kind: ServiceFaultKind;
-  /** The fault strikes at the first call of the shape that has at least this ordinal, or else at a time. */
+  /** The fault occurs at the first call of the shape that has at least this ordinal, or else at a time. */
   readonly trigger:
     | { readonly shape: string; readonly ordinal: number; readonly edge: Edge }
     | { readonly atMs: number };
@@ -43,13 +43,13 @@ export interface Survey {
   readonly outlastMs: number;
 }
 
-type Strike = readonly [ServiceFaultKind, Edge];
+type Injection = readonly [ServiceFaultKind, Edge];
 
 /**
- * The strikes that expose the typical bugs: a stale holder, work that is half done, and a retry of what has succeeded.
+ * The injections that expose the typical bugs: a stale holder, work that is half done, and a retry of what has succeeded.
  * Those around an effect tend to come first, because they find the most.
  */
-const STRIKES: Readonly<Record<Call['role'], readonly Strike[]>> = {
+const INJECTIONS: Readonly<Record<Call['role'], readonly Injection[]>> = {
   read: [
     ['blocked-event-loop', 'after'],
     ['partition', 'before'],
@@ -73,15 +73,15 @@ const STRIKES: Readonly<Record<Call['role'], readonly Strike[]>> = {
   ],
 };
 const EDGES: readonly Edge[] = ['before', 'during', 'after'];
-/** Each run has this many strikes from the list, and half of the runs also have an arbitrary fault. */
-const STRIKES_PER_RUN = 2;
+/** Each run has this many injections from the list, and half of the runs also have an arbitrary fault. */
+const INJECTIONS_PER_RUN = 2;
 
 export class Planner {
   readonly #survey: Survey;
   readonly #kinds: readonly ServiceFaultKind[];
   readonly #random: SimulatedRandom;
   readonly #callsByShape = new Map<string, Call[]>();
-  readonly #strikes: { readonly shape: string; readonly strike: Strike; readonly weight: number }[];
+  readonly #injections: { readonly shape: string; readonly injection: Injection; readonly weight: number }[];
 
   constructor(survey: Survey, kinds: readonly ServiceFaultKind[], random: SimulatedRandom) {
     this.#survey = survey;
@@ -92,12 +92,12 @@ export class Planner {
       if (!this.#callsByShape.has(call.shape)) this.#callsByShape.set(call.shape, []);
       this.#callsByShape.get(call.shape)?.push(call);
     }
-    this.#strikes = [...this.#callsByShape].flatMap(([shape, [first]]) => {
+    this.#injections = [...this.#callsByShape].flatMap(([shape, [first]]) => {
       const { role } = first as Call;
       const weight = role === 'write' || role === 'outside' ? 4 : 1;
-      return STRIKES[role]
+      return INJECTIONS[role]
         .filter(([kind]) => kinds.includes(kind))
-        .map((strike) => ({ shape, strike, weight }));
+        .map((injection) => ({ shape, injection, weight }));
     });
   }
 
@@ -105,9 +105,9 @@ export class Planner {
     return this.#survey.window;
   }
 
-  /** The number of runs after which each strike of the list has been planned once. */
+  /** The number of runs after which each injection of the list has been planned once. */
   get runsPerRound(): number {
-    return Math.max(1, Math.ceil(this.#strikes.length / STRIKES_PER_RUN));
+    return Math.max(1, Math.ceil(this.#injections.length / INJECTIONS_PER_RUN));
   }
 
   /** The result depends only on the survey, the seed and `run`. */
@@ -115,15 +115,15 @@ export class Planner {
     if (this.#kinds.length === 0) return [];
     const random = this.#random.stream(`run ${run}`);
     const round = this.#random.stream(`round ${Math.floor(run / this.runsPerRound)}`);
-    const from = (run % this.runsPerRound) * STRIKES_PER_RUN;
-    const faults = shuffled(round, this.#strikes)
-      .slice(from, from + STRIKES_PER_RUN)
-      .map(({ shape, strike: [kind, edge] }) => ({
+    const from = (run % this.runsPerRound) * INJECTIONS_PER_RUN;
+    const faults = shuffled(round, this.#injections)
+      .slice(from, from + INJECTIONS_PER_RUN)
+      .map(({ shape, injection: [kind, edge] }) => ({
         kind,
         trigger: this.#aim(random, shape, edge),
         forMs: this.#long(random),
       }));
-    if (faults.length < STRIKES_PER_RUN || random.chance(500)) faults.push(this.#arbitrary(random));
+    if (faults.length < INJECTIONS_PER_RUN || random.chance(500)) faults.push(this.#arbitrary(random));
     return faults.map((fault, id) => ({ ...fault, id }));
   }
 

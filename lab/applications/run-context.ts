@@ -40,7 +40,7 @@ export interface Failure {
 }
 
 /** Returns a function that injects the fault that is due at this edge of a call, or null if none is. */
-export type Striker = (call: Call, edge: Edge) => (() => void) | null;
+export type FaultFinder = (call: Call, edge: Edge) => (() => void) | null;
 
 const POLL_US = 100_000;
 const DEFAULT_TIMEOUT_MS = 10_000;
@@ -54,7 +54,7 @@ export class RunContext {
   readonly network: SimulatedNetwork;
   readonly ids: readonly NodeId[];
   readonly observe: Observer | undefined;
-  /** Runs the effects of `outside`. No fault strikes it. */
+  /** Runs the effects of `outside`. No fault affects it. */
   readonly worldThread: SimulatedThread;
   readonly calls: Call[] = [];
   readonly faults: InjectedFault[] = [];
@@ -63,7 +63,7 @@ export class RunContext {
   readonly jobs = new Map<string, { readonly schedule: Schedule; readonly atMs: number }>();
   /** The modules that must be loaded before the simulation continues. */
   readonly loads: (() => Promise<void>)[] = [];
-  strike: Striker = () => null;
+  faultAt: FaultFinder = () => null;
   world: unknown;
   failure: Failure | null = null;
   /** Whether the applications have been asked to return. */

@@ -114,7 +114,7 @@ class ApplicationTest {
     const needed = this.#search.runsPerRound;
     if (runs < needed)
       return [
-        `only ${formatCounted(runs, 'run')} passed, and it takes ${needed} to strike each kind of call: raise \`timeMs\` or \`runs\``,
+        `only ${formatCounted(runs, 'run')} passed, and it takes ${needed} to disturb each kind of call: raise \`timeMs\` or \`runs\``,
       ];
     return faults === 0 && this.#options.faults?.length !== 0 ? ['no fault was injected'] : [];
   }

@@ -4,7 +4,7 @@ import type { Service } from '../../src/service/service.ts';
 import { callbackOf, type Invocation, invocationOf } from './calls.ts';
 
 export interface Tracer {
-  /** Records a call, and lets faults strike around it. */
+  /** Records a call, and lets faults occur around it. */
   trace<Result>(invocation: Invocation, call: () => Result | PromiseLike<Result>): Promise<Result>;
   onSchedule(name: string, schedule: Schedule): void;
   /** Called with each time to live that the application asks for. */

@@ -3,7 +3,7 @@ import type { Parent } from './processes.ts';
 
 /** The descriptor of the pipe between a child's watchdog and its parent. */
 export const LIFELINE_FD = 4;
-/** What a watchdog writes to that pipe. */
+/** The characters that a watchdog writes to that pipe. */
 export const LIFELINE_MARKS = { busy: '.', timeMs: 't', memoryBytes: 'm' } as const;
 
 const INT32_MAX = 2 ** 31 - 1;

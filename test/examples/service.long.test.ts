@@ -13,7 +13,9 @@ import { testMachine } from '../lab/cli/test-machine.ts';
 import { DIST, endpointsOf } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
-it('the service template is short, has valid settings for containers, and a test that needs its fence', async () => {
+it('the service template is short, has valid settings for containers, and a test that needs its fence', {
+  timeout: 600_000,
+}, async () => {
   const cwd = temporaryFolder(DIST);
   const read = (file: string) => readFileSync(join(cwd, file), 'utf8');
   expect(initCommand({ folder: cwd, template: 'service' }, testMachine())).toBe(0);

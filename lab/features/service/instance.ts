@@ -31,7 +31,7 @@ export interface InstanceHooks {
 
 const RESTART_DELAY_US = 500_000;
 
-/** Keeps a service running inside each process of a machine, so that the scenario's faults strike it too. */
+/** Keeps a service running inside each process of a machine, so that the scenario's faults affect it too. */
 export class ServiceInstance {
   readonly id: NodeId;
   release: ServiceRelease = { migrations: [], renamed: false };

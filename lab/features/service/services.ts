@@ -117,7 +117,7 @@ export class Services implements Extension {
   }
 
   inject(fault: FeatureFault, { on }: Targets): FaultHandle | undefined {
-    if (fault.kind === 'writer') return this.#strikeWriters(fault.action, on);
+    if (fault.kind === 'writer') return this.#injectIntoWriters(fault.action, on);
     if (fault.kind !== 'deploy') return undefined;
     for (const number of fault.migrations) this.#allMigrations.add(number);
     const instances = this.#instances.filter(({ id }) => on.includes(id));
@@ -152,7 +152,7 @@ export class Services implements Extension {
     for (const instance of this.#instances) instance.dispose();
   }
 
-  #strikeWriters(action: 'kill' | 'fail-trial', on: readonly NodeId[]): FaultHandle {
+  #injectIntoWriters(action: 'kill' | 'fail-trial', on: readonly NodeId[]): FaultHandle {
     const writers = this.#instances.flatMap(({ id, writer }) =>
       on.includes(id) && writer?.isAlive ? writer : [],
     );
@@ -161,8 +161,8 @@ export class Services implements Extension {
       if (action === 'kill') writer.kill();
       else writer.exceedsNext = 'timeMs';
     }
-    const hasStruck = (): boolean => action === 'kill' || writers.some(({ hasExceeded }) => hasExceeded);
-    return { ...effective(), whyNoEffect: () => (hasStruck() ? null : 'no write was tried afterwards') };
+    const hadEffect = (): boolean => action === 'kill' || writers.some(({ hasExceeded }) => hasExceeded);
+    return { ...effective(), whyNoEffect: () => (hadEffect() ? null : 'no write was tried afterwards') };
   }
 
   get #groups(): string[] {

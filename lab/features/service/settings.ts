@@ -33,13 +33,15 @@ export const deploy = section({
   );
 
 export const writer = section({
-  on: selector.describe('The instances whose writers are struck.'),
+  on: selector.describe('The instances whose writers are affected.'),
   do: keyword(['kill', 'fail-trial']).describe(
     '`kill` ends the process now. `fail-trial` makes its next trial, or statement of a transaction, exceed the time limit.',
   ),
 })
   .transform(({ on, do: action }): Fault => ({ kind: 'writer', on, action }))
-  .describe('Strikes the processes that write the database of `workload.service`. This step takes no `for`.');
+  .describe(
+    'Injects a fault into the processes that write the database of `workload.service`. This step takes no `for`.',
+  );
 
 /** These settings bypass the links of the service, or observe all nodes and files of a process. */
 const excludedSettings = [

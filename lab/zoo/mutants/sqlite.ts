@@ -83,7 +83,7 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
   },
   {
     name: 'sql-refused-write-is-acknowledged',
-    description: 'The stand-in for a write that has failed its trial succeeds.',
+    description: 'The substitute for a write that has failed its trial succeeds.',
     source: 'docs/internals/decisions/0028-the-leader-tries-writes.md',
     testOnly: true,
     file: 'src/sqlite/database/writer/write-trials.js',

@@ -18,7 +18,7 @@ export interface WriterHooks {
   /** Runs the commands in order on the applied state, under limits, and undoes them. Never rejects. */
   try(candidates: readonly Candidate[]): Promise<TrialVerdict>;
   /** Whether a trial may have put this command in the place of another. */
-  isStandIn(command: unknown): boolean;
+  isSubstitute(command: unknown): boolean;
   /** The names of the functions that commands can call on this member. They are known once the state machine is open. */
   readonly functions: {
     readonly all: readonly string[];
@@ -53,4 +53,4 @@ export type TrialVerdict =
   /** If the commands have drawn no random values, the trial also holds for other indexes. */
   | { readonly hasPassed: true; readonly usesSeed: boolean }
   /** The trial must be repeated, with these commands in place of those at their positions. */
-  | { readonly hasPassed: false; readonly standIns: ReadonlyMap<number, unknown> };
+  | { readonly hasPassed: false; readonly substitutes: ReadonlyMap<number, unknown> };

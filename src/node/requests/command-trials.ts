@@ -48,7 +48,7 @@ interface Collaborators {
  * (paper 5.3), every replica that applies it does so on the same state. Anything else that could make a difference, such
  * as an activation or a caller that has given up, causes another trial.
  *
- * **Why a refusal is final.** A refused command is appended as a *stand-in*: a harmless command that fails with the
+ * **Why a refusal is final.** A refused command is appended as a *substitute*: a harmless command that fails with the
  * reason, under the same session and sequence number. So the session decides between it and any other attempt at the
  * same call, which another leader may have accepted (dissertation 6.3).
  */
@@ -58,7 +58,7 @@ export class CommandTrials implements BootService {
   readonly #with: Collaborators;
   /** At most one batch of each member, in the order of their turns. */
   readonly #waiting = new Map<NodeId, WaitingBatch>();
-  readonly #standIns = new WeakMap<Proposed, Uint8Array>();
+  readonly #substitutes = new WeakMap<Proposed, Uint8Array>();
   #phase: 'idle' | 'trying' | 'releasing' = 'idle';
 
   constructor(state: RaftState, parts: CommandTrialParts, collaborators: Collaborators) {
@@ -122,8 +122,8 @@ export class CommandTrials implements BootService {
       this.#waiting.set(source, batch);
     }
     if (!verdict.hasPassed) {
-      for (const [position, standIn] of verdict.standIns)
-        this.#replace(candidates[position]?.proposal as Proposed, standIn);
+      for (const [position, substitute] of verdict.substitutes)
+        this.#replace(candidates[position]?.proposal as Proposed, substitute);
       return;
     }
     const wanted = this.#waiting.get(source) === batch ? batch.proposals() : [];
@@ -160,17 +160,17 @@ export class CommandTrials implements BootService {
     });
   }
 
-  #replace(proposal: Proposed, standIn: unknown): void {
+  #replace(proposal: Proposed, substitute: unknown): void {
     const record = commandIn(proposal, this.#parts.codec)?.record;
-    const command = this.#parts.codec.encode(standIn);
-    this.#standIns.set(
+    const command = this.#parts.codec.encode(substitute);
+    this.#substitutes.set(
       proposal,
       record ? encodeSessionRecord({ ...record, command }, record.stampMs) : command,
     );
   }
 
   #currentFormOf(proposal: Proposed): CommandProposal {
-    return { kind: proposal.kind, payload: this.#standIns.get(proposal) ?? proposal.payload };
+    return { kind: proposal.kind, payload: this.#substitutes.get(proposal) ?? proposal.payload };
   }
 
   #release(source: NodeId, proposals: readonly Proposed[], stamp: Stamp | null): void {

@@ -13,7 +13,7 @@ import { databaseOptions, type SqlDatabaseOptions } from './options.ts';
 import type { SqlCommand, SqlQuery } from './protocol.ts';
 import { Queries } from './queries.ts';
 import { type DatabasePlatform, ReplicaState } from './replica-state.ts';
-import { isStandIn } from './writer/write-trials.ts';
+import { isSubstitute } from './writer/write-trials.ts';
 
 export type { DatabasePlatform, SqlDatabaseOptions };
 
@@ -111,7 +111,7 @@ function writerHooksOf(state: ReplicaState): WriterHooks {
     interrupt: () => state.interrupt(),
     needsNoTrial: (command, bytes) => trials.needsNoTrial(command, bytes),
     try: (candidates) => trials.try(candidates),
-    isStandIn,
+    isSubstitute,
     functions,
   };
 }

@@ -53,7 +53,7 @@ export function refusalOfSize(results: readonly (WireResult | Failure)[]): Failu
  */
 export function refusalOfMissingFunction(failure: Failure): Failure | null {
   const isMissing = failure.code.startsWith('SQLITE_ERROR') && MISSING_FUNCTION.test(failure.message);
-  // The failure of a stand-in quotes the original one.
+  // The failure of a substitute quotes the original one.
   if (!isMissing || refusalIn(failure.message) !== null) return null;
   return { ...failure, ...refusal('ERROR', failure.message) };
 }

@@ -246,7 +246,7 @@ export class Migrator implements MigrationHooks {
     await state.commit(null);
   }
 
-  /** Only new problems of the final schema count, so a history in which a later step mends a default still runs. */
+  /** Only new problems of the final schema count, so a history in which a later step repairs a default still runs. */
   #attempt({ plan }: Outlook, steps: readonly RunnableStep[], stamp: Stamp | undefined): void {
     if (steps.length === 0) return;
     if (plan.obstacle !== null) throw new StateMachineFailed(plan.obstacle, { reason: 'migrate-failed' });

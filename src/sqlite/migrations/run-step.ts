@@ -99,7 +99,7 @@ function flawOf(
 
 /**
  * SQLite stops parsing at a table that exists already, or that is missing. The statement is therefore compiled in an
- * empty database, and again with a stand-in for the table that it lacks.
+ * empty database, and again with a substitute for the table that it lacks.
  */
 function syntaxErrorOf(sql: string, empty: DriverConnection): string | null {
   let message = errorOf(() => empty.prepare(sql));

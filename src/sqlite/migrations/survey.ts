@@ -13,7 +13,7 @@ import {
 import type { RememberedSteps } from './remembered-steps.ts';
 import { areReadAlike, labelOf, type StepList } from './steps.ts';
 
-/** What a database has had. */
+/** The migrations that a database has had. */
 export interface SchemaFacts {
   readonly format: Format;
   readonly version: number;

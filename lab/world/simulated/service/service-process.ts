@@ -43,7 +43,7 @@ export const serviceAddress = (id: NodeId): string => `${id}:7100`;
 const silentLogger = { info() {}, warn() {}, error() {} };
 
 /**
- * The production `Service` and its member in a simulated process. Pause or kill that process to strike the whole instance,
+ * The production `Service` and its member in a simulated process. Pause or kill that process to affect the whole instance,
  * and kill it at the end of a run, which releases its resources.
  */
 export class ServiceProcess {

@@ -22,16 +22,16 @@ export class FirstAttempts {
   readonly #clock: Clock;
   readonly #codec: CommandCodec<unknown>;
   readonly #replica: ReplicaHandle;
-  readonly #isStandIn: (command: unknown) => boolean;
+  readonly #isSubstitute: (command: unknown) => boolean;
 
-  /** @param isStandIn - Whether a leader has appended a command in the place of one that it refused. */
+  /** @param isSubstitute - Whether a leader has appended a command in the place of one that it refused. */
   constructor(
     clock: Clock,
     codec: CommandCodec<unknown>,
     replica: ReplicaHandle,
-    isStandIn = (_command: unknown) => false,
+    isSubstitute = (_command: unknown) => false,
   ) {
-    this.#isStandIn = isStandIn;
+    this.#isSubstitute = isSubstitute;
     this.#clock = clock;
     this.#codec = codec;
     this.#replica = replica;
@@ -48,7 +48,7 @@ export class FirstAttempts {
       // Compare the decoded values, because another release of the program may encode the same command
       // differently.
       const first = this.#codec.decode(record.command);
-      return !this.#isStandIn(first) && !isDeepStrictEqual(first, this.#codec.decode(command));
+      return !this.#isSubstitute(first) && !isDeepStrictEqual(first, this.#codec.decode(command));
     } catch {
       return true;
     }

@@ -91,7 +91,7 @@ export class NodeSessions<Command, Result> {
     // encoded bytes to user code, which could transfer the underlying ArrayBuffer and so detach the other
     // commands in it.
     this.#memory = options.codec === undefined ? logMemory() : Buffer.alloc;
-    this.#firstAttempts = new FirstAttempts(clock, codec, replica, writer?.isStandIn);
+    this.#firstAttempts = new FirstAttempts(clock, codec, replica, writer?.isSubstitute);
     this.applied = new AppliedSessions(
       results,
       (index, error) => emit('result-not-kept', { index, error }),

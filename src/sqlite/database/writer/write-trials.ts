@@ -49,7 +49,7 @@ export class WriteTrials {
     const { link, stream, host } = this.#parts;
     const pieces = this.#piecesOf(candidates);
     const postponed = postponedAmong(pieces);
-    if (postponed.size > 0) return { hasPassed: false, standIns: postponed };
+    if (postponed.size > 0) return { hasPassed: false, substitutes: postponed };
     if (pieces.length === 0) return { hasPassed: true, usesSeed: false };
     stream.settleData();
     const lacking = host?.lackingFunctions() ?? new Map();
@@ -89,18 +89,18 @@ export class WriteTrials {
     const exit = error.wasRunning ? error.exit : { cause: error.exit.cause };
     this.#deaths += 1;
     if (exit.exceeded === undefined && this.#deaths < DEATHS_MAX)
-      return { hasPassed: false, standIns: new Map() };
+      return { hasPassed: false, substitutes: new Map() };
     return this.#refuse(piece, refusalAfter(exit, 'write', piece.limits));
   }
 
   #refuse(piece: Piece, failure: Failure): TrialVerdict {
     this.#deaths = 0;
     this.#parts.host?.emit('write-refused', { message: `a write was refused: ${failure.message}` });
-    return { hasPassed: false, standIns: new Map([[piece.position, standInFor(piece, failure)]]) };
+    return { hasPassed: false, substitutes: new Map([[piece.position, substituteFor(piece, failure)]]) };
   }
 }
 
-export function isStandIn(value: unknown): boolean {
+export function isSubstitute(value: unknown): boolean {
   const command = decodeCommand(value);
   return command?.kind === 'run'
     ? statementsIn(command.sql).some(isRefusingStatement)
@@ -115,8 +115,8 @@ function split(work: Work): Work[] {
   }));
 }
 
-/** The stand-in gives up the same ticket as the command would have. */
-function standInFor({ command: { sql, ticket, timeoutMs }, work }: Piece, failure: Failure): SqlCommand {
+/** The substitute gives up the same ticket as the command would have. */
+function substituteFor({ command: { sql, ticket, timeoutMs }, work }: Piece, failure: Failure): SqlCommand {
   const statement = refusingStatement(failure);
   if (sql.kind === 'commit') {
     // A transaction that has caught the failure of a statement still commits. A script can have run in part.
