@@ -28,9 +28,7 @@ export interface OperatedCluster {
    */
   requestRemotely?(change: ResolvedChange, before: Configuration): Promise<Configuration> | null;
   /** Returns this replica's current configuration and commit index, or null if it is down. */
-  localConfiguration(
-    replica: NodeId,
-  ): {
+  localConfiguration(replica: NodeId): {
     readonly configuration: Configuration;
     readonly commitIndex: Index;
     readonly appliedIndex?: Index;
