@@ -129,6 +129,9 @@ export class Mirrors {
 
 type Pair<Value> = readonly [key: string, value: Value];
 
+/** The same as `MapIterator`, which TypeScript 5.0 lacks. */
+type IteratorOf<Item> = ReturnType<ReadonlyMap<string, Item>['values']>;
+
 class MirroredKeys<Value> implements Mirror<Value> {
   revision = 0;
   error: unknown = null;
@@ -169,15 +172,15 @@ class MirroredKeys<Value> implements Mirror<Value> {
     return this.#pairs.get(sortKey(String(key))) !== undefined;
   }
 
-  entries(): MapIterator<[string, Value]> {
+  entries(): IteratorOf<[string, Value]> {
     return mapPairs(this.#pairs.clone(), ([key, value]) => [key, value]);
   }
 
-  keys(): MapIterator<string> {
+  keys(): IteratorOf<string> {
     return mapPairs(this.#pairs.clone(), ([key]) => key);
   }
 
-  values(): MapIterator<Value> {
+  values(): IteratorOf<Value> {
     return mapPairs(this.#pairs.clone(), ([, value]) => value);
   }
 
@@ -185,7 +188,7 @@ class MirroredKeys<Value> implements Mirror<Value> {
     for (const [key, value] of this) visit.call(self, value, key, this);
   }
 
-  [Symbol.iterator](): MapIterator<[string, Value]> {
+  [Symbol.iterator](): IteratorOf<[string, Value]> {
     return this.entries();
   }
 

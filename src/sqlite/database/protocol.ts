@@ -37,7 +37,7 @@ export type SqlCommand =
   /** Returns an empty array, or null if the transaction has lost the lock. */
   | readonly ['commit', Ticket, readonly TransactionWrite[]]
   /** Returns the new ticket, and whether it has the lock already. */
-  | readonly ['lock', isTransaction: boolean]
+  | readonly [kind: 'lock', isTransaction: boolean]
   | readonly ['renew' | 'unlock', Ticket];
 
 /** A query of `sqlDatabase`. Use a `SqlClient` instead of building one. */
@@ -47,7 +47,13 @@ export type SqlQuery =
   /** Answers true once the ticket has the lock, and false if it has expired. */
   | readonly ['wait', Ticket]
   /** Runs a statement after `position` writes. Answers 'unknown' if the replica lacks them, and null as `read` does. */
-  | readonly ['step', Ticket, WireStatement, position: number, writes: readonly TransactionWrite[] | null];
+  | readonly [
+      kind: 'step',
+      ticket: Ticket,
+      statement: WireStatement,
+      position: number,
+      writes: readonly TransactionWrite[] | null,
+    ];
 
 /** An error of SQL. Queries return it, because a client would get only the message of an error that they throw. */
 export interface Failure {
