@@ -1,3 +1,4 @@
+import type { PlainLogger } from '../common/plain-logger.ts';
 import { ReaderTurns } from '../common/subscriptions/reader-turns.ts';
 import {
   Closed,
@@ -68,6 +69,8 @@ export class Connection {
   readonly clock: Clock;
   /** The label of this coordinator's lock requests. */
   readonly owner: string;
+  /** Receives the problems that no call can throw. */
+  readonly logger: PlainLogger | undefined;
   /** The numbers that this coordinator has seen in answers. */
   readonly origins = new Origins();
   /**
@@ -110,7 +113,14 @@ export class Connection {
   #isClosed = false;
   readonly #closing = new AbortController();
 
-  constructor(cluster: CoordinationCluster, clock: Clock, watchersMax: number, owner: string) {
+  constructor(
+    cluster: CoordinationCluster,
+    clock: Clock,
+    watchersMax: number,
+    owner: string,
+    logger?: PlainLogger,
+  ) {
+    this.logger = logger;
     this.owner = owner;
     this.cluster = cluster;
     this.clock = clock;

@@ -1,4 +1,5 @@
 import { Buffer } from 'node:buffer';
+import type { PlainLogger } from '../common/plain-logger.ts';
 import type { ReadOptions, RequestOptions } from '../index.ts';
 import type { CoordinatorMetrics } from '../metrics/coordinator-metrics.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -7,7 +8,8 @@ import { processName } from '../platform/node-machine.ts';
 import { checkedText, checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
 import { Connection, type CoordinationCluster, unpinned } from './connection.ts';
 import { Elections } from './elections.ts';
-import type { JobCounts } from './jobs/job-runner.ts';
+import { JobRequests } from './jobs/job-requests.ts';
+import type { JobRunner } from './jobs/job-runner.ts';
 import { Jobs } from './jobs/jobs.ts';
 import { KeyValueStore } from './key-value.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
@@ -32,6 +34,11 @@ export interface CoordinatorOptions {
    * id, as in `web-1:4711`. With a `platform`, the default is empty, so that a simulation does not depend on its machine.
    */
   readonly owner?: string | undefined;
+  /**
+   * Receives what goes wrong in the background: the problems of jobs without an `onError`, lost leases and failing
+   * mirrors. Default: the problems of jobs are process warnings, and the others are not logged.
+   */
+  readonly logger?: PlainLogger | undefined;
   /** Replaces the clock, for example in a simulation. A coordinator needs no randomness, and ignores other members. */
   readonly platform?: { readonly clock?: Clock | undefined } | undefined;
 }
@@ -55,6 +62,7 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
   readonly #connection: Connection;
   readonly #keeper: LeaseKeeper;
   readonly #mirrors: Mirrors;
+  readonly #jobRunners = new Map<string, JobRunner>();
   #closing: Promise<void> | null = null;
 
   /**
@@ -64,7 +72,7 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
   constructor(cluster: CoordinationCluster, options: CoordinatorOptions = {}) {
     if (typeof cluster?.subscribe !== 'function')
       invalid('expected a RaftNode or a client as the first argument');
-    checkOptions(options, ['ttlMs', 'clockDriftMaxRatio', 'watchersMax', 'owner', 'platform']);
+    checkOptions(options, ['ttlMs', 'clockDriftMaxRatio', 'watchersMax', 'owner', 'logger', 'platform']);
     const { ttlMs = 10_000, clockDriftMaxRatio = 0.05, watchersMax = 10_000, platform } = options;
     if (!Number.isInteger(ttlMs) || ttlMs < LIMITS.ttlMinMs || ttlMs > LIMITS.ttlMaxMs)
       invalid(`ttlMs: expected an integer from ${LIMITS.ttlMinMs} to ${LIMITS.ttlMaxMs}`);
@@ -75,7 +83,13 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
     const { owner = platform === undefined ? processName() : '' } = options;
     if (Buffer.byteLength(checkedText('owner', owner)) > LIMITS.ownerBytes)
       invalid(`owner: expected at most ${LIMITS.ownerBytes} bytes`);
-    this.#connection = new Connection(cluster, platform?.clock ?? nodeClock(), watchersMax, owner);
+    const { logger } = options;
+    if (
+      logger !== undefined &&
+      [logger?.info, logger?.warn, logger?.error].some((one) => typeof one !== 'function')
+    )
+      invalid('logger: expected an object with the methods info, warn and error');
+    this.#connection = new Connection(cluster, platform?.clock ?? nodeClock(), watchersMax, owner, logger);
     this.#keeper = new LeaseKeeper(this.#connection, clockDriftMaxRatio);
     const runner = new LockRunner(this.#keeper, ttlMs);
     const { id, group } = cluster as { readonly id?: unknown; readonly group?: unknown };
@@ -89,6 +103,10 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
     this.jobs = new Jobs({
       connection: this.#connection,
       locks: this.locks,
+      kv: this.kv,
+      requests: new JobRequests(this.#connection),
+      runners: this.#jobRunners,
+      revokeUnusedLease: () => runner.revokeUnusedLease(),
       ttlMs,
       closed: this.#closed.signal,
     });
@@ -109,8 +127,8 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
   metrics(): CoordinatorMetrics {
     const { counts, watchers } = this.#connection;
     const { staleMs } = this.#mirrors;
-    const byJob = (counter: keyof JobCounts): CoordinatorMetrics['coordination_job_runs_total'] =>
-      this.jobs.list().map((job) => ({ labels: { name: job.name }, value: job.counts[counter] }));
+    const byJob = (measure: (job: JobRunner) => number): CoordinatorMetrics['coordination_job_runs_total'] =>
+      Array.from(this.#jobRunners, ([name, job]) => ({ labels: { name }, value: measure(job) }));
     return {
       coordination_locks_held: counts.locksHeld,
       coordination_locks_waiting: counts.locksWaiting,
@@ -126,9 +144,12 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
       coordination_watchers: watchers,
       coordination_mirror_stale_seconds: staleMs === null ? null : staleMs / 1000,
       coordination_mirror_reloads_total: counts.mirrorReloads,
-      coordination_job_runs_total: byJob('runs'),
-      coordination_job_failures_total: byJob('failures'),
-      coordination_job_skips_total: byJob('skips'),
+      coordination_job_runs_total: byJob((job) => job.counts.runs),
+      coordination_job_failures_total: byJob((job) => job.counts.failures),
+      coordination_job_skips_total: byJob((job) => job.counts.skips),
+      coordination_job_consecutive_failures: byJob((job) => job.consecutiveFailures),
+      coordination_job_running_seconds: byJob((job) => job.runningMs / 1000),
+      coordination_job_overdue_seconds: byJob((job) => job.overdueMs / 1000),
     };
   }
 

@@ -10,8 +10,10 @@ export type { CoordinationCluster } from './connection.ts';
 export { Coordinator, type CoordinatorOptions } from './coordinator.ts';
 export type { Elections, Leader, Leadership } from './elections.ts';
 export { type CoordinationRefusal, CoordinationRefused, LeaseLost } from './errors.ts';
+export type { JobHandler, JobRun } from './jobs/job-handler.ts';
 export { JobProblem } from './jobs/job-problem.ts';
-export type { JobCounts, JobHandler, JobRun } from './jobs/job-runner.ts';
+export type { JobCounts } from './jobs/job-runner.ts';
+export type { JobOutcome, JobStatus } from './jobs/job-status.ts';
 export type { Job, JobOptions, Jobs } from './jobs/jobs.ts';
 export type {
   GetOptions,

@@ -109,6 +109,9 @@ export class KeyValueStore<Value> {
   }
 
   /** Resolves with the key's entry, or with null if it does not exist. */
+  get(key: string, options?: GetOptions): Promise<Entry<Value> | null>;
+  /** @typeParam Found - The type of this key's value, as in `get<number>`. It is not checked at run time. */
+  get<Found extends Value>(key: string, options?: GetOptions): Promise<Entry<Found> | null>;
   async get(key: string, options: GetOptions = {}): Promise<Entry<Value> | null> {
     checkOptions(options, GET_OPTIONS);
     if (options.revision !== undefined) return (await this.range({ ...options, key })).entries[0] ?? null;
@@ -170,6 +173,13 @@ export class KeyValueStore<Value> {
    *
    * @throws CoordinationRefused with the reason `condition-failed` if `ifLock` does not hold, or after 1,000 conflicts.
    */
+  update(key: string, change: Updater<Value>, options?: UpdateOptions): Promise<Value | undefined>;
+  /** @typeParam Found - The type of this key's value, as in `update<number>`. It is not checked at run time. */
+  update<Found extends Value>(
+    key: string,
+    change: Updater<Found>,
+    options?: UpdateOptions,
+  ): Promise<Found | undefined>;
   async update(key: string, change: Updater<Value>, options: UpdateOptions = {}): Promise<Value | undefined> {
     checkOptions(options, [...REQUEST_OPTIONS, 'ifLock', 'lease']);
     checkWait({ timeoutMs: options.timeoutMs });
@@ -227,6 +237,9 @@ export class KeyValueStore<Value> {
    * Resolves with a read-only map of the keys that start with `prefix`, which stays current until it or the coordinator
    * is closed. The first load waits through outages, and the options bound only that wait.
    */
+  mirror(prefix: string, options?: RequestOptions): Promise<Mirror<Value>>;
+  /** @typeParam Found - The type of these keys' values, as in `mirror<boolean>`. It is not checked at run time. */
+  mirror<Found extends Value>(prefix: string, options?: RequestOptions): Promise<Mirror<Found>>;
   async mirror(prefix: string, options: RequestOptions = {}): Promise<Mirror<Value>> {
     checkOptions(options, REQUEST_OPTIONS);
     checkWait(options);

@@ -117,6 +117,12 @@ export class LockRunner {
     }
   }
 
+  /** Revokes the default automatic lease now if no request uses it, which saves the renewals of its idle period. */
+  revokeUnusedLease(): void {
+    const shared = this.#shared.get(this.#ttlMs);
+    if (shared?.requests === 0) void shared.lease?.[Symbol.asyncDispose]();
+  }
+
   async #run<Result>(
     request: LockRequest,
     { signal, ttlMs, lease }: HoldOptions,

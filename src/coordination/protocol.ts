@@ -216,3 +216,5 @@ export const LIMITS = {
 
 /** The record of a job is stored under this prefix and the job's name. */
 export const JOB_KEY_PREFIX = '.kontiki/jobs/';
+/** A key with this prefix and a job's name asks for a manual run. The instance that claims the run deletes the key. */
+export const JOB_REQUEST_PREFIX = '.kontiki/job-requests/';

@@ -65,13 +65,31 @@ export const coordinatorMetricCatalogue = {
     kind: 'counter',
     unit: 'count',
     labels: ['name'],
-    help: 'Calls of the handler of a scheduled job that threw.',
+    help: 'Calls of the handler of a scheduled job that threw or timed out.',
   },
   coordination_job_skips_total: {
     kind: 'counter',
     unit: 'count',
     labels: ['name'],
     help: 'Occurrences of a scheduled job that this instance skipped or gave up.',
+  },
+  coordination_job_consecutive_failures: {
+    kind: 'gauge',
+    unit: 'count',
+    labels: ['name'],
+    help: 'Attempts of a scheduled job, on any instance, that have failed since its last success.',
+  },
+  coordination_job_running_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    labels: ['name'],
+    help: 'Time for which the handler of a scheduled job has been running on this instance, or 0.',
+  },
+  coordination_job_overdue_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    labels: ['name'],
+    help: "Time by which the start of a scheduled job's next occurrence is overdue on this instance's clock, or 0.",
   },
 } as const satisfies Readonly<Record<string, MetricDefinition>>;
 

@@ -16,9 +16,9 @@ export const jobsFeature: Feature = {
   focusPerMille: 30,
   situations: {
     'src/coordination/jobs/job-runner.js': {
-      'job claims an occurrence': 'let claim = record.current;',
+      'job claims an occurrence': 'const claim = record.current ?? record.manual;',
       'job repeats an interrupted run': [
-        'let claim = record.current;',
+        'const claim = record.current ?? record.manual;',
         'record.current?.attempts > record.current?.failures',
       ],
       'job skips occurrences': 'for (const { reason, from, to, count } of skips) {',

@@ -301,8 +301,9 @@ export const coordinationMutants: readonly Mutant[] = [
     file: 'src/coordination/jobs/job-runner.js',
     edits: [
       {
-        find: 'let claim = record.current;',
-        plant: 'let claim = record.current?.failures > 0 ? record.current : null;',
+        find: 'const claim = record.current ?? record.manual;',
+        plant:
+          'if (record.current?.failures === 0) return { ...record, current: null }; const claim = record.current ?? record.manual;',
       },
     ],
   },
@@ -310,7 +311,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'job-is-done-when-aborted',
     description: 'A handler that returns because its signal aborted completes its occurrence.',
     source: 'a common mistake',
-    file: 'src/coordination/jobs/job-runner.js',
+    file: 'src/coordination/jobs/job-handler.js',
     edits: [{ find: 'hasSignal && lock.signal.aborted', plant: 'false' }],
   },
   {

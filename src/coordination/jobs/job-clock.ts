@@ -5,22 +5,33 @@
  * reading is only too early, so it can delay an occurrence but never start one.
  *
  * A reading is the name of a shared lock. It therefore disappears with its instance, and makes no revisions.
+ *
+ * Renewing the lock's lease writes to every member's disk, so while the next occurrence is far away, a reading *rests*
+ * on a long lease. It can then outlive its instance by minutes. That is safe, also for a release that counts it like any
+ * other, because its time is before the next occurrence, and its lease ends before then. If the votes are needed sooner,
+ * as for a new schedule, the running instances return to short leases, and the readings that still rest are ignored.
  */
 
 import type { Clock } from '../../platform/clock.ts';
 import { sleep } from '../../platform/timer.ts';
 import type { Locks } from '../locks.ts';
+import { LIMITS } from '../protocol.ts';
+import { lockNameOf, type Reading, readingPrefixOf, readingsIn } from './job-readings.ts';
 import type { JobRecord } from './job-record.ts';
-import { isSameSpec, type ScheduleSpec } from './schedule.ts';
+import { isSameSpec, type Schedule } from './schedule.ts';
 
-interface Reading {
-  readonly wall: number;
-  /** Whether the instance found its clock behind the job's record. `wall` cannot show that, because it may be old. */
-  readonly isBehind: boolean;
-  readonly spec: ScheduleSpec;
-  /** Identifies the instance. */
-  readonly lease: number;
-  readonly token: number;
+/** A job's record, with the schedule that it names. */
+export interface JobProgress {
+  readonly record: JobRecord | null;
+  readonly schedule: Schedule;
+  /** Whether a run is in progress, waiting or requested. */
+  readonly isBusy: boolean;
+}
+
+export interface ClockContext {
+  readonly locks: Locks;
+  readonly ttlMs: number;
+  readonly revokeUnusedLease: () => void;
 }
 
 export interface Verdict {
@@ -31,9 +42,10 @@ export interface Verdict {
   readonly isDeclared: boolean;
 }
 
-/** These three are multiples of the time to live. Within two, the readings of a crashed instance have gone. */
+/** These four are multiples of the time to live. Within two, the readings of a crashed instance have gone. */
 const ESTABLISHED_TTLS = 2;
 const ALONE_TTLS = 30;
+const RESTING_TTLS = 30;
 export const READING_TTLS = 6;
 /** As in cron, a single clock that is set back by less than this does not repeat occurrences. */
 const CORRECTION_MS = 3 * 3_600_000;
@@ -44,7 +56,12 @@ export class JobClock {
   /** The time to live is also the difference up to which two dates agree. */
   readonly #ttlMs: number;
   readonly #prefix: string;
-  #own: { readonly lease: number; readonly isBehind: boolean; readonly renew: () => void } | null = null;
+  /** The schedule that this instance declares. */
+  readonly #declared: Schedule;
+  readonly #revokeUnusedLease: () => void;
+  #own: (Pick<Reading, 'lease' | 'isBehind' | 'isResting'> & { readonly renew: () => void }) | null = null;
+  /** The monotonic time since which the votes have been needed, or null while the readings may rest. */
+  #neededSince: number | null = null;
   #withdraw = async (): Promise<void> => {};
   /** The monotonic times at which each instance was first seen, and since which only one has been. */
   #seenAt = new Map<number, number>();
@@ -57,11 +74,28 @@ export class JobClock {
   /** The date since which no voter has declared the record's schedule. */
   #undeclaredSince = Number.POSITIVE_INFINITY;
 
-  constructor(name: string, locks: Locks, clock: Clock, ttlMs: number) {
+  constructor(
+    name: string,
+    declared: Schedule,
+    clock: Clock,
+    { locks, ttlMs, revokeUnusedLease }: ClockContext,
+  ) {
     this.#locks = locks;
     this.#clock = clock;
     this.#ttlMs = ttlMs;
-    this.#prefix = `kontiki:job-clock/${JSON.stringify(name)}`;
+    this.#declared = declared;
+    this.#revokeUnusedLease = revokeUnusedLease;
+    this.#prefix = readingPrefixOf(name);
+  }
+
+  /** The longest time until `decide` must be called again. A resting instance must notice in time that it is needed. */
+  get checkIntervalMs(): number {
+    return this.#neededSince === null ? this.#ttlMs / 2 : READING_TTLS * this.#ttlMs;
+  }
+
+  /** Call it after using a lock, whose short lease a resting job will not need again soon. */
+  afterLock(): void {
+    if (this.#own?.isResting) this.#revokeUnusedLease();
   }
 
   /** Whether this instance's clock is behind the record. If that is news, its reading is replaced at once. */
@@ -75,43 +109,55 @@ export class JobClock {
    * Publishes a reading, and resolves when the next is due. The previous one is withdrawn only afterwards, because the
    * other clocks would decide without this one in between.
    */
-  publish(
-    spec: ScheduleSpec,
-    isBehind: boolean,
-    after: (time: number) => number,
-    signal: AbortSignal,
-  ): Promise<void> {
+  publish(progress: JobProgress, signal: AbortSignal): Promise<void> {
     const clock = this.#clock;
     const wall = Math.floor(clock.wall());
-    const name = this.#prefix + JSON.stringify([wall, isBehind, spec]);
+    const [isBehind, restUntil] = [this.checkBehind(progress.record), this.#restUntil(progress)];
+    const isResting = this.#neededSince === null && !isBehind && wall < restUntil;
+    const { spec } = this.#declared;
+    const name = lockNameOf(this.#prefix, {
+      wall,
+      isBehind,
+      spec,
+      isResting,
+      replaces: this.#own?.lease ?? 0,
+    });
+    const ttlMs = isResting ? Math.min(RESTING_TTLS * this.#ttlMs, LIMITS.ttlMaxMs) : this.#ttlMs;
+    const dueAt = isResting ? restUntil : Math.min(progress.schedule.after(wall), this.#declared.after(wall));
     return new Promise((resolve, reject) => {
-      const held: Promise<void> = this.#locks.request(name, { mode: 'shared', signal }, async (lock) => {
-        const [due, withdrawn] = [new AbortController(), new AbortController()];
-        const previous = this.#withdraw();
-        this.#withdraw = () => {
-          withdrawn.abort();
-          return held;
-        };
-        this.#own = { lease: lock.lease, isBehind, renew: () => due.abort() };
-        const waitMs = Math.min(after(wall) - clock.wall(), READING_TTLS * this.#ttlMs);
-        // Readings would pile up in an overloaded cluster if the next did not wait for that withdrawal.
-        sleep(clock, Math.max(0, Math.ceil(waitMs)), due.signal)
-          .then(() => previous)
-          .then(resolve, reject);
-        await new Promise((end) => {
-          if (lock.signal.aborted) end(null);
-          for (const cause of [lock.signal, withdrawn.signal]) cause.addEventListener('abort', end);
-        });
-        if (!withdrawn.signal.aborted) this.#own = null;
-        due.abort();
-      });
+      const held: Promise<void> = this.#locks.request(
+        name,
+        { mode: 'shared', signal, ttlMs },
+        async (lock) => {
+          const [due, withdrawn] = [new AbortController(), new AbortController()];
+          const previous = this.#withdraw();
+          this.#withdraw = () => {
+            withdrawn.abort();
+            return held;
+          };
+          this.#own = { lease: lock.lease, isBehind, isResting, renew: () => due.abort() };
+          previous.then(() => this.afterLock(), reject);
+          const waitMs = Math.min(dueAt - clock.wall(), READING_TTLS * ttlMs);
+          // Readings would pile up in an overloaded cluster if the next did not wait for that withdrawal.
+          sleep(clock, Math.max(0, Math.ceil(waitMs)), due.signal)
+            .then(() => previous)
+            .then(resolve, reject);
+          await new Promise((end) => {
+            if (lock.signal.aborted) end(null);
+            for (const cause of [lock.signal, withdrawn.signal]) cause.addEventListener('abort', end);
+          });
+          if (!withdrawn.signal.aborted) this.#own = null;
+          due.abort();
+        },
+      );
       held.catch(reject);
     });
   }
 
   /** Counts the votes. Returns null if no instance has published a reading. */
-  async decide(record: JobRecord | null, signal: AbortSignal): Promise<Verdict | null> {
-    const readings = await this.#read(signal);
+  async decide(progress: JobProgress, signal: AbortSignal): Promise<Verdict | null> {
+    const { record } = progress;
+    const readings = await this.#read(progress, signal);
     const [first, second] = readings;
     if (first === undefined) return null;
     const [at, ttlMs] = [this.#clock.now(), this.#ttlMs];
@@ -141,7 +187,9 @@ export class JobClock {
     const established = voters
       .filter((reading) => (goesBack ? isBehind(reading) : reading.wall >= time))
       .filter(({ lease }) => at - (this.#seenAt.get(lease) as number) > ESTABLISHED_TTLS * ttlMs);
-    const mayLeap = second === undefined ? isLongAlone : established.length >= Math.min(2, voters.length);
+    const isEstablished =
+      second === undefined ? isLongAlone : established.length >= Math.min(2, voters.length);
+    const mayLeap = isEstablished || (isLeap && this.#isRoutine(time, readings, progress));
     if (wasConfirmed && isLeap && !mayLeap) return { now: through, isConfirmed: true, isDeclared: true };
     this.#reachedOffset = Math.max(this.#reachedOffset, time - at);
 
@@ -153,24 +201,53 @@ export class JobClock {
     return { now, isConfirmed: isSeconded || (wasConfirmed && !isLongAlone), isDeclared };
   }
 
+  /**
+   * Whether a time only looks like a leap because the instances are new, as after a rolling deploy. It must pass at most
+   * one occurrence, every reading must agree, and two instances must have run together. A lease that is newer than this
+   * instance's own proves that, because a crashed predecessor got its lease earlier.
+   */
+  #isRoutine(time: number, readings: readonly Reading[], { record, schedule }: JobProgress): boolean {
+    const own = readings.find(({ lease }) => lease === this.#own?.lease);
+    if (own === undefined || record === null || time < record.through) return false;
+    return (
+      readings.some(({ lease }) => lease > own.lease) &&
+      readings.every(({ wall }) => wall >= time - this.#ttlMs) &&
+      time < schedule.after(schedule.after(record.through))
+    );
+  }
+
+  /** Returns the date before which a reading may rest. */
+  #restUntil({ record, schedule, isBusy }: JobProgress): number {
+    if (record === null || isBusy || schedule !== this.#declared) return Number.NEGATIVE_INFINITY;
+    return schedule.after(record.through) - (RESTING_TTLS + READING_TTLS) * this.#ttlMs;
+  }
+
+  /** Decides whether this instance rests, and returns the readings of the instances that may still be running. */
+  #withoutAbsent(readings: Reading[], progress: JobProgress): Reading[] {
+    const [at, restUntil] = [this.#clock.now(), this.#restUntil(progress)];
+    const { spec } = this.#declared;
+    const mayRest =
+      this.#clock.wall() < restUntil &&
+      readings.every((one) => one.wall < restUntil && !one.isBehind && isSameSpec(one.spec, spec));
+    this.#neededSince = mayRest ? null : (this.#neededSince ?? at);
+    if (this.#own?.isResting === !mayRest) this.#own.renew();
+    // A running instance has had as long to stop resting as it would have had to renew a short lease.
+    const haveAnswered = this.#own?.isResting === false && at - (this.#neededSince ?? at) > this.#ttlMs;
+    return haveAnswered ? readings.filter(({ isResting }) => !isResting) : readings;
+  }
+
   /** Returns the newest reading of each instance, with the latest time first. */
-  async #read(signal: AbortSignal): Promise<Reading[]> {
+  async #read(progress: JobProgress, signal: AbortSignal): Promise<Reading[]> {
     const locks = await this.#locks.list({ prefix: this.#prefix, consistency: 'linearizable', signal });
-    const newest = new Map<number, Reading>();
-    for (const { name, held } of locks) {
-      const [wall, isBehind, spec] = JSON.parse(name.slice(this.#prefix.length));
-      for (const { lease, token } of held)
-        if (token > (newest.get(lease)?.token ?? 0))
-          newest.set(lease, { wall, isBehind, spec, lease, token });
-    }
-    const [at, leases] = [this.#clock.now(), [...newest.keys()]];
     // Leases may not have aged during an outage, so the time counts only while this instance keeps its own.
     if (this.#own === null || this.#own.lease !== this.#observer)
-      [this.#seenAt, this.#alone] = [new Map(), null];
+      [this.#seenAt, this.#alone, this.#neededSince] = [new Map(), null, null];
     this.#observer = this.#own?.lease;
+    const readings = this.#withoutAbsent(readingsIn(this.#prefix, locks), progress);
+    const [at, leases] = [this.#clock.now(), readings.map(({ lease }) => lease)];
     this.#seenAt = new Map(leases.map((lease) => [lease, this.#seenAt.get(lease) ?? at]));
     if (leases.length !== 1) this.#alone = null;
     else if (this.#alone?.lease !== leases[0]) this.#alone = { lease: leases[0] as number, since: at };
-    return [...newest.values()].sort((a, b) => b.wall - a.wall);
+    return readings;
   }
 }

@@ -1,7 +1,10 @@
 import type { Steps } from '../machine/work.ts';
 import type { Schedule, ScheduleSpec } from './schedule.ts';
 
-/** The progress of one job. It is stored as JSON, and later releases must be able to read it. */
+/**
+ * The progress of one job. It is stored as JSON, and other releases must be able to read it. Release 0.3.0 ignores the
+ * optional fields, and copies them when it writes the record.
+ */
 export interface JobRecord {
   /** The schedule that all instances follow, even those that declare another. */
   readonly schedule: ScheduleSpec;
@@ -12,16 +15,65 @@ export interface JobRecord {
   /** The occurrence that has been claimed and is not done, with the token of its latest attempt. */
   readonly current: Claim | null;
   readonly waiting: readonly number[];
-  /** When the latest run ended. */
+  /** When the latest scheduled run ended. */
   readonly busyUntil: number;
+  /** The manual run that has been claimed and is not done. */
+  readonly manual?: Claim | undefined;
+  /** The last attempt of the latest manual run that is done. */
+  readonly lastManual?: EndedAttempt | undefined;
+  /** The latest attempt that has ended. Read it with `lastAttemptOf`. */
+  readonly last?:
+    | (EndedAttempt & { readonly busyUntil: number; readonly consecutiveFailures: number })
+    | undefined;
 }
+
+export interface Ending {
+  readonly result: 'succeeded' | 'failed' | 'timed-out' | 'interrupted';
+  readonly error: string | null;
+  readonly endedAt: number;
+  readonly durationMs: number;
+  readonly owner: string;
+}
+
+export type EndedAttempt = Ending & Pick<Claim, 'scheduledFor' | 'attempts' | 'request'>;
 
 export interface Claim {
   readonly scheduledFor: number;
   readonly token: number;
   readonly attempts: number;
-  /** The attempts in which the handler threw. The others were interrupted. */
+  /** The attempts in which the handler threw or timed out. The others were interrupted. */
   readonly failures: number;
+  /** For a manual run, the revision of the request that it serves. */
+  readonly request?: number | undefined;
+}
+
+/** Returns undefined if release 0.3.0 has run the job since, because it moves `busyUntil` and records no outcome. */
+export function lastAttemptOf(record: JobRecord | null): JobRecord['last'] {
+  return record?.last?.busyUntil === record?.busyUntil ? record?.last : undefined;
+}
+
+/** Returns the record after an attempt has ended. The claim stays if it is to be retried. */
+export function afterAttempt(record: JobRecord, claim: Claim, ending: Ending, isRetried: boolean): JobRecord {
+  const { scheduledFor, attempts, request } = claim;
+  const ended = { ...ending, scheduledFor, attempts, request };
+  const retry = isRetried ? { ...claim, failures: claim.failures + 1 } : undefined;
+  const isScheduledRun = request === undefined && ending.result !== 'interrupted';
+  const busyUntil = isScheduledRun ? record.through + ending.durationMs : record.busyUntil;
+  const consecutiveFailures =
+    ending.result === 'succeeded' ? 0 : (lastAttemptOf(record)?.consecutiveFailures ?? 0) + 1;
+  const last = { ...ended, busyUntil, consecutiveFailures };
+  if (request === undefined) return { ...record, current: retry ?? null, busyUntil, last };
+  return { ...record, manual: retry, lastManual: isRetried ? record.lastManual : ended, last };
+}
+
+/**
+ * Returns the `scheduledFor` of a new manual run. Handlers use it as an idempotency key, so it differs from that of every
+ * occurrence and earlier manual run. A wrong `wall` can move it only between the job's time and the next occurrence.
+ */
+export function manualTimeOf({ through, lastManual }: JobRecord, schedule: Schedule, wall: number): number {
+  const earliest = Math.max(through, lastManual?.scheduledFor ?? through) + 1;
+  const time = Math.max(earliest, Math.min(Math.floor(wall), schedule.after(through) - 1));
+  return schedule.after(time - 1) === time ? time + 1 : time;
 }
 
 export interface SkipPolicy {

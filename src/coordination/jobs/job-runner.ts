@@ -1,3 +1,4 @@
+import { log } from '../../common/plain-logger.ts';
 import { Closed } from '../../index.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import { onAbort } from '../../platform/on-abort.ts';
@@ -5,50 +6,41 @@ import { messageOf } from '../../platform/thrown-value.ts';
 import { sleep } from '../../platform/timer.ts';
 import { type Connection, isTransient, type Pin, unpinned, wasForeign } from '../connection.ts';
 import { LeaseLost } from '../errors.ts';
+import { successor } from '../key-order.ts';
 import type { Lock } from '../lock-runner.ts';
-import type { Locks } from '../locks.ts';
 import { runSteps } from '../machine/work.ts';
-import type { Condition } from '../protocol.ts';
-import { JOB_KEY_PREFIX } from '../protocol.ts';
-import type { Fence } from '../transactions.ts';
-import { JobClock, READING_TTLS, type Verdict } from './job-clock.ts';
+import { type Condition, JOB_KEY_PREFIX, JOB_REQUEST_PREFIX, type Step } from '../protocol.ts';
+import { type ClockContext, JobClock, type JobProgress, READING_TTLS, type Verdict } from './job-clock.ts';
+import { callHandler, type JobHandler } from './job-handler.ts';
 import { JobProblem } from './job-problem.ts';
 import {
+  afterAttempt,
   type Claim,
+  type Ending,
   type JobRecord,
+  lastAttemptOf,
+  manualTimeOf,
   OCCURRENCES_MAX,
   parseRecord,
   type SkipPolicy,
   sortOut,
 } from './job-record.ts';
+import type { JobRequests } from './job-requests.ts';
+import { jobLockOf, type StatusSources } from './job-status.ts';
 import { isSameSpec, type Schedule, scheduleOf } from './schedule.ts';
 
-/** One attempt at an occurrence. */
-export interface JobRun {
-  readonly scheduledFor: Date;
-  /** Counts the attempts at this occurrence on all instances, from 1. */
-  readonly attempt: number;
-  /** The fencing token, which is greater than that of every earlier run. */
-  readonly token: number;
-  /** The lock that the run holds, for `ifLock`. */
-  readonly lock: Fence;
-  /** Aborts when the lock is lost or the job is stopped. If the handler has taken it, the occurrence is then repeated. */
-  readonly signal: AbortSignal;
-}
-
-export type JobHandler = (run: JobRun) => unknown;
-
-/** The calls of the handler on this instance, those that threw, and the occurrences that it skipped or abandoned. */
+/** The calls of the handler on this instance, those that threw or timed out, and the occurrences that it skipped or abandoned. */
 export interface JobCounts {
   runs: number;
   failures: number;
   skips: number;
 }
 
-export interface JobContext {
+export interface JobContext extends ClockContext, StatusSources {
   readonly connection: Connection;
-  readonly locks: Locks;
-  readonly ttlMs: number;
+  readonly requests: JobRequests;
+  /** The jobs that are scheduled on this coordinator, for its metrics. */
+  readonly runners: Map<string, JobRunner>;
   /** Aborts when the coordinator is closed. */
   readonly closed: AbortSignal;
 }
@@ -57,15 +49,16 @@ interface JobDefinition extends SkipPolicy {
   readonly name: string;
   readonly schedule: Schedule;
   readonly handler: JobHandler;
+  readonly timeoutMs: number | undefined;
   readonly retriesMax: number;
   readonly retryDelayMs: number;
   readonly onError: ((problem: JobProblem) => unknown) | undefined;
 }
 
-/** A record as it was read, with the schedule that it names. */
-interface Stored {
-  readonly record: JobRecord | null;
-  readonly schedule: Schedule;
+/** A record as it was read. */
+interface Stored extends JobProgress {
+  /** The revision of the request for a manual run, or 0. */
+  readonly request: number;
   /** Whether the record's key was deleted or overwritten. */
   readonly isLost: boolean;
   readonly revision: number;
@@ -75,6 +68,7 @@ interface Stored {
 /** A handler that ends its process must not end every instance for ever. */
 const INTERRUPTIONS_MAX = 10;
 const POLL_MS = 10;
+const ERROR_LENGTH_MAX = 200;
 
 /**
  * One job on one instance. An occurrence is claimed in the job's record under the job's lock, and stays there until it
@@ -85,8 +79,15 @@ export class JobRunner {
   readonly #context: JobContext;
   readonly #job: JobDefinition;
   readonly #key: string;
+  readonly #requestKey: string;
   readonly #time: JobClock;
   readonly #stopped = new AbortController();
+  /** Ends the wait that follows the latest read of the record. */
+  #woken = new AbortController();
+  /** The monotonic time at which the running handler was called. */
+  #runningSince: number | null = null;
+  /** The earliest occurrence that had not started when the record was last read. */
+  #nextRun = Number.POSITIVE_INFINITY;
   #recordedSchedule: Schedule;
   /** Takes the place of a record that has been deleted, so that `kv.delete({})` loses no occurrence. */
   #lastRecord: JobRecord | null = null;
@@ -99,19 +100,34 @@ export class JobRunner {
     this.#context = context;
     this.#job = job;
     this.#key = JOB_KEY_PREFIX + job.name;
-    this.#time = new JobClock(job.name, context.locks, context.connection.clock, context.ttlMs);
+    this.#requestKey = JOB_REQUEST_PREFIX + job.name;
+    this.#time = new JobClock(job.name, job.schedule, context.connection.clock, context);
     this.#recordedSchedule = job.schedule;
+  }
+
+  get consecutiveFailures(): number {
+    return lastAttemptOf(this.#lastRecord)?.consecutiveFailures ?? 0;
+  }
+
+  get runningMs(): number {
+    return this.#runningSince === null ? 0 : this.#context.connection.clock.now() - this.#runningSince;
+  }
+
+  get overdueMs(): number {
+    return Math.max(0, this.#context.connection.clock.wall() - this.#nextRun);
   }
 
   /** Resolves once the job has been stopped and its handler has returned. Never rejects. */
   async run(): Promise<void> {
     const stopListening = onAbort(this.#context.closed, () => this.stop());
+    this.#context.requests.listen(this.#job.name, () => this.#woken.abort(), this.#stopped.signal);
     await Promise.all([this.#repeat(() => this.#vote()), this.#repeat(() => this.#advance())]);
     stopListening();
   }
 
   stop(): void {
     this.#stopped.abort();
+    this.#woken.abort();
   }
 
   async #repeat(step: () => Promise<void>): Promise<void> {
@@ -134,20 +150,17 @@ export class JobRunner {
   }
 
   async #vote(): Promise<void> {
-    const { record, schedule } = await this.#read();
-    const own = this.#job.schedule;
-    const after = (time: number): number => Math.min(schedule.after(time), own.after(time));
-    await this.#time.publish(own.spec, this.#time.checkBehind(record), after, this.#stopped.signal);
+    await this.#time.publish(await this.#read(), this.#stopped.signal);
   }
 
   async #advance(): Promise<void> {
     const { signal } = this.#stopped;
+    this.#woken = new AbortController();
     const stored = await this.#read();
-    const verdict = await this.#time.decide(stored.record, signal);
+    const verdict = await this.#time.decide(stored, signal);
     if (verdict === null || !hasWork(stored, verdict)) return this.#wait(stored, verdict !== null);
-    await this.#context.locks.request(`kontiki:job/${this.#job.name}`, { signal }, (lock) =>
-      this.#claim(lock),
-    );
+    await this.#context.locks.request(jobLockOf(this.#job.name), { signal }, (lock) => this.#claim(lock));
+    this.#time.afterLock();
   }
 
   /** Sleeps until the next occurrence by this instance's clock, and from then on polls for the votes of the others. */
@@ -169,17 +182,41 @@ export class JobRunner {
     const isPolling = !hasVotes || isBehind || leftMs <= 0 || schedule !== this.#job.schedule;
     const delayMs = isPolling
       ? backoffMs({ fromMs: POLL_MS, toMs: ttlMs / 10 }, this.#polls.count++)
-      : Math.min(leftMs, READING_TTLS * ttlMs);
-    return sleep(clock, Math.ceil(delayMs), this.#stopped.signal);
+      : Math.min(leftMs, this.#time.checkIntervalMs);
+    return sleep(clock, Math.ceil(delayMs), this.#woken.signal);
   }
 
-  /** Brings the record up to the job's time, and claims and runs the oldest occurrence that is not done. */
+  /** Claims and runs the unfinished run, or else a requested one, or else the oldest occurrence that is due. */
   async #claim(lock: Lock): Promise<void> {
-    const { clock } = this.#context.connection;
     const stored = await this.#read();
-    const verdict = await this.#persist(() => this.#time.decide(stored.record, this.#stopped.signal));
+    const verdict = await this.#persist(() => this.#time.decide(stored, this.#stopped.signal));
     if (lock.signal.aborted || verdict === null || !hasWork(stored, verdict)) return;
-    const { now, isConfirmed, isDeclared } = verdict;
+    const caughtUp = this.#abandonIfInterrupted(await this.#catchUp(stored, verdict));
+    const record = this.#withNextRun(caughtUp, stored);
+    const next = record.current ?? record.manual;
+    const claim = next && { ...next, token: lock.token, attempts: next.attempts + 1 };
+    const claimed =
+      claim?.request === undefined ? { ...record, current: claim ?? null } : { ...record, manual: claim };
+    const revision = await this.#write(claimed, stored, lock);
+    if (revision !== null && claim !== undefined)
+      await this.#attempt(claim, claimed, { ...stored, revision, request: 0 }, lock);
+  }
+
+  #withNextRun(record: JobRecord, { request, schedule }: Stored): JobRecord {
+    if (record.current !== null || record.manual !== undefined) return record;
+    const unstarted = { token: 0, attempts: 0, failures: 0 };
+    const [scheduledFor, ...waiting] = record.waiting;
+    // Manual and scheduled runs take turns, so that neither kind can keep the other from running.
+    if (scheduledFor !== undefined && (request === 0 || lastAttemptOf(record)?.request !== undefined))
+      return { ...record, current: { scheduledFor, ...unstarted }, waiting };
+    if (request === 0) return record;
+    const time = manualTimeOf(record, schedule, this.#context.connection.clock.wall());
+    return { ...record, manual: { scheduledFor: time, ...unstarted, request } };
+  }
+
+  /** Returns the record at the job's time, and reports the occurrences that are skipped on the way. */
+  async #catchUp(stored: Stored, { now, isConfirmed, isDeclared }: Verdict): Promise<JobRecord> {
+    const { clock } = this.#context.connection;
     const own = this.#job.schedule.spec;
     let { record } = stored;
     if (stored.isLost)
@@ -195,7 +232,15 @@ export class JobRunner {
     if (record === null || now < record.through) {
       const current = record?.current && record.current.scheduledFor <= now ? record.current : null;
       const waiting = record?.waiting.filter((at) => at <= now) ?? [];
-      record = { schedule: own, through: now, isConfirmed, current, waiting, busyUntil: 0 };
+      record = {
+        schedule: own,
+        through: now,
+        isConfirmed,
+        current,
+        waiting,
+        busyUntil: 0,
+        manual: record?.manual,
+      };
     }
     // A skip is reported before it is recorded, so a crash in between repeats the report instead of losing it.
     const { waiting, skips } = await runSteps(clock, sortOut(record, stored.schedule, now, this.#job));
@@ -211,86 +256,65 @@ export class JobRunner {
           : 'due during a run (overlap)';
       this.#skip(reason, `skips ${which}: ${why}`, from, to, count);
     }
-    let claim = record.current;
-    if (claim !== null && claim.attempts - claim.failures >= INTERRUPTIONS_MAX) {
-      const at = claim.scheduledFor;
-      this.#skip(
-        'abandoned',
-        `gives up the occurrence of ${dateOf(at)}, which was interrupted ${INTERRUPTIONS_MAX} times`,
-        at,
-      );
-      claim = null;
-    }
-    const scheduledFor = claim?.scheduledFor ?? waiting.shift();
-    const { attempts = 0, failures = 0 } = claim ?? {};
-    const current =
-      scheduledFor === undefined
-        ? null
-        : { scheduledFor, token: lock.token, attempts: attempts + 1, failures };
     // A new schedule starts now, so its earlier occurrences do not count as missed.
-    const schedule = isDeclared ? record.schedule : own;
-    const claimed = { ...record, schedule, through: now, isConfirmed, current, waiting };
-    const revision = await this.#write(claimed, stored, lock);
-    if (revision !== null && current !== null)
-      await this.#attempt(current, claimed, { ...stored, revision }, lock);
+    return { ...record, schedule: isDeclared ? record.schedule : own, through: now, isConfirmed, waiting };
+  }
+
+  #abandonIfInterrupted(record: JobRecord): JobRecord {
+    const claim = record.current ?? record.manual;
+    if (claim === undefined || claim.attempts - claim.failures < INTERRUPTIONS_MAX) return record;
+    const why = `was interrupted ${INTERRUPTIONS_MAX} times`;
+    this.#skip('abandoned', `gives up ${describeRun(claim)}, which ${why}`, claim.scheduledFor);
+    return afterAttempt(record, claim, this.#ending('interrupted', `the run ${why}`), false);
+  }
+
+  #ending(result: Ending['result'], cause: unknown): Ending {
+    const { clock, owner } = this.#context.connection;
+    const error = result === 'succeeded' ? null : messageOf(cause).slice(0, ERROR_LENGTH_MAX);
+    return {
+      result,
+      error,
+      endedAt: Math.floor(clock.wall()),
+      durationMs: Math.floor(this.runningMs),
+      owner,
+    };
   }
 
   async #attempt(claim: Claim, record: JobRecord, stored: Stored, lock: Lock): Promise<void> {
     const { connection, ttlMs } = this.#context;
     const { clock } = connection;
-    const { handler, retriesMax, retryDelayMs } = this.#job;
-    const { scheduledFor: at, attempts: attempt, token } = claim;
+    const { handler, retriesMax, retryDelayMs, timeoutMs } = this.#job;
+    const { scheduledFor: at, attempts: attempt } = claim;
     if (lock.signal.aborted) return;
-    const startedAt = clock.now();
-    let hasSignal = false;
-    let current: Claim | null = null;
     // Skips are found only after the run, so a handler that never returns would stop the job without a word.
     const { after } = stored.schedule;
     const slowMs = Math.max(after(after(record.through)) - record.through, READING_TTLS * ttlMs);
     const slow = clock.setTimer(Math.min(slowMs, 2 ** 40), () =>
-      this.#report('slow', `is still running the occurrence of ${dateOf(at)}, which holds up later ones`),
+      this.#report('slow', `is still running ${describeRun(claim)}, which holds up later ones`),
     );
     const stopListening = onAbort(this.#stopped.signal, () => clock.clearTimer(slow));
     const reportLoss = (): void => {
       if (this.#stopped.signal.aborted) return;
       const cause = lock.signal.reason;
       const why = cause === undefined ? "the job's record has changed" : messageOf(cause);
-      const detail = `was interrupted in attempt ${attempt} at the occurrence of ${dateOf(at)}: ${why}`;
+      const detail = `was interrupted in attempt ${attempt} at ${describeRun(claim)}: ${why}`;
       this.#report('interrupted', detail, { cause, occurrences: span(at, at, 1) });
     };
     this.counts.runs += 1;
-    try {
-      await handler({
-        scheduledFor: new Date(at),
-        attempt,
-        token,
-        lock: { name: lock.name, token, clusterId: lock.clusterId },
-        get signal() {
-          hasSignal = true;
-          return lock.signal;
-        },
-      });
-      // A handler that can see the abort may have returned before it had finished.
-      if (hasSignal && lock.signal.aborted) return reportLoss();
-    } catch (cause) {
-      if (lock.signal.aborted) return reportLoss();
-      this.counts.failures += 1;
-      const failure = `the occurrence of ${dateOf(at)} in attempt ${attempt}: ${messageOf(cause)}`;
-      if (claim.failures < retriesMax) {
-        current = { ...claim, failures: claim.failures + 1 };
-        this.#report('failed', `will retry after it failed ${failure}`, {
-          cause,
-          occurrences: span(at, at, 1),
-        });
-      } else this.#skip('abandoned', `gives up after it failed ${failure}`, at, at, 1, { cause });
-    } finally {
-      clock.clearTimer(slow);
-      stopListening();
-    }
-    const busyUntil = Math.floor(record.through + clock.now() - startedAt);
+    this.#runningSince = clock.now();
+    const { result, cause } = await callHandler(handler, claim, lock, { clock, timeoutMs, graceMs: ttlMs });
+    const ending = this.#ending(result, cause);
+    this.#runningSince = null;
+    clock.clearTimer(slow);
+    stopListening();
+    if (result === 'interrupted') return reportLoss();
+    const isRetried = result !== 'succeeded' && claim.failures < retriesMax;
+    if (result === 'succeeded') this.#reportRecovery(record);
+    else this.#reportFailure(claim, cause, isRetried);
     // The outcome needs no lock: if the record is unchanged, no other instance has claimed the occurrence since.
-    if ((await this.#write({ ...record, current, busyUntil }, stored, null)) === null) return reportLoss();
-    if (current !== null)
+    if ((await this.#write(afterAttempt(record, claim, ending, isRetried), stored, null)) === null)
+      return reportLoss();
+    if (isRetried)
       await sleep(
         clock,
         backoffMs({ fromMs: retryDelayMs, toMs: 64 * retryDelayMs }, claim.failures),
@@ -298,37 +322,74 @@ export class JobRunner {
       );
   }
 
+  #reportFailure(claim: Claim, cause: unknown, isRetried: boolean): void {
+    const at = claim.scheduledFor;
+    const failure = `${describeRun(claim)} in attempt ${claim.attempts}: ${messageOf(cause)}`;
+    this.counts.failures += 1;
+    if (isRetried)
+      this.#report('failed', `will retry after it failed ${failure}`, {
+        cause,
+        occurrences: span(at, at, 1),
+      });
+    else this.#skip('abandoned', `gives up after it failed ${failure}`, at, at, 1, { cause });
+  }
+
+  #reportRecovery(record: JobRecord): void {
+    const { logger } = this.#context.connection;
+    const { name: job, onError } = this.#job;
+    const failures = lastAttemptOf(record)?.consecutiveFailures ?? 0;
+    if (failures > 0 && logger !== undefined && onError === undefined)
+      log(logger, 'warn', { job, failures }, `job ${JSON.stringify(job)} has succeeded again`);
+  }
+
   async #read(): Promise<Stored> {
     const pin = unpinned();
     const options = { consistency: 'linearizable', signal: this.#stopped.signal } as const;
-    const [, value, , revision = 0] =
-      (await this.#persist(() => this.#context.connection.read(['get', this.#key], options, pin))) ?? [];
-    const found = parseRecord(value);
-    const record = found ?? this.#lastRecord;
+    const { connection } = this.#context;
+    const [row, requestRow] = await Promise.all([
+      this.#persist(() => connection.read(['get', this.#key], options, pin)),
+      this.#persist(() => connection.read(['get', this.#requestKey], options)),
+    ]);
+    const [found, revision, request] = [parseRecord(row?.[1]), row?.[3] ?? 0, requestRow?.[3] ?? 0];
+    // The manual runs of a lost record name revisions, which may be those of another cluster.
+    const record =
+      found ?? (this.#lastRecord && { ...this.#lastRecord, manual: undefined, lastManual: undefined });
+    const schedule = this.#scheduleOf(record);
     this.#lastRecord = record;
-    const stored = { record, isLost: found === null && (record !== null || revision !== 0), revision, pin };
+    if (record !== null) this.#nextRun = record.waiting[0] ?? schedule.after(record.through);
+    const isLost = found === null && (record !== null || revision !== 0);
+    const isBusy = request !== 0 || (record?.current ?? record?.manual ?? record?.waiting[0]) !== undefined;
+    return { record, schedule, isLost, isBusy, revision, request, pin };
+  }
+
+  #scheduleOf(record: JobRecord | null): Schedule {
     const own = this.#job.schedule;
-    if (record === null || isSameSpec(record.schedule, own.spec)) return { ...stored, schedule: own };
+    if (record === null || isSameSpec(record.schedule, own.spec)) return own;
     if (!isSameSpec(record.schedule, this.#recordedSchedule.spec))
       this.#recordedSchedule = scheduleOf(record.schedule);
-    return { ...stored, schedule: this.#recordedSchedule };
+    return this.#recordedSchedule;
   }
 
   /**
    * Replaces the record if it is still as it was read. Returns its new revision, or null. It also works while the
    * coordinator is closing, so that a run that finishes then is not repeated.
    */
-  async #write(record: JobRecord, { revision, pin }: Stored, lock: Lock | null): Promise<number | null> {
+  async #write(
+    record: JobRecord,
+    { revision, request, pin }: Stored,
+    lock: Lock | null,
+  ): Promise<number | null> {
     const { connection } = this.#context;
     const [key, text] = [this.#key, JSON.stringify(record)];
     const conditions: Condition[] = [['modRevision', key, '=', revision]];
     if (lock !== null) conditions.push(['lock', lock.name, lock.token]);
-    const command = [
-      'transaction',
-      conditions,
-      [['put', key, text, 0, false]],
-      [['get', key, `${key}\0`, 1]],
-    ] as const;
+    const steps: Step[] = [['put', key, text, 0, false]];
+    // A request moves into the record atomically, so that a crash can neither lose it nor have it served twice.
+    if (record.manual?.request === request) {
+      conditions.push(['modRevision', this.#requestKey, '=', request]);
+      steps.push(['delete', this.#requestKey, successor(this.#requestKey), false]);
+    }
+    const command = ['transaction', conditions, steps, [['get', key, successor(key), 1]]] as const;
     const [written, succeeded, [found]] = await this.#persist(() => connection.propose(command, {}, pin));
     // An earlier attempt whose outcome was unknown may have written the record.
     const row = found?.[1][0];
@@ -365,22 +426,30 @@ export class JobRunner {
     options?: ConstructorParameters<typeof JobProblem>[3],
   ): void {
     const problem = new JobProblem(this.#job.name, reason, detail, options);
-    const warn = (message: string): void =>
-      process.emitWarning(message, { type: 'KontikiWarning', code: problem.code });
-    const { onError = () => warn(problem.message) } = this.#job;
+    const { logger } = this.#context.connection;
+    const warn = (message: string, err: unknown): void => {
+      if (logger === undefined) process.emitWarning(message, { type: 'KontikiWarning', code: problem.code });
+      else log(logger, reason === 'abandoned' ? 'error' : 'warn', { job: problem.job, reason, err }, message);
+    };
+    const { onError = () => warn(problem.message, problem.cause) } = this.#job;
     (async () => onError(problem))().catch((error) =>
-      warn(`${problem.message}; onError threw: ${messageOf(error)}`),
+      warn(`${problem.message}; onError threw: ${messageOf(error)}`, error),
     );
   }
 }
 
-function hasWork({ record, schedule, isLost }: Stored, { now, isConfirmed, isDeclared }: Verdict): boolean {
-  if (record === null || isLost || record.current !== null || record.waiting.length > 0) return true;
+function hasWork(
+  { record, schedule, isLost, isBusy }: Stored,
+  { now, isConfirmed, isDeclared }: Verdict,
+): boolean {
+  if (record === null || isLost || isBusy) return true;
   const { through } = record;
   return now < through || schedule.after(through) <= now || isConfirmed !== record.isConfirmed || !isDeclared;
 }
 
 const dateOf = (time: number): string => new Date(time).toISOString();
+const describeRun = ({ request, scheduledFor }: Claim): string =>
+  `the ${request === undefined ? 'occurrence' : 'manual run'} of ${dateOf(scheduledFor)}`;
 const span = (from: number, to: number, count: number): JobProblem['occurrences'] => ({
   from: new Date(from),
   to: new Date(to),

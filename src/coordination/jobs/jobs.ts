@@ -1,8 +1,18 @@
 import { Buffer } from 'node:buffer';
-import { checkedText, checkOptions, invalid } from '../arguments.ts';
+import type { ReadOptions, RequestOptions } from '../../index.ts';
+import {
+  checkedText,
+  checkOptions,
+  checkWait,
+  invalid,
+  READ_OPTIONS,
+  REQUEST_OPTIONS,
+} from '../arguments.ts';
+import type { JobHandler } from './job-handler.ts';
 import type { JobProblem } from './job-problem.ts';
 import { OCCURRENCES_MAX } from './job-record.ts';
-import { type JobContext, type JobCounts, type JobHandler, JobRunner } from './job-runner.ts';
+import { type JobContext, type JobCounts, JobRunner } from './job-runner.ts';
+import { type JobOutcome, type JobStatus, readStatuses } from './job-status.ts';
 import { scheduleOf } from './schedule.ts';
 
 export interface JobOptions {
@@ -14,11 +24,16 @@ export interface JobOptions {
   readonly lateMaxMs?: number | undefined;
   /** Whether an occurrence that becomes due during a run waits for its end, or is skipped. Default: `wait`. */
   readonly overlap?: 'wait' | 'skip' | undefined;
-  /** How often an occurrence is repeated after its handler has thrown. Default: 2. */
+  /**
+   * Fails an attempt that has run for this long, and aborts its signal. If the handler has still not returned after the
+   * coordinator's `ttlMs`, the job releases its lock and goes on without it. Default: no limit.
+   */
+  readonly timeoutMs?: number | undefined;
+  /** How often an occurrence is repeated after its handler has thrown or timed out. Default: 2. */
   readonly retriesMax?: number | undefined;
   /** The delay before the first retry. It doubles with each further one, up to 64 times. Default: 1,000. */
   readonly retryDelayMs?: number | undefined;
-  /** Receives failures and skips on the instance that notices them. Default: they are process warnings. */
+  /** Receives failures and skips on the instance that notices them. Default: the coordinator's `logger` does. */
   readonly onError?: ((problem: JobProblem) => unknown) | undefined;
 }
 
@@ -63,6 +78,7 @@ export class Jobs {
       'catchUpMax',
       'lateMaxMs',
       'overlap',
+      'timeoutMs',
       'retriesMax',
       'retryDelayMs',
       'onError',
@@ -86,6 +102,7 @@ export class Jobs {
       catchUpMax: integer('catchUpMax', 1, 1, OCCURRENCES_MAX),
       lateMaxMs: integer('lateMaxMs', 2 ** 40, 1000),
       overlap,
+      timeoutMs: options.timeoutMs === undefined ? undefined : integer('timeoutMs', 0, 1),
       retriesMax: integer('retriesMax', 2, 0, 1000),
       retryDelayMs: integer('retryDelayMs', 1000, 0),
       onError,
@@ -99,17 +116,40 @@ export class Jobs {
         const timer = connection.clock.setTimer(ttlMs, resolve);
         ended.then(resolve).then(() => connection.clock.clearTimer(timer));
         this.#jobs.delete(name);
+        this.#context.runners.delete(name);
         runner.stop();
       });
       return stopping;
     };
     const job = { name, counts: runner.counts, stop, [Symbol.asyncDispose]: stop };
     this.#jobs.set(name, job);
+    this.#context.runners.set(name, runner);
     return job;
   }
 
   /** Returns the jobs that were scheduled on this coordinator, except those whose `stop` was called. */
   list(): Job[] {
     return [...this.#jobs.values()];
+  }
+
+  /** Resolves with the last outcome and the next run of every job in the cluster, in the order of their names. */
+  async status(options: ReadOptions = {}): Promise<JobStatus[]> {
+    checkOptions(options, READ_OPTIONS);
+    return readStatuses(this.#context, options);
+  }
+
+  /**
+   * Runs a job now, on one of the instances that have scheduled it, and resolves with the outcome of the last attempt,
+   * even if that failed. The run waits for one that is in progress, and replaces no occurrence. Requests that wait
+   * together share a run. `timeoutMs` and `signal` end only the wait, which by default has no limit.
+   *
+   * @throws CoordinationRefused with the reason `invalid` if no running instance has scheduled the job.
+   */
+  async run(name: string, options: RequestOptions = {}): Promise<JobOutcome> {
+    const { connection, requests, locks } = this.#context;
+    checkOptions(options, REQUEST_OPTIONS);
+    checkWait(options);
+    connection.refuseWhenClosed();
+    return requests.run(checkedText('name', name), locks, options);
   }
 }

@@ -1,6 +1,6 @@
 import type { MemoryHooks } from '../../common/memory-hooks.ts';
 import { oldGeneration } from '../../platform/node-heap.ts';
-import { JOB_KEY_PREFIX } from '../protocol.ts';
+import { JOB_KEY_PREFIX, JOB_REQUEST_PREFIX } from '../protocol.ts';
 import type { State } from './state.ts';
 
 /** What a key, a lease or a lock request takes besides its text. */
@@ -37,5 +37,6 @@ export function memoryOf(state: () => State, historyBytes: number): MemoryHooks 
 /** Jobs keep running, because one of them may be what deletes old keys. */
 function isUsersPut(step: unknown): boolean {
   if (!Array.isArray(step) || step[0] !== 'put') return false;
-  return !(typeof step[1] === 'string' && step[1].startsWith(JOB_KEY_PREFIX));
+  const [, key] = step;
+  return !(typeof key === 'string' && (key.startsWith(JOB_KEY_PREFIX) || key.startsWith(JOB_REQUEST_PREFIX)));
 }
