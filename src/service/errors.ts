@@ -1,5 +1,8 @@
+import * as commonErrors from '../common/errors.ts';
 import { ErrorWithReason } from '../common/errors.ts';
-import * as library from '../index.ts';
+import * as cursorErrors from '../common/subscriptions/cursor-errors.ts';
+import * as storageErrors from '../storage/errors.ts';
+import * as transportErrors from '../transport/errors.ts';
 
 /**
  * The member of a service cannot run. `worker-unavailable`: its thread did not start. `worker-crashed`: its thread
@@ -12,6 +15,7 @@ export class MemberFailed extends ErrorWithReason<
   readonly outcomeKnown = false;
 }
 
+const errorClasses = { ...commonErrors, ...cursorErrors, ...storageErrors, ...transportErrors };
 const ERROR = '\0error';
 const CAUSES_MAX = 8;
 
@@ -35,7 +39,7 @@ export function unpackErrors<Fields extends object>(fields: Fields): Fields {
   return mapValues(fields, (value) => {
     if (typeof value !== 'object' || value === null || !(ERROR in value)) return value;
     const { [ERROR]: error, ...own } = value as { [ERROR]: Error };
-    const known: unknown = Reflect.get(library, error.name);
+    const known: unknown = Reflect.get(errorClasses, error.name);
     const errorClass = typeof known === 'function' && known.prototype instanceof Error ? known : Error;
     // The constructors build their messages from arguments that are not sent, so they are bypassed.
     const { name, stack } = error;

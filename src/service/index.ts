@@ -5,6 +5,6 @@
  */
 
 export { MemberFailed } from './errors.ts';
-export { serveMember } from './member.ts';
 export type { MemberModule, ServiceOptions } from './options.ts';
+export { serveMember } from './serve-member.ts';
 export { type Health, Service, type ServiceEvents, start } from './service.ts';

@@ -2,16 +2,20 @@ import { createRequire } from 'node:module';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type MessagePort, Worker } from 'node:worker_threads';
-import { Closed, InvalidOptions } from '../common/errors.ts';
+import { clientSettings } from '../client/options.ts';
+import { Closed } from '../common/errors.ts';
 import type { Clock } from '../platform/clock.ts';
 import { codeOf, messageOf } from '../platform/thrown-value.ts';
 import { Timer } from '../platform/timer.ts';
+import { StorageRefused } from '../storage/errors.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import { MemberFailed, unpackErrors } from './errors.ts';
-import { serveMember } from './member.ts';
 import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
-import type { MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
+import { loadModule, moduleFailed } from './module.ts';
+import type { ServiceGroup, ServiceOptions } from './options.ts';
 import type { Port, ServicePlatform } from './platform.ts';
+import type { AnyClientSettings } from './remote-members.ts';
+import { serveMember } from './serve-member.ts';
 import type { MemberSettings } from './settings.ts';
 
 export interface MemberOwner {
@@ -68,9 +72,11 @@ export class MemberThread {
   async open(settings: MemberSettings, options: ServiceOptions): Promise<Opened> {
     const port = this.#ports.port2;
     if (this.#platform.startMember) this.#platform.startMember(port, settings);
-    else if (options.thread === 'main')
-      serveMember(port as MessagePort, settings, loadModule(settings, options));
-    else {
+    else if (options.thread === 'main') {
+      const module = await loadModule(settings, options);
+      if (this.#isClosed) throw new Closed();
+      serveMember(port as MessagePort, settings, module);
+    } else {
       const entry = installedEntry();
       const script = entry === null ? (await import('./embedded.ts')).memberScript : null;
       if (this.#isClosed) throw new Closed();
@@ -82,6 +88,22 @@ export class MemberThread {
     return new Promise((resolve, reject) => {
       this.#opening = { resolve, reject };
     });
+  }
+
+  /** Returns the settings of a client that sends all calls through the member with this id. */
+  clientSettings(options: object, id: string): AnyClientSettings {
+    const settings: AnyClientSettings = clientSettings({
+      ...options,
+      members: [{ id, address: 'this process' }],
+      platform: { clock: this.#clock, random: this.#platform.random, dial: this.dial },
+      reconnect: { fromMs: 10, toMs: 100 },
+    });
+    return { ...settings, usesOnlySeeds: true };
+  }
+
+  /** Returns why the member is not ready, or null if it does not answer. */
+  problems(timeoutMs: number): Promise<readonly string[] | null> {
+    return this.ask('problems', timeoutMs);
   }
 
   readonly dial: Dial = (_to, { group }, owner) => {
@@ -146,7 +168,7 @@ export class MemberThread {
       this.#opening?.resolve(message);
       this.#opening = null;
     } else if (message.kind !== 'failed') this.#owner.onReport(message);
-    else if (this.#opening !== null) this.#opening.reject(message.error);
+    else if (this.#opening !== null) this.#opening.reject(withAdvice(message.error));
     else {
       const why = `the replica of group ${message.group} has stopped: ${messageOf(message.error)}`;
       this.#owner.onFailed(new MemberFailed(why, { reason: 'replica-stopped', cause: message.error }));
@@ -174,26 +196,12 @@ export class MemberThread {
   }
 }
 
-/** Loads the application's module on this thread. */
-export function loadModule(settings: MemberSettings, options: ServiceOptions): MemberModule {
-  if (settings.module === null) return (options.module ?? {}) as MemberModule;
-  try {
-    // Jest refuses `import()`, and a bundler would try to follow it.
-    const loaded = createRequire(settings.module)(fileURLToPath(settings.module));
-    return { ...loaded.default, ...loaded };
-  } catch (error) {
-    throw moduleFailed(error);
-  }
-}
-
-function moduleFailed(error: unknown): InvalidOptions {
+/** Adds the remedy that only a service has to the error of a failed start. */
+function withAdvice(error: unknown): unknown {
+  if (!(error instanceof StorageRefused) || error.reason !== 'in-use') return error;
   const advice =
-    "module: a loader such as tsx may not work in a worker; name a compiled file, or set `thread: 'main'`";
-  const why = messageOf(error);
-  return new InvalidOptions([
-    ...(why.includes('ERR_UNKNOWN_FILE_EXTENSION') ? [advice] : []),
-    `module: ${why}`,
-  ]);
+    'To run a script or a further instance beside a member, set KONTIKI_ROLE=client and KONTIKI_ENDPOINTS. In tests, use `temporary: true`.';
+  return new StorageRefused('in-use', `${error.message} ${advice}`, { cause: error.cause });
 }
 
 const unavailable = (cause: unknown): MemberFailed =>

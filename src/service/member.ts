@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import type { MessagePort } from 'node:worker_threads';
@@ -16,18 +15,16 @@ import { listOf } from '../sqlite/migrations/folder.ts';
 import { fileStorage } from '../storage/index.ts';
 import { type Address, isLoopback, parseAddress } from '../transport/address.ts';
 import type { TransportIdentity } from '../transport/contract.ts';
-import { type TlsOptions, type Transport, tcpTransport } from '../transport/index.ts';
+import { type Transport, tcpTransport } from '../transport/index.ts';
 import { ServedClients } from '../transport/served-clients.ts';
 import { packErrors } from './errors.ts';
 import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
+import { groupsOf, tlsOf } from './module.ts';
 import { type MemberModule, type ServiceGroup, suppliedOptions } from './options.ts';
 import type { MemberPlatform, Port } from './platform.ts';
 import type { MemberSettings } from './settings.ts';
 
-/**
- * Runs the replicas of a service. Do not call it. In a bundled application, export it from the `module`, so that
- * the module and the replicas use the same copy of Kontiki.
- */
+/** Runs the replicas of a service on this thread. */
 export function serveMember(port: MessagePort, settings: MemberSettings, module: MemberModule): void {
   void new Member(port, settings, module, nodePlatform).run();
 }
@@ -49,7 +46,7 @@ export class Member {
   readonly #platform: MemberPlatform;
   readonly #settings: MemberSettings;
   readonly #module: MemberModule;
-  readonly #groups: ServiceGroup[] = ['default'];
+  readonly #groups: readonly ServiceGroup[];
   readonly #clients = new ServedClients();
   /** The error with which each replica stopped, or failed to open. */
   readonly #errors = new Map<string, unknown>();
@@ -66,8 +63,7 @@ export class Member {
     this.#port = port;
     this.#settings = settings;
     this.#module = module;
-    if (settings.sql !== null) this.#groups.push('sql');
-    if (module.machine !== undefined) this.#groups.push('machine');
+    this.#groups = groupsOf(settings, module);
     for (const group of this.#groups) this.#added.add(group);
   }
 
@@ -106,7 +102,7 @@ export class Member {
       throw new InvalidOptions([
         'module: expected it to export at least one of the functions `machine`, `node` and `tls`',
       ]);
-    const tls = this.#tls();
+    const tls = tlsOf(this.#settings, this.#module);
     const listen = this.#settings.listen ?? (await freeAddress());
     const members = this.#settings.members ?? [{ id, address: listen }];
     const { address } = members.find((member) => member.id === id) as { address: string };
@@ -121,13 +117,16 @@ export class Member {
     // An invalid setting must fail the start before any group has been created.
     const unused = new Map<string, AnyGroupOptions>();
     for (const group of this.#groups) unused.set(group, await this.#optionsOf(group));
+    const transport = this.#platform.transport({ listen, tls });
+    // No existing cluster can list a port that has only just been chosen, so there is no peer to wait for.
+    if (this.#settings.listen === null) Object.defineProperty(transport, 'callsAgainWithinMs', { value: 0 });
     const host = await RaftHost.open({
       id,
       zone,
       logger,
       platform: this.#platform.host,
       storage: this.#platform.fileStorage({ ...this.#settings.storage, directory: join(directory, 'raft') }),
-      transport: this.#withLocalClients(this.#platform.transport({ listen, tls }), isServed),
+      transport: this.#withLocalClients(transport, isServed),
       serveAdmin: isServed && { insecure: tls === undefined || insecure },
       initialGroups: this.#groups.map((name) => ({ name, members })),
       groups: async (name) => {
@@ -179,20 +178,6 @@ export class Member {
     if (stateMachine === undefined)
       throw new InvalidOptions(['module: expected `machine` to return { stateMachine }']);
     return { ...common, ...this.#module.codecs, stateMachine };
-  }
-
-  #tls(): (() => TlsOptions) | undefined {
-    const { certs } = this.#settings;
-    if (certs === null) return this.#module.tls;
-    if (this.#module.tls !== undefined)
-      throw new InvalidOptions([
-        'module: it exports `tls`, and KONTIKI_CERTS or `certs` is set too; use one of them',
-      ]);
-    return () => ({
-      ca: readFileSync(certs.ca),
-      cert: readFileSync(certs.cert),
-      key: readFileSync(certs.key),
-    });
   }
 
   /** Makes a transport offer its groups to the application's thread, and to the network only if `isServed`. */

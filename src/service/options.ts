@@ -1,6 +1,7 @@
 import type { ResourceLimits } from 'node:worker_threads';
 import type { Logger } from 'pino';
 import { aPositiveInteger, withMethods } from '../common/option-checks.ts';
+import type { Anything } from '../common/requests/read-options.ts';
 import type { CoordinatorOptions } from '../coordination/index.ts';
 import type { AnyGroupOptions } from '../host/host-options.ts';
 import {
@@ -48,6 +49,30 @@ export interface MemberModule {
   tls?(): TlsOptions;
 }
 
+/** The types of the state machine that a module exports, given the type of that module. */
+export type MachineTypes<Module> = Module extends { machine(place: never): infer Options }
+  ? Awaited<Options> extends {
+      readonly stateMachine: {
+        apply(command: infer Command, meta: never): infer Result;
+        query(query: infer Query, context: never): infer Answer;
+      };
+    }
+    ? {
+        command: Command;
+        result: Awaited<Result>;
+        query: unknown extends Query ? Anything : Query;
+        answer: Awaited<Answer>;
+      }
+    : UnknownMachine
+  : UnknownMachine;
+
+interface UnknownMachine {
+  command: unknown;
+  result: unknown;
+  query: Anything;
+  answer: unknown;
+}
+
 /** The options of `start`. An option takes precedence over its environment variable. */
 export interface ServiceOptions {
   /**
@@ -55,13 +80,24 @@ export interface ServiceOptions {
    * value. Default: one standalone member, for development.
    */
   readonly endpoints?: string | readonly string[] | undefined;
+  /**
+   * With `client`, this instance has no replica and no directory, and calls the members in `endpoints` over the network
+   * (`KONTIKI_ROLE`). Default: `member`.
+   */
+  readonly role?: 'member' | 'client' | undefined;
+  /**
+   * Runs a standalone member for a test, in a new directory that `close` deletes. The variables that would place it in a
+   * cluster are ignored. Default: false.
+   */
+  readonly temporary?: boolean | undefined;
   /** This member's id (`KONTIKI_ID`). Default: the host name, which is the name of a StatefulSet's pod. */
   readonly id?: string | undefined;
   /** The directory for this member's data (`KONTIKI_DIRECTORY`). Default, in development only: `kontiki-data`. */
   readonly directory?: string | undefined;
   /**
    * A directory as `kontiki certs` writes it (`KONTIKI_CERTS`), with `ca.pem`, `ID.pem` and `ID.key`. The names `ca.crt`,
-   * `tls.crt` and `tls.key` of a Kubernetes secret work too. Renewed files are used without a restart. Default: no TLS.
+   * `tls.crt` and `tls.key` of a Kubernetes secret work too. Renewed files are used without a restart. A client
+   * instance uses `client.pem` and `client.key`. Default: no TLS.
    */
   readonly certs?: string | undefined;
   /** The `HOST:PORT` to listen on (`KONTIKI_LISTEN`). Default: this member's port on all interfaces, or on the loopback. */
@@ -146,6 +182,8 @@ const supplied: Check = (name) => [`${name}: the service sets this option itself
 
 export const serviceOptions: OptionTable<ServiceOptions> = {
   endpoints: expecting('a list of ID=HOST:PORT', (value) => [value].flat().every(isText)),
+  role: aText,
+  temporary: aBoolean,
   id: aText,
   directory: aText,
   certs: aText,

@@ -3,6 +3,7 @@ import type { Clock } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
 import type { sqlDatabase } from '../sqlite/index.ts';
 import type { fileStorage } from '../storage/index.ts';
+import type { Dial } from '../transport/client-channel.ts';
 import type { TlsOptions, Transport } from '../transport/index.ts';
 import type { MemberSettings } from './settings.ts';
 
@@ -23,6 +24,8 @@ export interface ServicePlatform {
   readonly processName: string;
   /** Returns a new pair of ports. The first stays on this thread, and the second goes to the member. */
   channel(): { readonly port1: Port; readonly port2: Port };
+  /** Connects a client instance to the members, in place of TCP. */
+  readonly dial?: Dial;
   /** Starts the member, in place of a worker thread. */
   readonly startMember?: (port: Port, settings: MemberSettings) => void;
 }

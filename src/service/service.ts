@@ -3,10 +3,8 @@ import { inspect } from 'node:util';
 import { MessageChannel } from 'node:worker_threads';
 import type { CoordinatorMetricsSource, MetricsSource } from '../adapters/metrics-source.ts';
 import { Client, stoppedBy } from '../client/client.ts';
-import { clientSettings } from '../client/options.ts';
 import { Closed, InvalidOptions } from '../common/errors.ts';
-import type { Anything } from '../common/requests/read-options.ts';
-import { Coordinator } from '../coordination/index.ts';
+import { Coordinator } from '../coordination/coordinator.ts';
 import type { RaftHostEvents, RaftNodeEvents } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
@@ -15,13 +13,17 @@ import { nodeRandom } from '../platform/node-random.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { sleep } from '../platform/timer.ts';
-import { SqlClient } from '../sqlite/index.ts';
+import { SqlClient } from '../sqlite/database/client/client.ts';
 import { type MemberFailed, unpackErrors } from './errors.ts';
-import { loadModule, MemberThread } from './member-thread.ts';
+import { MemberThread } from './member-thread.ts';
 import type { Answers, Opened } from './messages.ts';
-import type { ServiceGroup, ServiceOptions } from './options.ts';
+import { loadModule } from './module.ts';
+import type { MachineTypes, MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
 import type { ServicePlatform } from './platform.ts';
+import { assertTimersRun, realClock } from './real-time.ts';
+import { type AnyClient, RemoteMembers } from './remote-members.ts';
 import { type MemberSettings, memberSettings } from './settings.ts';
+import { createTemporaryDirectory } from './temporary-directory.ts';
 
 /** The answer to a probe. Send `status` as the HTTP status, and `reason` as the body. */
 export interface Health {
@@ -53,7 +55,8 @@ export interface ServiceEvents {
 
 /**
  * Starts this process's member of a cluster, and resolves once it is ready. The first start of a cluster waits for all
- * members, and a later one for a majority. See docs/guide/service.md.
+ * members, and a later one for a majority. With KONTIKI_ROLE=client, it connects to the members instead.
+ * See docs/guide/service.md.
  *
  * ```ts
  * const cluster = await start();
@@ -61,24 +64,31 @@ export interface ServiceEvents {
  * ```
  *
  * @typeParam Value - The type of the values in the key-value store.
+ * @typeParam Module - The type of the `module`, as in `typeof import('./counter.js')`. It gives `machine()` its types.
  * @throws InvalidOptions naming each invalid option or environment variable.
  * @throws MemberFailed if the worker cannot start, or the member fails before it is ready.
  * @throws StorageRefused or TransportFailed if the directory or the port cannot be used.
  */
-export function start<Value = unknown>(options: ServiceOptions = {}): Promise<Service<Value>> {
+export function start<Value = unknown, Module = unknown>(
+  options: ServiceOptions = {},
+): Promise<Service<Value, Module>> {
   return Service.start(options);
 }
 
 /** Like `start`, but on another platform. It is not public, so the class assigns it. */
 export let startOn: <Value>(platform: ServicePlatform, options: ServiceOptions) => Promise<Service<Value>>;
 
-type AnyClient = Client<Anything, Anything, Anything, Anything>;
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 const POLL_INTERVAL_MS = 20;
+/** A client's check fails early only if every member refuses it, and the next check connects to them all again. */
+const REDIAL_INTERVAL_MS = 250;
 const WARNING_INTERVAL_MS = 5000;
 
-/** A running member, and the clients through which the application uses it. Create it with `start`. */
-export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implements AsyncDisposable {
+/** A running instance, and the clients through which the application uses the cluster. Create it with `start`. */
+export class Service<Value = unknown, Module = unknown>
+  extends EventEmitter<ServiceEvents>
+  implements AsyncDisposable
+{
   readonly id: string;
   /** The coordinator runs on the application's thread, so an application that hangs loses its locks. */
   readonly coordinator: Coordinator<Value>;
@@ -91,10 +101,11 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
   readonly #logger: NonNullable<ServiceOptions['logger']>;
   readonly #platform: ServicePlatform;
   readonly #clock: Clock;
-  readonly #member: MemberThread;
+  readonly #member: MemberThread | RemoteMembers;
   readonly #clients = new Map<ServiceGroup, AnyClient>();
   #sql: SqlClient | null = null;
   #opened: Opened | null = null;
+  #deleteDirectory: (() => void) | null = null;
   #isStarted = false;
   #failure: MemberFailed | null = null;
   #closing: Promise<void> | null = null;
@@ -104,20 +115,25 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
   }
 
   /** The same as the function `start`. */
-  static start<Value>(options: ServiceOptions): Promise<Service<Value>> {
-    return Service.#start(nodePlatform(), options);
+  static async start<Value, Module = unknown>(options: ServiceOptions): Promise<Service<Value, Module>> {
+    const platform = nodePlatform();
+    await assertTimersRun(realClock);
+    if (options?.thread === 'main') await assertTimersRun(nodeClock());
+    return Service.#start(platform, options);
   }
 
   static async #start<Value>(platform: ServicePlatform, options: ServiceOptions): Promise<Service<Value>> {
     const settings = memberSettings(options, platform.variables);
+    const module = settings.role === 'client' ? await loadModule(settings, options) : {};
     options.signal?.throwIfAborted();
-    const service = new Service<Value>(settings, options, platform);
+    const service = new Service<Value>(settings, options, platform, module);
     const stopListening = onAbort(options.signal, () => void service.close());
     try {
       await service.#open(settings);
       if (options.waitUntilReady !== false) await service.#waitUntilReady();
       if (service.#closing !== null) throw new Closed();
       service.#isStarted = true;
+      if (service.#member instanceof RemoteMembers) service.#member.watch();
       return service;
     } catch (error) {
       await service.close();
@@ -128,26 +144,22 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
     }
   }
 
-  private constructor(settings: MemberSettings, options: ServiceOptions, platform: ServicePlatform) {
+  private constructor(
+    settings: MemberSettings,
+    options: ServiceOptions,
+    platform: ServicePlatform,
+    module: MemberModule,
+  ) {
     super();
     this.#platform = platform;
     this.#clock = platform.clock;
     this.id = settings.id;
     this.#options = options;
     this.#logger = options.logger ?? defaultLogger();
-    this.#member = new MemberThread(platform, {
-      onReport: (report) => {
-        if (report.kind === 'log') this.#logger[report.level](unpackErrors(report.fields), report.text);
-        else
-          this.emit('event', {
-            group: report.group,
-            name: report.name,
-            event: unpackErrors(report.event),
-          } as never);
-      },
-      onFailed: (error) => this.#fail(error),
-      onIsolated: (group, error) => this.#isolate(group, error),
-    });
+    this.#member =
+      settings.role === 'client'
+        ? new RemoteMembers(platform, { settings, module, clients: this.#clients, logger: this.#logger })
+        : this.#createMemberThread();
     try {
       this.coordinator = new Coordinator(this.#connect('default'), {
         platform,
@@ -167,7 +179,7 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
     } = this.coordinator);
   }
 
-  /** The `HOST:PORT` at which the other members and the command line reach this member. */
+  /** The `HOST:PORT` at which the other members and the command line reach this member. It is empty for a client. */
   get address(): string {
     return this.#opened?.address ?? '';
   }
@@ -178,13 +190,13 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
     return this.#sql;
   }
 
-  /** Returns the client of the state machine that `module` exports. The type parameters are those of that machine. */
-  machine<Command, Result = unknown, Query = Anything, Answer = unknown>(): Client<
-    Command,
-    Result,
-    Query,
-    Answer
-  > {
+  /** Returns the client of the state machine that `module` exports. Its types default to those in `Module`. */
+  machine<
+    Command = MachineTypes<Module>['command'],
+    Result = MachineTypes<Module>['result'],
+    Query = MachineTypes<Module>['query'],
+    Answer = MachineTypes<Module>['answer'],
+  >(): Client<Command, Result, Query, Answer> {
     const client = this.#clients.get('machine');
     if (client === undefined)
       throw new InvalidOptions(['module: the service has no module that exports `machine`']);
@@ -193,15 +205,16 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
 
   /**
    * Reports whether the instance should get traffic: its replicas know a leader, and have caught up. In a rolling
-   * restart, wait for this before you stop the next instance. Never rejects.
+   * restart, wait for this before you stop the next instance. A client is ready while the cluster answers it. Never rejects.
    */
   async readiness(): Promise<Health> {
-    const problems = await this.#ask('problems');
+    const problems = await this.#member.problems(this.#probeTimeoutMs);
     return healthOf(this.#closing !== null || problems === null ? this.#whyNoAnswer : (problems[0] ?? null));
   }
 
   /** Reports whether the member runs and its thread answers. It does not depend on the other members. Never rejects. */
   async liveness(): Promise<Health> {
+    if (this.#member instanceof RemoteMembers) return healthOf(null);
     const isSilent = (await this.#ask('problems')) === null && this.#closing === null;
     return healthOf(isSilent || this.#failure !== null ? this.#whyNoAnswer : null);
   }
@@ -210,6 +223,7 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
   get metrics(): { nodes(): Promise<MetricsSource[]>; readonly coordinators: CoordinatorMetricsSource[] } {
     const { id, coordinator } = this;
     const nodes = async (): Promise<MetricsSource[]> => {
+      if (this.#member instanceof RemoteMembers) return [];
       const running = new Map(await this.#ask('metrics'));
       // An alert cannot fire on a series that has disappeared.
       const stopped = { raft_running: 0 } as never;
@@ -235,6 +249,22 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
     return this.close();
   }
 
+  #createMemberThread(): MemberThread {
+    return new MemberThread(this.#platform, {
+      onReport: (report) => {
+        if (report.kind === 'log') this.#logger[report.level](unpackErrors(report.fields), report.text);
+        else
+          this.emit('event', {
+            group: report.group,
+            name: report.name,
+            event: unpackErrors(report.event),
+          } as never);
+      },
+      onFailed: (error) => this.#fail(error),
+      onIsolated: (group, error) => this.#isolate(group, error),
+    });
+  }
+
   async #open(settings: MemberSettings): Promise<void> {
     const options = this.#options;
     // The listener stays, because `npm start` repeats a Ctrl-C. It comes first, so that it sees a `once` of the application.
@@ -242,12 +272,13 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
       process.prependListener(signal, this.#onSignal);
     if (settings.sql !== null)
       this.#sql = new SqlClient(this.#connect('sql'), { platform: this.#platform, ...options.sql?.client });
+    if (options.temporary) this.#deleteDirectory = createTemporaryDirectory(settings.directory);
     this.#opened = await this.#member.open(settings, options);
     const { address, groups, hasCodecs } = this.#opened;
+    const { codecs } = hasCodecs ? await loadModule(settings, options) : { codecs: {} };
     if (this.#closing !== null) throw new Closed();
-    if (groups.includes('machine') && !this.#clients.has('machine'))
-      this.#connect('machine', hasCodecs ? loadModule(settings, options).codecs : {});
-    if (settings.members === null && options.allowStandalone !== true) {
+    if (groups.includes('machine') && !this.#clients.has('machine')) this.#connect('machine', codecs);
+    if (settings.members === null && options.allowStandalone !== true && !options.temporary) {
       this.#logger.warn(
         `Kontiki runs as one standalone member, ${this.id}=${address}, with its data in ${settings.directory}. ` +
           'Its locks exclude no other instance. Set KONTIKI_ENDPOINTS to form a cluster',
@@ -264,27 +295,25 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
         warnedAt = this.#clock.now();
         this.#logger.warn(`${this.id} is waiting to become ready: ${reason}`);
       }
-      await sleep(this.#clock, POLL_INTERVAL_MS);
+      await sleep(this.#clock, this.#member instanceof RemoteMembers ? REDIAL_INTERVAL_MS : POLL_INTERVAL_MS);
     }
   }
 
   #connect(group: ServiceGroup, codecs: object = {}): AnyClient {
     const { requestTimeoutMs, pendingRequestsMax } = this.#options.node ?? {};
-    const members = [{ id: this.id, address: 'this process' }];
-    const link = {
-      members,
-      group,
-      platform: { clock: this.#clock, random: this.#platform.random, dial: this.#member.dial },
-      reconnect: { fromMs: 10, toMs: 100 },
-    };
-    const settings = clientSettings({ ...codecs, ...link, requestTimeoutMs, pendingRequestsMax });
-    const client = new Client({ ...settings, usesOnlySeeds: true }) as AnyClient;
+    const options = { ...codecs, group, requestTimeoutMs, pendingRequestsMax };
+    const client = new Client(this.#member.clientSettings(options, this.id));
     this.#clients.set(group, client);
     return client;
   }
 
   #ask<Question extends keyof Answers>(question: Question): Promise<Answers[Question] | null> {
-    return this.#member.ask(question, this.#options.probeTimeoutMs ?? 5000);
+    if (this.#member instanceof RemoteMembers) return Promise.resolve(null);
+    return this.#member.ask(question, this.#probeTimeoutMs);
+  }
+
+  get #probeTimeoutMs(): number {
+    return this.#options.probeTimeoutMs ?? 5000;
   }
 
   get #whyNoAnswer(): string {
@@ -331,14 +360,15 @@ export class Service<Value = unknown> extends EventEmitter<ServiceEvents> implem
     this.#sql?.close();
     await Promise.all([...this.#clients.values()].map((client) => client.close()));
     await this.#member.close();
+    this.#deleteDirectory?.();
     for (const signal of SIGNALS) process.off(signal, this.#onSignal);
   }
 }
 
 const nodePlatform = (): ServicePlatform => ({
-  clock: nodeClock(),
+  clock: realClock,
   random: nodeRandom(),
-  variables: process.env,
+  variables: { ...process.env },
   processName: processName(),
   channel: () => new MessageChannel(),
 });

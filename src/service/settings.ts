@@ -1,5 +1,6 @@
+import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { hostname } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { InvalidOptions } from '../common/errors.ts';
@@ -14,6 +15,8 @@ import { isUrl, type ServiceOptions, serviceOptions } from './options.ts';
 /** All that a member needs to start. It is plain data, so that it can reach the worker. */
 export interface MemberSettings {
   readonly id: string;
+  /** A client has no replica, and so neither `listen` nor `directory`. Default: `member`. */
+  readonly role?: ServiceOptions['role'];
   /** Null for a standalone member. */
   readonly members: readonly BootstrapMember[] | null;
   /** Null if a standalone member may use any free port. */
@@ -34,7 +37,17 @@ export interface MemberSettings {
 }
 
 type Variables = Readonly<Record<string, string | undefined>>;
-type Shared = 'endpoints' | 'id' | 'directory' | 'certs' | 'listen' | 'zone' | 'allowStandalone' | 'insecure';
+type Shared =
+  | 'role'
+  | 'endpoints'
+  | 'id'
+  | 'directory'
+  | 'certs'
+  | 'listen'
+  | 'zone'
+  | 'allowStandalone'
+  | 'insecure';
+type Place = Pick<MemberSettings, 'id' | 'listen' | 'directory'>;
 
 /** A setting's value, and the option or variable that it came from. */
 interface Found {
@@ -42,28 +55,92 @@ interface Found {
   readonly source: string;
 }
 
+/** Looks settings up in the options and then in the variables, and collects their problems. */
+class Sources {
+  readonly problems: string[] = [];
+  readonly options: ServiceOptions;
+  readonly variables: Variables;
+
+  constructor(options: ServiceOptions, variables: Variables) {
+    this.options = options;
+    // A test must not join the cluster that the developer's shell names, and may run in Kubernetes.
+    this.variables = options.temporary ? { NODE_ENV: variables.NODE_ENV } : variables;
+  }
+
+  find(name: Shared): Found | undefined {
+    if (this.options[name] !== undefined) return { value: String(this.options[name]), source: name };
+    const source = `KONTIKI_${name.replace(/[A-Z]/g, '_$&').toUpperCase()}`;
+    // A file of variables that was saved on Windows leaves a carriage return on each value.
+    const value = this.variables[source]?.trim();
+    return value ? { value, source } : undefined;
+  }
+
+  isOn(name: Shared): boolean {
+    const { value = 'false', source } = this.find(name) ?? {};
+    if (!/^(true|false|1|0)$/i.test(value))
+      this.problems.push(`${source}: expected true or false, found ${formatValue(value)}`);
+    return /^(true|1)$/i.test(value);
+  }
+}
+
 /** @throws InvalidOptions listing every problem, each under the name of its option or variable. */
 export function memberSettings(options: ServiceOptions, variables: Variables): MemberSettings {
   assertOptions(options, serviceOptions);
-  const problems: string[] = [];
-  const find = (name: Shared): Found | undefined => {
-    if (options[name] !== undefined) return { value: String(options[name]), source: name };
-    const source = `KONTIKI_${name.replace(/[A-Z]/g, '_$&').toUpperCase()}`;
-    // A file of variables that was saved on Windows leaves a carriage return on each value.
-    const value = variables[source]?.trim();
-    return value ? { value, source } : undefined;
-  };
-  const isOn = (name: Shared): boolean => {
-    const { value = 'false', source } = find(name) ?? {};
-    if (!/^(true|false|1|0)$/i.test(value))
-      problems.push(`${source}: expected true or false, found ${formatValue(value)}`);
-    return /^(true|1)$/i.test(value);
-  };
-
-  const [endpoints, givenId, directory, certs, listen, zone] = (
-    ['endpoints', 'id', 'directory', 'certs', 'listen', 'zone'] as const
-  ).map(find);
+  const sources = new Sources(options, variables);
+  const { problems } = sources;
+  const [endpoints, id, zone] = (['endpoints', 'id', 'zone'] as const).map((name) => sources.find(name));
   const members = endpoints === undefined ? null : membersOf(endpoints, problems);
+  const role = roleOf(sources);
+  if (options.temporary) checkTemporary(sources);
+  const place = role === 'client' ? clientPlace(sources, members) : memberPlace(sources, members);
+  for (const found of [id, zone]) if (found) problems.push(...anId(found.source, found.value));
+  const settings: MemberSettings = {
+    ...place,
+    role,
+    members,
+    zone: zone?.value,
+    certs: certsOf(sources, role === 'client' ? 'client' : place.id),
+    insecure: sources.isOn('insecure'),
+    sql: options.sql === undefined ? null : sqlSettings(options.sql),
+    storage: options.storage,
+    node: options.node,
+    onGroupFailure: options.onGroupFailure,
+    module: moduleUrl(options.module),
+  };
+  if (problems.length > 0) throw new InvalidOptions(problems);
+  return settings;
+}
+
+function roleOf(sources: Sources): MemberSettings['role'] {
+  const { value = 'member', source } = sources.find('role') ?? {};
+  if (value === 'member' || value === 'client') return value;
+  throw new InvalidOptions([`${source}: expected member or client, found ${formatValue(value)}`]);
+}
+
+function checkTemporary({ options, variables, problems }: Sources): void {
+  for (const name of ['endpoints', 'directory'] as const)
+    if (options[name] !== undefined)
+      problems.push(
+        `${name}: a temporary member is standalone and has a directory of its own; omit this or \`temporary\``,
+      );
+  if (variables.NODE_ENV?.trim() === 'production' && !options.allowStandalone)
+    problems.push(
+      'temporary: NODE_ENV is production, and this member would delete its data; if that is meant, set `allowStandalone` too',
+    );
+}
+
+/** A client ignores the settings of a replica, so that it can run from the same image as the members. */
+function clientPlace(sources: Sources, members: MemberSettings['members']): Place {
+  if (members === null)
+    sources.problems.push(
+      'KONTIKI_ENDPOINTS: it is not set, but a client needs the members, as ID=HOST:PORT',
+    );
+  return { id: sources.find('id')?.value ?? ownId([]), listen: null, directory: '' };
+}
+
+function memberPlace(sources: Sources, members: MemberSettings['members']): Place {
+  const { problems } = sources;
+  const givenId = sources.find('id');
   const id = givenId?.value ?? (members === null ? 'local' : ownId(members));
   const own = members?.find((member) => member.id === id);
   if (members !== null && own === undefined && problems.length === 0) {
@@ -71,26 +148,38 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
       givenId === undefined ? `it is not set, and the host name ${formatValue(id)}` : formatValue(id);
     const ids = members.map((member) => member.id).join(', ');
     problems.push(
-      `${givenId?.source ?? 'KONTIKI_ID'}: ${what} is not among the ids in ${endpoints?.source}: ${ids}`,
+      `${givenId?.source ?? 'KONTIKI_ID'}: ${what} is not among the ids in ${sources.find('endpoints')?.source}: ${ids}. ` +
+        'For an instance without a replica, set KONTIKI_ROLE=client',
     );
   }
-  for (const found of [givenId, zone]) if (found) problems.push(...anId(found.source, found.value));
+  const listen = sources.find('listen');
   const listenAt = listen && parseAddress(listen.value);
   if (typeof listenAt === 'string') problems.push(`${listen?.source}: ${listenAt}`);
   else if (listenAt?.port === 0) problems.push(`${listen?.source}: expected a port other than 0`);
+  return {
+    id,
+    listen: listen?.value ?? (own === undefined || problems.length > 0 ? null : listenFor(own.address)),
+    directory: directoryOf(sources, members === null),
+  };
+}
 
+function directoryOf(sources: Sources, isStandalone: boolean): string {
+  const { options, variables, problems } = sources;
+  if (options.temporary) return resolve(tmpdir(), `kontiki-${randomUUID()}`);
+  const clusterSetting = sources.find('id') ?? sources.find('certs');
   const deployed =
     (variables.NODE_ENV?.trim() === 'production' && 'NODE_ENV is production') ||
     (variables.KUBERNETES_SERVICE_HOST && 'this process runs in Kubernetes') ||
-    ((givenId ?? certs) && `${(givenId ?? certs)?.source} is set`);
-  if (!isOn('allowStandalone') && members === null && deployed) {
+    (clusterSetting && `${clusterSetting.source} is set`);
+  if (!sources.isOn('allowStandalone') && isStandalone && deployed) {
     problems.push(
       `KONTIKI_ENDPOINTS: it is not set, but ${deployed}. Standalone instances would each grant the same lock. ` +
         'List all members as ID=HOST:PORT, or set KONTIKI_ALLOW_STANDALONE=true if there is only ever one instance',
     );
   }
+  const directory = sources.find('directory');
   // A default directory in a container would be lost at the next deployment.
-  if (directory === undefined && (members !== null || deployed))
+  if (directory === undefined && (!isStandalone || deployed))
     problems.push(
       'KONTIKI_DIRECTORY: it is not set; name a directory that outlives this process and its container',
     );
@@ -100,28 +189,19 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
       `${directory?.source ?? 'KONTIKI_DIRECTORY'}: ${path} is a storage directory; move its contents into ${join(path, 'raft')}`,
     );
   }
-  const clientOnly = ['KONTIKI_CA', 'KONTIKI_CERT', 'KONTIKI_KEY'].find((name) => variables[name]);
-  if (certs === undefined && clientOnly !== undefined && options.module === undefined)
-    problems.push(
-      `${clientOnly}: only the command line reads it; set KONTIKI_CERTS to the directory of this member's certificate`,
-    );
+  return path;
+}
 
-  const settings: MemberSettings = {
-    id,
-    members,
-    listen: listen?.value ?? (own === undefined || problems.length > 0 ? null : listenFor(own.address)),
-    directory: path,
-    zone: zone?.value,
-    certs: certs === undefined ? null : certificateFiles(certs, id, problems),
-    insecure: isOn('insecure'),
-    sql: options.sql === undefined ? null : sqlSettings(options.sql),
-    storage: options.storage,
-    node: options.node,
-    onGroupFailure: options.onGroupFailure,
-    module: moduleUrl(options.module),
-  };
-  if (problems.length > 0) throw new InvalidOptions(problems);
-  return settings;
+function certsOf(sources: Sources, name: string): MemberSettings['certs'] {
+  const { options, variables, problems } = sources;
+  const certs = sources.find('certs');
+  if (certs !== undefined) return certificateFiles(certs, name, problems);
+  const unread = ['KONTIKI_CA', 'KONTIKI_CERT', 'KONTIKI_KEY'].find((one) => variables[one]);
+  if (unread !== undefined && options.module === undefined)
+    problems.push(
+      `${unread}: only the command line reads it; set KONTIKI_CERTS to the directory of this instance's certificate`,
+    );
+  return null;
 }
 
 function membersOf({ value, source }: Found, problems: string[]): BootstrapMember[] {

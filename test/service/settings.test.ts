@@ -37,6 +37,10 @@ it('the host name is the default id', () => {
 
 it.each([
   [{ NODE_ENV: 'production' }, 'KONTIKI_ENDPOINTS: it is not set, but NODE_ENV is production'],
+  [{ KONTIKI_ROLE: 'client' }, 'a client needs the members'],
+  [{ ...CLUSTER, KONTIKI_ROLE: 'worker' }, 'KONTIKI_ROLE: expected member or client'],
+  [{ ...CLUSTER, KONTIKI_ID: 'c' }, 'set KONTIKI_ROLE=client'],
+  [{ ...CLUSTER, KONTIKI_ROLE: 'client', KONTIKI_CERTS: 'nowhere' }, 'neither client.key nor tls.key'],
   [{ KUBERNETES_SERVICE_HOST: 'api' }, 'but this process runs in Kubernetes'],
   [{ KONTIKI_ID: 'a' }, 'but KONTIKI_ID is set'],
   [{ NODE_ENV: 'production', KONTIKI_ALLOW_STANDALONE: '1' }, 'KONTIKI_DIRECTORY: it is not set'],
@@ -54,6 +58,15 @@ it.each([
   [{ ...CLUSTER, KONTIKI_CERT: 'a.pem' }, 'KONTIKI_CERT: only the command line reads it'],
 ])('the variables %j are refused', (variables, problem) => {
   expect(() => memberSettings({}, variables)).toThrow(problem);
+});
+
+it("a temporary member ignores the shell's cluster, and refuses production and a given directory", () => {
+  const temporary = true;
+  const settings = memberSettings({ temporary }, { ...CLUSTER, KUBERNETES_SERVICE_HOST: 'api' });
+  expect(settings).toMatchObject({ id: 'local', members: null });
+  expect(settings.directory).not.toBe(resolve('data'));
+  expect(() => memberSettings({ temporary }, { NODE_ENV: 'production' })).toThrow('would delete its data');
+  expect(() => memberSettings({ temporary, directory: 'data' }, {})).toThrow('directory: a temporary');
 });
 
 it('a standalone member can be allowed in production', () => {

@@ -13,7 +13,8 @@ export async function started(options: ServiceOptions = {}) {
   const log: string[] = [];
   const write = (first: unknown, text?: string) => void log.push(text ?? String(first));
   const logger = { info: write, warn: write, error: write } as never;
-  const service = await start({ logger, ...options, directory: options.directory ?? temporaryFolder() });
+  const directory = options.temporary ? undefined : (options.directory ?? temporaryFolder());
+  const service = await start({ logger, ...options, directory });
   onTestFinished(() => service.close());
   return Object.assign(service, { log });
 }

@@ -1,0 +1,59 @@
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { fileURLToPath } from 'node:url';
+import { InvalidOptions } from '../common/errors.ts';
+import { codeOf, messageOf } from '../platform/thrown-value.ts';
+import type { TlsOptions } from '../transport/index.ts';
+import type { MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
+import type { MemberSettings } from './settings.ts';
+
+/** Loads the application's module on this thread. */
+export async function loadModule(settings: MemberSettings, options: ServiceOptions): Promise<MemberModule> {
+  if (settings.module === null) return (options.module ?? {}) as MemberModule;
+  try {
+    const loaded = await load(settings.module);
+    return { ...loaded.default, ...loaded };
+  } catch (error) {
+    throw moduleFailed(error);
+  }
+}
+
+async function load(url: string): Promise<MemberModule & { readonly default?: MemberModule }> {
+  try {
+    // Jest refuses `import()`, so only a module that needs it gets it.
+    return createRequire(url)(fileURLToPath(url));
+  } catch (error) {
+    if (codeOf(error) !== 'ERR_REQUIRE_ASYNC_MODULE' && !/top-level await/i.test(messageOf(error)))
+      throw error;
+    return import(/* webpackIgnore: true */ /* @vite-ignore */ url);
+  }
+}
+
+export function moduleFailed(error: unknown): InvalidOptions {
+  const advice = 'module: Node.js cannot load this kind of file; install tsx, or name a compiled file';
+  const why = messageOf(error);
+  return new InvalidOptions([
+    ...(why.includes('ERR_UNKNOWN_FILE_EXTENSION') ? [advice] : []),
+    `module: ${why}`,
+  ]);
+}
+
+export function groupsOf(settings: MemberSettings, module: MemberModule): ServiceGroup[] {
+  const groups: ServiceGroup[] = ['default'];
+  if (settings.sql !== null) groups.push('sql');
+  if (module.machine !== undefined) groups.push('machine');
+  return groups;
+}
+
+export function tlsOf({ certs }: MemberSettings, module: MemberModule): (() => TlsOptions) | undefined {
+  if (certs === null) return module.tls;
+  if (module.tls !== undefined)
+    throw new InvalidOptions([
+      'module: it exports `tls`, and KONTIKI_CERTS or `certs` is set too; use one of them',
+    ]);
+  return () => ({
+    ca: readFileSync(certs.ca),
+    cert: readFileSync(certs.cert),
+    key: readFileSync(certs.key),
+  });
+}
