@@ -1,4 +1,5 @@
-import { InvalidOptions, type RequestOptions } from '../index.ts';
+import { InvalidOptions } from '../common/errors.ts';
+import type { RequestOptions } from '../index.ts';
 import { prefixEnd, successor } from './key-order.ts';
 import type { Bounds } from './protocol.ts';
 

@@ -1,20 +1,22 @@
-import type { PlainLogger } from '../common/plain-logger.ts';
-import { ReaderTurns } from '../common/subscriptions/reader-turns.ts';
 import {
   Closed,
   CommandRefused,
-  type Cursor,
-  ForeignCursor,
   InvalidOptions,
   KontikiError,
   ProposalDropped,
-  type ProposeOptions,
   ReadFailed,
-  type ReadOptions,
-  type RequestOptions,
-  type SubscribeOptions,
-  type Subscription,
   ValueRefused,
+} from '../common/errors.ts';
+import type { PlainLogger } from '../common/plain-logger.ts';
+import { ForeignCursor } from '../common/subscriptions/cursor-errors.ts';
+import { ReaderTurns } from '../common/subscriptions/reader-turns.ts';
+import type {
+  Cursor,
+  ProposeOptions,
+  ReadOptions,
+  RequestOptions,
+  SubscribeOptions,
+  Subscription,
 } from '../index.ts';
 import { Histogram } from '../metrics/histogram.ts';
 import type { Clock } from '../platform/clock.ts';

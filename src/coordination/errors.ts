@@ -1,4 +1,4 @@
-import { KontikiError } from '../index.ts';
+import { KontikiError } from '../common/errors.ts';
 
 /** See docs/reference/coordination.md for how to handle each reason. */
 export type CoordinationRefusal =

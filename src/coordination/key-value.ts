@@ -1,4 +1,6 @@
-import { Compacted, ProposalDropped, type ReadOptions, type RequestOptions } from '../index.ts';
+import { ProposalDropped } from '../common/errors.ts';
+import { Compacted } from '../common/subscriptions/cursor-errors.ts';
+import type { ReadOptions, RequestOptions } from '../index.ts';
 import {
   boundsOf,
   checkedText,

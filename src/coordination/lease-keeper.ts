@@ -1,11 +1,5 @@
-import {
-  Closed,
-  NotLeader,
-  OutcomeUnknown,
-  ProposalDropped,
-  type ReadOptions,
-  type RequestOptions,
-} from '../index.ts';
+import { Closed, NotLeader, OutcomeUnknown, ProposalDropped } from '../common/errors.ts';
+import type { ReadOptions, RequestOptions } from '../index.ts';
 import { ClockWatch, Stopwatch } from '../platform/clock-watch.ts';
 import { Timer } from '../platform/timer.ts';
 import { type Connection, isClusterChange, type Pin, RETRY_MS, unpinned, wasForeign } from './connection.ts';

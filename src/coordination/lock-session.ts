@@ -1,4 +1,4 @@
-import { Closed } from '../index.ts';
+import { Closed } from '../common/errors.ts';
 import { type Connection, cursorOf, isTransient } from './connection.ts';
 import { CoordinationRefused } from './errors.ts';
 import { successor } from './key-order.ts';

@@ -1,4 +1,4 @@
-import { Compacted } from '../index.ts';
+import { Compacted } from '../common/subscriptions/cursor-errors.ts';
 import type { Entry } from './values.ts';
 
 /** The least number of identifiers that are remembered. At most twice as many are. */

@@ -1,4 +1,5 @@
-import { ProposalDropped, type RequestOptions } from '../index.ts';
+import { ProposalDropped } from '../common/errors.ts';
+import type { RequestOptions } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { Timer } from '../platform/timer.ts';

@@ -1,5 +1,5 @@
+import { untrustedMsgpackCodec } from '../common/codec/command-codec.ts';
 import { losesMark } from '../common/codec/value-packer.ts';
-import { untrustedMsgpackCodec } from '../index.ts';
 import { bufferOf } from '../platform/buffer-of.ts';
 import type { Row, Stored } from './protocol.ts';
 

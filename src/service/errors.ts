@@ -1,6 +1,7 @@
 import * as commonErrors from '../common/errors.ts';
 import { ErrorWithReason } from '../common/errors.ts';
 import * as cursorErrors from '../common/subscriptions/cursor-errors.ts';
+import { InvariantViolation } from '../raft/invariant-violation.ts';
 import * as storageErrors from '../storage/errors.ts';
 import * as transportErrors from '../transport/errors.ts';
 
@@ -15,7 +16,13 @@ export class MemberFailed extends ErrorWithReason<
   readonly outcomeKnown = false;
 }
 
-const errorClasses = { ...commonErrors, ...cursorErrors, ...storageErrors, ...transportErrors };
+const errorClasses = {
+  ...commonErrors,
+  ...cursorErrors,
+  ...storageErrors,
+  ...transportErrors,
+  InvariantViolation,
+};
 const ERROR = '\0error';
 const CAUSES_MAX = 8;
 

@@ -15,7 +15,7 @@ import {
   type OptionTable,
 } from '../raft/option-validation.ts';
 import type { SqlClientOptions, SqlDatabaseOptions } from '../sqlite/index.ts';
-import { type FileStorageOptions, storageOptions } from '../storage/disk/file-storage.ts';
+import { type FileStorageOptions, storageOptions } from '../storage/disk/file-storage-options.ts';
 import type { TlsOptions } from '../transport/index.ts';
 
 /** The groups of a service: coordination, the SQL database, and the application's own state machine. */

@@ -1,4 +1,4 @@
-import { KontikiError } from '../../index.ts';
+import { KontikiError } from '../../common/errors.ts';
 
 /** Reports that a job did not run as scheduled. It is passed to `onError`, or else logged or emitted as a process warning. */
 export class JobProblem extends KontikiError {

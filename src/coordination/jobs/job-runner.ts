@@ -1,5 +1,5 @@
+import { Closed } from '../../common/errors.ts';
 import { log } from '../../common/plain-logger.ts';
-import { Closed } from '../../index.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { messageOf } from '../../platform/thrown-value.ts';

@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import { CommandRefused } from '../../index.ts';
+import { CommandRefused } from '../../common/errors.ts';
 import type { CoordinationRefusal } from '../errors.ts';
 import { LIMITS, type Stored } from '../protocol.ts';
 

@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import { msgpackCodec } from '../../index.ts';
+import { msgpackCodec } from '../../common/codec/command-codec.ts';
 import { type CoordinationSettings, DEFAULT_SETTINGS, type Row, type Stored } from '../protocol.ts';
 import { type HistoryLimits, KeyStore } from './key-store.ts';
 import { type LeaseRow, LeaseTable } from './lease-table.ts';

@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
-import { CommandRefused, type TimedMeta } from '../../index.ts';
+import { CommandRefused } from '../../common/errors.ts';
+import type { TimedMeta } from '../../index.ts';
 import type { CoordinationRefusal } from '../errors.ts';
 import { contains, sortKey } from '../key-order.ts';
 import {

@@ -1,12 +1,6 @@
-import {
-  Closed,
-  Compacted,
-  type Cursor,
-  ForeignCursor,
-  ReadFailed,
-  type RequestOptions,
-  type Subscription,
-} from '../../index.ts';
+import { Closed, ReadFailed } from '../../common/errors.ts';
+import { Compacted, ForeignCursor } from '../../common/subscriptions/cursor-errors.ts';
+import type { Cursor, RequestOptions, Subscription } from '../../index.ts';
 import { Stopwatch } from '../../platform/clock-watch.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { Slices } from '../../platform/slices.ts';

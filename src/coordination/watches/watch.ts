@@ -1,5 +1,7 @@
+import { ReadFailed } from '../../common/errors.ts';
+import { Compacted } from '../../common/subscriptions/cursor-errors.ts';
 import { sharesEvents } from '../../common/subscriptions/event-decoder.ts';
-import { Compacted, type Delivery, ReadFailed, type ReadOptions, type Subscription } from '../../index.ts';
+import type { Delivery, ReadOptions, Subscription } from '../../index.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { Slices } from '../../platform/slices.ts';
 import {
