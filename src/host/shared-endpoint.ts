@@ -7,6 +7,7 @@ import type { Envelope, HostWord } from '../raft/message.ts';
 import { REGISTRY } from '../storage/log-records.ts';
 import type { LocalEndpoint, Transport, TransportEvent, TransportIdentity } from '../transport/contract.ts';
 import { TransportFailed } from '../transport/errors.ts';
+import type { NewCallers } from '../transport/new-callers.ts';
 import { GroupAnnouncer } from './group-announcer.ts';
 import { GroupClients } from './group-clients.ts';
 import { QuiescenceCoordinator } from './quiescence-coordinator.ts';
@@ -89,8 +90,8 @@ export class SharedEndpoint {
    *
    * @param onClosed - Called when the open view is closed.
    */
-  forGroup(group: GroupId, onClosed: () => void): Transport {
-    const shared = this.#transport;
+  forGroup(group: GroupId, onClosed: () => void): Transport & NewCallers {
+    const shared: Transport & NewCallers = this.#transport;
     const clients = new GroupClients();
     let state: 'new' | 'open' | 'closed' = 'new';
     const waitMs = (): number => {
@@ -112,6 +113,9 @@ export class SharedEndpoint {
       // does.
       get callsAgainWithinMs() {
         return waitMs();
+      },
+      get lastCallMsAgo() {
+        return shared.lastCallMsAgo;
       },
       ...(shared.addressMistake === undefined ? {} : { addressMistake: shared.addressMistake.bind(shared) }),
       ...(shared.foundBy === undefined ? {} : { foundBy: shared.foundBy.bind(shared) }),

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -11,7 +12,7 @@ import { StorageRefused } from '../storage/errors.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import { MemberFailed, unpackErrors } from './errors.ts';
 import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
-import { loadModule, moduleFailed } from './module.ts';
+import { loadModule, moduleFailed, tsxFor } from './module.ts';
 import type { ServiceGroup, ServiceOptions } from './options.ts';
 import type { Port, ServicePlatform } from './platform.ts';
 import type { AnyClientSettings } from './remote-members.ts';
@@ -35,8 +36,9 @@ const MODULE_FAILED = 'module-failed';
  * application's module is a bundle, its copy of Kontiki runs the replicas, because a minifier can remove the names by which
  * two copies recognize each other's errors.
  */
-const WORKER_SCRIPT = `import('node:worker_threads').then(async ({ workerData: { port, settings, entry, script } }) => {
+const WORKER_SCRIPT = `import('node:worker_threads').then(async ({ workerData: { port, settings, entry, script, tsx } }) => {
   const refuse = (why) => { throw Object.assign(new Error(why), { code: '${MODULE_FAILED}' }); };
+  if (tsx) for (const api of ['tsx/cjs/api', 'tsx/esm/api']) (await import('node:module')).createRequire(tsx)(api).register();
   const loaded = settings.module && await import(settings.module).catch((error) => refuse(error?.stack ?? String(error)));
   const module = { ...loaded?.default, ...loaded };
   let library = module.serveMember ? module : entry && await import(entry);
@@ -77,10 +79,10 @@ export class MemberThread {
       if (this.#isClosed) throw new Closed();
       serveMember(port as MessagePort, settings, module);
     } else {
-      const entry = installedEntry();
+      const entry = installedEntry(settings);
       const script = entry === null ? (await import('./embedded.ts')).memberScript : null;
       if (this.#isClosed) throw new Closed();
-      this.#startWorker({ port, settings, entry, script }, options.resourceLimits);
+      this.#startWorker({ port, settings, entry, script, tsx: tsxFor(settings) }, options.resourceLimits);
     }
     this.#ended = new Promise((resolve) => {
       this.#onEnded = resolve;
@@ -211,15 +213,20 @@ const unavailable = (cause: unknown): MemberFailed =>
     { reason: 'worker-unavailable', cause },
   );
 
-/** Returns the URL of the built `member.ts`, or null if this code has been bundled into an application. */
-function installedEntry(): string | null {
+/**
+ * Returns the URL of the built `member.ts`, or null if this code has been bundled into an application. Its bundle loads
+ * much faster, but an application's module must share the separate files, which it may import too.
+ */
+function installedEntry({ module }: MemberSettings): string | null {
   try {
     const root = dirname(createRequire(import.meta.url).resolve('kontiki/package.json'));
     const own = fileURLToPath(import.meta.url);
     const isInstalled = ['dist/src', 'dist/cjs', 'src'].some((folder) =>
       own.startsWith(join(root, folder) + sep),
     );
-    return isInstalled ? pathToFileURL(join(root, 'dist/src/service/member.js')).href : null;
+    const bundle = join(root, 'dist/src/service/member-bundle.js');
+    const entry = module === null && existsSync(bundle) ? bundle : join(root, 'dist/src/service/member.js');
+    return isInstalled ? pathToFileURL(entry).href : null;
   } catch {
     return null;
   }

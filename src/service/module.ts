@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InvalidOptions } from '../common/errors.ts';
 import { codeOf, messageOf } from '../platform/thrown-value.ts';
@@ -29,8 +30,21 @@ async function load(url: string): Promise<MemberModule & { readonly default?: Me
   }
 }
 
+/**
+ * If tsx runs this program, and the module is TypeScript, returns a file from which `tsx` can be resolved. The worker
+ * must register it again, because tsx registers itself only on the main thread.
+ */
+export function tsxFor({ module }: MemberSettings): string | null {
+  if (module === null || !/\.[cm]?tsx?$/.test(module)) return null;
+  const flags = [...process.execArgv, ...(process.env.NODE_OPTIONS?.split(/\s+/) ?? [])];
+  const preloads = flags.map((flag) => flag.replace(/^--\w+=/, ''));
+  if (preloads.some((name) => /^tsx(\/esm)?$/.test(name))) return resolve('package.json');
+  return preloads.find((name) => /^file:.*\/tsx\/dist\//.test(name)) ?? null;
+}
+
 export function moduleFailed(error: unknown): InvalidOptions {
-  const advice = 'module: Node.js cannot load this kind of file; install tsx, or name a compiled file';
+  const advice =
+    'module: Node.js cannot load this kind of file; run the program with tsx, or name a compiled file';
   const why = messageOf(error);
   return new InvalidOptions([
     ...(why.includes('ERR_UNKNOWN_FILE_EXTENSION') ? [advice] : []),

@@ -4,9 +4,10 @@ import { type ClusterId, type NodeId, type ReplicaId, sameMember } from '../../r
 import type { Envelope, Message } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import type { Transport } from '../../transport/contract.ts';
+import type { NewCallers } from '../../transport/new-callers.ts';
 import { isCreatedBy } from './cluster-id.ts';
 
-type CallerSource = Pick<Transport, 'callers' | 'callsAgainWithinMs'>;
+type CallerSource = Pick<Transport, 'callers' | 'callsAgainWithinMs'> & NewCallers;
 
 /** The kinds of message that a node sends only to members of its configuration. */
 const memberOnlyKinds: readonly Message['kind'][] = [
@@ -44,8 +45,10 @@ export function reportsEmptyLog(message: Message): boolean {
  * have discarded it with its old incarnation. Every other member of that cluster still counts.
  */
 export class ExistingClusterDetector {
-  /** The time by which an existing cluster that lists this replica will have made contact. */
-  readonly waitUntil: number;
+  readonly #startedAt: number;
+  /** The time by which every peer that lists this replica will have connected. */
+  readonly #connectedBy: number;
+  readonly #messageWithinMs: number;
   readonly #transport: CallerSource;
   readonly #clock: Clock;
   readonly #releasedBy: ReadonlyMap<ClusterId, NodeId> | undefined;
@@ -64,8 +67,22 @@ export class ExistingClusterDetector {
     // If the transport does not report incoming connections, an existing cluster can be detected only by its
     // messages, so wait longer. Within two election timeouts a member without a leader asks for votes, and a
     // leader sends heartbeats more often than that.
-    const messageWithinMs = transport.callers === undefined ? 2 * electionTimeoutMaxMs : 0;
-    this.waitUntil = clock.now() + (transport.callsAgainWithinMs ?? 0) + messageWithinMs;
+    this.#messageWithinMs = transport.callers === undefined ? 2 * electionTimeoutMaxMs : 0;
+    this.#startedAt = clock.now();
+    this.#connectedBy = this.#startedAt + (transport.callsAgainWithinMs ?? 0);
+  }
+
+  /**
+   * The time by which an existing cluster that lists this replica will have made contact. Each peer gets the whole time
+   * for its message, counted from when it has connected and this replica listens. If the transport cannot say when that
+   * was, the latest possible moment is assumed. A new connection can therefore postpone the result.
+   */
+  get waitUntil(): number {
+    const { lastCallMsAgo } = this.#transport;
+    if (lastCallMsAgo === undefined) return this.#connectedBy + this.#messageWithinMs;
+    if (lastCallMsAgo === Number.POSITIVE_INFINITY) return this.#connectedBy;
+    const audibleSince = Math.max(this.#startedAt, this.#clock.now() - lastCallMsAgo);
+    return Math.max(this.#connectedBy, Math.min(audibleSince, this.#connectedBy) + this.#messageWithinMs);
   }
 
   /**

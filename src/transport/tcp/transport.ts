@@ -16,6 +16,7 @@ import { newCounters } from '../counters.ts';
 import { MalformedFrame, TransportFailed } from '../errors.ts';
 import { frameHeadBytes, sealFrame } from '../frame.ts';
 import { type Lane, laneOf } from '../lane.ts';
+import type { NewCallers } from '../new-callers.ts';
 import { PeerTable } from '../peer-table.ts';
 import { type TcpSettings, type TcpTransportOptions, tcpSettings } from '../tcp-settings.ts';
 import { encodeInPieces } from '../wire.ts';
@@ -49,7 +50,7 @@ export function tcpTransport(options: TcpTransportOptions): TcpTransport {
   return new TcpEndpoint(tcpSettings(options));
 }
 
-export class TcpEndpoint implements TcpTransport {
+export class TcpEndpoint implements TcpTransport, NewCallers {
   readonly #settings: TcpSettings;
   readonly #counters = newCounters();
   #state: 'new' | 'opening' | 'open' | 'closed' = 'new';
@@ -70,6 +71,8 @@ export class TcpEndpoint implements TcpTransport {
    * (same id and incarnation, different boot number).
    */
   readonly #inbound = new Map<string, TcpInbound>();
+  #lastCallAt = Number.NEGATIVE_INFINITY;
+  #wasCalledByCluster = false;
   readonly #servedGroups = new Map<GroupId, AcceptClient>();
   readonly #clients = new Set<TcpInbound>();
 
@@ -172,6 +175,10 @@ export class TcpEndpoint implements TcpTransport {
 
   get callsAgainWithinMs(): number {
     return this.#settings.reconnectToMs + CONNECT_ALLOWANCE_MS;
+  }
+
+  get lastCallMsAgo(): number | undefined {
+    return this.#wasCalledByCluster ? undefined : this.#settings.clock.now() - this.#lastCallAt;
   }
 
   callers(): TransportIdentity[] {
@@ -299,6 +306,8 @@ export class TcpEndpoint implements TcpTransport {
     if (inbound.client !== null) this.#clients.add(inbound);
     const key = inboundKey(inbound);
     if (inbound.sender === null || key === null) return;
+    this.#lastCallAt = this.#settings.clock.now();
+    this.#wasCalledByCluster ||= inbound.caller?.clusterId !== null;
     // Close any older connection from the same peer process for the same kind of traffic. A peer reconnects
     // only after abandoning its previous connection, even if this side has not seen that one close.
     const older = this.#inbound.get(key);

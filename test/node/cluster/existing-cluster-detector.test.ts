@@ -46,6 +46,26 @@ describe('detecting whether an existing cluster lists an empty replica', () => {
     expect(detector.isUnknown()).toBe(false);
   });
 
+  it.each([
+    // The time for reconnecting, when a peer last connected, and the end of the wait.
+    [0, -Infinity, 0],
+    [2_500, -Infinity, 2_500],
+    [2_500, 100, 2_500],
+    [2_500, 2_400, 4_400],
+    [2_500, 3_000, 4_500],
+    [0, -60_000, 2_000],
+  ])(
+    'gives each peer two election timeouts for a message: %d, %d',
+    (callsAgainWithinMs, calledAt, endsAt) => {
+      const clock = new ManualClock();
+      const startedAt = clock.now();
+      const transport = { callsAgainWithinMs, lastCallMsAgo: 3_000 - calledAt };
+      const detector = new ExistingClusterDetector(transport, clock, defaultRaftOptions);
+      clock.advance(3_000);
+      expect(detector.waitUntil - startedAt).toBe(endsAt);
+    },
+  );
+
   it('does not count a peer that has a cluster id but an empty log', () => {
     const clock = new ManualClock();
     const transport = { callers: () => [{ ...from, clusterId: 'c' }] };
