@@ -136,6 +136,7 @@ export function defineProgram(
   add(coordination.kvDel, async () => (await kv()).kvDelCommand);
   add(coordination.kvWatch, async () => (await kv()).kvWatchCommand);
   add(coordination.locks, async () => (await import('./operate/coordination/locks.ts')).locksCommand);
+  add(coordination.jobs, async () => (await import('./operate/coordination/jobs.ts')).jobsCommand);
   add(sql, async () => (await import('./operate/sql/sql.ts')).sqlCommand);
   add(sqlExport, async () => (await import('./operate/sql/sql.ts')).sqlExportCommand);
   program.commandsGroup('Tools for stopped replicas:');

@@ -6,6 +6,7 @@ import {
 } from '../metrics/catalogue.ts';
 import { type CoordinatorMetrics, coordinatorMetricCatalogue } from '../metrics/coordinator-metrics.ts';
 import type { HistogramValue } from '../metrics/histogram.ts';
+import { type ServiceMetrics, serviceMetricCatalogue } from '../metrics/service-metrics.ts';
 import { stoppedReplicasOf } from '../metrics/stopped-replicas.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { Slices } from '../platform/slices.ts';
@@ -27,6 +28,10 @@ export interface CoordinatorMetricsSource extends Omit<MetricsSource, 'metrics'>
   metrics(): CoordinatorMetrics;
 }
 
+export interface ServiceMetricsSource extends Omit<MetricsSource, 'metrics'> {
+  metrics(): ServiceMetrics;
+}
+
 type Definitions = ReadonlyMap<string, MetricDefinition>;
 
 /** The options of all metrics adapters. */
@@ -38,6 +43,8 @@ export interface MetricsOptions {
     | Iterable<CoordinatorMetricsSource>
     | (() => Iterable<CoordinatorMetricsSource>)
     | undefined;
+  /** The sources of the `service_*` metrics. A service's `metrics` has this option, with `nodes` and `coordinators`. */
+  readonly services?: Iterable<ServiceMetricsSource> | undefined;
   /**
    * Exports one set of series per host, without the label `group`, instead of one per group. Use it for more than
    * about 100 groups. See docs/reference/metrics.md for how each metric is combined. Default: false.
@@ -46,20 +53,28 @@ export interface MetricsOptions {
 }
 
 /** Returns the name and definition of every metric that an adapter with these options exports. */
-export function definitionsOf({ coordinators }: MetricsOptions): Definitions {
-  return new Map(Object.entries({ ...metricCatalogue, ...(coordinators && coordinatorMetricCatalogue) }));
+export function definitionsOf({ coordinators, services }: MetricsOptions): Definitions {
+  return new Map(
+    Object.entries({
+      ...metricCatalogue,
+      ...(coordinators && coordinatorMetricCatalogue),
+      ...(services && serviceMetricCatalogue),
+    }),
+  );
 }
 
 /** Returns a function that reads the sources' metrics. It reads each source at one moment, and many in slices. */
 export function metricsReader(options: MetricsOptions): () => Promise<Snapshot> {
-  const { nodes, coordinators = [], hostTotals = false } = options;
+  const { nodes, coordinators = [], services = [], hostTotals = false } = options;
   if (typeof hostTotals !== 'boolean')
     throw new TypeError(`hostTotals: expected true or false, found ${String(hostTotals)}`);
   const definitions = definitionsOf(options);
-  // A coordinator has the id and group of its node, so the two kinds of source need separate totals.
-  const kinds = [nodes, coordinators];
+  // A coordinator has the id and group of its node, so the kinds of source need separate totals.
+  const kinds = [nodes, coordinators, services];
   const totalsByKind = hostTotals ? kinds.map(() => new HostTotals()) : [];
-  function* read(lists: readonly Iterable<MetricsSource | CoordinatorMetricsSource>[]): Steps<Snapshot> {
+  function* read(
+    lists: readonly Iterable<MetricsSource | CoordinatorMetricsSource | ServiceMetricsSource>[],
+  ): Steps<Snapshot> {
     const snapshot = new Snapshot(definitions);
     for (const [kind, current] of lists.entries()) {
       // A failed replica reports nothing else, because its last values would keep other alerts firing.

@@ -1,9 +1,13 @@
+import type { Clock } from '../platform/clock.ts';
+
 /** The methods of a logger that Kontiki calls outside a replica. A pino logger has them. An error is in `fields.err`. */
 export interface PlainLogger {
   info(fields: object, message: string): void;
   warn(fields: object, message: string): void;
   error(fields: object, message: string): void;
 }
+
+export const LOGGER_FAILED = 'KONTIKI_LOGGER_FAILED';
 
 /** Writes a line. A logger that throws, as pino does on a frozen error, must not stop the work that it reports on. */
 export function log(logger: PlainLogger, level: keyof PlainLogger, fields: object, message: string): void {
@@ -12,6 +16,50 @@ export function log(logger: PlainLogger, level: keyof PlainLogger, fields: objec
   } catch {
     process.emitWarning(`the logger threw when it was given this line: ${message}`, {
       type: 'KontikiWarning',
+      code: LOGGER_FAILED,
     });
+  }
+}
+
+const REPEAT_INTERVAL_MS = 60_000;
+const KINDS_MAX = 100;
+
+/** Logs each kind of problem at most once a minute. The next line of a kind says how many were left out. */
+export class ThrottledLog {
+  readonly #logger: PlainLogger | undefined;
+  readonly #clock: Clock;
+  readonly #kinds = new Map<string, { readonly loggedAt: number; omitted: number }>();
+
+  constructor(logger: PlainLogger | undefined, clock: Clock) {
+    this.#logger = logger;
+    this.#clock = clock;
+  }
+
+  /** @param lineOf - Is not called for a line that is left out, because creating its error is expensive. */
+  write(
+    kind: string,
+    level: keyof PlainLogger,
+    lineOf: () => readonly [fields: object, message: string],
+  ): void {
+    if (this.#logger === undefined) return;
+    const [now, previous] = [this.#clock.now(), this.#kinds.get(kind)];
+    if (previous !== undefined && now - previous.loggedAt < REPEAT_INTERVAL_MS) {
+      previous.omitted += 1;
+      return;
+    }
+    if (this.#kinds.size === KINDS_MAX) this.reset();
+    this.#kinds.set(kind, { loggedAt: now, omitted: 0 });
+    const [fields, message] = lineOf();
+    log(
+      this.#logger,
+      level,
+      fields,
+      previous?.omitted ? `${message} (similar lines omitted: ${previous.omitted})` : message,
+    );
+  }
+
+  /** Lets the next line of every kind through. */
+  reset(): void {
+    this.#kinds.clear();
   }
 }

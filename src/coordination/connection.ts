@@ -7,7 +7,7 @@ import {
   ReadFailed,
   ValueRefused,
 } from '../common/errors.ts';
-import type { PlainLogger } from '../common/plain-logger.ts';
+import { type PlainLogger, ThrottledLog } from '../common/plain-logger.ts';
 import { ForeignCursor } from '../common/subscriptions/cursor-errors.ts';
 import { ReaderTurns } from '../common/subscriptions/reader-turns.ts';
 import type {
@@ -73,6 +73,7 @@ export class Connection {
   readonly owner: string;
   /** Receives the problems that no call can throw. */
   readonly logger: PlainLogger | undefined;
+  readonly problems: ThrottledLog;
   /** The numbers that this coordinator has seen in answers. */
   readonly origins = new Origins();
   /**
@@ -123,6 +124,7 @@ export class Connection {
     logger?: PlainLogger,
   ) {
     this.logger = logger;
+    this.problems = new ThrottledLog(logger, clock);
     this.owner = owner;
     this.cluster = cluster;
     this.clock = clock;

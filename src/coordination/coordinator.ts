@@ -102,7 +102,8 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
     this.elections = new Elections(this.#connection, runner);
     this.jobs = new Jobs({
       connection: this.#connection,
-      locks: this.locks,
+      // A service counts the calls of `this.locks` as the application's.
+      locks: new Locks(this.#connection, runner),
       kv: this.kv,
       requests: new JobRequests(this.#connection),
       runners: this.#jobRunners,

@@ -180,6 +180,10 @@ export class LeaseKeeper {
     return counts.blockedMs;
   }
 
+  keepsAlive(lease: HeldLease): boolean {
+    return this.#groups.get(lease.ttlMs)?.leases.has(lease) ?? false;
+  }
+
   onEnded(lease: HeldLease): void {
     // A new cluster may have granted the same id since the lease ended.
     if (this.#held.get(lease.id) === lease) {
@@ -436,6 +440,8 @@ export class HeldLease implements Lease {
       connection.counts.leasesLost[reason] += 1;
       connection.counts.locksLost += this.#users;
     }
+    // A lease that is not kept alive is meant to expire.
+    const isUnexpected = reason !== 'revoked' && reason !== 'closed' && this.#keeper.keepsAlive(this);
     const cleanUp = (): void => {
       this.#timer.stop();
       this.#keeper.onEnded(this);
@@ -443,16 +449,28 @@ export class HeldLease implements Lease {
     if (connection.isClosed) cleanUp();
     else connection.pacer.run(cleanUp);
     if (this.#controller !== null) this.#abort(this.#loss);
+    if (isUnexpected) this.#logLoss(this.#loss);
   }
 
-  #abort({ reason, suspendedMs, blockedMs, cause }: Loss): void {
+  #abort(loss: Loss): void {
+    this.#controller?.abort(this.#errorOf(loss));
+  }
+
+  #logLoss(loss: Loss): void {
+    this.#keeper.connection.problems.write(`lease ${loss.reason}`, 'warn', () => {
+      const err = this.#errorOf(loss);
+      return [{ err }, `${err.message}. Its locks and keys end with it`];
+    });
+  }
+
+  #errorOf({ reason, suspendedMs, blockedMs, cause }: Loss): LeaseLost {
     const detail =
       suspendedMs >= CHECK_INTERVAL_MS
         ? `: since its last renewal, the machine was suspended or its wall clock was set forward by ${suspendedMs} ms`
         : blockedMs > 0
           ? `: since its last renewal, the event loop was blocked, or the process was paused, for at least ${blockedMs} ms`
           : '';
-    this.#controller?.abort(new LeaseLost(this.id, reason, cause, detail));
+    return new LeaseLost(this.id, reason, cause, detail);
   }
 
   countUser(change: 1 | -1): void {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import type { MessagePort } from 'node:worker_threads';
+import { isMainThread, type MessagePort } from 'node:worker_threads';
 import type { Logger } from 'pino';
 import { coordination } from '../coordination/index.ts';
 import type { AnyGroupOptions } from '../host/host-options.ts';
@@ -20,6 +20,7 @@ import { ServedClients } from '../transport/served-clients.ts';
 import { packErrors } from './errors.ts';
 import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
 import { groupsOf, tlsOf } from './module.ts';
+import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import { type MemberModule, type ServiceGroup, suppliedOptions } from './options.ts';
 import type { MemberPlatform, Port } from './platform.ts';
 import type { MemberSettings } from './settings.ts';
@@ -33,6 +34,7 @@ const nodePlatform: MemberPlatform = {
   fileStorage,
   sqlDatabase,
   transport: tcpTransport,
+  logProcessWarnings: isMainThread ? undefined : logProcessWarnings,
   subscribe(listener) {
     const onMessage = (message: unknown): void => listener(message as EventMessage);
     channels.event.subscribe(onMessage);
@@ -82,6 +84,7 @@ export class Member {
     );
     // Listeners on the nodes would miss the events of their opening.
     const unsubscribe = this.#platform.subscribe(this.#onEvent);
+    const stopLogging = this.#platform.logProcessWarnings?.(this.#logger({}));
     try {
       this.#post({ kind: 'opened', ...(await this.#open()) });
       await closeRequested;
@@ -90,6 +93,7 @@ export class Member {
     }
     await this.#host?.close();
     unsubscribe();
+    stopLogging?.();
     this.#post({ kind: 'closed' });
   }
 

@@ -5,6 +5,7 @@ import type { sqlDatabase } from '../sqlite/index.ts';
 import type { fileStorage } from '../storage/index.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import type { TlsOptions, Transport } from '../transport/index.ts';
+import type { logProcessWarnings } from './monitoring/process-warnings.ts';
 import type { MemberSettings } from './settings.ts';
 
 /** As much of a `MessagePort` as a service uses. */
@@ -24,6 +25,8 @@ export interface ServicePlatform {
   readonly processName: string;
   /** Returns a new pair of ports. The first stays on this thread, and the second goes to the member. */
   channel(): { readonly port1: Port; readonly port2: Port };
+  /** Absent in a simulation, which does not own the process. */
+  readonly logProcessWarnings?: typeof logProcessWarnings;
   /** Connects a client instance to the members, in place of TCP. */
   readonly dial?: Dial;
   /** Starts the member, in place of a worker thread. */
@@ -34,6 +37,8 @@ export interface ServicePlatform {
 export interface MemberPlatform {
   /** The clock and randomness of the host and its state machines. Default: the real ones. */
   readonly host?: { readonly clock: Clock; readonly random: Random };
+  /** Absent unless the member has a thread of its own. */
+  readonly logProcessWarnings?: typeof logProcessWarnings | undefined;
   readonly fileStorage: typeof fileStorage;
   readonly sqlDatabase: typeof sqlDatabase;
   transport(options: { readonly listen: string; readonly tls: (() => TlsOptions) | undefined }): Transport;

@@ -1,8 +1,8 @@
 import type { Client } from '../client/client.ts';
 import { type ClientSettings, clientSettings } from '../client/options.ts';
+import { log } from '../common/plain-logger.ts';
 import type { Anything } from '../common/requests/read-options.ts';
 import { messageOf } from '../platform/thrown-value.ts';
-import { Timer } from '../platform/timer.ts';
 import type { Opened } from './messages.ts';
 import { groupsOf, tlsOf } from './module.ts';
 import type { MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
@@ -19,26 +19,18 @@ interface ClientInstance {
   readonly logger: NonNullable<ServiceOptions['logger']>;
 }
 
-const CHECK_INTERVAL_MS = 5000;
-const WARNING_INTERVAL_MS = 60_000;
-
 /** The cluster as an instance with the role `client` reaches it: over the network, without a replica of its own. */
 export class RemoteMembers {
   readonly #platform: ServicePlatform;
   readonly #instance: ClientInstance;
   /** One function for all groups, so that their clients share a connection to each member. */
   readonly #tls: ReturnType<typeof tlsOf>;
-  readonly #timer: Timer;
   #clusterId: string | null = null;
-  /** Null unless the latest check has failed. */
-  #warnedAt: number | null = null;
-  #isClosed = false;
 
   constructor(platform: ServicePlatform, instance: ClientInstance) {
     this.#platform = platform;
     this.#instance = instance;
     this.#tls = tlsOf(instance.settings, instance.module);
-    this.#timer = new Timer(platform.clock);
   }
 
   async open(): Promise<Opened> {
@@ -74,48 +66,22 @@ export class RemoteMembers {
         return [`group ${group}: ${messageOf(error)}. ${adviceFor(error)}`];
       }
     });
-    return (await Promise.all(checks)).flat();
+    const problems = (await Promise.all(checks)).flat();
+    if (problems.length === 0) this.#logClusterChange();
+    return problems;
   }
 
-  /** Logs outages and changes of the cluster from now on, which no replica does for this instance. */
-  watch(): void {
-    this.#clusterId ??= this.#currentCluster;
-    this.#timer.start(CHECK_INTERVAL_MS, async () => {
-      const [problem] = await this.problems(CHECK_INTERVAL_MS);
-      if (this.#isClosed) return;
-      if (problem === undefined) this.#onReachable();
-      else this.#onProblem(problem);
-      this.watch();
-    });
-  }
+  async close(): Promise<void> {}
 
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#timer.stop();
-  }
-
-  get #currentCluster(): string | null {
-    return this.#instance.clients.get('default')?.clusterId ?? null;
-  }
-
-  #onProblem(problem: string): void {
-    const { logger, settings } = this.#instance;
-    const now = this.#platform.clock.now();
-    if (this.#warnedAt !== null && now - this.#warnedAt < WARNING_INTERVAL_MS) return;
-    this.#warnedAt = now;
-    logger.warn(`the client ${settings.id} cannot use the cluster: ${problem}`);
-  }
-
-  #onReachable(): void {
-    const { logger, settings } = this.#instance;
-    if (this.#clusterId !== null && this.#clusterId !== this.#currentCluster) {
-      logger.warn(
-        `the client ${settings.id} now uses cluster ${this.#currentCluster}, which has replaced ${this.#clusterId}, ` +
-          'for example in a restore. Its locks and leases have ended, and the data may be older',
-      );
-    } else if (this.#warnedAt !== null) logger.warn(`the client ${settings.id} can use the cluster again`);
-    this.#clusterId = this.#currentCluster;
-    this.#warnedAt = null;
+  #logClusterChange(): void {
+    const { clients, logger, settings } = this.#instance;
+    const [former, clusterId] = [this.#clusterId, clients.get('default')?.clusterId ?? null];
+    this.#clusterId = clusterId;
+    if (former === null || former === clusterId) return;
+    const message =
+      `the client ${settings.id} now uses cluster ${clusterId}, which has replaced ${former}, ` +
+      'for example in a restore. Its locks and leases have ended, and the data may be older';
+    log(logger, 'warn', { clusterId }, message);
   }
 }
 

@@ -1,9 +1,14 @@
 import { EventEmitter } from 'node:events';
 import { inspect } from 'node:util';
 import { MessageChannel } from 'node:worker_threads';
-import type { CoordinatorMetricsSource, MetricsSource } from '../adapters/metrics-source.ts';
+import type {
+  CoordinatorMetricsSource,
+  MetricsSource,
+  ServiceMetricsSource,
+} from '../adapters/metrics-source.ts';
 import { Client, stoppedBy } from '../client/client.ts';
 import { Closed, InvalidOptions } from '../common/errors.ts';
+import { log } from '../common/plain-logger.ts';
 import { Coordinator } from '../coordination/coordinator.ts';
 import type { RaftHostEvents, RaftNodeEvents } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -18,6 +23,9 @@ import { type MemberFailed, unpackErrors } from './errors.ts';
 import { MemberThread } from './member-thread.ts';
 import type { Answers, Opened } from './messages.ts';
 import { loadModule } from './module.ts';
+import { CallCounter } from './monitoring/call-counter.ts';
+import { HealthMonitor, type Observed } from './monitoring/health-monitor.ts';
+import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import type { MachineTypes, MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
 import type { ServicePlatform } from './platform.ts';
 import { assertTimersRun, realClock } from './real-time.ts';
@@ -103,6 +111,9 @@ export class Service<Value = unknown, Module = unknown>
   readonly #clock: Clock;
   readonly #member: MemberThread | RemoteMembers;
   readonly #clients = new Map<ServiceGroup, AnyClient>();
+  readonly #calls = new CallCounter();
+  readonly #monitor: HealthMonitor;
+  readonly #stopLogging: (() => void) | undefined;
   #sql: SqlClient | null = null;
   #opened: Opened | null = null;
   #deleteDirectory: (() => void) | null = null;
@@ -133,7 +144,7 @@ export class Service<Value = unknown, Module = unknown>
       if (options.waitUntilReady !== false) await service.#waitUntilReady();
       if (service.#closing !== null) throw new Closed();
       service.#isStarted = true;
-      if (service.#member instanceof RemoteMembers) service.#member.watch();
+      service.#monitor.start(options.waitUntilReady !== false);
       return service;
     } catch (error) {
       await service.close();
@@ -160,8 +171,11 @@ export class Service<Value = unknown, Module = unknown>
       settings.role === 'client'
         ? new RemoteMembers(platform, { settings, module, clients: this.#clients, logger: this.#logger })
         : this.#createMemberThread();
+    this.#monitor = new HealthMonitor(this.id, this.#clock, this.#logger, () => this.#observe());
+    this.#stopLogging = platform.logProcessWarnings?.(this.#logger);
     try {
       this.coordinator = new Coordinator(this.#connect('default'), {
+        logger: this.#logger,
         platform,
         ...options.coordinator,
         owner: options.coordinator?.owner ?? platform.processName,
@@ -177,6 +191,7 @@ export class Service<Value = unknown, Module = unknown>
       elections: this.elections,
       jobs: this.jobs,
     } = this.coordinator);
+    this.#calls.countCoordinator(this.coordinator);
   }
 
   /** The `HOST:PORT` at which the other members and the command line reach this member. It is empty for a client. */
@@ -220,7 +235,11 @@ export class Service<Value = unknown, Module = unknown>
   }
 
   /** The sources of all metrics. To export them, call `collectMetrics({ registry, ...cluster.metrics })`. */
-  get metrics(): { nodes(): Promise<MetricsSource[]>; readonly coordinators: CoordinatorMetricsSource[] } {
+  get metrics(): {
+    nodes(): Promise<MetricsSource[]>;
+    readonly coordinators: CoordinatorMetricsSource[];
+    readonly services: ServiceMetricsSource[];
+  } {
     const { id, coordinator } = this;
     const nodes = async (): Promise<MetricsSource[]> => {
       if (this.#member instanceof RemoteMembers) return [];
@@ -233,7 +252,15 @@ export class Service<Value = unknown, Module = unknown>
         metrics: () => running.get(group) ?? stopped,
       }));
     };
-    return { nodes, coordinators: [{ id, group: 'default', metrics: () => coordinator.metrics() }] };
+    const ofService: ServiceMetricsSource['metrics'] = () => ({
+      service_ready: Number(this.#monitor.isReady),
+      ...this.#calls.metrics(),
+    });
+    return {
+      nodes,
+      coordinators: [{ id, group: 'default', metrics: () => coordinator.metrics() }],
+      services: [{ id, group: '', metrics: ofService }],
+    };
   }
 
   /**
@@ -252,7 +279,7 @@ export class Service<Value = unknown, Module = unknown>
   #createMemberThread(): MemberThread {
     return new MemberThread(this.#platform, {
       onReport: (report) => {
-        if (report.kind === 'log') this.#logger[report.level](unpackErrors(report.fields), report.text);
+        if (report.kind === 'log') log(this.#logger, report.level, unpackErrors(report.fields), report.text);
         else
           this.emit('event', {
             group: report.group,
@@ -272,6 +299,7 @@ export class Service<Value = unknown, Module = unknown>
       process.prependListener(signal, this.#onSignal);
     if (settings.sql !== null)
       this.#sql = new SqlClient(this.#connect('sql'), { platform: this.#platform, ...options.sql?.client });
+    if (this.#sql !== null) this.#calls.countSql(this.#sql);
     if (options.temporary) this.#deleteDirectory = createTemporaryDirectory(settings.directory);
     this.#opened = await this.#member.open(settings, options);
     const { address, groups, hasCodecs } = this.#opened;
@@ -299,11 +327,19 @@ export class Service<Value = unknown, Module = unknown>
     }
   }
 
+  async #observe(): Promise<Observed> {
+    const [{ ok, reason }, answer] = await Promise.all([this.readiness(), this.#ask('metrics')]);
+    const running = new Map(answer);
+    const replicas = answer && [...this.#clients.keys()].map((group) => [group, running.get(group)] as const);
+    return { problem: ok ? null : reason, replicas, coordinator: this.coordinator.metrics() };
+  }
+
   #connect(group: ServiceGroup, codecs: object = {}): AnyClient {
     const { requestTimeoutMs, pendingRequestsMax } = this.#options.node ?? {};
     const options = { ...codecs, group, requestTimeoutMs, pendingRequestsMax };
     const client = new Client(this.#member.clientSettings(options, this.id));
     this.#clients.set(group, client);
+    if (group === 'machine') this.#calls.count(group, client, ['propose', 'read']);
     return client;
   }
 
@@ -351,6 +387,7 @@ export class Service<Value = unknown, Module = unknown>
   };
 
   async #close(): Promise<void> {
+    this.#monitor.stop();
     // The callbacks of locks and jobs may still use the other clients.
     await this.coordinator.close();
     await this.#closeMember();
@@ -360,6 +397,7 @@ export class Service<Value = unknown, Module = unknown>
     this.#sql?.close();
     await Promise.all([...this.#clients.values()].map((client) => client.close()));
     await this.#member.close();
+    this.#stopLogging?.();
     this.#deleteDirectory?.();
     for (const signal of SIGNALS) process.off(signal, this.#onSignal);
   }
@@ -370,6 +408,7 @@ const nodePlatform = (): ServicePlatform => ({
   random: nodeRandom(),
   variables: { ...process.env },
   processName: processName(),
+  logProcessWarnings,
   channel: () => new MessageChannel(),
 });
 

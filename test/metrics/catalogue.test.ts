@@ -3,11 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { type MetricDefinition, metricCatalogue } from '../../src/metrics/catalogue.ts';
 import { coordinatorMetricCatalogue } from '../../src/metrics/coordinator-metrics.ts';
 import { bucketBounds } from '../../src/metrics/histogram.ts';
+import { serviceMetricCatalogue } from '../../src/metrics/service-metrics.ts';
 
 const page = new URL('../../docs/reference/metrics.md', import.meta.url);
 const all: [string, MetricDefinition][] = Object.entries({
   ...metricCatalogue,
   ...coordinatorMetricCatalogue,
+  ...serviceMetricCatalogue,
 });
 
 describe('the metric catalogue', () => {
@@ -27,7 +29,7 @@ describe('the metric catalogue', () => {
   });
 
   it.each(all)('%s follows the Prometheus naming conventions', (name, { kind, unit, labels = [], help }) => {
-    expect(name).toMatch(/^(raft|storage|transport|coordination)(_[a-z]+)+$/);
+    expect(name).toMatch(/^(raft|storage|transport|coordination|service)(_[a-z]+)+$/);
     // This counter keeps its widely known name, which has no _total suffix.
     if (name !== 'raft_leader_changes') expect(name.endsWith('_total')).toBe(kind === 'counter');
     if (unit === 'seconds') expect(name).toMatch(/_seconds(_total)?$/);

@@ -7,6 +7,7 @@ import { connectionParameters } from '../../cli/operate/cluster/connection.ts';
 import { defineProgram } from '../../cli/program.ts';
 import { type MetricDefinition, metricCatalogue } from '../../src/metrics/catalogue.ts';
 import { coordinatorMetricCatalogue } from '../../src/metrics/coordinator-metrics.ts';
+import { serviceMetricCatalogue } from '../../src/metrics/service-metrics.ts';
 import { packageFolder } from '../../src/tooling/package.ts';
 
 const MARKER = '<!-- `npm run reference` generates the rest of this page. -->\n';
@@ -26,7 +27,7 @@ function withGeneratedEnd(path: string, lines: readonly string[]): [string, stri
 }
 
 function metricTable(): string[] {
-  const metrics = { ...metricCatalogue, ...coordinatorMetricCatalogue };
+  const metrics = { ...metricCatalogue, ...coordinatorMetricCatalogue, ...serviceMetricCatalogue };
   const rows = Object.entries<MetricDefinition>(metrics).map(([name, metric]) => {
     const { kind, labels, help, sometimes } = metric;
     const series = labels === undefined ? name : `${name}{${labels.join(',')}}`;

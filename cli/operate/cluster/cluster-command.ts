@@ -21,7 +21,16 @@ export interface ClusterContext {
 }
 
 /** Every other command counts as one that changes something, so a new command is guarded by default. */
-const READING_COMMANDS = ['status', 'check', 'member list', 'hosts list', 'kv get', 'kv watch', 'locks'];
+const READING_COMMANDS = [
+  'status',
+  'check',
+  'member list',
+  'hosts list',
+  'kv get',
+  'kv watch',
+  'locks',
+  'jobs',
+];
 
 /**
  * Runs a command for a running cluster. It resolves the connection settings, checks which cluster they lead to,

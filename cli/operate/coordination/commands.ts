@@ -127,3 +127,22 @@ then, only its token can stop it.
   kontiki locks --endpoints n1=10.0.0.1:7001
 ${connectionHelp}${exitCodes('the cluster refused, or there was nothing to release', OUTCOME_UNKNOWN)}`,
 } as const satisfies CommandDefinition;
+
+export const jobs = {
+  name: 'jobs',
+  description: 'List the scheduled jobs with their last outcome and next run, or run one now.',
+  usage: '[name] [options]',
+  parameters: {
+    '[name]': 'list only this job',
+    '--run': 'run the named job now, and wait for its outcome',
+    ...connectionParameters,
+  },
+  help: `
+With --run, one of the instances that have scheduled the job runs it, after
+any run that is in progress, and with the job's retries. The schedule is not
+affected. Ctrl-C and --timeout end the wait, but not the run.
+
+  kontiki jobs --endpoints n1=10.0.0.1:7001
+  kontiki jobs nightly-report --run
+${connectionHelp}${exitCodes('there is no such job, or the run failed', '  4    the run had not ended at the timeout')}`,
+} as const satisfies CommandDefinition;

@@ -21,7 +21,7 @@ export const jobsFeature: Feature = {
         'const claim = record.current ?? record.manual;',
         'record.current?.attempts > record.current?.failures',
       ],
-      'job skips occurrences': 'for (const { reason, from, to, count } of skips) {',
+      'job skips occurrences': 'this.#reporter.skipped(skip);',
     },
     'src/coordination/jobs/job-clock.js': {
       'job outvotes a wrong date': ['const isLeap = ', 'first.wall - readings.at(-1).wall > 1e9'],

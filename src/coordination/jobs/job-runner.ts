@@ -1,5 +1,4 @@
 import { Closed } from '../../common/errors.ts';
-import { log } from '../../common/plain-logger.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
@@ -12,7 +11,7 @@ import { runSteps } from '../machine/work.ts';
 import { type Condition, JOB_KEY_PREFIX, JOB_REQUEST_PREFIX, type Step } from '../protocol.ts';
 import { type ClockContext, JobClock, type JobProgress, READING_TTLS, type Verdict } from './job-clock.ts';
 import { callHandler, type JobHandler } from './job-handler.ts';
-import { JobProblem } from './job-problem.ts';
+import type { JobProblem } from './job-problem.ts';
 import {
   afterAttempt,
   type Claim,
@@ -20,11 +19,11 @@ import {
   type JobRecord,
   lastAttemptOf,
   manualTimeOf,
-  OCCURRENCES_MAX,
   parseRecord,
   type SkipPolicy,
   sortOut,
 } from './job-record.ts';
+import { dateOf, JobReporter } from './job-reporter.ts';
 import type { JobRequests } from './job-requests.ts';
 import { jobLockOf, type StatusSources } from './job-status.ts';
 import { isSameSpec, type Schedule, scheduleOf } from './schedule.ts';
@@ -76,6 +75,8 @@ const ERROR_LENGTH_MAX = 200;
  */
 export class JobRunner {
   readonly counts: JobCounts = { runs: 0, failures: 0, skips: 0 };
+  /** How late the next occurrence was when the record was last read. */
+  overdueMs = 0;
   readonly #context: JobContext;
   readonly #job: JobDefinition;
   readonly #key: string;
@@ -86,8 +87,7 @@ export class JobRunner {
   #woken = new AbortController();
   /** The monotonic time at which the running handler was called. */
   #runningSince: number | null = null;
-  /** The earliest occurrence that had not started when the record was last read. */
-  #nextRun = Number.POSITIVE_INFINITY;
+  readonly #reporter: JobReporter;
   #recordedSchedule: Schedule;
   /** Takes the place of a record that has been deleted, so that `kv.delete({})` loses no occurrence. */
   #lastRecord: JobRecord | null = null;
@@ -99,6 +99,7 @@ export class JobRunner {
   constructor(context: JobContext, job: JobDefinition) {
     this.#context = context;
     this.#job = job;
+    this.#reporter = new JobReporter(job, context.connection, this.counts);
     this.#key = JOB_KEY_PREFIX + job.name;
     this.#requestKey = JOB_REQUEST_PREFIX + job.name;
     this.#time = new JobClock(job.name, job.schedule, context.connection.clock, context);
@@ -111,10 +112,6 @@ export class JobRunner {
 
   get runningMs(): number {
     return this.#runningSince === null ? 0 : this.#context.connection.clock.now() - this.#runningSince;
-  }
-
-  get overdueMs(): number {
-    return Math.max(0, this.#context.connection.clock.wall() - this.#nextRun);
   }
 
   /** Resolves once the job has been stopped and its handler has returned. Never rejects. */
@@ -142,7 +139,7 @@ export class JobRunner {
         const isOutage = signal.aborted || isTransient(cause) || wasForeign(cause);
         if (!isOutage && refusal !== messageOf(cause)) {
           refusal = messageOf(cause);
-          this.#report('refused', `cannot run, and keeps trying: ${refusal}`, { cause });
+          this.#reporter.report('refused', `cannot run, and keeps trying: ${refusal}`, { cause });
         }
         await (isOutage ? connection.pause(signal) : sleep(connection.clock, ttlMs, signal));
       }
@@ -173,7 +170,7 @@ export class JobRunner {
     if (clock.now() - (this.#disagreesSince ?? clock.now()) > 4 * ttlMs) {
       this.#disagreesSince = Number.POSITIVE_INFINITY;
       const dates = `${dateOf(clock.wall())} here, but the job has reached ${dateOf(record?.through ?? 0)}`;
-      this.#report(
+      this.#reporter.report(
         'clock',
         `does not follow this instance's clock: it is ${dates}: check the date of every instance`,
       );
@@ -220,12 +217,12 @@ export class JobRunner {
     const own = this.#job.schedule.spec;
     let { record } = stored;
     if (stored.isLost)
-      this.#report(
+      this.#reporter.report(
         'record-lost',
         `continues from ${dateOf(record?.through ?? now)}: its key ${this.#key} was deleted or overwritten`,
       );
     if (record !== null && now < record.through)
-      this.#report(
+      this.#reporter.report(
         'clock',
         `goes back from ${dateOf(record.through)} to ${dateOf(now)}, because a date was wrong`,
       );
@@ -244,18 +241,7 @@ export class JobRunner {
     }
     // A skip is reported before it is recorded, so a crash in between repeats the report instead of losing it.
     const { waiting, skips } = await runSteps(clock, sortOut(record, stored.schedule, now, this.#job));
-    for (const { reason, from, to, count } of skips) {
-      const number = count === OCCURRENCES_MAX ? `at least ${count}` : count;
-      const which =
-        count === 1
-          ? `the occurrence of ${dateOf(from)}`
-          : `${number} occurrences from ${dateOf(from)} to ${dateOf(to)}`;
-      const why =
-        reason === 'missed'
-          ? 'too late to run (see the options catchUpMax and lateMaxMs)'
-          : 'due during a run (overlap)';
-      this.#skip(reason, `skips ${which}: ${why}`, from, to, count);
-    }
+    for (const skip of skips) this.#reporter.skipped(skip);
     // A new schedule starts now, so its earlier occurrences do not count as missed.
     return { ...record, schedule: isDeclared ? record.schedule : own, through: now, isConfirmed, waiting };
   }
@@ -264,7 +250,7 @@ export class JobRunner {
     const claim = record.current ?? record.manual;
     if (claim === undefined || claim.attempts - claim.failures < INTERRUPTIONS_MAX) return record;
     const why = `was interrupted ${INTERRUPTIONS_MAX} times`;
-    this.#skip('abandoned', `gives up ${describeRun(claim)}, which ${why}`, claim.scheduledFor);
+    this.#reporter.abandoned(claim, why);
     return afterAttempt(record, claim, this.#ending('interrupted', `the run ${why}`), false);
   }
 
@@ -284,21 +270,14 @@ export class JobRunner {
     const { connection, ttlMs } = this.#context;
     const { clock } = connection;
     const { handler, retriesMax, retryDelayMs, timeoutMs } = this.#job;
-    const { scheduledFor: at, attempts: attempt } = claim;
     if (lock.signal.aborted) return;
     // Skips are found only after the run, so a handler that never returns would stop the job without a word.
     const { after } = stored.schedule;
     const slowMs = Math.max(after(after(record.through)) - record.through, READING_TTLS * ttlMs);
-    const slow = clock.setTimer(Math.min(slowMs, 2 ** 40), () =>
-      this.#report('slow', `is still running ${describeRun(claim)}, which holds up later ones`),
-    );
+    const slow = clock.setTimer(Math.min(slowMs, 2 ** 40), () => this.#reporter.slow(claim));
     const stopListening = onAbort(this.#stopped.signal, () => clock.clearTimer(slow));
     const reportLoss = (): void => {
-      if (this.#stopped.signal.aborted) return;
-      const cause = lock.signal.reason;
-      const why = cause === undefined ? "the job's record has changed" : messageOf(cause);
-      const detail = `was interrupted in attempt ${attempt} at ${describeRun(claim)}: ${why}`;
-      this.#report('interrupted', detail, { cause, occurrences: span(at, at, 1) });
+      if (!this.#stopped.signal.aborted) this.#reporter.interrupted(claim, lock.signal.reason);
     };
     this.counts.runs += 1;
     this.#runningSince = clock.now();
@@ -309,8 +288,8 @@ export class JobRunner {
     stopListening();
     if (result === 'interrupted') return reportLoss();
     const isRetried = result !== 'succeeded' && claim.failures < retriesMax;
-    if (result === 'succeeded') this.#reportRecovery(record);
-    else this.#reportFailure(claim, cause, isRetried);
+    if (result === 'succeeded') this.#reporter.succeeded(lastAttemptOf(record)?.consecutiveFailures ?? 0);
+    else this.#reporter.failed(claim, cause, isRetried);
     // The outcome needs no lock: if the record is unchanged, no other instance has claimed the occurrence since.
     if ((await this.#write(afterAttempt(record, claim, ending, isRetried), stored, null)) === null)
       return reportLoss();
@@ -320,26 +299,6 @@ export class JobRunner {
         backoffMs({ fromMs: retryDelayMs, toMs: 64 * retryDelayMs }, claim.failures),
         lock.signal,
       );
-  }
-
-  #reportFailure(claim: Claim, cause: unknown, isRetried: boolean): void {
-    const at = claim.scheduledFor;
-    const failure = `${describeRun(claim)} in attempt ${claim.attempts}: ${messageOf(cause)}`;
-    this.counts.failures += 1;
-    if (isRetried)
-      this.#report('failed', `will retry after it failed ${failure}`, {
-        cause,
-        occurrences: span(at, at, 1),
-      });
-    else this.#skip('abandoned', `gives up after it failed ${failure}`, at, at, 1, { cause });
-  }
-
-  #reportRecovery(record: JobRecord): void {
-    const { logger } = this.#context.connection;
-    const { name: job, onError } = this.#job;
-    const failures = lastAttemptOf(record)?.consecutiveFailures ?? 0;
-    if (failures > 0 && logger !== undefined && onError === undefined)
-      log(logger, 'warn', { job, failures }, `job ${JSON.stringify(job)} has succeeded again`);
   }
 
   async #read(): Promise<Stored> {
@@ -356,7 +315,11 @@ export class JobRunner {
       found ?? (this.#lastRecord && { ...this.#lastRecord, manual: undefined, lastManual: undefined });
     const schedule = this.#scheduleOf(record);
     this.#lastRecord = record;
-    if (record !== null) this.#nextRun = record.waiting[0] ?? schedule.after(record.through);
+    if (record !== null)
+      this.overdueMs = Math.max(
+        0,
+        connection.clock.wall() - (record.waiting[0] ?? schedule.after(record.through)),
+      );
     const isLost = found === null && (record !== null || revision !== 0);
     const isBusy = request !== 0 || (record?.current ?? record?.manual ?? record?.waiting[0]) !== undefined;
     return { record, schedule, isLost, isBusy, revision, request, pin };
@@ -407,35 +370,6 @@ export class JobRunner {
       await this.#context.connection.pause();
     }
   }
-
-  #skip(
-    reason: JobProblem['reason'],
-    detail: string,
-    from: number,
-    to = from,
-    count = 1,
-    options = {},
-  ): void {
-    this.counts.skips += count;
-    this.#report(reason, detail, { ...options, occurrences: span(from, to, count) });
-  }
-
-  #report(
-    reason: JobProblem['reason'],
-    detail: string,
-    options?: ConstructorParameters<typeof JobProblem>[3],
-  ): void {
-    const problem = new JobProblem(this.#job.name, reason, detail, options);
-    const { logger } = this.#context.connection;
-    const warn = (message: string, err: unknown): void => {
-      if (logger === undefined) process.emitWarning(message, { type: 'KontikiWarning', code: problem.code });
-      else log(logger, reason === 'abandoned' ? 'error' : 'warn', { job: problem.job, reason, err }, message);
-    };
-    const { onError = () => warn(problem.message, problem.cause) } = this.#job;
-    (async () => onError(problem))().catch((error) =>
-      warn(`${problem.message}; onError threw: ${messageOf(error)}`, error),
-    );
-  }
 }
 
 function hasWork(
@@ -446,12 +380,3 @@ function hasWork(
   const { through } = record;
   return now < through || schedule.after(through) <= now || isConfirmed !== record.isConfirmed || !isDeclared;
 }
-
-const dateOf = (time: number): string => new Date(time).toISOString();
-const describeRun = ({ request, scheduledFor }: Claim): string =>
-  `the ${request === undefined ? 'occurrence' : 'manual run'} of ${dateOf(scheduledFor)}`;
-const span = (from: number, to: number, count: number): JobProblem['occurrences'] => ({
-  from: new Date(from),
-  to: new Date(to),
-  count,
-});

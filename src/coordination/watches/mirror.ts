@@ -4,6 +4,7 @@ import type { Cursor, RequestOptions, Subscription } from '../../index.ts';
 import { Stopwatch } from '../../platform/clock-watch.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { Slices } from '../../platform/slices.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
 import { sleep, Timer } from '../../platform/timer.ts';
 import { type Connection, RETRY_MS, unpinned } from '../connection.ts';
 import { sortKey } from '../key-order.ts';
@@ -216,6 +217,10 @@ class MirroredKeys<Value> implements Mirror<Value> {
         // The watch itself waits through outages.
         const mayPass = error instanceof Compacted || error instanceof ForeignCursor;
         if (error instanceof Closed || (this.revision === 0 && !mayPass)) throw error;
+        connection.problems.write(`mirror ${mayPass}`, 'warn', () => [
+          { err: error },
+          `the mirror of ${JSON.stringify(this.#prefix)} has failed, and loads its keys again: ${messageOf(error)}`,
+        ]);
       } finally {
         this.#subscription = null;
       }

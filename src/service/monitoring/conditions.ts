@@ -1,0 +1,84 @@
+/** The bad states of an instance that are worth a warning if they last. */
+
+import type { Metrics } from '../../metrics/catalogue.ts';
+import type { CoordinatorMetrics } from '../../metrics/coordinator-metrics.ts';
+
+export interface Condition {
+  /** The warning, which may change while the condition lasts. */
+  readonly text: string;
+  /** The line for its end, which also identifies the condition. */
+  readonly ended: string;
+  /** How long it must last before the first warning. By default, two checks in a row must find it. */
+  readonly graceMs?: number;
+}
+
+/** A member that is only restarting is back within this time. */
+const PEER_GRACE_MS = 20_000;
+/** A migration waits for the last member of a rolling deploy. */
+const MIGRATION_GRACE_MS = 5 * 60_000;
+const SILENCE_MAX_SECONDS = 10;
+const OVERDUE_MAX_SECONDS = 60;
+const STALENESS_MAX_SECONDS = 30;
+
+/** @param metrics - Undefined if the member has no running replica of the group. */
+export function* replicaConditions(group: string, metrics: Metrics | undefined): Generator<Condition> {
+  if (metrics === undefined || metrics.raft_running === 0) {
+    yield {
+      text: `the replica of group ${group} is not running: see the earlier lines of this log, and \`kontiki status\``,
+      ended: `the replica of group ${group} is running again`,
+    };
+    return;
+  }
+  if (metrics.storage_nearly_full === 1)
+    yield {
+      text: 'the disk is nearly full, so this member accepts no writes: free some space',
+      ended: 'the disk has space again',
+    };
+  if (metrics.raft_short_of_memory === 1)
+    yield {
+      text: 'puts are refused, because a member is short of memory: delete keys, or enlarge its heap',
+      ended: 'the members have enough memory for puts again',
+    };
+  if (
+    metrics.raft_consistency_verdict.some(({ labels, value }) => labels.verdict === 'diverged' && value === 1)
+  )
+    yield {
+      text: `the replicas of group ${group} have diverged: run \`kontiki check --group ${group}\``,
+      ended: `the replicas of group ${group} are no longer known to differ`,
+    };
+  if (group === 'sql' && metrics.raft_state_machine_version < metrics.raft_state_machine_version_max)
+    yield {
+      text: 'a migration of this member is not applied, because it fails or another member lacks it: run `kontiki status`',
+      ended: 'the migrations of this member are applied',
+      graceMs: MIGRATION_GRACE_MS,
+    };
+  for (const peer of silentPeers(metrics))
+    yield {
+      text: `member ${peer} does not answer the leader of group ${group}, so the cluster tolerates fewer failures: restart or replace it`,
+      ended: `member ${peer} answers again or was removed, or this member no longer leads`,
+      graceMs: PEER_GRACE_MS,
+    };
+}
+
+export function* coordinatorConditions(metrics: CoordinatorMetrics): Generator<Condition> {
+  for (const { labels, value } of metrics.coordination_job_overdue_seconds) {
+    const job = `job ${JSON.stringify(labels.name)}`;
+    if (value > OVERDUE_MAX_SECONDS)
+      yield {
+        text: `${job} is ${Math.round(value)} s overdue: look for a run that hangs with \`kontiki jobs\`, and check the date of every instance`,
+        ended: `${job} is no longer overdue`,
+      };
+  }
+  const staleSeconds = metrics.coordination_mirror_stale_seconds ?? 0;
+  if (staleSeconds > STALENESS_MAX_SECONDS)
+    yield {
+      text: `a mirror may lack the writes of the last ${Math.round(staleSeconds)} s`,
+      ended: 'the open mirrors are current again',
+    };
+}
+
+/** A peer that has never answered this leader has no contact age. */
+function silentPeers({ raft_peer_match_lag: peers, raft_peer_contact_age_seconds: ages }: Metrics): string[] {
+  const heard = ages.filter(({ value }) => value <= SILENCE_MAX_SECONDS).map(({ labels }) => labels.peer);
+  return peers.map(({ labels }) => labels.peer).filter((peer) => !heard.includes(peer));
+}
