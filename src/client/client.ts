@@ -3,6 +3,7 @@ import { pendingFlushes } from '../common/requests/joined-calls.ts';
 import { PRIORITY_RESERVE, type PriorityOptions, validatePriority } from '../common/requests/priority.ts';
 import {
   type Anything,
+  knownToBeLong,
   type ReadOptions,
   validateConsistencyName,
   validateMaxStaleness,
@@ -12,6 +13,7 @@ import type { SubscribeOptions, Subscription } from '../common/subscriptions/sub
 import type { ClusterId, NodeId } from '../raft/identity.ts';
 import type { CallLimits } from './client-call.ts';
 import type { PinOptions } from './cluster-identity.ts';
+import type { ClusterView } from './cluster-view.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { ManagedSession } from './managed-session.ts';
 import { type ClientOptions, type ClientSettings, type ConnectOptions, clientSettings } from './options.ts';
@@ -62,6 +64,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     const onEnded = this.#onEnded;
     this.#settings = settings;
     this.#dispatcher = dispatcher;
+    progressOf.set(this, dispatcher.cluster.progress);
     this.#session = new ManagedSession(dispatcher, codecs.result, timeoutMs, onEnded);
     this.#subscriptions = new RemoteSubscriptions(dispatcher);
     this.#readContext = {
@@ -135,6 +138,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
         query: codecs.query.encode(query),
       } as const;
       const call = new ReadCall(this.#readContext, request, limits);
+      call.isDeclaredLong = knownToBeLong in options;
       this.#pendingCalls += 1;
       this.#dispatcher.dispatch(call);
       return call.promise;
@@ -226,3 +230,6 @@ const readNotStarted: GiveUp = (_isSent, why, interruption) =>
 
 /** The error of the replica whose failure made a service close this client. */
 export const stoppedBy = new WeakMap<object, unknown>();
+
+/** The highest index that each client has seen. A service shares it with the reads that bypass the client. */
+export const progressOf = new WeakMap<object, ClusterView['progress']>();

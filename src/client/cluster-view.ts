@@ -45,6 +45,7 @@ export class ClusterView {
       this.#onTopologyUpdate();
     },
   };
+  readonly progress: Pick<LinkOwner, 'seenIndex'> = this.#linkOwner;
   #identity: ClusterIdentity | null = null;
   #generation = 0;
   #obstacle: Obstacle | null = null;

@@ -21,8 +21,8 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
   /** The connection and the request id of the latest attempt. */
   #link: ReplicaLink | null = null;
   #id = 0;
-  /** Whether a replica has answered that the query may be long. */
-  #isDeclaredLong = false;
+  /** Whether the caller or a replica has said that the query may be long. */
+  isDeclaredLong = false;
   isLong = false;
 
   constructor(context: ReadCallContext<Answer>, clientRequest: ClientRequest, limits: CallLimits) {
@@ -42,7 +42,7 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
   adaptTo(link: ReplicaLink, request: ClientRequest): ClientRequest {
     this.isLong = false;
     if (request.kind !== 'read' || link.notice.longQueries === 'none') return request;
-    this.isLong = (this.#isDeclaredLong || link.notice.longQueries === 'all') && link.hasJustAnswered;
+    this.isLong = (this.isDeclaredLong || link.notice.longQueries === 'all') && link.hasJustAnswered;
     return this.isLong ? request : { ...request, kind: 'short-read' };
   }
 
@@ -74,7 +74,7 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
 
   protected onDelivered(outcome: DeliveredOutcome): void {
     if (outcome.kind === 'long') {
-      this.#isDeclaredLong = true;
+      this.isDeclaredLong = true;
       this.#context.dispatcher.dispatchAfterWait(this);
     } else this.request.succeed(this.#context.answerOf(outcome));
   }

@@ -1,9 +1,15 @@
+import { acceptDirect } from './node-direct.ts';
+import { Socket } from 'node:net';
 import { Worker } from 'node:worker_threads';
+import { encodeMessage, MessageReader } from './message-stream.ts';
 import type { Parent } from './processes.ts';
 
-/** The descriptor of the pipe between a child's watchdog and its parent. */
-export const LIFELINE_FD = 4;
-/** The characters that a watchdog writes to that pipe. */
+/**
+ * The descriptors of a child's pipes. Messages have one for each direction, because a failed write to a dead child
+ * would otherwise discard its last replies. The lifeline belongs to the watchdog.
+ */
+export const PIPES = { toChild: 3, toParent: 4, lifeline: 5 } as const;
+/** The characters that a watchdog writes to the lifeline. */
 export const LIFELINE_MARKS = { busy: '.', timeMs: 't', memoryBytes: 'm' } as const;
 
 const INT32_MAX = 2 ** 31 - 1;
@@ -15,7 +21,7 @@ const INT32_MAX = 2 ** 31 - 1;
  */
 const WATCHDOG = `
   const shared = require('node:worker_threads').workerData;
-  const lifeline = new (require('node:net').Socket)({ fd: ${LIFELINE_FD}, readable: true, writable: true });
+  const lifeline = new (require('node:net').Socket)({ fd: ${PIPES.lifeline}, readable: true, writable: true });
   const die = () => process.kill(process.pid, 'SIGKILL');
   lifeline.on('error', die).on('end', die).resume();
   let usedUs = 0;
@@ -47,10 +53,15 @@ export function nodeParent(): Parent {
   const shared = new Int32Array(new SharedArrayBuffer(12));
   new Worker(WATCHDOG, { eval: true, workerData: shared, env: {}, execArgv: [] }).unref();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
-  process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
+  const die = (): void => void process.kill(process.pid, 'SIGKILL');
+  const input = new Socket({ fd: PIPES.toChild, readable: true, writable: false })
+    .on('error', die)
+    .on('end', die);
+  const output = new Socket({ fd: PIPES.toParent, readable: false, writable: true }).on('error', die);
   return {
-    send: (message) => new Promise((resolve) => process.send?.(message, () => resolve())),
-    listen: (listener) => void process.on('message', listener as (message: unknown) => void),
+    send: (message) => new Promise((resolve) => output.write(encodeMessage(message), () => resolve())),
+    listen: (listener) => void input.on('data', new MessageReader(listener).push),
+    acceptDirect,
     limited({ timeMs, memoryBytes }, work) {
       shared[1] = Math.min(timeMs, INT32_MAX);
       shared[2] = Math.min(memoryBytes / 1024, INT32_MAX);

@@ -1,15 +1,20 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { LIFELINE_FD, LIFELINE_MARKS } from './node-parent.ts';
+import type { Duplex } from 'node:stream';
+import { encodeMessage, MessageReader } from './message-stream.ts';
+import { LIFELINE_MARKS, PIPES } from './node-parent.ts';
 import type { Child, ChildExit, ChildOwner, Program, Spawn } from './processes.ts';
 import { messageOf } from './thrown-value.ts';
 
 /** The scripts of the modules that can be forked. It exists only in the copy of Kontiki that `src/service` embeds. */
 declare const EMBEDDED_MODULES: Readonly<Record<string, string>> | undefined;
 const embedded = typeof EMBEDDED_MODULES === 'undefined' ? null : EMBEDDED_MODULES;
-const RUN_SENT_SCRIPT =
-  "process.once('message', (script) => new Function('require', 'exports', script)(require, {}))";
+/**
+ * A child gets none of its parent's flags, which could make it open the same inspector port, or run the parent's script
+ * again. It keeps few objects, but under load V8 would grow its young generation to as much as 128 MiB.
+ */
+const CHILD_FLAGS = ['--no-warnings', '--max-semi-space-size=2'];
 
 /** Loads a module as a program in the working directory would, or else as Kontiki would. */
 export function requireModule(specifier: string): unknown {
@@ -63,32 +68,31 @@ function startProcess(
     hasExited = true;
     owner.onExit({ cause, exceeded });
   };
-  // A process without descriptors has no `send`. A failed write needs no report, because the exit follows.
-  const send = (message: object | string): void => void child?.send?.(message, () => {});
+  // A process that has found no free descriptors has no pipes.
+  const pipe = (descriptor: number): Duplex | undefined => child?.stdio?.[descriptor] as Duplex | undefined;
+  const send = (message: readonly unknown[]): void => void pipe(PIPES.toChild)?.write(encodeMessage(message));
   try {
     const script = embedded?.[module];
     const program =
-      script === undefined ? [join(packageRoot(), module)] : ['--eval', RUN_SENT_SCRIPT, module];
-    // The parent's flags could make the child open the same inspector port, or run the parent's script again.
-    child = spawn(process.execPath, ['--no-warnings', ...program], {
-      serialization: 'advanced',
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc', 'overlapped'],
+      script === undefined ? [join(packageRoot(), module)] : ['--input-type=commonjs', '-', module];
+    const input = script === undefined ? 'ignore' : 'pipe';
+    child = spawn(process.execPath, [...CHILD_FLAGS, ...program], {
+      stdio: [input, 'ignore', 'inherit', 'overlapped', 'overlapped', 'overlapped'],
       env: { ...variables, [process.platform === 'win32' ? 'TMP' : 'SQLITE_TMPDIR']: directory },
       windowsHide: true,
     });
     child.on('error', (error) => child?.pid === undefined && onExit(error.message));
     child.on('close', (code, signal) => onExit(signal ?? `exit code ${code}`));
-    // Others use the channel too: under `node --watch`, Node reports each module that the process loads.
-    child.on('message', (message) => Array.isArray(message) && owner.onMessage(message as never));
-    child.stdio?.[LIFELINE_FD]
-      ?.on('error', () => {})
-      .on('data', (marks: Buffer) => {
-        exceeded ??= (['timeMs', 'memoryBytes'] as const).find((limit) =>
-          marks.includes(LIFELINE_MARKS[limit]),
-        );
-        owner.onBusy?.();
-      });
-    if (script !== undefined) send(script);
+    // A broken pipe needs no report, because the exit follows.
+    for (const each of child.stdio ?? []) each?.on('error', () => {});
+    pipe(PIPES.toParent)?.on('data', new MessageReader((message) => owner.onMessage(message)).push);
+    pipe(PIPES.lifeline)?.on('data', (marks: Buffer) => {
+      exceeded ??= (['timeMs', 'memoryBytes'] as const).find((limit) =>
+        marks.includes(LIFELINE_MARKS[limit]),
+      );
+      owner.onBusy?.();
+    });
+    child.stdin?.end(`((exports) => {${script}\n})({})`);
   } catch (error) {
     setImmediate(onExit, messageOf(error));
   }

@@ -41,8 +41,24 @@ export interface Parent {
   /** Resolves once the message arrives even if this process then blocks or dies. */
   send(message: readonly unknown[]): Promise<void>;
   listen(listener: (message: never) => void): void;
+  /**
+   * Lets another thread of the parent connect to this process, in place of any earlier one, and replies to each of its
+   * messages. Resolves with the secret address for `DialChild`, or with null if the system cannot provide one.
+   */
+  acceptDirect(reply: (message: never) => readonly unknown[]): Promise<string | null>;
   /** Runs synchronous work, and kills this process if the work exceeds a limit. */
   limited<T>(limits: WorkLimits, work: () => T): T;
+}
+
+/** Connects directly to a child process of another thread. It never throws: a failure is reported as a close. */
+export type DialChild = (
+  address: string,
+  owner: { onMessage(message: never): void; onClosed(): void },
+) => DirectConnection;
+
+export interface DirectConnection {
+  send(message: readonly unknown[]): void;
+  close(): void;
 }
 
 /** Runs a program on the caller's thread. Its messages may hold functions, but nothing can interrupt it. */
@@ -54,6 +70,7 @@ export function spawnInThread(serve: (parent: Parent) => void): Spawn {
       listen: (given) => {
         listener = given;
       },
+      acceptDirect: async () => null,
       limited: (_limits, work) => work(),
     });
     return {

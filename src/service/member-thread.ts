@@ -29,6 +29,8 @@ export interface MemberOwner {
 
 /** A host needs at most 10 s to close its nodes, and as long again for its storage. */
 const CLOSE_WITHIN_MS = 25_000;
+/** Under load, V8 would grow it to as much as 192 MiB, which is more than the rest of a member takes. */
+const YOUNG_GENERATION_MB = 24;
 const MODULE_FAILED = 'module-failed';
 
 /**
@@ -151,7 +153,8 @@ export class MemberThread {
     if (hasEnded) await terminated;
   }
 
-  #startWorker(workerData: object, resourceLimits: ServiceOptions['resourceLimits']): void {
+  #startWorker(workerData: object, limits: ServiceOptions['resourceLimits']): void {
+    const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB, ...limits };
     try {
       const transferList = [this.#ports.port2 as MessagePort];
       this.#worker = new Worker(WORKER_SCRIPT, { eval: true, workerData, transferList, resourceLimits });

@@ -131,7 +131,7 @@ export interface ServiceOptions {
   readonly onGroupFailure?: 'stop' | 'isolate' | undefined;
   /** Where the replicas run. Default: `worker`. */
   readonly thread?: 'worker' | 'main' | undefined;
-  /** The limits of the worker's heap. Default: Node's. */
+  /** The limits of the worker's heap. Default: Node's, but with a `maxYoungGenerationSizeMb` of 24. */
   readonly resourceLimits?: ResourceLimits | undefined;
   /** A pino logger, such as Fastify's. Default: lines of text on stderr, from the level in `KONTIKI_LOG_LEVEL` or `warn`. */
   readonly logger?: Pick<Logger, 'info' | 'warn' | 'error'> | undefined;

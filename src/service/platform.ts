@@ -1,5 +1,6 @@
 import type { EventMessage } from '../node/base/channels.ts';
 import type { Clock } from '../platform/clock.ts';
+import type { DialChild } from '../platform/processes.ts';
 import type { Random } from '../platform/random.ts';
 import type { sqlDatabase } from '../sqlite/index.ts';
 import type { fileStorage } from '../storage/index.ts';
@@ -29,6 +30,8 @@ export interface ServicePlatform {
   readonly logProcessWarnings?: typeof logProcessWarnings;
   /** Connects a client instance to the members, in place of TCP. */
   readonly dial?: Dial;
+  /** Connects to a query process of the member. */
+  readonly dialChild?: DialChild;
   /** Starts the member, in place of a worker thread. */
   readonly startMember?: (port: Port, settings: MemberSettings) => void;
 }

@@ -6,19 +6,21 @@ import type {
   MetricsSource,
   ServiceMetricsSource,
 } from '../adapters/metrics-source.ts';
-import { Client, stoppedBy } from '../client/client.ts';
+import { Client, progressOf, stoppedBy } from '../client/client.ts';
 import { Closed, InvalidOptions } from '../common/errors.ts';
 import { log } from '../common/plain-logger.ts';
 import { Coordinator } from '../coordination/coordinator.ts';
 import type { RaftHostEvents, RaftNodeEvents } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
+import { dialChild } from '../platform/node-direct.ts';
 import { processName } from '../platform/node-machine.ts';
 import { nodeRandom } from '../platform/node-random.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { sleep } from '../platform/timer.ts';
 import { SqlClient } from '../sqlite/database/client/client.ts';
+import { directAccess } from '../sqlite/database/client/direct-reads.ts';
 import { type MemberFailed, unpackErrors } from './errors.ts';
 import { MemberThread } from './member-thread.ts';
 import type { Answers, Opened } from './messages.ts';
@@ -338,6 +340,9 @@ export class Service<Value = unknown, Module = unknown>
     const { requestTimeoutMs, pendingRequestsMax } = this.#options.node ?? {};
     const options = { ...codecs, group, requestTimeoutMs, pendingRequestsMax };
     const client = new Client(this.#member.clientSettings(options, this.id));
+    const [dial, progress] = [this.#platform.dialChild, progressOf.get(client)];
+    if (group === 'sql' && this.#member instanceof MemberThread && dial && progress)
+      directAccess.set(client, { dial, progress });
     this.#clients.set(group, client);
     if (group === 'machine') this.#calls.count(group, client, ['propose', 'read']);
     return client;
@@ -410,6 +415,7 @@ const nodePlatform = (): ServicePlatform => ({
   processName: processName(),
   logProcessWarnings,
   channel: () => new MessageChannel(),
+  dialChild,
 });
 
 const healthOf = (problem: string | null): Health =>

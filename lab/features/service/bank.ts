@@ -11,12 +11,14 @@ const SET = 'UPDATE accounts SET balance = ? WHERE id = ?';
 /** The errors of SQL that faults, a shutdown and an empty account explain. */
 const EXPECTED = /^(SQLITE_(BUSY|BUSY_SNAPSHOT|CONSTRAINT_CHECK|INTERRUPT)|(TRANSACTION|CLIENT)_CLOSED)$/;
 
+const POLL_ROUNDS = 12;
 const WEIGHTS: Readonly<Record<BankCall['kind'], number>> = {
   execute: 4,
   batch: 4,
   transaction: 10,
   rollback: 2,
   query: 4,
+  'local query': 2,
   vacuum: 1,
 };
 const KINDS = Object.entries(WEIGHTS).flatMap(([kind, weight]) =>
@@ -31,6 +33,7 @@ export class Bank {
   readonly calls: BankCall[] = [];
   readonly #random: SimulatedRandom;
   readonly #wall: () => number;
+  readonly #clientFloors = new WeakMap<SqlClient, number>();
   #floor = 0;
 
   constructor(random: SimulatedRandom, wall: () => number) {
@@ -41,8 +44,19 @@ export class Bank {
   /** Plain writes come in bursts, so that they can share a command. */
   async callAtRandom(db: SqlClient, think: Think): Promise<void> {
     const kind = pick(this.#random, KINDS);
+    if (kind.endsWith('query') && this.#random.chance(500)) return this.#poll(db, kind, think);
     const length = kind === 'execute' ? this.#random.integer(1, 5) : 1;
     await Promise.all(Array.from({ length }, () => this.call(db, kind, think)));
+  }
+
+  /** Queries in quick succession around a write, because only such queries are grouped or bypass the replica's thread. */
+  async #poll(db: SqlClient, kind: BankCall['kind'], think: Think): Promise<void> {
+    for (let round = 0; round < POLL_ROUNDS; round += 1) {
+      const next = this.#random.chance(150) ? 'execute' : kind;
+      const length = next === kind ? this.#random.integer(1, 5) : 1;
+      const calls = await Promise.all(Array.from({ length }, () => this.call(db, next, think)));
+      if (calls.some(({ outcome }) => outcome !== 'ok')) return;
+    }
   }
 
   /** Makes one call. It never settles if its process is killed, and its outcome then stays unknown. */
@@ -51,7 +65,7 @@ export class Bank {
       name: `call${this.calls.length}`,
       kind,
       beganMs: this.#wall(),
-      floor: this.#floor,
+      floor: kind === 'local query' ? (this.#clientFloors.get(db) ?? 0) : this.#floor,
       outcome: 'unknown',
     };
     this.calls.push(call);
@@ -59,7 +73,9 @@ export class Bank {
       await this.#run(db, call, think);
       call.outcome = 'ok';
       call.endedMs = this.#wall();
-      if (kind !== 'rollback') this.#floor = Math.max(this.#floor, Number(call.returned?.[0] ?? 0));
+      const position = Number((kind === 'rollback' ? call.seen : (call.returned ?? call.seen))?.[0] ?? 0);
+      this.#floor = Math.max(this.#floor, position);
+      this.#clientFloors.set(db, Math.max(this.#clientFloors.get(db) ?? 0, position));
     } catch (error) {
       const { outcomeKnown, name, reason = '', code, extendedCode = code } = Object(error);
       if (outcomeKnown === undefined && !EXPECTED.test(extendedCode)) throw error;
@@ -89,6 +105,8 @@ export class Bank {
     const transfer = { source, amount, target: (source + random.integer(1, 3)) % 3 };
     if (call.kind === 'vacuum') await db.execute('VACUUM');
     else if (call.kind === 'query') call.seen = stateOf(await db.execute(STATE));
+    else if (call.kind === 'local query')
+      call.seen = stateOf(await db.execute({ sql: STATE, consistency: 'local' }));
     else if (call.kind === 'execute') call.returned = firstRowOf(await db.execute(recordOf(call, transfer)));
     else if (call.kind === 'batch') await this.#batch(db, call, transfer);
     else {

@@ -3,10 +3,10 @@ import { BALANCES } from './schema.ts';
 
 export interface BankCall {
   readonly name: string;
-  readonly kind: 'execute' | 'batch' | 'transaction' | 'rollback' | 'query' | 'vacuum';
+  readonly kind: 'execute' | 'batch' | 'transaction' | 'rollback' | 'query' | 'local query' | 'vacuum';
   /** The true date at which the call began. */
   readonly beganMs: number;
-  /** The highest position that had been acknowledged when the call began. */
+  /** The highest position that had been acknowledged or read when the call began: for a local query, by its own client. */
   readonly floor: number;
   /** `ok`, `unknown`, or the error of a call that has certainly written nothing. */
   outcome: string;
@@ -114,6 +114,6 @@ function checkRead({ seen, floor }: BankCall, existed: (state: readonly number[]
   if (seen === undefined) return null;
   if (!existed(seen)) return 'read balances that never existed';
   return (seen[0] as number) < floor
-    ? `missed position ${floor}, which was acknowledged before it began`
+    ? `missed position ${floor}, which was acknowledged or read before it began`
     : null;
 }

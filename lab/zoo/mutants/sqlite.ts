@@ -78,8 +78,35 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
       'A query does not wait until the writer has committed the entries that the replica has applied.',
     source: 'Raft dissertation, section 6.4',
     testOnly: true,
-    file: 'src/sqlite/database/queries.js',
+    file: 'src/sqlite/database/queries/queries.js',
     edits: [{ find: 'await state.stream.whenVisible();', plant: '' }],
+  },
+  {
+    name: 'sql-group-skips-its-barrier',
+    description: 'A group of linearizable queries is answered without a read index.',
+    source: 'Raft dissertation, section 6.4',
+    testOnly: true,
+    file: 'src/sqlite/database/client/read-groups.js',
+    edits: [
+      { find: 'this.#send(statements, consistency, true)', plant: "this.#send(statements, 'local', false)" },
+    ],
+  },
+  {
+    name: 'sql-linearizable-read-goes-direct',
+    description: 'A linearizable query goes straight to a query process, as a local one may.',
+    source: 'Raft dissertation, section 6.4',
+    testOnly: true,
+    file: 'src/sqlite/database/client/read-groups.js',
+    edits: [{ find: "areQuick && consistency === 'local'", plant: 'areQuick' }],
+  },
+  {
+    name: 'sql-direct-read-skips-its-barrier',
+    description:
+      "A query process answers a direct read before the writer has committed the client's own write.",
+    source: 'Raft dissertation, section 6.4.1',
+    testOnly: true,
+    file: 'src/sqlite/database/queries/answer-queries.js',
+    edits: [{ find: 'index < indexMin', plant: 'false' }],
   },
   {
     name: 'sql-refused-write-is-acknowledged',

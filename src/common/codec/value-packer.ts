@@ -99,7 +99,8 @@ export class ValuePacker {
     const isSigned = BigInt.asIntN(64, value) === value;
     if (isSigned || BigInt.asUintN(64, value) === value) {
       this.#writer.uint8(isSigned ? 0xd3 : 0xcf);
-      this.#writer.bytes(twosComplement(value, 1));
+      wordBytes.writeBigUInt64BE(BigInt.asUintN(64, value));
+      this.#writer.bytes(wordBytes);
       return;
     }
     let words = Math.ceil((value < 0 ? -value : value).toString(16).length / 16);
@@ -351,6 +352,9 @@ function bytesOf(value: ArrayBufferView | ArrayBuffer): Uint8Array {
     ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
     : new Uint8Array(value);
 }
+
+/** Every integer in an SQL result is a bigint, so those of one word are encoded without an allocation. */
+const wordBytes = Buffer.alloc(8);
 
 function twosComplement(value: bigint, words: number): Buffer {
   const digits = BigInt.asUintN(64 * words, value).toString(16);

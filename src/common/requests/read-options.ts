@@ -31,6 +31,9 @@ export interface ReadOptions extends RequestOptions {
   readonly maxStalenessMs?: number | undefined;
 }
 
+/** An option of a client's `read`, which is not public. It saves the round trip in which a replica says that a query is long. */
+export const knownToBeLong: unique symbol = Symbol.for('kontiki.knownToBeLong');
+
 /** Validates a consistency level. Lease reads are allowed only if a bound on clock drift is configured. */
 export function validateReadConsistency(consistency: unknown, { clockDriftMaxRatio }: RaftOptions): string[] {
   const problems = validateConsistencyName(consistency);

@@ -44,7 +44,9 @@ export interface TransactionStep {
 
 export type Query =
   | TransactionStep
+  | { readonly kind: 'direct' }
   | { readonly kind: 'wait'; readonly ticket: Ticket }
+  | { readonly kind: 'each'; readonly statements: readonly WireStatement[] }
   | { readonly kind: 'read'; readonly ticket: Ticket | null; readonly statements: readonly WireStatement[] };
 
 /** Returns null for any other value. Any client can propose one, and an error in `apply` would stop every replica. */
@@ -59,8 +61,10 @@ export function decodeCommand(value: unknown): Command | null {
 
 export function decodeQuery(value: unknown): Query | null {
   const [kind, ticket, sql, position, writes, timeoutMs] = Array.isArray(value) ? value : [];
+  if (kind === 'direct') return { kind };
   if (kind === 'wait') return { kind, ticket };
-  if (kind === 'read' && isListOf(sql, isStatement)) return { kind, ticket, statements: sql };
+  if (kind === 'read' && isListOf(sql, isStatement))
+    return position === 'each' ? { kind: 'each', statements: sql } : { kind, ticket, statements: sql };
   if (kind !== 'step' || !isStatement(sql) || !isListOf(writes ?? [], isWrite)) return null;
   return { kind, ticket, statement: sql, position, writes, timeoutMs: durationOf(timeoutMs) };
 }

@@ -11,7 +11,7 @@ import { type WriterHooks, writerHooks } from '../../node/base/writer.ts';
 import type { SqliteStateMachine } from '../state-machine.ts';
 import { databaseOptions, type SqlDatabaseOptions } from './options.ts';
 import type { SqlCommand, SqlQuery } from './protocol.ts';
-import { Queries } from './queries.ts';
+import { Queries } from './queries/queries.ts';
 import { type DatabasePlatform, ReplicaState } from './replica-state.ts';
 import { isSubstitute } from './writer/write-trials.ts';
 
@@ -42,7 +42,7 @@ export function sqlDatabaseOn(platform: DatabasePlatform, options: SqlDatabaseOp
       return state.status.sqliteVersion;
     },
     apply: (command: SqlCommand, meta: ApplyMeta) => state.apply(command, meta),
-    query: (query: SqlQuery, context?: QueryContext) => queries.answer(query, context?.signal),
+    query: (query: SqlQuery, context?: QueryContext) => queries.answer(query, context),
     snapshot: () => state.snapshot(),
     restore: (chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta) => state.restore(chunks, meta),
   };

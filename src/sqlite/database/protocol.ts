@@ -44,6 +44,10 @@ export type SqlCommand =
 export type SqlQuery =
   /** Runs in a query process. With a ticket, it answers null if that has lost the lock. */
   | readonly ['read', Ticket | null, readonly WireStatement[]]
+  /** The statements of separate callers. Answers with `EachAnswer`, but release 0.3.0 answers as it does any `read`. */
+  | readonly ['read', null, readonly WireStatement[], 'each']
+  /** Answers with the address of a query process for `DirectReads`, or with null. Only a member's own application sends it. */
+  | readonly ['direct']
   /** Answers true once the ticket has the lock, and false if it has expired. */
   | readonly ['wait', Ticket]
   /** Runs a statement after `position` writes. Answers 'unknown' if the replica lacks them, and null as `read` does. */
@@ -66,6 +70,13 @@ export interface Failure {
 }
 
 export type Answer = readonly WireResult[] | Failure;
+
+/** The answers to queries that were sent together. A single query is always answered, but of several the last may be left out. */
+export interface EachAnswer {
+  readonly answers: readonly Answer[];
+  /** The positions of the answered queries that took so long that others should not wait behind them. */
+  readonly slow: readonly number[];
+}
 
 /**
  * A client that has a timeout of its own appends it to a command that runs statements, and to the query `step`. Only the

@@ -1,6 +1,7 @@
 // The entry point of a query process.
+import { nodeClock } from '../../platform/node-clock.ts';
 import { nodeParent } from '../../platform/node-parent.ts';
-import { serveQueries } from './answer-queries.ts';
 import { loadDriver } from './driver-module.ts';
+import { serveQueries } from './queries/answer-queries.ts';
 
-serveQueries(nodeParent(), loadDriver);
+serveQueries(nodeParent(), loadDriver, nodeClock());

@@ -35,14 +35,18 @@ export function refusalAfter(
   );
 }
 
-/** Returns the refusal of results that are too large, or null. */
-export function refusalOfSize(results: readonly (WireResult | Failure)[]): Failure | null {
+export function sizeOf(results: readonly (WireResult | Failure)[]): number {
   let bytes = 0;
   for (const result of results)
     for (const row of 'code' in result ? [] : result[2])
       for (const value of row)
         bytes += VALUE_BYTES + (((Array.isArray(value) ? value[0] : value) as string)?.length ?? 0);
-  return bytes > RESULT_BYTES_MAX
+  return bytes;
+}
+
+/** Returns the refusal of results that are too large, or null. */
+export function refusalOfSize(results: readonly (WireResult | Failure)[]): Failure | null {
+  return sizeOf(results) > RESULT_BYTES_MAX
     ? refusal('TOOBIG', `the result is larger than ${RESULT_BYTES_MAX} bytes: read it in pages`)
     : null;
 }

@@ -17,7 +17,7 @@ import { decide, decodeCommand, type Work } from './commands.ts';
 import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
 import { queryLimits, type SqlDatabaseOptions, writeLimits } from './options.ts';
 import type { Ticket } from './protocol.ts';
-import { QueryPool } from './query-pool.ts';
+import { QueryPool } from './queries/query-pool.ts';
 import { WriteLock } from './write-lock.ts';
 import { ConfirmedFunctions } from './writer/confirmed-functions.ts';
 import { EntryStream } from './writer/entry-stream.ts';

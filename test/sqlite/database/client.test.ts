@@ -10,7 +10,7 @@ import { spawnInThread } from '../../../src/platform/processes.ts';
 import { ClusterLink } from '../../../src/sqlite/database/client/cluster-link.ts';
 import { loadDriver } from '../../../src/sqlite/database/driver-module.ts';
 import { LEASE_MS } from '../../../src/sqlite/database/protocol.ts';
-import { QueryPool } from '../../../src/sqlite/database/query-pool.ts';
+import { QueryPool } from '../../../src/sqlite/database/queries/query-pool.ts';
 import { WriteLock } from '../../../src/sqlite/database/write-lock.ts';
 import { ManualClock } from '../../node/manual-clock.ts';
 import { temporaryFolder } from '../../support/folders.ts';
@@ -194,13 +194,13 @@ describe('query processes', () => {
     await pool.stop();
   });
 
-  it('answer the right query although others send messages, and although their group is signalled', async () => {
+  it('keep answering although their driver writes to the output, and their group is signalled', async () => {
     const driver = join(temporaryFolder(), 'driver.cjs');
     const real = createRequire(import.meta.url).resolve(sqliteDriverName);
     writeFileSync(
       driver,
       `const loaded = require(${JSON.stringify(real)});
-      const report = () => process.argv[1].endsWith('query-process.js') && process.send({ 'watch:require': [] });
+      const report = () => process.argv[1].endsWith('query-process.js') && console.log('a line');
       report();
       exports.connect = (path) => {
         const connection = new (loaded.DatabaseSync ?? loaded)(path);

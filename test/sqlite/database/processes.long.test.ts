@@ -88,12 +88,17 @@ it('calls fail while no process can start, and work again afterwards', async () 
 });
 
 it.runIf(process.platform === 'linux')('a blocked child ends with the thread that started it', async () => {
-  const start = [driverWith({ pid: '() => process.pid' }), ':memory:', { timeMs: 1e9, memoryBytes: 1e9 }];
+  const start = [
+    'start',
+    driverWith({ pid: '() => process.pid' }),
+    ':memory:',
+    { timeMs: 1e9, memoryBytes: 1e9 },
+  ];
   const worker = new Worker(
     `import('${pathToFileURL(join(DIST, 'src/platform/node-processes.js'))}').then(({ spawnProcess }) => {
-      const onMessage = ([answer]) => answer && require('node:worker_threads').parentPort.postMessage(answer[0][2][0][0]);
+      const onMessage = ([, [answer] = []]) => answer && require('node:worker_threads').parentPort.postMessage(answer[0][2][0][0]);
       const child = spawnProcess({ module: 'dist/src/sqlite/database/query-process.js', directory: '.' }, { onMessage });
-      for (const message of ${JSON.stringify([start, [['SELECT pid()', []]], [[ENDLESS, []]]])}) child.send(message);
+      for (const message of ${JSON.stringify([start, ...['SELECT pid()', ENDLESS].map((sql) => ['run', [[[sql, []]]]])])}) child.send(message);
     })`,
     { eval: true, execArgv: [] },
   );

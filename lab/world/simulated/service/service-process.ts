@@ -83,6 +83,7 @@ export class ServiceProcess {
       random: this.app.random.stream('clients'),
       variables: {},
       processName: this.process.name,
+      dialChild: this.#machine.sqlFiles.dialFrom(this.app),
       channel: () => simulatedChannel(this.answers, this.worker),
       startMember: (port, settings) =>
         void this.worker.run(() => {

@@ -1,5 +1,5 @@
-import { deserialize, serialize } from 'node:v8';
-import type { Child, ChildExit, ChildOwner, Parent } from '../../../../src/platform/processes.ts';
+import { encodeMessage, MessageReader } from '../../../../src/platform/message-stream.ts';
+import type { Child, ChildExit, ChildOwner, DialChild, DirectConnection, Parent } from '../../../../src/platform/processes.ts';
 import type { SimulatedThread } from './thread.ts';
 
 /** A simulated child process. It pauses and dies with its parent, and can also die alone. */
@@ -13,6 +13,8 @@ export class SimulatedChild implements Child {
   readonly #toChild: Pipe;
   readonly #toParent: Pipe;
   #listener: (message: never) => void = () => {};
+  #replyDirectly: (message: never) => readonly unknown[] = () => [];
+  #connections = 0;
 
   constructor(parent: SimulatedThread, own: SimulatedThread, owner: ChildOwner) {
     this.#own = own;
@@ -29,6 +31,10 @@ export class SimulatedChild implements Child {
       },
       listen: (listener) => {
         this.#listener = listener;
+      },
+      acceptDirect: async (reply) => {
+        this.#replyDirectly = reply;
+        return own.name;
       },
       limited: (limits, work) => {
         const result = work();
@@ -49,6 +55,21 @@ export class SimulatedChild implements Child {
     this.#toChild.push(() => this.#listener(clone));
   }
 
+  /** Connects another thread of the parent, as `DialChild` does. */
+  connect(thread: SimulatedThread, owner: Parameters<DialChild>[1]): DirectConnection {
+    const own = this.#own;
+    const name = `direct pipe ${++this.#connections}`;
+    const [toChild, toThread] = [new Pipe(own, own, name), new Pipe(thread, own, name)];
+    const close = (): void => toThread.push(owner.onClosed);
+    const serve = (message: never): void => {
+      const reply = cloneOf(this.#replyDirectly(message));
+      if (own.alive) toThread.push(() => owner.onMessage(reply));
+    };
+    if (own.alive) own.onKill(close);
+    else close();
+    return { send: (message) => toChild.push(serve.bind(null, cloneOf(message))), close };
+  }
+
   kill(exceeded?: ChildExit['exceeded']): void {
     if (!this.#own.alive) return;
     this.#toParent.push(() => this.#owner.onExit({ cause: 'SIGKILL', exceeded }));
@@ -63,9 +84,9 @@ class Pipe {
   readonly #random: SimulatedThread['random'];
   readonly #queue: (() => void)[] = [];
 
-  constructor(to: SimulatedThread, child: SimulatedThread) {
+  constructor(to: SimulatedThread, child: SimulatedThread, name = 'pipe') {
     this.#to = to;
-    this.#random = child.random.stream(`pipe to ${to.name}`);
+    this.#random = child.random.stream(`${name} to ${to.name}`);
   }
 
   push(callback: () => void): void {
@@ -75,4 +96,8 @@ class Pipe {
   }
 }
 
-const cloneOf = (message: unknown): never => deserialize(serialize(message)) as never;
+function cloneOf(message: unknown): never {
+  const clones: unknown[] = [];
+  new MessageReader((clone) => clones.push(clone)).push(encodeMessage(message));
+  return clones[0] as never;
+}

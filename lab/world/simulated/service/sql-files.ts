@@ -8,14 +8,14 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Disk, DiskFile } from '../../../../src/platform/disk.ts';
-import type { Spawn } from '../../../../src/platform/processes.ts';
-import { serveQueries } from '../../../../src/sqlite/database/answer-queries.ts';
+import type { DialChild, Spawn } from '../../../../src/platform/processes.ts';
 import { DEFAULT_DRIVER, loadDriver } from '../../../../src/sqlite/database/driver-module.ts';
 import {
   type SqlDatabase,
   type SqlDatabaseOptions,
   sqlDatabaseOn,
 } from '../../../../src/sqlite/database/machine.ts';
+import { serveQueries } from '../../../../src/sqlite/database/queries/answer-queries.ts';
 import { serveWriter } from '../../../../src/sqlite/database/writer/serve-writer.ts';
 import { WRITER_MODULE } from '../../../../src/sqlite/database/writer/writer-link.ts';
 import type { Connect, DriverConnection } from '../../../../src/sqlite/driver.ts';
@@ -27,6 +27,8 @@ import type { SimulatedThread } from './thread.ts';
 export class SqlFiles {
   /** The latest process that writes the database. Faults kill it, or make its trials fail. */
   writer: SimulatedChild | null = null;
+  /** The query processes, by their addresses. */
+  readonly #readers = new Map<string, SimulatedChild>();
   #root: string | null = null;
   /** The functions that close the connections and files that are open. */
   readonly #closers = new Set<() => void>();
@@ -42,8 +44,10 @@ export class SqlFiles {
       ];
       // If the whole instance dies, `onKilled` closes its files.
       own.onKill(() => thread.alive && access.release());
-      if (module !== WRITER_MODULE) serveQueries(child.parent, () => access.connect);
-      else {
+      if (module !== WRITER_MODULE) {
+        this.#readers.set(own.name, child);
+        serveQueries(child.parent, () => access.connect, queryClock(own));
+      } else {
         this.writer = child;
         serveWriter(child.parent, () => access.connect, { clock: own.clock, disk: access.disk });
       }
@@ -51,6 +55,10 @@ export class SqlFiles {
     };
     const directory = this.#directory();
     return sqlDatabaseOn({ clock: thread.clock, disk, connect, spawn }, { ...options, directory });
+  }
+
+  dialFrom(thread: SimulatedThread): DialChild {
+    return (address, owner) => (this.#readers.get(address) as SimulatedChild).connect(thread, owner);
   }
 
   /** Leaves the files as the kill of their process found them. Closing a connection changes them, so they are copied first. */
@@ -93,6 +101,18 @@ export class SqlFiles {
     for (const close of [...this.#closers].reverse()) close();
     this.#closers.clear();
   }
+}
+
+/** Virtual time stands still during a query, so this clock makes some queries look slow, which cuts their group short. */
+function queryClock(thread: SimulatedThread): { now(): number } {
+  const random = thread.random.stream('query time');
+  let nowMs = 0;
+  return {
+    now() {
+      if (random.chance(50)) nowMs += random.integer(1, 60);
+      return nowMs;
+    },
+  };
 }
 
 function readTree(directory: string): [name: string, bytes: Buffer][] {

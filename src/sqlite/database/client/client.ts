@@ -1,3 +1,4 @@
+import { DirectReads, directAccess } from './direct-reads.ts';
 import { InvalidOptions } from '../../../common/errors.ts';
 import { assertOptions } from '../../../common/option-checks.ts';
 import type { ReadConsistency } from '../../../common/requests/read-options.ts';
@@ -27,6 +28,7 @@ import {
 import { migrationSteps } from './client-migrations.ts';
 import { ClusterLink, resultsOf, type SqlCluster } from './cluster-link.ts';
 import { locatedInBatch, locatedInScript } from './failed-statement.ts';
+import { ReadGroups } from './read-groups.ts';
 import { readOnly, type SqlTransaction, Transaction } from './transaction.ts';
 import { WriteGroups } from './write-groups.ts';
 
@@ -73,6 +75,8 @@ export class SqlClient {
   readonly #link: ClusterLink;
   readonly #options: SqlClientOptions;
   readonly #groups: WriteGroups;
+  readonly #reads: ReadGroups;
+  readonly #direct: DirectReads | null;
   readonly #transactions = new Set<Transaction>();
 
   /** @param cluster - Any member's `RaftNode`, or the result of `connect`. The client does not close it. */
@@ -84,6 +88,9 @@ export class SqlClient {
     assertOptions(options, clientOptions);
     this.#options = options;
     this.#link = new ClusterLink(cluster, options.platform?.clock ?? nodeClock(), options.timeoutMs);
+    const access = directAccess.get(cluster);
+    this.#direct = access === undefined ? null : new DirectReads(this.#link, access);
+    this.#reads = new ReadGroups(this.#link, this.#direct);
     this.#groups = new WriteGroups(this.#link.clock, (statements) =>
       this.#propose((ticket) => ['each', ticket, statements]),
     );
@@ -174,6 +181,7 @@ export class SqlClient {
   close(): void {
     this.closed = true;
     for (const transaction of this.#transactions) transaction.close();
+    this.#direct?.close();
     this.#link.close();
   }
 
@@ -192,9 +200,11 @@ export class SqlClient {
     if (!statements.every(([sql]) => isQuery(sql)))
       return this.#write((ticket) => ['write', ticket, statements]);
     this.#assertOpen();
-    return this.#decode(
-      resultsOf(await this.#link.read<Answer>(['read', null, statements], { consistency })),
-    );
+    const answer =
+      statements.length === 1
+        ? this.#reads.read(statements[0] as WireStatement, consistency)
+        : this.#link.read<Answer>(['read', null, statements], { consistency });
+    return this.#decode(resultsOf(await answer));
   }
 
   async #write(commandWith: (ticket: Ticket | null) => SqlCommand): Promise<ResultSet[]> {

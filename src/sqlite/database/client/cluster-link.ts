@@ -27,6 +27,8 @@ export interface SqlCluster {
 /** A place in the queue of the write lock, which is renewed until `forget` or `release` is called. */
 export interface HeldTicket {
   readonly ticket: Ticket;
+  /** Lets the next caller of this client take a ticket. Its command then shares a disk write with the holder's commit. */
+  makeRoom(): void;
   forget(): void;
   /** Never rejects: a ticket that could not be given up expires. */
   release(): Promise<void>;
@@ -159,14 +161,18 @@ export class ClusterLink {
         void send('renew');
       });
     renewLater();
-    let isKept = true;
+    let isCounted = true;
+    const makeRoom = (): void => {
+      if (isCounted) this.#leave();
+      isCounted = false;
+    };
     const forget = (): void => {
       timer.stop();
-      if (isKept) this.#leave();
-      isKept = false;
+      makeRoom();
     };
     return {
       ticket,
+      makeRoom,
       forget,
       release() {
         forget();

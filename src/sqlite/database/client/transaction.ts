@@ -1,3 +1,4 @@
+import { knownToBeLong } from '../../../common/requests/read-options.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
 import { statementsOf } from '../../rules/sql-text.ts';
@@ -39,6 +40,7 @@ export interface TransactionSettings {
 }
 
 const LOCAL = { consistency: 'local' } as const;
+const STEP = { ...LOCAL, [knownToBeLong]: true } as const;
 
 /** A transaction keeps its writes, so that it can continue on another replica, and proposes them as one command. */
 export class Transaction implements SqlTransaction {
@@ -86,6 +88,7 @@ export class Transaction implements SqlTransaction {
     return this.#inTurn(async () => {
       if (this.#writes.length === 0) return this.#abandon('it was committed');
       this.#end('commit() was called');
+      this.#held.makeRoom();
       try {
         const result = await this.#link.propose(['commit', this.#held.ticket, this.#writes]);
         if (result === null) throw conflict();
@@ -148,8 +151,8 @@ export class Transaction implements SqlTransaction {
     // Until its first write, a transaction sees the committed state, and so can read under the time limit.
     if (isQuery && writes.length === 0) return this.#link.read(['read', ticket, [statement]], LOCAL);
     const step = ['step', ticket, statement, writes.length] as const;
-    const answer = await this.#link.read<Answer | null | 'unknown'>([...step, null], LOCAL);
-    return answer === 'unknown' ? this.#link.read([...step, writes], LOCAL) : answer;
+    const answer = await this.#link.read<Answer | null | 'unknown'>([...step, null], STEP);
+    return answer === 'unknown' ? this.#link.read([...step, writes], STEP) : answer;
   }
 
   #inTurn<T>(call: () => Promise<T>): Promise<T> {

@@ -1,10 +1,12 @@
-import { onAbort } from '../../platform/on-abort.ts';
-import { decodeQuery, type Query, type TransactionStep } from './commands.ts';
-import type { Answer, Ticket } from './protocol.ts';
-import { refusalAfter, textOf } from './refusals.ts';
-import type { ReplicaState } from './replica-state.ts';
-import { isQuery } from './statements.ts';
-import { WriterDied } from './writer/writer-link.ts';
+import type { QueryContext } from '../../../node/base/state-machine.ts';
+import { onAbort } from '../../../platform/on-abort.ts';
+import { decodeQuery, type Query, type TransactionStep } from '../commands.ts';
+import type { Answer, EachAnswer, Ticket } from '../protocol.ts';
+import { refusalAfter, textOf } from '../refusals.ts';
+import type { ReplicaState } from '../replica-state.ts';
+import { isQuery } from '../statements.ts';
+import { WriterDied } from '../writer/writer-link.ts';
+import type { Read } from './messages.ts';
 
 const SQLITE_CORRUPT = 11;
 
@@ -16,11 +18,25 @@ export class Queries {
     this.#state = state;
   }
 
-  answer(value: unknown, signal: AbortSignal | undefined): unknown {
+  answer(value: unknown, context: QueryContext | undefined): unknown {
     const query = decodeQuery(value);
     if (query === null) throw new TypeError('the query is not one of sqlDatabase: use a SqlClient');
-    if (query.kind === 'wait') return this.#wait(query.ticket, signal);
-    return query.kind === 'read' ? this.#read(query, signal) : this.#step(query);
+    switch (query.kind) {
+      case 'direct':
+        return this.#state.pool.acceptDirect();
+      case 'wait':
+        return this.#wait(query.ticket, context?.signal);
+      case 'each':
+        return this.#run(
+          query.statements.map((statement) => [statement]),
+          false,
+          context,
+        );
+      case 'read':
+        return this.#read(query, context);
+      case 'step':
+        return this.#step(query);
+    }
   }
 
   async #wait(ticket: Ticket, signal: AbortSignal | undefined): Promise<boolean> {
@@ -29,25 +45,38 @@ export class Queries {
       isGranted = this.#state.lock.isGranted(ticket);
       return isGranted !== false;
     }, signal);
+    // The transaction's first statement needs the earlier writes committed, which can happen while this answer travels.
+    if (this.#state.lock.stampOf(ticket) !== undefined) this.#state.stream.whenVisible()?.catch(() => {});
     return Boolean(isGranted);
   }
 
   async #read(
     { ticket, statements }: Extract<Query, { kind: 'read' }>,
-    signal: AbortSignal | undefined,
+    context: QueryContext | undefined,
   ): Promise<Answer | null> {
-    const state = this.#state;
-    const hasLostLock = (): boolean => ticket !== null && state.lock.stampOf(ticket) === undefined;
-    // A new cluster runs its migrations once all its members have answered, and may serve reads before that.
-    if (!state.status.isCreated) await this.#until(() => state.status.isCreated, signal);
+    const hasLostLock = (): boolean => ticket !== null && this.#state.lock.stampOf(ticket) === undefined;
     if (hasLostLock()) return null;
+    const { answers } = await this.#run([statements], ticket !== null, context);
+    // The process may have seen later commands. None of them ran SQL if the ticket still has the lock.
+    return hasLostLock() ? null : (answers[0] as Answer);
+  }
+
+  async #run(
+    reads: readonly Read[],
+    isUrgent: boolean,
+    context: QueryContext | undefined,
+  ): Promise<EachAnswer> {
+    const state = this.#state;
+    // A new cluster runs its migrations once all its members have answered, and may serve reads before that.
+    if (!state.status.isCreated) await this.#until(() => state.status.isCreated, context?.signal);
     // The node has applied the entries that this read must see (dissertation 6.4), but the writer commits them later.
     await state.stream.whenVisible();
-    const answer = await state.pool.run(statements, ticket !== null, signal);
-    if ('rawCode' in answer && answer.rawCode === SQLITE_CORRUPT)
-      state.link.insist('suspectDamage', answer.message).catch(() => {});
-    // The process may have seen later commands. None of them ran SQL if the ticket still has the lock.
-    return hasLostLock() ? null : answer;
+    const each = await state.pool.run(reads, isUrgent, context);
+    for (const answer of each.answers) {
+      if ('rawCode' in answer && answer.rawCode === SQLITE_CORRUPT)
+        state.link.insist('suspectDamage', answer.message).catch(() => {});
+    }
+    return each;
   }
 
   /** The writer gets the statement before any later entry, so it runs on the state in which the ticket has the lock. */
