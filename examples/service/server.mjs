@@ -1,12 +1,38 @@
+// Runs one instance. Without settings it is a standalone member, for development. In production, these variables
+// place it in a cluster:
+//
+//   KONTIKI_ENDPOINTS  all members, as ID=HOST:PORT, separated by commas
+//   KONTIKI_CERTS      a directory with ca.pem, and this instance's certificate and key
+//   KONTIKI_ID         the id of this member, unless that is its host name
+//   KONTIKI_DIRECTORY  the directory for this member's data
+//   KONTIKI_ROLE       `client` for an instance that is no member, and needs neither an id nor a directory
 import Fastify from 'fastify';
 import { start } from 'kontiki/service';
 import { setUp } from './app.mjs';
+import { sql } from './database.mjs';
+import { addMonitoring } from './monitoring.mjs';
 
-const app = Fastify({ logger: { level: process.env.LOG_LEVEL ?? 'warn' } });
-// The KONTIKI_* variables name the members and the files.
-const cluster = await start({ logger: app.log, onGroupFailure: 'isolate' });
+const { HOST = '127.0.0.1', PORT = '8001', LOG_LEVEL = 'warn' } = process.env;
+const app = Fastify({ logger: { level: LOG_LEVEL } });
+
+// This waits until the cluster can serve calls, and logs what it is waiting for.
+const cluster = await start({
+  sql,
+  logger: app.log,
+  // If the database fails, keys, locks and jobs keep working.
+  onGroupFailure: 'isolate',
+});
 await setUp(app, cluster);
-app.addHook('preClose', async () => void Object.assign(app.server, { keepAliveTimeout: 1 })); // Or wait 72 s.
+addMonitoring(app, cluster);
+
+// To shut down, first finish the requests in progress, and then release the locks and transfer leadership.
+app.addHook('preClose', async () => {
+  // Otherwise the connection of such a request would stay open for another 72 seconds.
+  app.server.keepAliveTimeout = 1;
+});
 app.addHook('onClose', () => cluster.close());
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => app.close());
-console.log(await app.listen({ host: process.env.HOST ?? '127.0.0.1', port: process.env.PORT ?? 8001 }));
+process.on('SIGINT', () => app.close());
+process.on('SIGTERM', () => app.close());
+
+const address = await app.listen({ host: HOST, port: Number(PORT) });
+console.log(address);

@@ -1,7 +1,7 @@
 // Runs the service template as three processes with TLS, through kills, a pause, a lost quorum and a rolling restart.
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -34,7 +34,7 @@ while ((await cluster.readiness()).reason !== 'the service is closed')
 it('every occurrence of a job completes, and no two holders pass the fence', async () => {
   const cwd = temporaryFolder(join(ROOT, 'dist'));
   const template = readFileSync(join(ROOT, 'examples/service/server.mjs'), 'utf8');
-  writeFileSync(join(cwd, 'app.mjs'), readFileSync(join(ROOT, 'examples/service/app.mjs')));
+  cpSync(join(ROOT, 'examples/service'), cwd, { recursive: true });
   writeFileSync(join(cwd, 'server.mjs'), template + AUDIT);
   const ports = await freePorts(6);
 

@@ -1,54 +1,21 @@
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { connect } from 'kontiki/client';
 import { Coordinator } from 'kontiki/coordination';
 import { expect, it, onTestFinished } from 'vitest';
-import { parse, parseAllDocuments } from 'yaml';
-import { initCommand } from '../../cli/lab/starting/init.ts';
-import { memberSettings } from '../../src/service/settings.ts';
-import { testMachine } from '../lab/cli/test-machine.ts';
 import { DIST, endpointsOf } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
+import { serviceProject } from './service-project.ts';
 
-it('the service template is short, has valid settings for containers, and a test that needs its fence', {
-  timeout: 600_000,
-}, async () => {
-  const cwd = temporaryFolder(DIST);
-  const read = (file: string) => readFileSync(join(cwd, file), 'utf8');
-  expect(initCommand({ folder: cwd, template: 'service' }, testMachine())).toBe(0);
-  expect(JSON.parse(read('package.json')).dependencies).toHaveProperty('fastify');
-  expect(read('app.mjs').trimEnd().split('\n').length).toBeLessThanOrEqual(25);
-
-  const image = {
-    NODE_ENV: 'production',
-    KONTIKI_DIRECTORY: /KONTIKI_DIRECTORY=(\S+)/.exec(read('Dockerfile'))?.[1],
-  };
-  const { hostname, environment } = parse(read('compose.yaml'), { merge: true }).services.n2;
-  expect(memberSettings({ id: hostname }, { ...image, ...environment }).listen).toBe('0.0.0.0:7001');
-  const { metadata, spec } = parseAllDocuments(read('kubernetes.yaml'))[2]?.toJS() ?? {};
-  const [{ name, value }] = spec.template.spec.containers[0].env;
-  const { members } = memberSettings({ id: `${metadata.name}-0` }, { ...image, [name]: value });
-  expect(members).toHaveLength(spec.replicas);
-  expect(members?.[2]?.address).toBe(`${metadata.name}-2.${spec.serviceName}:7001`);
-
-  // Inside the package, and without a manifest of its own, the project imports the build as `kontiki`.
-  rmSync(join(cwd, 'package.json'));
-  const test = () => promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap'], { cwd });
-  writeFileSync(
-    join(cwd, 'app.test.mjs'),
-    read('app.test.mjs').replace('runs:', 'seed: 1, html: false, runs:'),
-  );
-  expect((await test()).stdout).toContain('# pass 1');
-  writeFileSync(join(cwd, 'app.mjs'), read('app.mjs').replace('visits, { ifLock: lock }', 'visits'));
-  expect((await test().catch((error) => error)).stdout).toMatch(
-    /for \d+ s \w+ kv\.\w+\('visits\/ada'.* at app\.mjs:\d+/,
-  );
+// `npm run campaign service` makes all runs, and checks that they find a missing fence.
+it('the tests of the service template pass', async () => {
+  const project = serviceProject();
+  project.replace('app.test.mjs', 'runs: 12', 'runs: 1');
+  expect(await project.test()).toContain('# pass 2');
 });
 
-it('the service template shuts down while a request waits for a lock', async () => {
+it('the service template serves its metrics, and shuts down while a request waits for a lock', async () => {
   const [endpoint = ''] = await endpointsOf('a');
   const env = {
     KONTIKI_ENDPOINTS: endpoint,
@@ -61,6 +28,7 @@ it('the service template shuts down while a request waits for a lock', async () 
   });
   onTestFinished(() => void child.kill('SIGKILL'));
   const url = String(await once(child.stdout, 'data')).trim();
+  expect(await (await fetch(`${url}/metrics`)).text()).toContain('raft_running{replica="a",group="sql"} 1');
   await using client = connect(endpoint);
   await using coordinator = new Coordinator(client, { ttlMs: 600_000 });
   await coordinator.locks.request('customer/ada', async () => {

@@ -1,5 +1,5 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { createRequire, isBuiltin } from 'node:module';
 import { basename, join, relative, resolve } from 'node:path';
 import { quote } from '../../../lab/report/replay.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
@@ -16,6 +16,16 @@ const testsByTemplate: ReadonlyMap<string, string> = new Map([
   ['coordination', 'change the configuration and move the job, in one process'],
 ]);
 
+/** The files that belong neither in version control nor in an image. */
+const IGNORED = 'node_modules/\ndata/\nkontiki-data/\ncerts/\nbackups/\n*.backup\n';
+
+const servicePackages = {
+  // This port of `node:sqlite` is prebuilt, so it needs no install script.
+  ...(isBuiltin('node:sqlite') ? {} : { '@photostructure/sqlite': '^1.2.1' }),
+  fastify: '^5.0.0',
+  'prom-client': '^15.0.0',
+};
+
 /** `kontiki init`: creates a small working project in a directory. Existing files are never changed. */
 export function initCommand(
   { folder: directory, template = 'counters' }: ArgumentsOf<typeof init>,
@@ -29,9 +39,10 @@ export function initCommand(
   }
   const source = join(packageFolder, 'examples', template);
   const folder = resolve(directory);
-  const packages = template === 'service' ? { fastify: '^5.0.0' } : {};
+  const packages = template === 'service' ? servicePackages : {};
   const programs = readdirSync(source).filter((file) => /\.(mjs|yaml)$|^Dockerfile$/.test(file));
-  const existing = programs.filter((file) => existsSync(join(folder, file)));
+  const folders = template === 'service' ? ['migrations'] : [];
+  const existing = [...programs, ...folders].filter((file) => existsSync(join(folder, file)));
   if (existing.length > 0) {
     env.printError(
       `${directory} already contains ${existing.join(', ')}. Nothing was written; choose another directory.\n`,
@@ -41,14 +52,12 @@ export function initCommand(
   try {
     mkdirSync(folder, { recursive: true });
     for (const file of programs) copyFileSync(join(source, file), join(folder, file));
+    for (const name of folders) copyFolder(join(source, name), join(folder, name));
     setGroupName(folder, programs, template);
-    const others = writeIfMissing(
-      folder,
-      '.gitignore',
-      'node_modules/\ndata/\nkontiki-data/\ncerts/\n*.backup\n',
-    );
+    const others = writeIfMissing(folder, '.gitignore', IGNORED);
+    if (template === 'service') others.push(...writeIfMissing(folder, '.dockerignore', IGNORED));
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder, packages));
-    env.print(formatNextSteps([...programs, ...others], folder, testSummary, packages));
+    env.print(formatNextSteps([...programs, ...folders, ...others], folder, testSummary, packages));
   } catch (error) {
     env.printError(`cannot write to ${directory}: ${messageOf(error)}\n`);
     return exitCode.badInput;
@@ -88,6 +97,11 @@ function writeManifest(folder: string, packages: object): string[] {
   const copy = join(folder, basename(tarball));
   if (!existsSync(copy)) copyFileSync(tarball, copy);
   return ['package.json', basename(tarball)];
+}
+
+function copyFolder(from: string, to: string): void {
+  mkdirSync(to);
+  for (const file of readdirSync(from)) copyFileSync(join(from, file), join(to, file));
 }
 
 function writeIfMissing(folder: string, file: string, text: string): string[] {
