@@ -136,6 +136,8 @@ export interface PlacementSpec {
 export interface ServiceSpec {
   readonly sql: boolean;
   readonly jobs: boolean;
+  /** The number of instances with the role `client`. Default: 0. */
+  readonly clients?: number | undefined;
 }
 
 /** The code that a `deploy` step starts. */

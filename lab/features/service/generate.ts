@@ -19,6 +19,7 @@ const LOSSES: readonly Loss[] = [
 export function generateService(random: SimulatedRandom): ScenarioDocument {
   const victim = pick(random, ['n1', 'n2', 'n3']);
   const loss = random.chance(600) ? generateLoss(random, LOSSES, victim, DURATION_MS / 1000) : [];
+  const clients = pick(random.stream('client instances'), [0, 0, 1, 2]);
   return {
     name: 'service',
     cluster: {
@@ -37,7 +38,7 @@ export function generateService(random: SimulatedRandom): ScenarioDocument {
       keys: 1,
       'lost-answers': '1%',
       sessions: true,
-      service: { jobs: random.chance(500) },
+      service: { jobs: random.chance(500), ...(clients > 0 && { clients }) },
     },
     duration: DURATION_MS / 1000,
     timeline: [

@@ -34,6 +34,8 @@ const RESTART_DELAY_US = 500_000;
 /** Keeps a service running inside each process of a machine, so that the scenario's faults affect it too. */
 export class ServiceInstance {
   readonly id: NodeId;
+  /** The machine whose faults and deploys affect the instance. */
+  readonly runsOn: NodeId;
   release: ServiceRelease = { migrations: [], renamed: false };
   running: Running | null = null;
   readonly #machine: ServiceMachine;
@@ -46,6 +48,7 @@ export class ServiceInstance {
 
   constructor(machine: ServiceMachine, hooks: InstanceHooks) {
     this.id = machine.id;
+    this.runsOn = machine.clientOn ?? machine.id;
     this.#machine = machine;
     this.#hooks = hooks;
   }

@@ -44,6 +44,7 @@ export class Services implements Extension {
   readonly #run: SimulatedRun;
   readonly #spec: ServiceSpec;
   readonly #driver: string | null;
+  /** The members, followed by the clients. */
   readonly #instances: readonly ServiceInstance[];
   readonly #sql: SqlWorkload;
   readonly #jobs: JobWorkload;
@@ -78,7 +79,10 @@ export class Services implements Extension {
     this.#jobs = new JobWorkload(hasTrueDates ? wall : () => Number.POSITIVE_INFINITY);
     this.#serializable = new SqlSerializable(hasTrueDates);
     this.#migrations = new MigrationsOnce(cluster.bootstrapIds);
-    this.#instances = cluster.bootstrapIds.map((id) => this.#createInstance(id));
+    this.#instances = [
+      ...cluster.bootstrapIds.map((id) => this.#createInstance(id)),
+      ...Array.from({ length: spec.clients ?? 0 }, (_, number) => this.#createClient(number)),
+    ];
   }
 
   drive(): GroupDriver {
@@ -89,7 +93,7 @@ export class Services implements Extension {
   }
 
   onProcessStart({ machine, process }: StartingProcess): undefined {
-    this.#instanceOn(machine)?.onProcessStart(process);
+    for (const instance of this.#instances) if (instance.runsOn === machine) instance.onProcessStart(process);
   }
 
   observe(world: WorldObservation): void {
@@ -120,7 +124,7 @@ export class Services implements Extension {
     if (fault.kind === 'writer') return this.#injectIntoWriters(fault.action, on);
     if (fault.kind !== 'deploy') return undefined;
     for (const number of fault.migrations) this.#allMigrations.add(number);
-    const instances = this.#instances.filter(({ id }) => on.includes(id));
+    const instances = this.#instances.filter(({ runsOn }) => on.includes(runsOn));
     this.#deploys = this.#deploys.then(() => this.#roll(instances, fault, fault.losesDatabase));
     return effective();
   }
@@ -187,11 +191,11 @@ export class Services implements Extension {
       },
     };
     return new ServiceInstance(machine, {
-      optionsOf: (release) => this.#optionsOf(id, release),
-      onReady: (running) => {
-        if (this.#spec.jobs) this.#jobs.schedule(running);
-        if (this.#driver !== null) this.#sql.startOn(running);
+      optionsOf: (release) => {
+        this.#migrations.onStart(id, release.migrations);
+        return this.#optionsOf(release);
       },
+      onReady: (running) => this.#startWorkloads(running),
       onEnded: (power) => {
         for (const group of this.#raftCheckers.keys())
           this.#check(group, { atMs: cluster.nowMs, replica: id, kind: 'crashed', power });
@@ -201,10 +205,36 @@ export class Services implements Extension {
     });
   }
 
-  #optionsOf(id: NodeId, release: ServiceRelease): SimulatedServiceOptions {
+  #createClient(number: number): ServiceInstance {
+    const { cluster, report } = this.#run;
+    const { bootstrapIds: members, network } = cluster;
+    const clientOn = members[number % members.length] as NodeId;
+    const hardware = cluster.machine(clientOn);
+    const machine = {
+      id: `client-${number + 1}`,
+      clientOn,
+      members,
+      hardware,
+      network,
+      sqlFiles: new SqlFiles(),
+    };
+    return new ServiceInstance(machine, {
+      optionsOf: (release) => this.#optionsOf(release),
+      onReady: (running) => this.#startWorkloads(running),
+      onEnded: () => {},
+      handleLoss: () => false,
+      onProblem: (message) => report('no-failure', message),
+    });
+  }
+
+  #startWorkloads(running: Running): void {
+    if (this.#spec.jobs) this.#jobs.schedule(running);
+    if (this.#driver !== null) this.#sql.startOn(running);
+  }
+
+  #optionsOf(release: ServiceRelease): SimulatedServiceOptions {
     const cluster = { ...this.#run.scenario.cluster, hooks: undefined };
     const driver = this.#driver;
-    this.#migrations.onStart(id, release.migrations);
     return {
       coordinator: { ttlMs: TTL_MS },
       storage: storageSettings(cluster),

@@ -6,6 +6,11 @@ import { flag, integer, keyword, section, selector } from '../../scenario/settin
 export const service = section({
   sql: flag().default(true).describe('Whether the instances have an SQL database, and make transfers in it.'),
   jobs: flag().default(true).describe('Whether the instances share a scheduled job.'),
+  clients: integer(0, 9)
+    .optional()
+    .describe(
+      'The number of further instances with the role `client`, which take turns on the machines. Default: 0.',
+    ),
 })
   .optional()
   .describe(

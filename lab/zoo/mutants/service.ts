@@ -44,6 +44,14 @@ export const serviceMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'client-instance-reads-locally',
+    description: 'An instance without a replica reads from whichever member it reaches, without a barrier.',
+    source: 'docs/reference/service.md: clients',
+    testOnly: true,
+    file: 'src/service/remote-members.js',
+    edits: [{ find: 'tls: this.#tls,', plant: "tls: this.#tls, readConsistency: 'local'," }],
+  },
+  {
     name: 'service-leaves-its-host-open',
     description: 'A service reports that it has closed while its replicas still run.',
     source: 'docs/guide/service.md: probes and shutdown',

@@ -9,6 +9,7 @@ import { type Service, startOn } from '../../../../src/service/service.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import type { Hardware } from '../hardware.ts';
+import { simulatedDial } from '../network/dial.ts';
 import type { SimulatedNetwork } from '../network/network.ts';
 import { simulatedTransport } from '../network/transport.ts';
 import { simulatedChannel } from './ports.ts';
@@ -20,6 +21,8 @@ export interface ServiceMachine {
   readonly id: NodeId;
   /** The ids of all members. */
   readonly members: readonly NodeId[];
+  /** Makes the instance a client, which uses the links of the machine with this name. */
+  readonly clientOn?: NodeId;
   readonly hardware: Hardware;
   readonly network: SimulatedNetwork;
   readonly sqlFiles: SqlFiles;
@@ -39,6 +42,9 @@ export type SimulatedServiceOptions = Pick<
 export const SERVICE_DIRECTORY = '/kontiki-service';
 
 export const serviceAddress = (id: NodeId): string => `${id}:7100`;
+
+/** The chance that a connection of a client instance breaks just before an answer. */
+const CLIENT_BREAKS_PER_MILLE = 10;
 
 const silentLogger = { info() {}, warn() {}, error() {} };
 
@@ -77,11 +83,19 @@ export class ServiceProcess {
 
   /** Does what `start` of `kontiki/service` does. Call it once, on the application's thread. */
   start<Value>({ module = {}, ...options }: SimulatedServiceOptions): Promise<Service<Value>> {
-    const { id, members } = this.#machine;
+    const { id, members, clientOn, network } = this.#machine;
     const platform: ServicePlatform = {
       clock: this.app.clock,
       random: this.app.random.stream('clients'),
-      variables: {},
+      variables: clientOn === undefined ? {} : { KONTIKI_ROLE: 'client' },
+      dial: simulatedDial({
+        network,
+        process: this.app,
+        clock: this.app.clock,
+        sharesLinksOf: clientOn ?? id,
+        random: this.app.random.stream('connections'),
+        breaksPerMille: CLIENT_BREAKS_PER_MILLE,
+      }),
       processName: this.process.name,
       dialChild: this.#machine.sqlFiles.dialFrom(this.app),
       channel: () => simulatedChannel(this.answers, this.worker),
