@@ -132,7 +132,7 @@ it('docs/reference/options.md lists every Raft option with its default', () => {
 it.each([
   ['RaftNode.open', ['src/node/options.ts', 'src/node/sessions/session-limits.ts']],
   ['RaftHost.open', ['src/host/host-options.ts']],
-  ['fileStorage', ['src/storage/disk/file-storage.ts']],
+  ['fileStorage', ['src/storage/disk/file-storage-options.ts']],
   ['tcpTransport', ['src/transport/tcp-settings.ts']],
   ['connect', ['src/client/options.ts']],
   ['snapshotPolicy', ['src/node/state/snapshots/snapshot-policy.ts']],

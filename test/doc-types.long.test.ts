@@ -1,0 +1,78 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, it } from 'vitest';
+import { blocksOf, isScript } from './support/doc-programs.ts';
+import { temporaryFolder } from './support/folders.ts';
+
+const root = fileURLToPath(new URL('..', import.meta.url));
+const pages = ['README.md', ...readdirSync(join(root, 'docs/guide')).map((file) => `docs/guide/${file}`)];
+
+/** Returns the compiler's errors in these files, which import the built package. */
+function typeErrors(files: Record<string, string>, options: object = {}): string {
+  const cwd = temporaryFolder(join(root, 'dist'));
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(cwd, name)), { recursive: true });
+    writeFileSync(join(cwd, name), text);
+  }
+  const compilerOptions = {
+    strict: true,
+    checkJs: true,
+    noEmit: true,
+    skipLibCheck: true,
+    module: 'nodenext',
+    lib: ['esnext'],
+    types: ['node'],
+    ...options,
+  };
+  writeFileSync(join(cwd, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+  const { stdout, stderr } = spawnSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc')], {
+    cwd,
+  });
+  return `${stdout}${stderr}`;
+}
+
+/** Returns the scripts of a page as files, in which each line has the number that it has in the page. */
+function scriptsOf(page: string): [string, string][] {
+  return blocksOf(readFileSync(join(root, page), 'utf8'))
+    .filter(isScript)
+    .map(({ name, line, language, code }) => [
+      `${page}/${name ?? `line-${line}.${language === 'ts' ? 'mts' : 'mjs'}`}`,
+      '\n'.repeat(line) + code,
+    ]);
+}
+
+// The programs are JavaScript, so their own parameters and caught errors have no annotations.
+it('the programs of the README and the guide compile under `strict`', () => {
+  const files = {
+    ...Object.fromEntries(pages.flatMap(scriptsOf)),
+    // The types of Node.js 20 lack SQLite, and one page copies a transport from the examples.
+    'others.d.ts': "declare module 'node:sqlite'; declare module '*/websocket-transport.mjs';",
+  };
+  expect(typeErrors(files, { noImplicitAny: false, useUnknownInCatchVariables: false })).toBe('');
+});
+
+it("the README's first program is strict TypeScript as it stands", () => {
+  const [[, code] = ['', '']] = scriptsOf('README.md');
+  expect(code).toContain('await start(');
+  expect(typeErrors({ 'first.mts': code })).toBe('');
+});
+
+it('`machine()` takes its types from the type of the module', () => {
+  const files = {
+    'counter.mts': `export async function machine(_place: { directory: string }) {
+      return { stateMachine: { apply: async (amount: number) => [amount], query: () => 'total' } };
+    }`,
+    'main.mts': `import { type Service, start } from 'kontiki/service';
+      const cluster = await start<unknown, typeof import('./counter.mjs')>();
+      const result: number[] = await cluster.machine().propose(1);
+      const answer: string = await cluster.machine().read();
+      // @ts-expect-error
+      cluster.machine().propose('one');
+      const untyped: Service = cluster;
+      untyped.machine().propose('one');
+      const given: boolean = await untyped.machine<string, boolean>().propose('one');`,
+  };
+  expect(typeErrors(files)).toBe('');
+});
