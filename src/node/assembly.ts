@@ -170,6 +170,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       emit,
       requestTimeoutMs: limits.timeoutMs,
       upcoming: () => this.applier.upcoming(),
+      announceCommit: () => this.replica.input((_now, core) => core.announceCommit()),
       lackingFunctions: () => this.replica.running?.functions?.lacking() ?? new Map(),
     });
   }

@@ -33,6 +33,8 @@ export interface WriterHost {
   readonly requestTimeoutMs: number;
   /** During `apply`, yields the commands that probably follow at once. A session may yet find one to be a duplicate. */
   upcoming(): Iterable<PlacedCommand>;
+  /** Makes a leader tell its followers at once what is committed, because a caller on one of them may be waiting. */
+  announceCommit(): void;
   /** Maps each function that a command must not call to a member that has not reported it. */
   lackingFunctions(): ReadonlyMap<string, string>;
 }

@@ -49,6 +49,8 @@ export class ReplicaState {
   readonly functions: ConfirmedFunctions;
   /** The checks of the queries that wait. They are called after each commit and restore. */
   readonly waits = new Set<() => void>();
+  /** The tickets whose callers are waiting on this replica. */
+  readonly awaitedTickets = new Set<Ticket>();
   status: WriterStatus;
   lock = new WriteLock();
   /** The transaction whose statement the writer has run last. */
@@ -135,7 +137,9 @@ export class ReplicaState {
   apply(value: unknown, meta: ApplyMeta): unknown {
     const command = decodeCommand(value);
     if (command === null) throw new CommandRefused('the command is not one of sqlDatabase: use a SqlClient');
+    const holder = this.lock.firstTicket;
     const decision = decide(command, meta, this.lock);
+    if (holder !== undefined && holder !== this.lock.firstTicket) this.#onHandedOver();
     return 'result' in decision ? decision.result : this.stream.run(decision);
   }
 
@@ -232,6 +236,14 @@ export class ReplicaState {
     return (
       this.host !== null && this.#options.migrations?.some((step) => typeof step === 'function') !== true
     );
+  }
+
+  /** A follower would learn only from the next heartbeat that its caller has the lock, and all writes would wait for that. */
+  #onHandedOver(): void {
+    const next = this.lock.firstTicket;
+    if (next === undefined) return;
+    // Plain writes get the lock together, and each of them may be waiting on another replica.
+    if (!(this.lock.isHeldByTransaction && this.awaitedTickets.has(next))) this.host?.announceCommit();
   }
 
   async #replace(index: Index, replace: () => Promise<unknown>): Promise<unknown> {

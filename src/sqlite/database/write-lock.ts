@@ -32,6 +32,10 @@ export class WriteLock {
     return this.#places.length === 0;
   }
 
+  get firstTicket(): Ticket | undefined {
+    return this.#places[0]?.ticket;
+  }
+
   copy(): WriteLock {
     return new WriteLock(JSON.stringify(this.#places));
   }

@@ -1,6 +1,6 @@
 import { hooks, type Persistence } from 'kontiki';
 import { type SqlCommand, sqlDatabase } from 'kontiki/sqlite';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { sqliteDriverName as driver } from '../../../bench/support/sqlite-driver.ts';
 import { goldenFile } from '../../golden-file.ts';
 import { temporaryFolder } from '../../support/folders.ts';
@@ -37,6 +37,22 @@ it('gives a transaction other random values than the group of writes that hands 
   const [[group], [transaction]] = [apply('lock', false), apply('lock', true)] as [[string], [string]];
   await apply('each', group, [insert]);
   expect(await apply('commit', transaction, [[insert, false]])).toEqual([]);
+});
+
+it('has a commit announced if it hands the lock to a caller on another replica', async () => {
+  const machine = sqlDatabase({ directory: temporaryFolder(), driver });
+  const announceCommit = vi.fn();
+  machine[hooks][Symbol.for('kontiki.writer')].attach({ announceCommit });
+  let index = 0;
+  const apply = (...command: SqlCommand) =>
+    machine.apply(command, { index: ++index, term: 1, version: 1, stamp: { time: 0, seed: `${index}` } });
+  const tickets = [1, 2, 3].map(() => apply('lock', true)[0]);
+  void machine.query(['wait', tickets[1]]);
+  const announcements = tickets.map((ticket) => {
+    apply('unlock', ticket);
+    return announceCommit.mock.calls.splice(0).length;
+  });
+  expect(announcements).toEqual([0, 1, 0]);
 });
 
 // Logs hold these commands, so the recorded results must never change.

@@ -40,11 +40,15 @@ export class Queries {
   }
 
   async #wait(ticket: Ticket, signal: AbortSignal | undefined): Promise<boolean> {
+    const { awaitedTickets } = this.#state;
     let isGranted: boolean | null = false;
+    awaitedTickets.add(ticket);
+    onAbort(signal, () => awaitedTickets.delete(ticket));
     await this.#until(() => {
       isGranted = this.#state.lock.isGranted(ticket);
       return isGranted !== false;
     }, signal);
+    awaitedTickets.delete(ticket);
     // The transaction's first statement needs the earlier writes committed, which can happen while this answer travels.
     if (this.#state.lock.stampOf(ticket) !== undefined) this.#state.stream.whenVisible()?.catch(() => {});
     return Boolean(isGranted);
