@@ -55,7 +55,24 @@ export function coordination(options?: CoordinationOptions): {
   readonly stateMachine: CoordinationMachine;
   readonly snapshots: SnapshotPolicy;
 } {
-  return { stateMachine: new CoordinationMachine(options), snapshots: scalingSnapshotPolicy() };
+  return {
+    stateMachine: new CoordinationMachine(options),
+    snapshots: boundingReplayTime(scalingSnapshotPolicy()),
+  };
+}
+
+/** The replay of a small entry takes about as long as that of this many bytes in a large one. */
+const ENTRY_COST_BYTES = 512;
+
+/**
+ * A restart replays the log since the last snapshot, and lease renewals are so small that 200,000 would fit between two.
+ * The time of the replay is estimated instead of measured, so that all replicas still choose the same indexes.
+ */
+function boundingReplayTime(policy: SnapshotPolicy): SnapshotPolicy {
+  return {
+    ...policy,
+    due: (at) => policy.due({ ...at, entryBytes: Math.max(at.entryBytes ?? 0, ENTRY_COST_BYTES) }),
+  };
 }
 
 /**
