@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { encodeMessage, MessageReader } from '../../src/platform/message-stream.ts';
+
+const messages = [
+  [],
+  [null, undefined, true, false, 0, -0, 0.1, Number.NaN, Number.POSITIVE_INFINITY],
+  [0n, -(2n ** 63n), 2n ** 63n, 2n ** 80n],
+  ['', 'a\0b', 'größe 😀', '\ud83d', `\uFEFF${'x'.repeat(100)}`],
+  [Buffer.of(1, 2), Uint8Array.of(3), Buffer.alloc(0)],
+  [{ a: { b: [1] }, absent: undefined }, JSON.parse('{"__proto__": {"x": 1}}')],
+  [new Map([['key', Uint8Array.of(1)]]), new Set([1]), new Date(5)],
+  ['é'.repeat(40_000), Array.from({ length: 10_000 }, (_, at) => BigInt(at))],
+];
+
+it.each([3, 1000, 1e6])('returns every value unchanged from chunks of %i bytes', (size) => {
+  const bytes = Buffer.concat(messages.map(encodeMessage));
+  const received = [];
+  const reader = new MessageReader((message) => received.push(message));
+  for (let at = 0; at < bytes.length; at += size) reader.push(bytes.subarray(at, at + size));
+  expect(received).toStrictEqual(messages);
+});

@@ -1,0 +1,50 @@
+import { expect, it } from 'vitest';
+import { sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts';
+import { started } from './support.ts';
+
+const COUNT_TO =
+  'WITH n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?) SELECT max(i) AS i FROM n';
+const migrations = ['CREATE TABLE t (id INTEGER PRIMARY KEY, v)'];
+
+it.each(['linearizable', 'local'])(
+  'an endless %s query neither fails nor holds up those that it was sent with',
+  async (consistency) => {
+    const { sql } = await started({
+      sql: { driver, queryTimeoutMs: 600_000, client: { consistency, timeoutMs: 600_000 } },
+    });
+    const countTo = (...args) =>
+      sql.execute(COUNT_TO, args).then(
+        ({ rows }) => rows[0].i,
+        ({ code }) => code,
+      );
+    for (let round = 0; round < 100; round += 1) await countTo(1);
+    expect(await Promise.all([countTo(1), countTo(2), countTo(), countTo(3)])).toEqual([
+      1,
+      2,
+      'SQLITE_ERROR',
+      3,
+    ]);
+    const [first, second, endless, last] = [1, 2, 1e15, 3].map((limit) => countTo(limit));
+    expect(await Promise.race([endless, Promise.all([first, second, last])])).toEqual([1, 2, 3]);
+  },
+);
+
+it('local queries see their own writes and new columns, although many bypass the replica', async () => {
+  const service = await started({ sql: { driver, migrations, client: { consistency: 'local' } } });
+  const { sql } = service;
+  const read = async () => ({ ...(await sql.execute('SELECT * FROM t')).rows[0] });
+  for (let v = 0; v < 50; v += 1) {
+    await sql.execute('REPLACE INTO t VALUES (1, ?)', [v]);
+    for (let again = 0; again < 20; again += 1) expect(await read()).toEqual({ id: 1, v });
+  }
+  await sql.execute('ALTER TABLE t ADD COLUMN w DEFAULT 2');
+  for (let again = 0; again < 20; again += 1) expect(await read()).toEqual({ id: 1, v: 49, w: 2 });
+  const served = async () =>
+    (await service.metrics.nodes()).find(({ group }) => group === 'sql').metrics().raft_reads_total;
+  const bypasses = async () => {
+    const before = await served();
+    for (let again = 0; again < 20; again += 1) await read();
+    return (await served()) < before + 20;
+  };
+  if (process.platform === 'linux') await expect.poll(bypasses, { timeout: 60_000 }).toBe(true);
+});
