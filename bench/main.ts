@@ -1,14 +1,12 @@
 // The entry point of `npm run bench [section[=number]...]`; see README.md. The benchmarks print measurements
 // and assert nothing.
+
 import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { benchBuilds } from './builds.ts';
 import { benchBusyApp } from './busy-app.ts';
-import { benchCalls } from './calls.ts';
-import { benchClient } from './client.ts';
 import { benchCoordination, COORDINATION_PARTS } from './coordination.ts';
-import { benchCore } from './core.ts';
 import { benchDiskState } from './disk-state.ts';
 import { benchGroups } from './groups.ts';
 import { benchGrowth } from './growth.ts';
@@ -16,32 +14,24 @@ import { benchLimits, LIMIT_CASE_NAMES } from './limits.ts';
 import { benchManyGroups } from './many-groups.ts';
 import { benchMemory } from './memory.ts';
 import { benchOpening } from './opening.ts';
-import { benchOverload } from './overload.ts';
 import { benchPeers } from './peers.ts';
-import { benchReads } from './reads.ts';
-import { benchReplication } from './replication.ts';
+import { benchService } from './service.ts';
 import { benchSimulator } from './simulator.ts';
-import { benchSnapshot } from './snapshot.ts';
 import { benchSql } from './sql.ts';
 import { benchStorage } from './storage.ts';
 import { HEAP_VARIABLE } from './support/ipc.ts';
 import { reportingStealTime } from './support/steal-time.ts';
 import { benchSustained } from './sustained.ts';
-import { benchToxiproxy } from './toxiproxy.ts';
 
 /**
  * The directory for benchmark data. It is inside the checkout, so the benchmarks measure the checkout's disk.
  */
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
 const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>> = {
-  core: () => benchCore(),
-  calls: () => benchCalls(flags.other),
+  service: (rounds = 3) => benchService(scratch, flags.other, rounds),
   memory: () => benchMemory(),
   storage: () => benchStorage(scratch),
-  replication: () => benchReplication(scratch),
   peers: (rounds) => benchPeers(scratch, rounds, flags),
-  reads: () => benchReads(scratch),
-  client: (rounds = 11) => benchClient(scratch, rounds),
   coordination: () => benchCoordination(scratch, parts, flags.short === true),
   'busy-app': (rounds = 3) => benchBusyApp(scratch, rounds),
   groups: async (count) => {
@@ -51,8 +41,6 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   limits: () => benchLimits(scratch, cases),
   growth: (behind = 1_000_000) => benchGrowth(scratch, behind),
   opening: (entriesMax = 10_000_000) => benchOpening(scratch, entriesMax),
-  overload: (seconds = 6) => benchOverload(scratch, seconds),
-  snapshot: (mebibytes = 2048) => benchSnapshot(scratch, mebibytes),
   'disk-state': async (megabytes) => {
     for (const each of megabytes === undefined ? [100, 1000] : [megabytes])
       await benchDiskState(scratch, each);
@@ -61,7 +49,6 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   sustained: (gigabytes = 10) => benchSustained(scratch, gigabytes),
   builds: (rounds = 7) => benchBuilds(scratch, flags.other, rounds),
   simulator: () => benchSimulator(),
-  toxiproxy: () => benchToxiproxy(),
 };
 const addTo = (names: string, earlier: string[] = []): string[] => [...earlier, ...names.split(',')];
 const program = new Command('npm run bench --')
@@ -73,7 +60,7 @@ const program = new Command('npm run bench --')
   .option('--case <names>', `the cases of limits: ${LIMIT_CASE_NAMES.join(', ')}`, addTo)
   .option('--heap', 'first allocate two million objects in each process, as an application would')
   .option('--short', 'run coordination and peers briefly, for rough figures')
-  .option('--other <checkout>', 'the built checkout with which builds and calls compare this one')
+  .option('--other <checkout>', 'the built checkout with which builds and service compare this one')
   .option('--publish', 'write the results of peers into the documentation')
   .option('--from <file>', 'take the results of peers from this file instead of measuring')
   .showHelpAfterError('See `npm run bench -- --help` for usage.')
@@ -118,7 +105,7 @@ if (unknown.length > 0) {
   }
 }
 
-/** Parses an argument such as `snapshot` or `snapshot=256`. */
+/** Parses an argument such as `sql` or `sql=5`. */
 function parseSection(argument: string): [name: string, size: number | undefined] {
   const [, name = '', size] = /^([a-z-]+)(?:=([1-9][0-9]*))?$/.exec(argument) ?? [null, argument];
   return [name, size === undefined ? undefined : Number(size)];

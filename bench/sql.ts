@@ -60,7 +60,7 @@ export async function benchSql(scratch: string, rounds: number): Promise<void> {
   });
 }
 
-async function startDqlite(directory: string): Promise<LoadProgram | null> {
+export async function startDqlite(directory: string): Promise<LoadProgram | null> {
   await mkdir(directory);
   const program = join(directory, 'dqlite');
   const packages = 'golang-go golang-github-canonical-go-dqlite-dev libdqlite-dev libsqlite3-dev';

@@ -75,7 +75,6 @@ export async function kontikiCluster(directory: string): Promise<Cluster> {
         id,
         members,
         directory: join(directory, id),
-        backend: 'files',
       } as const;
       await callChild<ParentRequest, Reply>(child, request);
       return child;

@@ -44,7 +44,7 @@ export async function withSystems<T>(
       const system = await start(own, plan);
       if (system !== null) systems.push(system);
     }
-    const replicas = await ReplicaProcesses.open('files', join(directory, 'kontiki'));
+    const replicas = await ReplicaProcesses.open(join(directory, 'kontiki'));
     systems.unshift({
       id: 'kontiki',
       name: 'Kontiki',

@@ -77,7 +77,6 @@ async function lead(file: string, ports: readonly number[]): Promise<LoadTarget>
       if (values.push(value) === 1) batchDone = new Promise((resolve) => setImmediate(flush, resolve));
       return batchDone;
     },
-    read: () => Promise.reject(new Error('the bare-Node ceiling has no reads')),
   };
 }
 

@@ -2,13 +2,11 @@
 import { type Client, connect } from 'kontiki/client';
 import { serveParent } from '../support/ipc.ts';
 import { type Load, type Measured, measureLoad } from '../support/load.ts';
-import type { Certificate } from './replica-process.ts';
 
 export type ClientRequest =
   | {
       readonly kind: 'connect';
       readonly members: readonly { readonly id: string; readonly address: string }[];
-      readonly tls?: Certificate | undefined;
     }
   | ({ readonly kind: 'measure' } & Load)
   | { readonly kind: 'close' };
@@ -21,7 +19,7 @@ async function handleRequest(
   request: ClientRequest,
 ): Promise<Measured | { readonly kind: 'connected' | 'closed' }> {
   if (request.kind === 'connect') {
-    client = connect<Uint8Array, number, null, number>({ members: request.members, tls: request.tls });
+    client = connect<Uint8Array, number, null, number>({ members: request.members });
     await client.waitForLeader();
     return { kind: 'connected' };
   }

@@ -1,5 +1,4 @@
-// A child process that runs one replica for the `replication`, `reads`, `client` and `peers` benchmarks. The
-// parent controls it over IPC.
+// A child process that runs one replica for the `peers` benchmark. The parent controls it over IPC.
 import { RaftNode } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
@@ -7,24 +6,8 @@ import { serveParent } from '../support/ipc.ts';
 import { type Load, type Measured, measureLoad } from '../support/load.ts';
 import type { OpenRequest } from './open-request.ts';
 
-/** TLS credentials as PEM strings, so that they can be sent to another process. */
-export interface Certificate {
-  readonly key: string;
-  readonly cert: string;
-  readonly ca: string;
-}
-
 /** A request from the parent process. */
-export type ParentRequest =
-  | (OpenRequest & {
-      readonly backend: 'files' | 'level';
-      /** The replica's TLS credentials. Without them it uses plain TCP. */
-      readonly tls?: Certificate | undefined;
-      /** Whether to enable lease reads, which are off by default. */
-      readonly hasLeases?: boolean;
-    })
-  | ({ readonly kind: 'measure' } & Load)
-  | { readonly kind: 'close' };
+export type ParentRequest = OpenRequest | ({ readonly kind: 'measure' } & Load) | { readonly kind: 'close' };
 
 /** A reply to the parent process. */
 export type Reply =
@@ -42,11 +25,8 @@ async function handleRequest(request: ParentRequest): Promise<Reply> {
     const self = request.members.find(({ id }) => id === request.id);
     node = await RaftNode.open<Uint8Array, number, null, number>({
       id: request.id,
-      storage: fileStorage({ directory: request.directory, backend: request.backend }),
-      transport: tcpTransport({
-        listen: self?.address ?? '',
-        ...(request.tls === undefined ? {} : { tls: request.tls }),
-      }),
+      storage: fileStorage({ directory: request.directory }),
+      transport: tcpTransport({ listen: self?.address ?? '' }),
       serveClients: true,
       stateMachine: {
         apply: () => {
@@ -56,7 +36,6 @@ async function handleRequest(request: ParentRequest): Promise<Reply> {
         query: () => applied,
       },
       bootstrap: { members: request.members },
-      raft: request.hasLeases ? { clockDriftMaxRatio: 0.1 } : {},
     });
     const leader = await node.waitForLeader({ timeoutMs: 30_000 });
     return { kind: 'role', isLeader: leader.id === request.id };

@@ -1,9 +1,9 @@
-// The dqlite side of the `sql` benchmark. It runs three processes over loopback, and makes its calls inside the leader.
+// The dqlite side of the `sql` and `service` benchmarks. It runs three processes over loopback, and makes its calls inside the leader.
 // Build it together with load.go.
 //
 // usage: dqlite DIRECTORY PORT PORT PORT
 //
-// The program speaks the protocol that support/load-program.ts describes, with the operations `insert` and `transfer`.
+// The program speaks the protocol that support/load-program.ts describes, with the operations that `serve` lists.
 // It is the first member itself, and starts the other two with their position as a further argument.
 package main
 
@@ -13,6 +13,7 @@ import (
 	"database/sql"
 	"fmt"
 	"io"
+	"math/rand"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,7 +24,11 @@ import (
 	"github.com/canonical/go-dqlite/client"
 )
 
-const members = 3
+const (
+	members    = 3
+	readersMax = 16
+	selectUser = "SELECT * FROM users WHERE name = ?"
+)
 
 func main() {
 	directory, ports := os.Args[1], os.Args[2:2+members]
@@ -50,9 +55,15 @@ func main() {
 	// dqlite refuses a second writer instead of queueing it, so the callers queue for one connection.
 	db.SetMaxOpenConns(1)
 	_, err = db.Exec(`CREATE TABLE entries (id INTEGER PRIMARY KEY, value BLOB);
-		CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance); INSERT INTO accounts VALUES (1, 0), (2, 0)`)
+		CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance); INSERT INTO accounts VALUES (1, 0), (2, 0);
+		CREATE TABLE users (id INTEGER PRIMARY KEY, name TEXT UNIQUE, visits INTEGER);
+		WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000) INSERT INTO users SELECT i, 'u' || i, 0 FROM n`)
 	check(err)
-	serve(db)
+	readers, err := first.Open(context.Background(), "bench")
+	check(err)
+	readers.SetMaxOpenConns(readersMax)
+	readers.SetMaxIdleConns(readersMax)
+	serve(db, readers)
 }
 
 func open(directory string, port string, cluster ...string) *app.App {
@@ -83,12 +94,30 @@ func waitForVoters(first *app.App) {
 	}
 }
 
-func serve(db *sql.DB) {
+func anyName() string {
+	return "u" + strconv.Itoa(1+rand.Intn(1000))
+}
+
+func serve(db *sql.DB, readers *sql.DB) {
+	lookup, err := readers.Prepare(selectUser)
+	check(err)
 	value := bytes.Repeat([]byte("x"), valueBytes)
 	operations := map[string]func() error{
 		"insert": func() error {
 			_, err := db.Exec("INSERT INTO entries (value) VALUES (?)", value)
 			return err
+		},
+		"select": func() error {
+			return lookup.QueryRow(anyName()).Scan(new(int), new(string), new(int))
+		},
+		"increment": func() error {
+			tx, err := db.Begin()
+			check(err)
+			var id, visits int
+			check(tx.QueryRow(selectUser, anyName()).Scan(&id, new(string), &visits))
+			_, err = tx.Exec("UPDATE users SET visits = ? WHERE id = ?", visits+1, id)
+			check(err)
+			return tx.Commit()
 		},
 		"transfer": func() error {
 			tx, err := db.Begin()

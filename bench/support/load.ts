@@ -4,7 +4,7 @@ import { percentile } from './percentile.ts';
 
 /** A closed-loop load: each caller waits for one call to finish before it makes the next. */
 export interface LoadSettings {
-  readonly operation: 'propose' | 'linearizable' | 'lease' | 'local';
+  readonly operation: 'propose';
   readonly callers: number;
   /** The size of each proposed value. */
   readonly valueBytes?: number;
@@ -31,7 +31,6 @@ export interface Measured {
 /** The `RaftNode` or `Client` that receives the load. */
 export interface LoadTarget {
   propose(value: Uint8Array): Promise<unknown>;
-  read(query: null, options: { readonly consistency: 'linearizable' | 'lease' | 'local' }): Promise<unknown>;
 }
 
 /**
@@ -48,10 +47,7 @@ const clock = nodeClock();
 export function measureLoad(target: LoadTarget, load: Load): Promise<Measured> {
   const value = new Uint8Array(load.valueBytes ?? 0).fill(120);
   if (load.operation === 'offer') return offerCalls(() => target.propose(value), load);
-  const { operation, callers, seconds } = load;
-  const call = (): Promise<unknown> =>
-    operation === 'propose' ? target.propose(value) : target.read(null, { consistency: operation });
-  return measureCalls(call, callers, seconds);
+  return measureCalls(() => target.propose(value), load.callers, load.seconds);
 }
 
 /**

@@ -3,14 +3,13 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
-import type { Certificate, ParentRequest, Reply } from '../processes/replica-process.ts';
+import type { ParentRequest, Reply } from '../processes/replica-process.ts';
 import { callChild } from './ipc.ts';
 import type { Load, Measured } from './load.ts';
 
 /** A cluster of three replica processes over TCP, with an elected leader. */
 export class ReplicaProcesses {
   readonly leader: ChildProcess;
-  readonly follower: ChildProcess;
   readonly members: readonly { readonly id: string; readonly address: string }[];
   readonly #children: readonly ChildProcess[];
 
@@ -18,26 +17,14 @@ export class ReplicaProcesses {
     members: ReplicaProcesses['members'],
     children: readonly ChildProcess[],
     leader: ChildProcess,
-    follower: ChildProcess,
   ) {
     this.members = members;
     this.#children = children;
     this.leader = leader;
-    this.follower = follower;
   }
 
-  /**
-   * Starts the processes and waits until they have a leader.
-   *
-   * @param certificates - The certificates by replica id. Without them, connections use plain TCP.
-   * @param hasLeases - Whether to enable lease reads. Otherwise the Raft options are the defaults.
-   */
-  static async open(
-    backend: 'files' | 'level',
-    directory: string,
-    certificates: Readonly<Record<string, Certificate>> = {},
-    hasLeases = false,
-  ): Promise<ReplicaProcesses> {
+  /** Starts the processes and waits until they have a leader. */
+  static async open(directory: string): Promise<ReplicaProcesses> {
     const ports = await freePorts(3);
     const members = ports.map((port, i) => ({ id: `n${i + 1}`, address: `127.0.0.1:${port}` }));
     const program = fileURLToPath(new URL('../processes/replica-process.js', import.meta.url));
@@ -49,9 +36,6 @@ export class ReplicaProcesses {
           id: `n${i + 1}`,
           members,
           directory: join(directory, `n${i + 1}`),
-          backend,
-          hasLeases,
-          tls: certificates[`n${i + 1}`],
         }),
       ),
     );
@@ -60,9 +44,8 @@ export class ReplicaProcesses {
       return role?.kind === 'role' && role.isLeader;
     };
     const leader = children.find(isLeader);
-    const follower = children.find((child) => !isLeader(child));
-    if (leader === undefined || follower === undefined) throw new Error('no replica process is the leader');
-    return new ReplicaProcesses(members, children, leader, follower);
+    if (leader === undefined) throw new Error('no replica process is the leader');
+    return new ReplicaProcesses(members, children, leader);
   }
 
   async measure(child: ChildProcess, load: Load): Promise<Measured> {
