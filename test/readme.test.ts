@@ -4,12 +4,21 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { runPrograms } from './support/doc-programs.ts';
+import { kontiki } from './support/cli.ts';
+import { blocksOf, runPrograms } from './support/doc-programs.ts';
 import { temporaryFolder } from './support/folders.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
 it('the programs in the README do what they show', () => runPrograms('README.md'));
+
+it('the scenario in the README has the output that it shows', async () => {
+  const blocks = blocksOf(await readFile(join(root, 'README.md'), 'utf8'));
+  const at = blocks.findIndex(({ name }) => name === 'failover.yaml');
+  const file = join(temporaryFolder(), 'failover.yaml');
+  await writeFile(file, blocks[at].code);
+  expect((await kontiki('run', file, '--seed', '1')).out).toContain(blocks[at + 1].code);
+});
 
 it('the code examples in doc comments run in sequence without errors', async () => {
   const files = [
