@@ -250,7 +250,7 @@ export class Connection {
     );
     this.version.note(pin.clusterId, version);
     if (version >= 2) return;
-    const why = `${call} needs version 2 of kontiki/coordination: upgrade every member, and run \`kontiki upgrade 2\``;
+    const why = `${call} needs version 2 of kontiki/coordination: upgrade every member, and run \`kontiki upgrade 2\`, or in a service \`kontiki upgrade 2 --group default\``;
     throw new CoordinationRefused('invalid', why);
   }
 

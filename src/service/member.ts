@@ -3,6 +3,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { isMainThread, type MessagePort } from 'node:worker_threads';
 import type { Logger } from 'pino';
+import { ADMIN_CHANNEL } from '../common/admin/protocol.ts';
 import { coordination } from '../coordination/index.ts';
 import type { AnyGroupOptions } from '../host/host-options.ts';
 import { type EventMessage, InvalidOptions, RaftHost } from '../index.ts';
@@ -17,6 +18,7 @@ import { type Address, isLoopback, parseAddress } from '../transport/address.ts'
 import type { TransportIdentity } from '../transport/contract.ts';
 import { type Transport, tcpTransport } from '../transport/index.ts';
 import { ServedClients } from '../transport/served-clients.ts';
+import { acceptBackups, acceptOwnBackups, BACKUP_CHANNEL } from './backup/backup-channel.ts';
 import { packErrors } from './errors.ts';
 import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
 import { groupsOf, tlsOf } from './module.ts';
@@ -131,7 +133,7 @@ export class Member {
       platform: this.#platform.host,
       storage: this.#platform.fileStorage({ ...this.#settings.storage, directory: join(directory, 'raft') }),
       transport: this.#withLocalClients(transport, isServed),
-      serveAdmin: isServed && { insecure: tls === undefined || insecure },
+      serveAdmin: { insecure: isServed && (tls === undefined || insecure) },
       initialGroups: this.#groups.map((name) => ({ name, members })),
       groups: async (name) => {
         const group = this.#groups.find((one) => one === name);
@@ -190,6 +192,10 @@ export class Member {
     transport.serveClients = (group, accept) => {
       this.#clients.serve(group, accept);
       if (isServed) serveClients?.call(transport, group, accept);
+      if (group !== ADMIN_CHANNEL) return;
+      this.#clients.serve(BACKUP_CHANNEL, acceptOwnBackups(accept, this.#settings.id));
+      const allowsMachine = this.#module.allowClientBackups === true;
+      if (isServed) serveClients?.call(transport, BACKUP_CHANNEL, acceptBackups(accept, allowsMachine));
     };
     transport.stopServingClients = (group) => {
       this.#clients.stopServing(group);
@@ -223,16 +229,17 @@ export class Member {
     // A command that stops one replica stops them all, so a failed probe would take every instance out of service.
     if (this.#isolated.has(group)) return null;
     if (status === undefined) return 'this member has no replica of it';
-    const admit = `\`kontiki hosts replicas ${this.#settings.members?.length}\``;
+    const admit = (...ids: string[]): string => `\`kontiki member add ${ids.join(' ')} --service\``;
     if (this.#isAlone(group)) {
+      const others = (this.#settings.members ?? []).map(({ id }) => id).filter((id) => id !== status.id);
       return (
         `${status.id} has the data of a cluster of one, and would grant locks without the other endpoints. Start those ` +
-        `with empty directories and run ${admit}, or empty this directory if the data of another member is to be kept`
+        `with empty directories and run ${admit(...others)}, or empty this directory if the data of another member is to be kept`
       );
     }
     // A new group waits for all members, so a rolling deployment that adds it could never get beyond one instance.
     if (status.clusterId === null && this.#added.has(group)) return null;
-    return status.notReady?.replace('calls changeMembership', `runs ${admit}`) ?? null;
+    return status.notReady?.replace('calls changeMembership', `runs ${admit(status.id)}`) ?? null;
   }
 
   /** A bootstrap list does not change a stored cluster, so members that once ran standalone would each go on alone. */

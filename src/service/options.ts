@@ -47,6 +47,8 @@ export interface MemberModule {
   node?(group: ServiceGroup): NodeOptions;
   /** Returns the TLS options, in place of `certs`. It is called for each connection. */
   tls?(): TlsOptions;
+  /** Lets any caller with a client certificate take backups, which reveal the whole state of `machine`. Default: false. */
+  readonly allowClientBackups?: boolean | undefined;
 }
 
 /** The types of the state machine that a module exports, given the type of that module. */

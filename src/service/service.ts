@@ -9,6 +9,7 @@ import type {
 import { Client, progressOf, stoppedBy } from '../client/client.ts';
 import { Closed, InvalidOptions } from '../common/errors.ts';
 import { log } from '../common/plain-logger.ts';
+import type { RequestOptions } from '../common/requests/request.ts';
 import { Coordinator } from '../coordination/coordinator.ts';
 import type { RaftHostEvents, RaftNodeEvents } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -21,6 +22,7 @@ import { messageOf } from '../platform/thrown-value.ts';
 import { sleep } from '../platform/timer.ts';
 import { SqlClient } from '../sqlite/database/client/client.ts';
 import { directAccess } from '../sqlite/database/client/direct-reads.ts';
+import { InstanceBackups } from './backup/instance-backups.ts';
 import { type MemberFailed, unpackErrors } from './errors.ts';
 import { MemberThread } from './member-thread.ts';
 import type { Answers, Opened } from './messages.ts';
@@ -119,6 +121,8 @@ export class Service<Value = unknown, Module = unknown>
   #sql: SqlClient | null = null;
   #opened: Opened | null = null;
   #deleteDirectory: (() => void) | null = null;
+  #backups: InstanceBackups | null = null;
+  #areClientsClosed = false;
   #isStarted = false;
   #failure: MemberFailed | null = null;
   #closing: Promise<void> | null = null;
@@ -218,6 +222,36 @@ export class Service<Value = unknown, Module = unknown>
     if (client === undefined)
       throw new InvalidOptions(['module: the service has no module that exports `machine`']);
     return client as never;
+  }
+
+  /**
+   * Saves all groups of the service in one backup, for `kontiki restore`. It holds every write that was acknowledged before
+   * the call, and needs a majority. See docs/guide/backup-and-recovery.md.
+   *
+   * @param to - A file, which is created or replaced only once the backup is complete and verified. Or a function that reads
+   *   the backup to its end, for example to upload it.
+   * @param options - The timeout limits each wait for the cluster, and not the transfer.
+   * @throws BackupFailed, AdminFailed, AdminRefused, ReadFailed, or the error of the file system or of the function.
+   */
+  async backup(
+    to: string | URL | ((chunks: AsyncIterable<Uint8Array>) => Promise<unknown>),
+    options: RequestOptions = {},
+  ): Promise<void> {
+    if (this.#areClientsClosed) throw new Closed();
+    const { requestTimeoutMs } = this.#options.node ?? {};
+    const settings = this.#member.clientSettings({ requestTimeoutMs }, this.id);
+    this.#backups ??= new InstanceBackups(settings, {
+      groups: [...this.#clients.keys()],
+      // Any member can take a backup, and a leader is one that is known to be up.
+      memberFor: async (group, limits) => {
+        const client =
+          this.#clients.get(group as ServiceGroup) ?? (this.#clients.get('default') as AnyClient);
+        return this.#member instanceof RemoteMembers
+          ? client.waitForLeader(limits)
+          : { id: this.id, address: this.address };
+      },
+    });
+    return this.#backups.take(to, options);
   }
 
   /**
@@ -399,6 +433,8 @@ export class Service<Value = unknown, Module = unknown>
   }
 
   async #closeMember(): Promise<void> {
+    this.#areClientsClosed = true;
+    this.#backups?.close();
     this.#sql?.close();
     await Promise.all([...this.#clients.values()].map((client) => client.close()));
     await this.#member.close();

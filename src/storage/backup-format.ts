@@ -19,9 +19,13 @@ import type { SnapshotMeta } from '../raft/log/snapshot.ts';
  * The trailing digest is mandatory, so a truncated backup never looks complete. Magic, version, length and
  * checksum have the same position in every format version, so that an unsupported version can be
  * distinguished from a damaged file.
+ *
+ * Version 2 is the backup of a whole service. Its header lists the groups, and is followed by a complete backup of
+ * version 1 for each of them, in that order.
  */
 const MAGIC = Buffer.from('kontiki backup\r\n', 'latin1');
 const VERSION = 1;
+const SERVICE_VERSION = 2;
 export const BACKUP_PREFIX_BYTES = MAGIC.length + 12;
 export const BACKUP_TRAILER_BYTES = 32;
 /** An upper bound on the header length, so that a corrupt length field cannot cause a huge allocation. */
@@ -32,6 +36,20 @@ export interface BackupHeader extends SnapshotMeta {
   /** The cluster from which the backup was taken. */
   readonly clusterId: ClusterId;
   readonly group: GroupId;
+}
+
+/** Describes the backup of a whole service. */
+export interface ServiceBackupHeader {
+  /** When the backup began, in milliseconds since the Unix epoch. */
+  readonly takenAt: number;
+  readonly groups: readonly Pick<BackupHeader, 'group' | 'clusterId'>[];
+}
+
+export function encodeServiceBackupHead({ takenAt, groups }: ServiceBackupHeader): Buffer {
+  return encodeHead(SERVICE_VERSION, {
+    takenAt,
+    groups: groups.map(({ group, clusterId }) => ({ group, clusterId })),
+  });
 }
 
 /** Encodes the start of a backup: the fixed-size prefix followed by the JSON header. */
@@ -46,10 +64,14 @@ export function encodeBackupHead(header: BackupHeader): Buffer {
     size,
     digest,
   };
+  return encodeHead(VERSION, plain);
+}
+
+function encodeHead(version: number, plain: object): Buffer {
   const text = Buffer.from(JSON.stringify(plain), 'utf8');
   const prefix = Buffer.alloc(BACKUP_PREFIX_BYTES);
   prefix.set(MAGIC);
-  prefix.writeUInt32LE(VERSION, MAGIC.length);
+  prefix.writeUInt32LE(version, MAGIC.length);
   prefix.writeUInt32LE(text.length, MAGIC.length + 4);
   prefix.writeUInt32LE(headChecksum(prefix, text), MAGIC.length + 8);
   return Buffer.concat([prefix, text]);
@@ -79,6 +101,7 @@ export function decodeBackupPrefix(prefix: Buffer): BackupPrefix {
 
 export type DecodedHead =
   | { readonly kind: 'header'; readonly header: BackupHeader }
+  | { readonly kind: 'service'; readonly header: ServiceBackupHeader }
   | { readonly kind: 'other-version'; readonly version: number }
   | { readonly kind: 'damaged'; readonly why: string };
 
@@ -96,9 +119,11 @@ export function decodeBackupHead(prefix: Buffer, text: Buffer): DecodedHead {
     return { kind: 'damaged', why: 'its header checksum does not match' };
   }
   const version = prefix.readUInt32LE(MAGIC.length);
-  if (version !== VERSION) return { kind: 'other-version', version };
+  if (version !== VERSION && version !== SERVICE_VERSION) return { kind: 'other-version', version };
   try {
-    return { kind: 'header', header: parseHeader(JSON.parse(text.toString('utf8'))) };
+    const value: unknown = JSON.parse(text.toString('utf8'));
+    if (version === SERVICE_VERSION) return { kind: 'service', header: parseServiceHeader(value) };
+    return { kind: 'header', header: parseHeader(value) };
   } catch (error) {
     return { kind: 'damaged', why: `its header is invalid: ${messageOf(error)}` };
   }
@@ -108,13 +133,12 @@ function headChecksum(prefix: Buffer, text: Buffer): number {
   return crc32(text, crc32(prefix.subarray(0, MAGIC.length + 8)));
 }
 
-type HeaderFields = Record<keyof BackupHeader, unknown>;
+type HeaderFields = Record<keyof BackupHeader | keyof ServiceBackupHeader, unknown>;
 
 function parseHeader(value: unknown): BackupHeader {
   const fields = value as HeaderFields;
   return {
-    clusterId: stringField(fields, 'clusterId', /^[0-9a-f]{16}$/),
-    group: stringField(fields, 'group', /^[A-Za-z0-9._-]{1,64}$/),
+    ...parseOrigin(fields),
     index: integerField(fields, 'index', 1),
     term: integerField(fields, 'term', 1),
     configuration: parseConfigurationValue(fields.configuration, 'configuration'),
@@ -123,13 +147,26 @@ function parseHeader(value: unknown): BackupHeader {
   };
 }
 
-function stringField(fields: HeaderFields, name: keyof BackupHeader, pattern: RegExp): string {
+function parseServiceHeader(value: unknown): ServiceBackupHeader {
+  const fields = value as HeaderFields;
+  if (!Array.isArray(fields.groups) || fields.groups.length === 0) throw new Error('it lists no groups');
+  return { takenAt: integerField(fields, 'takenAt', 0), groups: fields.groups.map(parseOrigin) };
+}
+
+function parseOrigin(fields: HeaderFields): Pick<BackupHeader, 'clusterId' | 'group'> {
+  return {
+    clusterId: stringField(fields, 'clusterId', /^[0-9a-f]{16}$/),
+    group: stringField(fields, 'group', /^[A-Za-z0-9._-]{1,64}$/),
+  };
+}
+
+function stringField(fields: HeaderFields, name: keyof HeaderFields, pattern: RegExp): string {
   const value = fields[name];
   if (typeof value !== 'string' || !pattern.test(value)) throw new Error(`${name} is ${String(value)}`);
   return value;
 }
 
-function integerField(fields: HeaderFields, name: keyof BackupHeader, min: number): number {
+function integerField(fields: HeaderFields, name: keyof HeaderFields, min: number): number {
   const value = fields[name];
   if (!Number.isSafeInteger(value) || (value as number) < min) throw new Error(`${name} is ${String(value)}`);
   return value as number;

@@ -31,28 +31,32 @@ it('members that ran standalone grant nothing until they are one cluster, which 
   await b.close();
   rmSync(join(folder, 'b'), { recursive: true });
   b = await member('b');
-  await expect.poll(reasonOf(b), PATIENTLY).toContain('runs `kontiki hosts replicas 2`');
+  await expect.poll(reasonOf(b), PATIENTLY).toContain('runs `kontiki member add b --service`');
   const warning = expect.stringContaining('only the group default. Repeat it with --group machine.');
-  const refusal = expect.stringContaining('run it with --group default and with --group machine');
   expect(await kontiki('member', 'list')).toMatchObject({ err: warning });
-  expect(await kontiki('member', 'add', 'b')).toMatchObject({ code: 2, err: refusal });
   expect(await kontiki('member', 'add', 'b', '--group', 'default')).toMatchObject({ code: 0 });
   await b.close();
   b = await member('b');
   await expect.poll(reasonOf(b), PATIENTLY).toMatch(/^group machine: .*will admit/);
 
-  expect(await kontiki('hosts', 'replicas', '2')).toMatchObject({ code: 0 });
+  const differs = expect.stringContaining('b is a voter in default, and no member in machine');
+  expect(await kontiki('status', '--service')).toMatchObject({ code: 1, out: differs });
+  expect(await kontiki('member', 'add', 'b')).toMatchObject({ code: 0 });
   for (const service of [a, b]) {
     await expect.poll(reasonOf(service), PATIENTLY).toBe('ok');
     expect((await service.kv.get('from'))?.value).toBe('a');
   }
-  expect(await kontiki('backup', join(folder, 'backup'))).toMatchObject({ code: 2, err: refusal });
+  expect(await kontiki('snapshot')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('--group machine'),
+  });
   expect(await kontiki('hosts', 'replicas', '1', '--shrink')).toMatchObject({
     code: 2,
-    err: expect.stringContaining('for each of these groups: default, machine'),
+    err: expect.stringContaining('`kontiki member remove ID...`'),
   });
-  for (const group of ['default', 'machine'])
-    expect(await kontiki('member', 'remove', 'b', '--group', group)).toMatchObject({ code: 0 });
+  expect(await kontiki('member', 'remove', 'b', 'typo')).toMatchObject({ code: 1 });
+  expect((await kontiki('member', 'list', '--service')).out).toMatch(/default +b .*machine +b /s);
+  expect(await kontiki('member', 'remove', 'b')).toMatchObject({ code: 0 });
   await expect.poll(reasonOf(a), PATIENTLY).toBe('ok');
   expect(await a.machine().propose(5)).toBe(5);
 });

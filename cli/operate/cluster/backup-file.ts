@@ -7,14 +7,18 @@ import { codeOf } from '../../../src/platform/thrown-value.ts';
 import type { BackupHeader } from '../../../src/storage/backup-format.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
-import { withBackup } from '../../../src/storage/offline/backup-file.ts';
+import { withBackupGroups } from '../../../src/storage/offline/backup-file.ts';
 import { FileRefused, messageOf } from '../../environment.ts';
 import { describeWriteError } from '../../node-environment.ts';
 import type { ClusterContext } from './cluster-command.ts';
 import { CommandFailed } from './failures.ts';
 import { formatBytes } from './formats.ts';
 
-export interface SavedBackup extends Pick<BackupHeader, 'clusterId' | 'group' | 'index' | 'term'> {
+type SavedGroup = Pick<BackupHeader, 'clusterId' | 'group' | 'index' | 'term'>;
+
+export interface SavedBackup extends SavedGroup {
+  /** Present in the backup of a service. The other fields then describe its first group. */
+  readonly groups?: readonly SavedGroup[];
   readonly file: string;
   readonly bytes: number;
 }
@@ -70,14 +74,19 @@ export async function withBackupFile<T>(
       await file.sync().catch(fail);
       await file.close().catch(fail);
       output.progress(() => `${path}: verifying ${formatBytes(bytes)}`);
-      const header = await withBackup(disk, temporary, signal, async ({ header }) => header).catch(fail);
+      const saved = await withBackupGroups(disk, temporary, signal, async (found) => found).catch(fail);
       await (overwrite ? rename(temporary, path) : publish(temporary, path)).catch(fail);
       await disk.syncDirectory(dirname(path)).catch((cause: unknown) => {
         const message = `${path} was written, but may not survive a power cut: ${messageOf(cause)}`;
         throw new CommandFailed('KONTIKI_BACKUP_FAILED', message, { reason: 'not-saved', cause });
       });
-      const { clusterId, group, index, term } = header;
-      return { file: path, bytes, clusterId, group, index, term };
+      const groups = saved.groups.map(({ header: { clusterId, group, index, term } }) => ({
+        clusterId,
+        group,
+        index,
+        term,
+      }));
+      return { file: path, bytes, ...(groups[0] as SavedGroup), ...(saved.service && { groups }) };
     });
   } finally {
     process.off('exit', removeOnExit);

@@ -7,13 +7,16 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { type ConnectionArguments, type ConnectionOptions, resolveConnection } from './connection.ts';
 import { failureOf, InvalidInput } from './failures.ts';
 import { Output } from './output.ts';
+import { type ScopeArguments, type Scoped, scopeOf } from './service-scope.ts';
 import { type Api, checkTarget } from './target-check.ts';
 
-export interface ClusterContext {
+export interface ClusterContext extends Scoped {
   /** The options for `connect` or `connectAdmin`. The command closes the client that it opens. */
   readonly connection: ConnectionOptions;
   /** Why the endpoints are in doubt, or null. Only a command that reads still runs then, and it exits with 1. */
   readonly conflict: string | null;
+  /** Looks for the service again, which may have started or gained a group since. */
+  findService(): Promise<Scoped['service']>;
   readonly output: Output;
   readonly clock: Clock;
   /** Aborted by Ctrl-C. */
@@ -41,7 +44,7 @@ const READING_COMMANDS = [
  */
 export function clusterCommand(
   name: string,
-  args: ConnectionArguments & { readonly replicas?: boolean | undefined },
+  args: ConnectionArguments & ScopeArguments & { readonly replicas?: boolean | undefined },
   env: CliEnvironment,
   work: (context: ClusterContext) => Promise<ExitCode>,
   options: { readonly api?: Api; readonly problems?: readonly string[] } = {},
@@ -51,17 +54,29 @@ export function clusterCommand(
     try {
       const problems = [...(options.problems ?? [])];
       const resolved = await resolveConnection(args, env, problems);
+      const wantsService = args.service === true;
+      if (wantsService && resolved.group !== undefined)
+        problems.push('--service covers all groups, but --group, KONTIKI_GROUP or the config file names one');
       if (problems.length > 0) throw new InvalidInput(...problems);
       const { api = name.startsWith('hosts ') ? 'hosts' : 'client' } = options;
       const changes = !READING_COMMANDS.includes(name);
       const isForOneHost = name === 'hosts release' || (name === 'hosts drain' && !args.replicas);
       const waitMs = name.startsWith('member ') ? MEMBERSHIP_TIMEOUT_MS : undefined;
-      const target = await checkTarget(resolved, { api, changes, isForOneHost, waitMs, output, signal });
+      const target = await checkTarget(resolved, {
+        api,
+        changes,
+        isForOneHost,
+        waitMs,
+        scope: scopeOf(name, args),
+        wantsService,
+        output,
+        signal,
+      });
       signal.throwIfAborted();
       const code = await work({ ...target, output, clock: env.clientPlatform?.clock ?? nodeClock(), signal });
       return code === exitCode.ok && target.conflict !== null ? exitCode.degraded : code;
     } catch (error) {
-      const failure = failureOf(error, name);
+      const failure = failureOf(error, name, args.group);
       if (signal.aborted) {
         const isUnknown = failure?.exitCode === exitCode.outcomeUnknown;
         output.note(isUnknown ? `Interrupted. ${failure.advice}` : 'Interrupted.');

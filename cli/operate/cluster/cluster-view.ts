@@ -21,6 +21,10 @@ export interface ClusterView {
   readonly members: readonly MemberView[];
 }
 
+export interface GroupView extends ClusterView {
+  readonly group: string;
+}
+
 export function clusterViewOf({ members: answers }: ClusterStatus): ClusterView {
   const statuses = answers.flatMap(({ status }) => (status?.clusterId ? [status] : []));
   const clusterSize = ({ clusterId }: NodeStatus): number =>

@@ -12,12 +12,15 @@ Exit codes:
   4    the operation may or may not have taken effect
   130  interrupted`;
 
+const service = { '--service': 'cover all groups of a service' } as const;
+
 export const status = {
   name: 'status',
   description: 'Show the members of a running cluster, and its problems.',
   parameters: {
     '--watch': 'refresh until Ctrl-C; with --json, print one line per refresh',
     '--interval <duration>': { help: 'time between refreshes', default: '2s' },
+    ...service,
     ...connectionParameters,
   },
   help: `
@@ -25,6 +28,10 @@ Asks every member, so it also works without a quorum. LAG is the number of
 committed entries that a member has not applied. VERSION is the active version
 of the state machine, followed by the versions that the member supports.
 
+With --service, it shows every group, and a failing job or a pending migration
+is a problem too. Without it, these and the other groups' problems are notes.
+
+  kontiki status --service
   kontiki status --endpoints n1=10.0.0.1:7001
 ${connectionHelp}
 
@@ -44,7 +51,7 @@ export const member = {
 export const memberList = {
   name: 'member list',
   description: 'List the voters and learners, with their addresses.',
-  parameters: connectionParameters,
+  parameters: { ...service, ...connectionParameters },
   help: `
 Without a leader, the list is the latest one that any member has, and may be
 outdated. \`kontiki status\` shows whether the members are up.
@@ -53,6 +60,7 @@ ${operationHelp}`,
 
 const changeParameters = {
   '--force': 'start the change even if a majority of the new voters is down',
+  ...service,
   ...connectionParameters,
 } as const;
 
@@ -60,6 +68,9 @@ const changeHelp = `
 The change is atomic. The leader refuses it if the voters that are up would not
 form a quorum afterwards. With --force, it waits for the missing voters instead,
 and aborts the change if they stay away.
+
+In a service, the groups are changed one after another, unless --group names
+one. If that is interrupted, run the command again to finish it.
 
 Without --timeout, the command waits a minute for the change to start, and then
 for as long as the change runs. Ctrl-C and a timeout only end the wait. To stop
@@ -118,7 +129,7 @@ export const memberDemote = {
 export const memberAbort = {
   name: 'member abort',
   description: 'Abort the membership change that is waiting for a server to catch up.',
-  parameters: connectionParameters,
+  parameters: { ...service, ...connectionParameters },
   help: operationHelp,
 } as const satisfies CommandDefinition;
 
@@ -147,6 +158,7 @@ export const backup = {
     '--member <id>': 'the member that takes the backup (default: the leader)',
     '--local': 'back up what --member has applied; needs no quorum',
     '--overwrite': 'replace an existing file, once the new backup is verified',
+    ...service,
     ...connectionParameters,
   },
   help: `
@@ -154,6 +166,11 @@ Unless you pass --local, the backup contains every command that the cluster
 acknowledged before it began. The file appears only once it is complete, synced
 and verified, and only its owner can read it. \`kontiki restore\` turns it into a
 new cluster.
+
+With --service, the file holds all groups of a service. That is also the default
+for a service that has several groups.
+
+  kontiki backup shop.backup --service
 ${operationHelp}`,
 } as const satisfies CommandDefinition;
 
@@ -221,6 +238,6 @@ export const migrations = {
   parameters: connectionParameters,
   help: `
 A migration is applied once every member has the same text for it. The list says
-which members differ. For a service, add --group sql.
+which members differ.
 ${operationHelp}`,
 } as const satisfies CommandDefinition;

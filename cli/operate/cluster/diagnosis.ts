@@ -1,6 +1,7 @@
 import { GroupHealth, memberProblemOf, replicaProblemOf } from '../../../src/common/group-health.ts';
 import type { ConsistencyStatus, NodeStatus } from '../../../src/index.ts';
-import { isVoter } from '../../../src/raft/membership/configuration.ts';
+import { isVoter, membersWithId } from '../../../src/raft/membership/configuration.ts';
+import { isLoopback, parseAddress } from '../../../src/transport/address.ts';
 import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
 import { describeProgress, formatBytes } from './formats.ts';
@@ -14,6 +15,8 @@ export interface Finding {
   readonly member: string | null;
   readonly message: string;
   readonly advice: string;
+  /** In a service, the groups that have this finding. */
+  readonly groups?: readonly string[];
 }
 
 export interface Diagnosis {
@@ -28,7 +31,7 @@ export interface Diagnosis {
 const NEWCOMER_MS_MAX = 10_000;
 
 /** The commands in an advice that act on one group. */
-const GROUP_COMMAND = /(?<=`kontiki (?:(?:member|repair|upgrade) [^`]*|migrations))`/g;
+const GROUP_COMMAND = /(?<=`kontiki (?:(?:member|repair|upgrade) [^`]*|migrations|status|check))`/g;
 
 /** @param nowMs - The wall-clock time, against which certificates are checked. */
 export function diagnose(view: ClusterView, nowMs: number, group?: string): Diagnosis {
@@ -43,7 +46,8 @@ export function diagnose(view: ClusterView, nowMs: number, group?: string): Diag
     ...members.flatMap((member) => problemsOf(member, view, nowMs)),
   ];
   const health = outage !== null ? 'unavailable' : problems.length > 0 ? 'degraded' : 'healthy';
-  const notes = view.reference === null ? [] : notesOf(view, view.reference, members);
+  const notes =
+    view.reference === null ? [] : [...notesOf(view, view.reference, members), ...tlsNotesOf(members)];
   return {
     health,
     problems: problems.map((one) => inGroup(one, group)),
@@ -56,10 +60,12 @@ export function inGroup(found: Finding, group: string | undefined): Finding {
   return { ...found, message: withGroup(found.message, group), advice: withGroup(found.advice, group) };
 }
 
+export const shellWord = (text: string): string =>
+  /^[\w./:=,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+
 export function withGroup(text: string, group: string | undefined): string {
   if (group === undefined) return text;
-  const word = /^[\w./-]+$/.test(group) ? group : `'${group.replaceAll("'", "'\\''")}'`;
-  return text.replace(GROUP_COMMAND, () => ` --group ${word}\``);
+  return text.replace(GROUP_COMMAND, () => ` --group ${shellWord(group)}\``);
 }
 
 /** Describes a `diverged` verdict. */
@@ -75,7 +81,7 @@ export function divergenceOf({ reason, minority, divergence }: ConsistencyStatus
   return finding('diverged', null, `The members' states have diverged: ${reason}.`, advice);
 }
 
-const finding = (kind: string, member: string | null, message: string, advice: string): Finding => ({
+export const finding = (kind: string, member: string | null, message: string, advice: string): Finding => ({
   kind,
   member,
   message,
@@ -151,6 +157,11 @@ function problemsOf(member: MemberView, view: ClusterView, nowMs: number): Findi
 function silenceOf({ id, address, error }: MemberView, { reference, leader }: ClusterView): Finding {
   const name = id === '' ? address : `${id} at ${address}`;
   const message = `${name} did not report its status${error === null ? '' : `: ${error.message}`}.`;
+  if (error?.reason === 'unknown-group') {
+    const advice =
+      'It runs without a replica of this group. Its log has the cause. Correct that, or its options, and restart it.';
+    return finding('refused', id, message, advice);
+  }
   if (error?.code === 'KONTIKI_ADMIN_REFUSED') {
     return finding(
       'refused',
@@ -214,7 +225,11 @@ function readinessProblemOf(
         'The other members repair it, so keep them running. Check its disk.',
       );
     case 'isolated':
-      return problem(kind, `${id} has diverged, and serves nothing.`, 'Repair it with `kontiki repair`.');
+      return problem(
+        kind,
+        `${id} has diverged, and serves nothing.`,
+        '`kontiki check` prints the command that repairs it.',
+      );
     case 'not-ready':
       // Without a leader no member is ready, and the outage already says so. A member without data adds why it waits.
       if (leader === null && clusterId !== null) return null;
@@ -292,6 +307,19 @@ function notesOf(view: ClusterView, reference: NodeStatus, members: readonly Mem
     notes.push(finding('environments-differ', null, `The members' environments differ: ${list}.`, advice));
   }
   return notes;
+}
+
+function tlsNotesOf(members: readonly MemberView[]): Finding[] {
+  const exposed = members.filter(({ id, status }) => {
+    if (status === null || status.certificates !== undefined) return false;
+    // The endpoint may be a tunnel, so the address is the one that the peers use.
+    const address = parseAddress(membersWithId(status.configuration, id)[0]?.address ?? '');
+    return status.listensEverywhere === true || (typeof address !== 'string' && !isLoopback(address));
+  });
+  if (exposed.length === 0) return [];
+  const subject = `${exposed.map(({ id }) => id).join(', ')} ${exposed.length === 1 ? 'accepts' : 'accept'}`;
+  const message = `${subject} peers beyond the loopback without TLS, so any host that reaches the port can act as a member.`;
+  return [finding('no-tls', null, message, 'Turn on TLS: see docs/guide/tls.md.')];
 }
 
 function migrationNotesOf(members: readonly MemberView[]): Finding[] {

@@ -2,6 +2,7 @@ import { InvalidOptions, KontikiError } from '../../../src/common/errors.ts';
 import { FileRefused } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { withoutSecrets } from '../../secrets.ts';
+import { withGroup } from './diagnosis.ts';
 
 /** Thrown by a command whose arguments are invalid, before it has changed anything. */
 export class InvalidInput extends Error {
@@ -42,7 +43,10 @@ const UNAVAILABLE: ReadonlyMap<string | null, string> = new Map([
   ['not-trusted', 'Check --ca, --cert and --key (or KONTIKI_CERTS), and the ids in --endpoints.'],
   ['not-admin', 'Pass an admin certificate and its key with --cert and --key.'],
   ['not-secure', 'Pass --ca, --cert and --key, or open the members with `serveAdmin: { insecure: true }`.'],
-  ['not-enabled', 'See docs/reference/admin.md.'],
+  [
+    'not-enabled',
+    'See docs/reference/admin.md. A service without TLS refuses commands beyond the loopback, but still accepts any peer: set KONTIKI_CERTS.',
+  ],
   ['unknown-group', 'Check --group.'],
   ['not-served', 'Check --group, and that the members were opened with `serveClients`.'],
   ['other-version', 'Use the release of `kontiki` that the cluster runs.'],
@@ -74,7 +78,7 @@ const WRONG_TARGET: ReadonlyMap<string | null, string> = new Map([
 ]);
 
 /** Returns the message and exit code for an error, or null if the error is unexpected, and so is a bug. */
-export function failureOf(error: unknown, command: string): Failure | null {
+export function failureOf(error: unknown, command: string, group?: string): Failure | null {
   if (error instanceof InvalidInput || error instanceof InvalidOptions || error instanceof FileRefused) {
     const problems = error instanceof FileRefused ? [error.message] : error.problems.map(inTermsOfFlags);
     return {
@@ -96,7 +100,11 @@ export function failureOf(error: unknown, command: string): Failure | null {
   const onTarget = WRONG_TARGET.get(reason);
   if (onTarget !== undefined) return { ...failure, advice: onTarget, exitCode: exitCode.badInput };
   const advice = UNAVAILABLE.get(reason) ?? REFUSED.get(reason) ?? null;
-  return { ...failure, advice, exitCode: UNAVAILABLE.has(reason) ? exitCode.unavailable : exitCode.refused };
+  return {
+    ...failure,
+    advice: advice && withGroup(advice, group),
+    exitCode: UNAVAILABLE.has(reason) ? exitCode.unavailable : exitCode.refused,
+  };
 }
 
 /** Rewrites a problem that `connect` found in its options, so that it names the flag instead of the option. */

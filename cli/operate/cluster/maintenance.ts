@@ -1,4 +1,5 @@
 import { TransferFailed } from '../../../src/client/index.ts';
+import { streamServiceBackup } from '../../../src/service/backup/backup-stream.ts';
 import { VERSION_MAX } from '../../../src/storage/library-format.ts';
 import { formatCount } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
@@ -8,9 +9,10 @@ import { integerOption } from '../../option-values.ts';
 import { adminCommand } from './admin-command.ts';
 import { type SavedBackup, withBackupFile } from './backup-file.ts';
 import type { backup, check, repair, snapshot, transferLeader, upgrade } from './commands.ts';
-import { divergenceOf, inGroup } from './diagnosis.ts';
+import { divergenceOf, inGroup, withGroup } from './diagnosis.ts';
 import { formatBytes } from './formats.ts';
 import { startJournal } from './migrations.ts';
+import { advisedGroup } from './service-scope.ts';
 
 export function transferLeaderCommand(
   args: ArgumentsOf<typeof transferLeader>,
@@ -52,11 +54,18 @@ export function backupCommand(args: ArgumentsOf<typeof backup>, env: CliEnvironm
     args,
     env,
     async (admin, context) => {
-      const { output, signal } = context;
+      const { output, signal, clock, service, isWhole } = context;
+      const options = { member, consistency: local ? 'local' : 'linearizable', signal } as const;
       const saved = await withBackupFile({ path, overwrite }, context, (save) => {
         output.step('taking a snapshot');
-        return save(admin.backup({ member, consistency: local ? 'local' : 'linearizable', signal }));
+        if (service === null || !isWhole) return save(admin.backup(options));
+        const header = { takenAt: clock.wall(), groups: service.groups };
+        return save(streamServiceBackup(header, (group) => admin.group(group).backup(options)));
       });
+      if (isWhole && local)
+        output.note(
+          'Warning: with --local, the groups may end at different moments, so a job may be recorded as done without its writes.',
+        );
       output.result(saved, [describeBackup(saved)]);
       return exitCode.ok;
     },
@@ -64,11 +73,16 @@ export function backupCommand(args: ArgumentsOf<typeof backup>, env: CliEnvironm
   );
 }
 
-const describeBackup = ({ file, bytes, group, index }: SavedBackup): string =>
-  `Wrote and verified ${file}: ${formatBytes(bytes)}, group ${group} at index ${formatCount(index)}.`;
+function describeBackup(saved: SavedBackup): string {
+  const groups = (saved.groups ?? [saved]).map(
+    ({ group, index }) => `group ${group} at index ${formatCount(index)}`,
+  );
+  return `Wrote and verified ${saved.file}: ${formatBytes(saved.bytes)}, ${groups.join(', ')}.`;
+}
 
 export function checkCommand(args: ArgumentsOf<typeof check>, env: CliEnvironment): Promise<ExitCode> {
-  return adminCommand('check', args, env, async (admin, { connection, output, signal }) => {
+  return adminCommand('check', args, env, async (admin, context) => {
+    const { output, signal } = context;
     output.step('comparing the members');
     const result = await admin.checkConsistency({ signal });
     switch (result.verdict) {
@@ -76,7 +90,7 @@ export function checkCommand(args: ArgumentsOf<typeof check>, env: CliEnvironmen
         output.result(result, [`All members agree: ${result.reason}.`]);
         return exitCode.ok;
       case 'diverged': {
-        const { message, advice } = inGroup(divergenceOf(result), connection.group);
+        const { message, advice } = inGroup(divergenceOf(result), advisedGroup(context));
         output.result(result, [message, advice]);
         return exitCode.degraded;
       }
@@ -106,7 +120,7 @@ export function repairCommand(args: ArgumentsOf<typeof repair>, env: CliEnvironm
         },
       });
       const line = `${member} now has the state of ${from} from index ${formatCount(index)}. Run \`kontiki check\` to confirm.`;
-      output.result({ member, from, index, saved }, [line]);
+      output.result({ member, from, index, saved }, [withGroup(line, context.connection.group)]);
       return exitCode.ok;
     }),
   );

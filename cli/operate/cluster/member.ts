@@ -15,10 +15,12 @@ import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { adminCommand } from './admin-command.ts';
 import { type ClusterContext, pause } from './cluster-command.ts';
-import { clusterViewOf } from './cluster-view.ts';
+import { clusterViewOf, type GroupView } from './cluster-view.ts';
 import type { memberAbort, memberAdd, memberList, memberRemove, memberReplace } from './commands.ts';
+import { withGroup } from './diagnosis.ts';
 import { describeProgress } from './formats.ts';
 import { table } from './output.ts';
+import { changesOfGroups, type Verb, viewsOfGroups } from './service-members.ts';
 import { STATUS_TIMEOUT_MS } from './status.ts';
 
 const POLL_MS = 1000;
@@ -31,39 +33,62 @@ export function memberListCommand(
   args: ArgumentsOf<typeof memberList>,
   env: CliEnvironment,
 ): Promise<ExitCode> {
-  return adminCommand('member list', args, env, async (admin, { connection, output, signal }) => {
-    const status = await admin.status({
-      signal,
-      timeoutMs: connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS,
-    });
-    const { reference, leader } = clusterViewOf(status);
-    if (reference === null) {
-      const causes = status.members.map(
-        ({ address, error }) => `; ${address}: ${error?.message ?? 'not a member yet'}`,
-      );
-      throw new AdminFailed(`no member of a cluster has answered${causes.join('')}`, { reason: 'timed-out' });
+  return adminCommand('member list', args, env, async (admin, context) => {
+    const { output, service, isWhole } = context;
+    const heading = ['MEMBER', 'ADDRESS', 'MEMBERSHIP', 'LEADER'];
+    if (service === null || !isWhole) {
+      const { json, rows } = await listMembers(admin, context);
+      output.result(json, table([heading, ...rows]));
+      return exitCode.ok;
     }
-    const { clusterId, configuration } = reference;
-    const listed = members(configuration)
-      .map((one) => ({
-        id: one.id,
-        address: one.address,
-        membership: isVoter(configuration, one) ? 'voter' : 'learner',
-      }))
-      .sort((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
-    if (leader === null) output.note('There is no leader, so this list may be outdated.');
-    const rows = listed.map(({ id, address, membership }) => [
-      id,
-      address,
-      membership,
-      id === leader ? 'yes' : 'no',
-    ]);
+    const lists = await Promise.all(
+      service.groups.map(async ({ group }) => ({
+        group,
+        ...(await listMembers(admin.group(group), context)),
+      })),
+    );
     output.result(
-      { clusterId, leader, members: listed },
-      table([['MEMBER', 'ADDRESS', 'MEMBERSHIP', 'LEADER'], ...rows]),
+      { groups: lists.map(({ group, json }) => ({ group, ...json })) },
+      table([
+        ['GROUP', ...heading],
+        ...lists.flatMap(({ group, rows }) => rows.map((row) => [group, ...row])),
+      ]),
     );
     return exitCode.ok;
   });
+}
+
+async function listMembers(
+  admin: Admin,
+  { connection, output, signal }: ClusterContext,
+): Promise<{ json: object; rows: string[][] }> {
+  const status = await admin.status({
+    signal,
+    timeoutMs: connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS,
+  });
+  const { reference, leader } = clusterViewOf(status);
+  if (reference === null) {
+    const causes = status.members.map(
+      ({ address, error }) => `; ${address}: ${error?.message ?? 'not a member yet'}`,
+    );
+    throw new AdminFailed(`no member of a cluster has answered${causes.join('')}`, { reason: 'timed-out' });
+  }
+  const { clusterId, configuration } = reference;
+  const listed = members(configuration)
+    .map((one) => ({
+      id: one.id,
+      address: one.address,
+      membership: isVoter(configuration, one) ? 'voter' : 'learner',
+    }))
+    .sort((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
+  if (leader === null) output.note('There is no leader, so this list may be outdated.');
+  const rows = listed.map(({ id, address, membership }) => [
+    id,
+    address,
+    membership,
+    id === leader ? 'yes' : 'no',
+  ]);
+  return { json: { clusterId, leader, members: listed }, rows };
 }
 
 export function memberAddCommand(
@@ -100,11 +125,14 @@ export function memberAbortCommand(
 ): Promise<ExitCode> {
   return adminCommand('member abort', args, env, async (admin, context) => {
     const { signal, connection } = context;
-    const configuration = await admin.abortMembershipChange({
-      signal,
-      timeoutMs: connection.requestTimeoutMs,
-    });
-    printConfiguration(configuration, context);
+    const options = { signal, timeoutMs: connection.requestTimeoutMs };
+    const views = context.isWhole ? await viewsOfGroups(admin, context) : [];
+    const changing = views.filter(({ reference }) => reference?.change);
+    const results = new Map<string, Configuration>();
+    for (const { group } of changing)
+      results.set(group, await admin.group(group).abortMembershipChange(options));
+    if (results.size > 0) printGroups(views, results, context);
+    else printConfiguration(await admin.abortMembershipChange(options), context);
     return exitCode.ok;
   });
 }
@@ -116,40 +144,80 @@ function newMemberOf(text: string): { readonly id: string; readonly address?: st
 }
 
 function changeCommand(
-  verb: keyof RequestedChange,
+  verb: Verb,
   args: Omit<IdsArguments, 'ids'>,
   env: CliEnvironment,
   change: RequestedChange,
 ): Promise<ExitCode> {
   return adminCommand(`member ${verb}`, args, env, async (admin, context) => {
-    const { connection, output, signal } = context;
-    if (verb === 'add' || verb === 'replace') output.step('waiting for the new server to ask to join');
-    let phase: string | null = null;
-    const onProgress = (progress: MembershipProgress): void => {
-      if (progress.phase === phase) output.progress(() => describeProgress(progress));
-      else output.step(describeProgress(progress));
-      phase = progress.phase;
-    };
-    const timeoutMs = connection.requestTimeoutMs;
-    const configuration = await admin
-      .changeMembership(change, { force: args.force === true, signal, timeoutMs, onProgress })
-      .catch(async (error: unknown) => {
-        if (!(error instanceof OutcomeUnknown) || phase === null) throw error;
-        const mayWait = timeoutMs === undefined && error.reason === 'timed-out';
-        // An interruption of the wait leaves the outcome as unknown as it was.
-        const result = mayWait
-          ? await followChange(admin, change, onProgress, context).catch(() => null)
-          : null;
-        if (result === 'aborted') throw new MembershipAborted(ABORTED, { reason: 'aborted' });
-        if (result !== null) return result;
-        output.note(
-          'The change had started. `kontiki status` shows it, and `kontiki member abort` stops it.',
-        );
-        throw error;
-      });
-    printConfiguration(configuration, context);
+    const force = args.force === true;
+    if (context.isWhole) await changeService(admin, { verb, change, force }, context);
+    else printConfiguration(await changeGroup(admin, { change, force }, context), context);
     return exitCode.ok;
   });
+}
+
+interface Request {
+  readonly change: RequestedChange;
+  readonly force: boolean;
+}
+
+async function changeService(
+  admin: Admin,
+  request: Request & { readonly verb: Verb },
+  context: ClusterContext,
+): Promise<void> {
+  const { output } = context;
+  const views = await viewsOfGroups(admin, context);
+  const results = new Map<string, Configuration>();
+  try {
+    for (const { group, change } of changesOfGroups(request.verb, request.change, views)) {
+      output.note(`Changing group ${group}.`);
+      results.set(group, await changeGroup(admin.group(group), { ...request, change }, context));
+    }
+  } catch (error) {
+    if (results.size > 0)
+      output.note(
+        `The change is complete only in ${[...results.keys()].join(' and ')}. Run the same command again to finish it.`,
+      );
+    throw error;
+  }
+  printGroups(views, results, context);
+}
+
+function changeGroup(
+  admin: Admin,
+  { change, force }: Request,
+  context: ClusterContext,
+): Promise<Configuration> {
+  const { connection, output, signal } = context;
+  if (change.add || change.replace) output.step('waiting for the new server to ask to join');
+  let phase: string | null = null;
+  const onProgress = (progress: MembershipProgress): void => {
+    if (progress.phase === phase) output.progress(() => describeProgress(progress));
+    else output.step(describeProgress(progress));
+    phase = progress.phase;
+  };
+  const timeoutMs = connection.requestTimeoutMs;
+  return admin
+    .changeMembership(change, { force, signal, timeoutMs, onProgress })
+    .catch(async (error: unknown) => {
+      if (!(error instanceof OutcomeUnknown) || phase === null) throw error;
+      const mayWait = timeoutMs === undefined && error.reason === 'timed-out';
+      // An interruption of the wait leaves the outcome as unknown as it was.
+      const result = mayWait
+        ? await followChange(admin, change, onProgress, context).catch(() => null)
+        : null;
+      if (result === 'aborted') throw new MembershipAborted(ABORTED, { reason: 'aborted' });
+      if (result !== null) return result;
+      output.note(
+        withGroup(
+          'The change had started. `kontiki status` shows it, and `kontiki member abort` stops it.',
+          connection.group,
+        ),
+      );
+      throw error;
+    });
 }
 
 /**
@@ -184,6 +252,27 @@ const haveSameVoters = ({ voters: a }: Configuration, { voters: b }: Configurati
   a.length === b.length && a.every((voter) => b.some((other) => sameMember(voter, other)));
 
 function printConfiguration(configuration: Configuration, { output }: ClusterContext): void {
+  output.result({ configuration }, formatConfiguration(configuration));
+}
+
+function printGroups(
+  views: readonly GroupView[],
+  changed: ReadonlyMap<string, Configuration>,
+  { output }: ClusterContext,
+): void {
+  const groups = views.flatMap(({ group, reference }) => {
+    const configuration = changed.get(group) ?? reference?.configuration;
+    return configuration === undefined ? [] : [{ group, configuration }];
+  });
+  output.result(
+    { groups },
+    table(
+      groups.map(({ group, configuration }) => [`Group ${group}`, ...formatConfiguration(configuration)]),
+    ),
+  );
+}
+
+function formatConfiguration(configuration: Configuration): string[] {
   const list = (title: string, members: readonly Member[]): string[] =>
     members.length === 0
       ? []
@@ -193,8 +282,5 @@ function printConfiguration(configuration: Configuration, { output }: ClusterCon
             .sort()
             .join(', ')}`,
         ];
-  output.result({ configuration }, [
-    ...list('Voters', configuration.voters),
-    ...list('Learners', configuration.learners),
-  ]);
+  return [...list('Voters', configuration.voters), ...list('Learners', configuration.learners)];
 }

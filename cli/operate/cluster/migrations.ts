@@ -73,7 +73,7 @@ async function listOf(admin: Admin, { connection, signal }: ClusterContext): Pro
   )?.versions;
   if (versions?.migrations === undefined)
     throw new InvalidInput(
-      'the group has no SQLite database, or its members run Kontiki 0.3.0 or earlier: check --group (a service needs --group sql)',
+      'the group has no SQLite database, or its members run Kontiki 0.3.0 or earlier: check --group',
     );
   const { journal, applied } = versions.migrations;
   const failures = members.flatMap(({ id, status }) => {

@@ -1,4 +1,4 @@
-import { AdminRefused } from '../../../src/client/index.ts';
+import { type Admin, AdminRefused } from '../../../src/client/index.ts';
 import { formatCount } from '../../../src/tooling/quantities.ts';
 import { dateOf } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { ArgumentsOf } from '../../command.ts';
@@ -6,13 +6,14 @@ import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { durationOption } from '../../option-values.ts';
 import { adminCommand } from './admin-command.ts';
-import { pause } from './cluster-command.ts';
-import { type ClusterView, clusterViewOf, type MemberView } from './cluster-view.ts';
+import { type ClusterContext, pause } from './cluster-command.ts';
+import { type ClusterView, clusterViewOf, type GroupView, type MemberView } from './cluster-view.ts';
 import type { status } from './commands.ts';
-import { type Diagnosis, diagnose, type Finding } from './diagnosis.ts';
+import { type Diagnosis, diagnose, type Finding, finding, shellWord } from './diagnosis.ts';
 import { failureOf, InvalidInput } from './failures.ts';
 import { formatBytes } from './formats.ts';
 import { table } from './output.ts';
+import { diagnoseService, viewService } from './service-diagnosis.ts';
 
 /** The default of `--timeout`. It is short, because a member that is down delays the whole table by this much. */
 export const STATUS_TIMEOUT_MS = 3000;
@@ -24,12 +25,12 @@ const EXIT_CODES = { healthy: exitCode.ok, degraded: exitCode.degraded, unavaila
 /** `kontiki status`: shows the members of a running cluster, and its problems. */
 export function statusCommand(args: ArgumentsOf<typeof status>, env: CliEnvironment): Promise<ExitCode> {
   return adminCommand('status', args, env, async (admin, context) => {
-    const { connection, output, signal, clock } = context;
+    const { output, clock } = context;
+    let { service } = context;
     const problems: string[] = [];
     const intervalMs = durationOption('--interval', args.interval, problems);
     if (intervalMs < INTERVAL_MS_MIN) problems.push(`--interval: expected at least ${INTERVAL_MS_MIN}ms`);
     if (problems.length > 0) throw new InvalidInput(...problems);
-    const timeoutMs = connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS;
     const refresh = (json: object, lines: readonly string[]): void => {
       const time = timeOf(clock.wall());
       if (env.isOutputTerminal && !output.isJson) env.print(CLEAR_SCREEN);
@@ -37,22 +38,12 @@ export function statusCommand(args: ArgumentsOf<typeof status>, env: CliEnvironm
     };
     for (let isFirst = true; ; isFirst = false) {
       try {
-        const found = await admin.status({ signal, timeoutMs });
-        const view = clusterViewOf(found);
-        const diagnosis = withConflict(
-          diagnose(view, clock.wall(), connection.group),
-          context.conflict ?? found.conflict ?? null,
-        );
-        const json = {
-          ...diagnosis,
-          clusterId: view.reference?.clusterId ?? null,
-          leader: view.leader,
-          members: view.members,
-        };
-        const lines = formatStatus(view, diagnosis);
+        if (args.service && (!isFirst || service === null))
+          service = (await context.findService().catch(() => null)) ?? service;
+        const { json, lines } = await readStatus(admin, args, { ...context, service });
         if (!args.watch) {
           output.result({ time: timeOf(clock.wall()), ...json }, lines);
-          return EXIT_CODES[diagnosis.health];
+          return EXIT_CODES[json.health];
         }
         refresh(json, lines);
       } catch (error) {
@@ -67,11 +58,80 @@ export function statusCommand(args: ArgumentsOf<typeof status>, env: CliEnvironm
   });
 }
 
-function withConflict(diagnosis: Diagnosis, conflict: string | null): Diagnosis {
-  if (conflict === null) return diagnosis;
+type Arguments = ArgumentsOf<typeof status>;
+
+async function readStatus(
+  admin: Admin,
+  args: Arguments,
+  context: ClusterContext,
+): Promise<{ json: Diagnosis; lines: string[] }> {
+  const { connection, signal, clock, service } = context;
+  const limits = { signal, timeoutMs: connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS };
+  const asking = admin.status(limits);
+  const [found, whole] = await Promise.all([
+    asking,
+    service && viewService(service, asking.then(clusterViewOf), context, limits),
+  ]);
+  const view = clusterViewOf(found);
+  let diagnosis =
+    whole === null
+      ? diagnose(view, clock.wall(), connection.group)
+      : withConnectionFlags(
+          diagnoseService(whole, clock.wall(), args.service === true),
+          args,
+          service?.isMarked === true,
+        );
+  const conflict = context.conflict ?? found.conflict;
+  if (conflict !== undefined)
+    diagnosis = withProblem(
+      diagnosis,
+      finding(
+        'mixed-clusters',
+        null,
+        `The table shows only one cluster, but ${conflict}.`,
+        'Correct the endpoints.',
+      ),
+    );
+  if (args.service && whole === null && view.reference !== null)
+    diagnosis = withProblem(
+      diagnosis,
+      finding('groups-unknown', null, 'No member has listed the groups of a service.', 'Try again.'),
+    );
+  if (!args.service) return { json: { ...diagnosis, ...jsonOf(view) }, lines: formatStatus(view, diagnosis) };
+  const { groups = [{ group: 'default', ...view }] } = whole ?? {};
+  const json = { ...diagnosis, groups: groups.map((one) => ({ group: one.group, ...jsonOf(one) })) };
+  return { json, lines: formatService(groups, diagnosis) };
+}
+
+const jsonOf = ({ reference, leader, members }: ClusterView): object => ({
+  clusterId: reference?.clusterId ?? null,
+  leader,
+  members,
+});
+
+/** Adds the flags that led to the service to the advised commands, which inherit only the environment variables. */
+function withConnectionFlags(
+  { health, problems, notes }: Diagnosis,
+  args: Arguments,
+  isMarked: boolean,
+): Diagnosis {
+  const flags = (['config', 'endpoints', 'ca', 'cert', 'key'] as const)
+    .map((name) => (args[name] === undefined ? '' : ` --${name} ${shellWord(args[name])}`))
+    .join('');
+  const scopeFor = (command: string): string =>
+    !isMarked && command.startsWith('kontiki member') ? ' --service' : '';
+  const completed = (one: Finding): Finding => ({
+    ...one,
+    advice: one.advice.replace(
+      /`(kontiki [^`]*)(?<!--help)`/g,
+      (_, command: string) => `\`${command}${scopeFor(command)}${flags}\``,
+    ),
+  });
+  return { health, problems: problems.map(completed), notes: notes.map(completed) };
+}
+
+function withProblem(diagnosis: Diagnosis, problem: Finding): Diagnosis {
   const { health, problems } = diagnosis;
-  const message = `The table shows only one cluster, but ${conflict}.`;
-  const problem = { kind: 'mixed-clusters', member: null, message, advice: 'Correct the endpoints.' };
   return {
     ...diagnosis,
     health: health === 'healthy' ? 'degraded' : health,
@@ -81,27 +141,40 @@ function withConflict(diagnosis: Diagnosis, conflict: string | null): Diagnosis 
 
 const timeOf = (nowMs: number): string => dateOf(Math.floor(nowMs / 1000) * 1000);
 
-function formatStatus(view: ClusterView, { health, problems, notes }: Diagnosis): string[] {
-  const heading = [
-    'MEMBER',
-    'ADDRESS',
-    'ROLE',
-    'TERM',
-    'LAG',
-    'DISK FREE',
-    'VERSION',
-    'CERT EXPIRES',
-    'CONSISTENCY',
-  ];
+const HEADING = [
+  'MEMBER',
+  'ADDRESS',
+  'ROLE',
+  'TERM',
+  'LAG',
+  'DISK FREE',
+  'VERSION',
+  'CERT EXPIRES',
+  'CONSISTENCY',
+];
+
+function formatStatus(view: ClusterView, diagnosis: Diagnosis): string[] {
+  return [...table([HEADING, ...view.members.map(rowOf)]), ...formatDiagnosis('cluster', view, diagnosis)];
+}
+
+function formatService(groups: readonly GroupView[], diagnosis: Diagnosis): string[] {
+  const rows = groups.flatMap(({ group, members }) => members.map((member) => [group, ...rowOf(member)]));
+  return [...table([['GROUP', ...HEADING], ...rows]), ...formatDiagnosis('service', groups[0], diagnosis)];
+}
+
+function formatDiagnosis(
+  subject: string,
+  view: ClusterView | undefined,
+  { health, problems, notes }: Diagnosis,
+): string[] {
   const list = (title: string, findings: readonly Finding[]): string[] =>
     findings.length === 0
       ? []
       : ['', title, ...findings.flatMap(({ message, advice }) => [`- ${message}`, `  ${advice}`])];
   return [
-    ...table([heading, ...view.members.map(rowOf)]),
     '',
-    ...(view.reference === null ? [] : [`Cluster id: ${view.reference.clusterId}`]),
-    `The cluster is ${health}.`,
+    ...(view?.reference ? [`Cluster id: ${view.reference.clusterId}`] : []),
+    `The ${subject} is ${health}.`,
     ...list('Problems:', problems),
     ...list('Notes:', notes),
   ];

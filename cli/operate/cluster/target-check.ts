@@ -18,6 +18,7 @@ import { type Member, SERVICE_MEMBER } from '../../../src/raft/membership/config
 import type { ConnectionOptions, ResolvedConnection } from './connection.ts';
 import { adviceOnTargets, InvalidInput } from './failures.ts';
 import type { Output } from './output.ts';
+import { applyScope, type FoundService, type Scope, type Scoped } from './service-scope.ts';
 
 /** The API that a command uses: that of `connect`, that of `connectAdmin` for one group, or `admin.hosts`. */
 export type Api = 'client' | 'admin' | 'hosts';
@@ -30,6 +31,9 @@ interface Check {
   readonly isForOneHost: boolean;
   /** The command's default timeout, if it is not that of a request. */
   readonly waitMs: number | undefined;
+  readonly scope: Scope;
+  /** Whether `--service` was given. */
+  readonly wantsService: boolean;
   readonly output: Output;
   readonly signal: AbortSignal;
 }
@@ -37,6 +41,7 @@ interface Check {
 /** How long a command that only reads waits for the first endpoint. It reports an outage by itself. */
 const READING_TIMEOUT_MS = 3000;
 const RETRY_MS = 250;
+const SERVICE_GROUPS = ['default', 'sql', 'machine'];
 
 /**
  * Finds out where the endpoints lead, before a command sends anything else. Returns options that lead to only one
@@ -47,10 +52,13 @@ const RETRY_MS = 250;
 export async function checkTarget(
   { overridden, clusterId, allowUnrelatedHosts, ...shared }: ResolvedConnection,
   check: Check,
-): Promise<{ connection: ConnectionOptions; conflict: string | null }> {
+): Promise<Scoped & { conflict: string | null; findService(): Promise<FoundService | null> }> {
   const { api, changes, output } = check;
   const settings = adminSettings({ ...shared, clusterId, allowUnrelatedHosts });
-  const { targets, strays } = await (changes || api === 'client' ? waitForTargets : askOnce)(shared, check);
+  const { targets, strays, failures } = await (changes || api === 'client' ? waitForTargets : askOnce)(
+    shared,
+    check,
+  );
   // A list of all the hosts, or a change of a named one, involves no choice between the sets.
   const needsNoChoice = api === 'hosts' && (!changes || check.isForOneHost) && !clusterId && !overridden;
   if (!allowUnrelatedHosts && needsNoChoice && targets.length > 1 && areDisjoint(targets)) {
@@ -75,8 +83,6 @@ export async function checkTarget(
     }
   }
   if (changes && target !== undefined) output.note(`Using ${targets.map(describeTarget).join(' and ')}.`);
-  if (api === 'admin' && shared.group === undefined && target !== undefined)
-    await checkOtherGroups(target, shared, check);
   if (conflict !== null)
     output.note(
       `Warning: ${conflict.message}.`,
@@ -88,26 +94,58 @@ export async function checkTarget(
     conflict === null ? [] : targets.flatMap((one) => (one === target ? [] : one.endpoints.map(keyOf)));
   if (api === 'client') foreign.push(...strays.map(keyOf));
   const known = api === 'client' && (changes || clusterId) ? target?.endpoints : undefined;
-  const members = (known ?? settings.members)
-    .filter((one) => !foreign.includes(keyOf(one)))
-    .map(({ id, address }) => (id === '' ? address : `${id}=${address}`));
+  const members = (known ?? settings.members).filter((one) => !foreign.includes(keyOf(one))).map(endpointOf);
   const [found = clusterId] = api === 'admin' && changes ? (target?.clusters.keys() ?? []) : [];
   const own = api === 'client' ? {} : { clusterId: found, allowUnrelatedHosts };
-  return { connection: { ...shared, members, ...own }, conflict: conflict?.message ?? null };
+  const connection = { ...shared, members, ...own };
+  const service =
+    api === 'admin' && shared.group === undefined && target ? await findService(target, shared, check) : null;
+  if (service === null && check.wantsService && target !== undefined)
+    throw new InvalidInput('--service: the endpoints do not lead to a service that start() runs');
+  // No endpoint has accepted the caller. A change must not fall back to one group if one does so a moment later.
+  const refusal = failures.find(({ error }) => error instanceof AdminRefused)?.error;
+  if (service === null && check.wantsService && changes && refusal) throw refusal;
+  const scoped =
+    service === null ? { connection, service, isWhole: false } : applyScope(connection, service, check);
+  const findAgain = async (): Promise<FoundService | null> => {
+    const [current] = (await askOnce(scoped.connection, check)).targets;
+    return current === undefined ? null : findService(current, shared, check);
+  };
+  return { ...scoped, findService: findAgain, conflict: conflict?.message ?? null };
 }
 
-/** A service hides its groups from its author, who would take a backup of one for a backup of all. */
-async function checkOtherGroups(target: Target, options: ConnectionOptions, check: Check): Promise<void> {
-  if (!target.listed.some((one) => (one as Member).metadata?.[SERVICE_MEMBER])) return;
-  const members = target.endpoints.slice(0, 1).map(({ id, address }) => (id ? `${id}=${address}` : address));
+const endpointOf = ({ id, address }: Target['endpoints'][number]): string =>
+  id === '' ? address : `${id}=${address}`;
+
+/** Asks all members for their groups, because any one of them may have lost a group. Returns null if this is no service. */
+async function findService(
+  target: Target,
+  options: ConnectionOptions,
+  check: Check,
+): Promise<FoundService | null> {
+  const isMarked = target.listed.some((one) => (one as Member).metadata?.[SERVICE_MEMBER]);
+  if (!isMarked && !check.wantsService) return null;
+  const servers = [...target.endpoints, ...target.listed];
+  const members = servers
+    .filter(
+      (one) =>
+        one === servers.find(({ id, address }) => address === one.address || (id !== '' && id === one.id)),
+    )
+    .map(endpointOf);
   const { targets } = await askOnce({ ...options, members }, { ...check, api: 'hosts' });
-  const others = [...(targets[0]?.clusters.values() ?? [])].filter((group) => group !== 'default');
-  const flags = others.map((group) => `--group ${group}`).join(' and with ');
-  if (flags && check.changes)
-    throw new InvalidInput(
-      `the service has several groups, and this command covers one: run it with --group default and with ${flags}`,
-    );
-  if (flags) check.output.note(`Warning: this covers only the group default. Repeat it with ${flags}.`);
+  const hosts = targets.find(({ clusters }) => [...target.clusters.keys()].some((id) => clusters.has(id)));
+  if (
+    !isMarked &&
+    (hosts === undefined || [...hosts.clusters.values()].some((group) => !SERVICE_GROUPS.includes(group)))
+  )
+    return null;
+  if (hosts === undefined && (check.changes || check.wantsService))
+    throw new AdminFailed('no member has listed the groups of the service', { reason: 'timed-out' });
+  const clusters = new Map(
+    [...(hosts?.clusters ?? []), ...target.clusters].map(([id, group]) => [group, id]),
+  );
+  const groups = Array.from(clusters, ([group, clusterId]) => ({ group, clusterId }));
+  return { isMarked, members, groups: groups.sort((a, b) => a.group.localeCompare(b.group, 'en')) };
 }
 
 /** Asks until an endpoint has answered, or all have refused the caller. The command itself reports a refusal. */

@@ -6,6 +6,7 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { printableJson } from '../cluster/output.ts';
 import type { adopt } from './commands.ts';
 import { offlineCommand } from './offline-command.ts';
+import { storageOf } from './service.ts';
 
 /**
  * `kontiki adopt`: moves a Raft group's data, as created by `kontiki restore` or `kontiki recover`, into a
@@ -14,7 +15,7 @@ import { offlineCommand } from './offline-command.ts';
 export function adoptCommand(args: ArgumentsOf<typeof adopt>, env: CliEnvironment): Promise<ExitCode> {
   const { 'source-dir': made, into, replace = false } = args;
   return offlineCommand('adopt', env, async (signal) => {
-    const adopted = await adoptGroup({ made, into, replace, signal });
+    const adopted = await adoptGroup({ made, into: storageOf(into), replace, signal });
     const { group, id, clusterId, hasReplaced } = adopted;
     const replaced = hasReplaced ? " The group's previous data in that directory was removed." : '';
     const source = existsSync(made)

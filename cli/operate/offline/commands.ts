@@ -7,10 +7,12 @@ const newCluster = {
     required: true,
   },
   '--member <id=host:port>': {
-    help: 'a member of the new cluster; repeat for each member',
-    required: true,
+    help: 'a member of the new cluster; repeat for each member (for a service, the default is KONTIKI_ENDPOINTS)',
     repeats: true,
   },
+  '--service': 'create directories that start() opens; implied by the backup or directory of a service',
+  '--token-floor <n>':
+    "a service's fencing tokens continue above this (default: the microseconds since 1970)",
   '--json': 'print the result as JSON',
 } as const;
 
@@ -109,9 +111,10 @@ Exit codes:
 export const restore = {
   name: 'restore',
   description: 'Create a new cluster from a backup.',
-  usage: '<backup> --out <dir> --member <id=host:port>... [options]',
+  usage: '<backup> --out <dir> [--member <id=host:port>...] [options]',
   parameters: {
-    '<backup>': 'a file containing the output of node.backup()',
+    '<backup>': 'a file that `kontiki backup`, cluster.backup() or node.backup() wrote',
+    '[others...]': 'with --service, the backups of the other groups, if they were taken one by one',
     ...newCluster,
     '--backend <name>': { help: 'storage backend of the new members: files or level', default: 'files' },
     '--shards <n>': {
@@ -124,6 +127,10 @@ Verifies the entire backup, then writes one data directory for each member.
 Either all directories are created or none. The new cluster gets a new cluster
 id. Start each replica on its directory as usual.
 
+For a service, each directory holds all groups, and is a KONTIKI_DIRECTORY.
+Its fencing tokens start from this machine's date, so check the clock first.
+
+  kontiki restore shop.backup --out data
   kontiki restore monday.backup --out data --member n1=10.0.0.1:7001 --member n2=10.0.0.2:7001
 
 Exit codes (nothing is created unless the code is 0):
@@ -136,13 +143,13 @@ Exit codes (nothing is created unless the code is 0):
 export const recover = {
   name: 'recover',
   description: 'Create a new cluster from surviving replicas after permanent loss of the majority.',
-  usage: '<surviving-dir...> --out <dir> --member <id=host:port>... [--group <name>] [--confirm <phrase>]',
+  usage: '<surviving-dir...> --out <dir> [--member <id=host:port>...] [--group <name>] [--confirm <phrase>]',
   parameters: {
     '<directories...>': 'data directories of stopped replicas; only read, apart from taking their lock',
     ...newCluster,
     '--group <name>': 'the group to recover, if the directories hold several',
     '--omit <index>': {
-      help: 'replace the command at this log index, and its retries, with no-ops; repeat for each command',
+      help: 'replace the command at this log index, and its retries, with no-ops; repeat for each command (for a service, also GROUP:INDEX)',
       repeats: true,
     },
     '--confirm <phrase>':
@@ -159,6 +166,10 @@ uncommitted entries may become committed. Run it again with the confirmation
 phrase at the end of that report. Either all member directories are created or
 none. The new cluster refuses members of the old cluster that come back later.
 
+Given the directories of a service, it recovers all groups. They may end at
+different moments, so a job may be recorded as done without its SQL writes.
+
+  kontiki recover /var/lib/shop --out data
   kontiki recover left/n1 left/n3 --out data --member n1=10.0.0.1:7001 --member n2=10.0.0.2:7001
 
 Exit codes (nothing is created unless the code is 0):

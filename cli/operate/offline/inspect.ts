@@ -1,4 +1,5 @@
 import { InspectionRefused } from '../../../src/storage/errors.ts';
+import type { BackupInspection } from '../../../src/storage/offline/backup-inspection.ts';
 import { type EntryRange, entriesIn } from '../../../src/storage/offline/found-entries.ts';
 import { liveGroups, recordsIn } from '../../../src/storage/offline/hosted-groups.ts';
 import type { Inspection } from '../../../src/storage/offline/inspection.ts';
@@ -33,6 +34,7 @@ export async function inspectCommand(
         const inspection = await inspectPath(directory, { ...options, decode: false });
         if (group === undefined) return inspection;
         if (!('file' in inspection)) return filterByGroup(group, inspection);
+        if (inspection.service !== undefined) return filterBackup(group, inspection, inspection.service);
         const found = inspection.header?.group ?? group;
         if (found === group) return inspection;
         throw new InspectionRefused(
@@ -113,6 +115,17 @@ function filterByGroup(group: string, inspection: Inspection): Inspection {
     'not-a-storage',
     `${inspection.directory} does not hold group ${group}; it holds ${which}`,
   );
+}
+
+function filterBackup(
+  group: string,
+  inspection: BackupInspection,
+  service: NonNullable<BackupInspection['service']>,
+): BackupInspection {
+  const groups = service.groups.filter(({ header }) => header.group === group);
+  if (groups.length > 0 || inspection.findings.length > 0)
+    return { ...inspection, service: { ...service, groups } };
+  throw new InspectionRefused('not-a-storage', `${inspection.file} does not hold group ${group}`);
 }
 
 /** Parses the value of `--entries`. Returns an error message if it is invalid. */

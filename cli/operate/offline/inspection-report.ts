@@ -29,17 +29,20 @@ export function formatInspection(inspection: Inspection): string {
 }
 
 /** Formats the contents of a backup file and any damage in it, for `kontiki inspect`. */
-export function formatBackup({ file, bytes, sha256, header, versions, findings }: BackupInspection): string {
+export function formatBackup(inspection: BackupInspection): string {
+  const { file, bytes, sha256, service, findings } = inspection;
   const damage = findings[0]?.what ?? null;
-  const contents =
+  const contents = (service?.groups ?? [inspection]).flatMap(({ header, versions }) =>
     header === null
-      ? []
+      ? [formatOrigin(header)]
       : [
+          formatOrigin(header),
           formatSnapshot({ ...header, file, damage, ...(versions && { versions }) }),
           ...members(header.configuration).map(({ id, address }) => `member ${id} at ${address}`),
-        ];
+        ],
+  );
   return formatSection(file, [
-    formatOrigin(header),
+    ...(service === undefined ? [] : [formatService(service)]),
     ...contents,
     `${formatCounted(bytes, 'byte')}, SHA-256 ${sha256}`,
     ...findings.map(formatFinding),
@@ -47,10 +50,22 @@ export function formatBackup({ file, bytes, sha256, header, versions, findings }
 }
 
 /** Formats the result of a full check of a backup file, for `kontiki verify`. */
-export function formatBackupVerification({ file, bytes, header, findings }: BackupInspection): string {
+export function formatBackupVerification({
+  file,
+  bytes,
+  header,
+  service,
+  findings,
+}: BackupInspection): string {
   const at = header === null ? '' : `, up to entry ${header.index}`;
-  const checked = `${formatOrigin(header)}${at}, ${formatCounted(bytes, 'byte')}`;
+  const origin = service === undefined ? `${formatOrigin(header)}${at}` : formatService(service);
+  const checked = `${origin}, ${formatCounted(bytes, 'byte')}`;
   return formatSection(`${file}: ${formatVerdict(findings)} (${checked})`, findings.map(formatFinding));
+}
+
+function formatService({ takenAt, groups }: NonNullable<BackupInspection['service']>): string {
+  const names = groups.map(({ header }) => header.group).join(', ');
+  return `backup of a service, taken at ${new Date(takenAt).toJSON()}, with the groups ${names}`;
 }
 
 function formatOrigin(header: BackupHeader | null): string {

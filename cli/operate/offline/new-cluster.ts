@@ -2,15 +2,19 @@ import type { NewCluster, NewMember } from '../../../src/storage/index.ts';
 import { parseAddress } from '../../../src/transport/address.ts';
 
 /** Parses the values of `--member`, each of the form `id=host:port`. Appends any errors to `problems`. */
-export function parseMembers(values: readonly string[], problems: string[]): NewMember[] {
+export function parseMembers(
+  values: readonly string[],
+  problems: string[],
+  source = '--member',
+): NewMember[] {
   const members: NewMember[] = [];
   for (const text of values) {
     const [, id, address] = /^([^=]*)=(.*)$/.exec(text) ?? [];
     const parsed = address === undefined ? '' : parseAddress(address);
     if (id === undefined || address === undefined) {
-      problems.push(`--member: found ${JSON.stringify(text)}, expected <id>=<host:port>`);
-    } else if (typeof parsed === 'string') problems.push(`--member ${id}: ${parsed}`);
-    else if (parsed.port === 0) problems.push(`--member ${id}: port 0 is not reachable by other members`);
+      problems.push(`${source}: found ${JSON.stringify(text)}, expected <id>=<host:port>`);
+    } else if (typeof parsed === 'string') problems.push(`${source} ${id}: ${parsed}`);
+    else if (parsed.port === 0) problems.push(`${source} ${id}: port 0 is not reachable by other members`);
     else members.push({ id, address });
   }
   return members;

@@ -10,6 +10,7 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { ProgressLine } from '../../progress-line.ts';
 import { scratchFolder } from '../../scratch-folder.ts';
 import { printable } from '../cluster/output.ts';
+import { storageOf } from './service.ts';
 
 /** The result of reading one data directory: a value, or the reason why the directory could not be read. */
 export type ReadResult<T> =
@@ -41,7 +42,7 @@ export async function readOnlyCommand<T>(
   let currentDirectory = '';
   return interruptible(env, async (signal) => {
     try {
-      for (const directory of directories) {
+      for (const directory of directories.map(storageOf)) {
         currentDirectory = directory;
         const read = await context
           .read(directory, {

@@ -1,3 +1,5 @@
+import { recoverService, type ServiceRecoverOptions } from '../../../src/service/backup/recover-service.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { recoverCluster } from '../../../src/storage/index.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, refuse } from '../../environment.ts';
@@ -5,9 +7,10 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { invalidOption } from '../../option-values.ts';
 import { printableJson } from '../cluster/output.ts';
 import type { recover } from './commands.ts';
-import { formatNewCluster, parseMembers } from './new-cluster.ts';
+import { formatNewCluster } from './new-cluster.ts';
 import { offlineCommand } from './offline-command.ts';
 import { formatRecoveryReport } from './recovery-report.ts';
+import { formatNewService, newMembersOf, storageOf, tokenFloorOf } from './service.ts';
 
 /**
  * `kontiki recover`: reports which data may be lost and, once the operator confirms, creates a new cluster
@@ -17,22 +20,32 @@ export async function recoverCommand(
   args: ArgumentsOf<typeof recover>,
   env: CliEnvironment,
 ): Promise<ExitCode> {
-  const { directories: survivors, out, group, confirm } = args;
-  const problems: string[] = [];
-  const members = parseMembers(args.member, problems);
+  const { directories, out, group, confirm } = args;
+  const survivors = directories.map(storageOf);
+  const isService =
+    args.service ?? (group === undefined && survivors.some((path, at) => path !== directories[at]));
+  const problems = isService && group !== undefined ? ['expected --service or --group, found both'] : [];
+  const members = newMembersOf(args.member, isService, env, problems);
+  const tokenFloor = tokenFloorOf(args.tokenFloor, isService, problems);
   const omit = (args.omit ?? []).map((text) => {
-    if (!/^\d+$/.test(text)) problems.push(invalidOption('--omit', text, 'a log index'));
-    return Number(text);
+    const [, name, index] = /^(?:(\w+):)?(\d+)$/.exec(text) ?? [];
+    if (index === undefined || (name !== undefined && !isService))
+      problems.push(invalidOption('--omit', text, 'a log index'));
+    return { group: name, index: Number(index) };
   });
   if (problems.length > 0) return refuse(env, 'recover', problems, 'created');
   return offlineCommand('recover', env, async (signal) => {
+    if (isService) {
+      const options = { survivors, out, members, signal, omit, confirm, tokenFloor };
+      return recoverWhole({ ...options, platform: nodeStoragePlatform() }, args.json === true, env);
+    }
     const { account, cluster } = await recoverCluster({
       survivors,
       out,
       members,
       signal,
       group,
-      omit,
+      omit: omit.map(({ index }) => index),
       confirm,
     });
     const report = formatRecoveryReport(account);
@@ -43,17 +56,40 @@ export async function recoverCommand(
     }
     env.print(report);
     if (cluster === null) {
-      const wrongPhrase =
-        confirm === undefined
-          ? ''
-          : `--confirm ${confirm} does not match the confirmation phrase of this report. `;
-      env.print(
-        `\n${wrongPhrase}Nothing was changed. To accept this and continue, run the same command again with\n  --confirm ${account.phrase}\n`,
-      );
+      env.print(askToConfirm(account.phrase, confirm));
       return exitCode.notConfirmed;
     }
     const { backend, shards } = account.chosen.identity;
     env.print(`\n${formatNewCluster(cluster, { out, backend, shards })}`);
     return exitCode.ok;
   });
+}
+
+const GROUPS_MAY_DIFFER = `The groups may end at different moments
+  Unlike a backup, a recovery cannot order them. A job may be recorded as done although its writes to another group
+  are lost, and it is then not repeated. Check the results of the latest jobs.`;
+
+async function recoverWhole(
+  options: ServiceRecoverOptions,
+  isJson: boolean,
+  env: CliEnvironment,
+): Promise<ExitCode> {
+  const { accounts, phrase, service } = await recoverService(options);
+  const report = [
+    ...accounts.map(formatRecoveryReport),
+    ...(accounts.length > 1 ? [GROUPS_MAY_DIFFER] : []),
+  ].join('\n\n');
+  const { backend = 'files', shards = 1 } = accounts[0]?.chosen.identity ?? {};
+  if (isJson) {
+    const groups = accounts.map(({ group, isQuorum, last, omitted }) => ({ group, isQuorum, last, omitted }));
+    env.print(`${printableJson({ report, phrase, groups, service })}\n`);
+  } else if (service === null) env.print(`${report}\n${askToConfirm(phrase, options.confirm)}`);
+  else env.print(`${report}\n\n${formatNewService(service, { out: options.out, backend, shards })}`);
+  return service === null ? exitCode.notConfirmed : exitCode.ok;
+}
+
+function askToConfirm(phrase: string, given: string | undefined): string {
+  const wrongPhrase =
+    given === undefined ? '' : `--confirm ${given} does not match the confirmation phrase of this report. `;
+  return `\n${wrongPhrase}Nothing was changed. To accept this and continue, run the same command again with\n  --confirm ${phrase}\n`;
 }

@@ -1,4 +1,8 @@
+import { SERVICE_MEMBER } from '../../../src/raft/membership/configuration.ts';
+import { restoreService, type ServiceRestoreOptions } from '../../../src/service/backup/restore-service.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { restoreBackup } from '../../../src/storage/index.ts';
+import { openBackup, readLayout } from '../../../src/storage/offline/backup-file.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, refuse } from '../../environment.ts';
@@ -6,8 +10,9 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { invalidOption } from '../../option-values.ts';
 import { printableJson } from '../cluster/output.ts';
 import type { restore } from './commands.ts';
-import { formatNewCluster, parseMembers } from './new-cluster.ts';
+import { formatNewCluster } from './new-cluster.ts';
 import { offlineCommand } from './offline-command.ts';
+import { formatNewService, newMembersOf, tokenFloorOf } from './service.ts';
 
 /** `kontiki restore`: creates a new cluster from a backup. */
 export async function restoreCommand(
@@ -16,19 +21,57 @@ export async function restoreCommand(
 ): Promise<ExitCode> {
   const { backup, out, backend, shards } = args;
   const problems: string[] = [];
-  const members = parseMembers(args.member, problems);
+  const isService = args.service === true || (await mayBeOfService(backup));
+  const members = newMembersOf(args.member, isService, env, problems);
+  const tokenFloor = tokenFloorOf(args.tokenFloor, isService, problems);
+  if (args.others.length > 0 && !args.service)
+    problems.push('too many arguments: several backups need --service');
   const isBackend = backend === 'files' || backend === 'level';
   if (!isBackend) problems.push(invalidOption('--backend', backend, 'files or level'));
   if (!/^\d+$/.test(shards)) problems.push(invalidOption('--shards', shards, '1 to 64'));
   if (!isBackend || problems.length > 0) return refuse(env, 'restore', problems, 'created');
   const settings = { backend, shards: Number(shards) } as const;
   return offlineCommand('restore', env, async (signal) => {
+    if (isService) {
+      const options = { backups: [backup, ...args.others], out, members, tokenFloor, ...settings, signal };
+      env.print(await restoreWhole({ ...options, platform: nodeStoragePlatform() }, args.json === true));
+      return exitCode.ok;
+    }
     const cluster = await restoreBackup({ backup, out, members, ...settings, signal });
     const { clusterId, index, term, size } = cluster.backup;
     const text =
       `Restored the state after entry ${index} (term ${term}) of cluster ${clusterId}, ${formatCounted(size, 'byte')}.\n` +
       formatNewCluster(cluster, { out, ...settings });
     env.print(args.json ? `${printableJson(cluster)}\n` : text);
+    if (cluster.backup.configuration.voters.some(({ metadata }) => metadata?.[SERVICE_MEMBER]))
+      env.printError(
+        'This is one group of a service. For directories that start() opens, restore the backups of all its groups together, with --service.\n',
+      );
     return exitCode.ok;
   });
+}
+
+/** A file that cannot be read counts too, so that the error names its problem, and not a missing `--member`. */
+async function mayBeOfService(path: string): Promise<boolean> {
+  try {
+    const file = await openBackup(nodeStoragePlatform().disk, path);
+    const { service, parts } = await readLayout(file, path).finally(() => file.close());
+    return service !== null || parts.length === 0;
+  } catch {
+    return true;
+  }
+}
+
+/** Restores a service, and returns the command's output. */
+async function restoreWhole(
+  options: ServiceRestoreOptions & { readonly backend: string; readonly shards: number },
+  isJson: boolean,
+): Promise<string> {
+  const service = await restoreService(options);
+  if (isJson) return `${printableJson(service)}\n`;
+  const origin =
+    service.takenAt === null
+      ? 'Restored backups of single groups. Any other group starts empty, and a job may be recorded as done without its writes.'
+      : `Restored the backup of ${new Date(service.takenAt).toISOString()}.`;
+  return `${origin}\n${formatNewService(service, options)}`;
 }

@@ -37,7 +37,7 @@ Exit codes:
 export const sqlImport = {
   name: 'sql-import',
   description: 'Create a new cluster from an SQLite file or a dump.',
-  usage: '<file> --out <dir> --member <id=host:port>... [options]',
+  usage: '<file> --out <dir> [--member <id=host:port>...] [options]',
   parameters: {
     '<file>': 'an SQLite database, or a script such as the output of .dump',
     '--out <dir>': {
@@ -45,19 +45,21 @@ export const sqlImport = {
       required: true,
     },
     '--member <id=host:port>': {
-      help: 'a member of the new cluster; repeat for each member',
-      required: true,
+      help: 'a member of the new cluster; repeat for each member (for a service, the default is KONTIKI_ENDPOINTS)',
       repeats: true,
     },
     '--group <name>': 'the group that the members will open',
+    '--service': 'create directories that start() opens',
     '--migrated <n>': 'how many steps of `migrations` the file has had already; by default 1',
     ...driver,
     '--json': 'print the result as JSON',
   },
   help: `
 Checks the database, then writes one storage directory for each member. Start
-each replica on its directory, with sqlDatabase as its state machine.
+each replica on its directory, with sqlDatabase as its state machine. With
+--service, each directory is the KONTIKI_DIRECTORY of a new service instead.
 
+  kontiki sql-import shop.sqlite --service --out data
   kontiki sql-import shop.sqlite --out data --member n1=10.0.0.1:7001 --member n2=10.0.0.2:7001
 
 Exit codes (nothing is created unless the code is 0):

@@ -3,12 +3,13 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { connect } from '../../../src/client/index.ts';
 import { ReadFailed } from '../../../src/common/errors.ts';
+import { writeNewService } from '../../../src/service/backup/new-service.ts';
 import { loadDriver } from '../../../src/sqlite/database/driver-module.ts';
+import { importWith } from '../../../src/sqlite/database/files.ts';
 import { roleOf } from '../../../src/sqlite/database/statements.ts';
 import { parseSqlFile } from '../../../src/sqlite/files/sql-file.ts';
 import {
   exportDatabase,
-  importDatabase,
   type ResultSet,
   SqlClient,
   SqlError,
@@ -16,6 +17,7 @@ import {
 } from '../../../src/sqlite/index.ts';
 import { statementsOf } from '../../../src/sqlite/rules/sql-text.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
+import { writeNewCluster } from '../../../src/storage/offline/new-cluster.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, messageOf, refuse } from '../../environment.ts';
@@ -23,11 +25,12 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { readBytes } from '../../node-environment.ts';
 import { adminCommand } from '../cluster/admin-command.ts';
 import { withBackupFile } from '../cluster/backup-file.ts';
-import { clusterCommand } from '../cluster/cluster-command.ts';
+import { type ClusterContext, clusterCommand } from '../cluster/cluster-command.ts';
 import { CommandFailed, InvalidInput } from '../cluster/failures.ts';
 import { Output, printableJson, table } from '../cluster/output.ts';
-import { formatNewCluster, parseMembers } from '../offline/new-cluster.ts';
+import { formatNewCluster } from '../offline/new-cluster.ts';
 import { offlineCommand } from '../offline/offline-command.ts';
+import { formatNewService, newMembersOf } from '../offline/service.ts';
 import type { sql, sqlExport, sqlImport } from './commands.ts';
 
 const SCRIPT_BYTES_MAX = 256 * 2 ** 20;
@@ -41,29 +44,13 @@ export function sqlCommand(args: ArgumentsOf<typeof sql>, env: CliEnvironment): 
     'sql',
     args,
     env,
-    async ({ connection, output, signal }) => {
+    async (context) => {
+      const { output } = context;
       // Only a script may have its own BEGIN and COMMIT.
       const isScript = statements.some((text) => roleOf(text) === 'transaction');
       const script = file === undefined ? (isScript && statement) || null : readScript(file);
-      const client = connect<unknown, unknown, unknown, unknown>(connection);
-      const db = new SqlClient(
-        {
-          propose: (command, options) => client.propose(command, { ...options, signal }),
-          read: (query, options) => client.read(query, { ...options, signal }),
-        },
-        { intMode: 'bigint' },
-      );
+      const { db, close } = await findDatabase(context);
       try {
-        // Read before any write, because a command that another state machine does not expect can stop its replicas.
-        const probe = await db.execute("SELECT 'sql'").catch((error: unknown) => {
-          const isOther =
-            error instanceof ReadFailed ? error.reason === 'query-failed' : error instanceof TypeError;
-          if (!isOther) throw error;
-        });
-        if (probe?.rows[0]?.[0] !== 'sql')
-          throw new InvalidInput(
-            'the group does not run sqlDatabase: check --endpoints and --group (a service needs --group sql)',
-          );
         let results: ResultSet[] = [];
         if (script !== null) await db.executeMultiple(script);
         else
@@ -81,12 +68,61 @@ export function sqlCommand(args: ArgumentsOf<typeof sql>, env: CliEnvironment): 
         const message = file === undefined ? error.message : `${file}: ${error.message}`;
         throw new CommandFailed(error.extendedCode, message, { reason: 'sql-failed', cause: error });
       } finally {
-        db.close();
-        await client.close();
+        await close();
       }
     },
     { problems },
   );
+}
+
+interface Database {
+  readonly db: SqlClient;
+  close(): Promise<void>;
+}
+
+/** Without `--group`, the database is in the default group, or else in the group `sql`, where a service keeps it. */
+async function findDatabase({ connection, output, signal }: ClusterContext): Promise<Database> {
+  let found = await openDatabase(connection, signal);
+  if (found === null && connection.group === undefined) {
+    found = await openDatabase({ ...connection, group: 'sql' }, signal).catch((error: unknown) => {
+      if (Object(error).reason === 'not-served') return null;
+      throw error;
+    });
+    if (found !== null) output.note('Using the group sql of these members.');
+  }
+  if (found !== null) return found;
+  throw new InvalidInput('the group does not run sqlDatabase: check --endpoints and --group');
+}
+
+/** Returns null if the group has another state machine. */
+async function openDatabase(
+  connection: ClusterContext['connection'],
+  signal: AbortSignal,
+): Promise<Database | null> {
+  const client = connect<unknown, unknown, unknown, unknown>(connection);
+  const db = new SqlClient(
+    {
+      propose: (command, options) => client.propose(command, { ...options, signal }),
+      read: (query, options) => client.read(query, { ...options, signal }),
+    },
+    { intMode: 'bigint' },
+  );
+  const close = (): Promise<void> => {
+    db.close();
+    return client.close();
+  };
+  let isDatabase = false;
+  try {
+    // Read before any write, because a command that another state machine does not expect can stop its replicas.
+    isDatabase = (await db.execute("SELECT 'sql'"))?.rows[0]?.[0] === 'sql';
+  } catch (error) {
+    const isOther =
+      error instanceof ReadFailed ? error.reason === 'query-failed' : error instanceof TypeError;
+    if (!isOther) throw error;
+  } finally {
+    if (!isDatabase) await close();
+  }
+  return isDatabase ? { db, close } : null;
 }
 
 function readScript(file: string): string {
@@ -109,12 +145,16 @@ export async function sqlImportCommand(
   args: ArgumentsOf<typeof sqlImport>,
   env: CliEnvironment,
 ): Promise<ExitCode> {
-  const { file, out, group, driver } = args;
+  const { file, out, driver, service = false, group = service ? 'sql' : undefined } = args;
   const problems = driverProblems(driver);
-  const members = parseMembers(args.member, problems);
+  const members = newMembersOf(args.member, service, env, problems);
+  if (service && group !== 'sql') problems.push('--group: a service keeps its database in the group sql');
+  const write: typeof writeNewCluster = service
+    ? (state, layout) => writeNewService(layout, (add) => add(state))
+    : writeNewCluster;
   if (problems.length > 0) return refuse(env, 'sql-import', problems, 'created');
   return offlineCommand('sql-import', env, async (signal) => {
-    const cluster = await importDatabase({
+    const cluster = await importWith(write, {
       file,
       out,
       members,
@@ -123,11 +163,11 @@ export async function sqlImportCommand(
       version: args.migrated === undefined ? undefined : Number(args.migrated),
       signal,
     });
-    env.print(
-      args.json
-        ? `${printableJson(cluster)}\n`
-        : formatNewCluster(cluster, { out, backend: 'files', shards: 1 }),
-    );
+    const layout = { out, backend: 'files', shards: 1 };
+    const text = service
+      ? formatNewService({ groups: [cluster] }, layout)
+      : formatNewCluster(cluster, layout);
+    env.print(args.json ? `${printableJson(cluster)}\n` : text);
     return exitCode.ok;
   });
 }

@@ -142,8 +142,7 @@ export class Hosts {
       // The plan would take each group from other hosts, and so stop most instances of the application.
       if (larger?.configuration.voters.some(({ metadata }) => metadata?.[SERVICE_MEMBER]))
         throw new InvalidOptions([
-          'count: every member of a service needs all of its groups; to shrink it, run `kontiki member remove ID... --group NAME` ' +
-            `for each of these groups: ${layout.groups.map(({ name }) => name).join(', ')}`,
+          'count: every member of a service needs all of its groups; to shrink it, run `kontiki member remove ID...`',
         ]);
       if (larger !== undefined && !shrink)
         throw new InvalidOptions([

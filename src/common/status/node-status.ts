@@ -81,6 +81,8 @@ export interface NodeStatus {
   readonly zone?: string;
   /** The TLS certificates that the transport uses for new connections. Absent without TLS. */
   readonly certificates?: readonly CertificateStatus[];
+  /** Present if the transport listens on all interfaces, and advertises no other address. */
+  readonly listensEverywhere?: true;
 }
 
 export interface PeerStatus {

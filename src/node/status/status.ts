@@ -69,6 +69,7 @@ export function statusOf({
     ...(timed.isDeclared ? { timers: timed.status } : {}),
     ...(bootstrap === null ? {} : { bootstrap }),
     ...(certificates === undefined ? {} : { certificates }),
+    ...(settings.transport.listensEverywhere === true && { listensEverywhere: true }),
   };
 }
 

@@ -10,7 +10,7 @@ import { messageOf } from '../../platform/thrown-value.ts';
 import { nodeStoragePlatform } from '../../storage/disk/storage-platform.ts';
 import { RecoveryRefused } from '../../storage/errors.ts';
 import { TABLES_FORMAT } from '../../storage/library-format.ts';
-import { openBackup, withBackup } from '../../storage/offline/backup-file.ts';
+import { openBackup, withBackupGroups } from '../../storage/offline/backup-file.ts';
 import { removeFolder } from '../../storage/offline/folder-tree.ts';
 import { type NewCluster, writeNewCluster } from '../../storage/offline/new-cluster.ts';
 import { type NewMember, refuseBadMembers } from '../../storage/offline/new-members.ts';
@@ -46,7 +46,7 @@ export interface ImportOptions extends FileOptions {
 }
 
 export interface ExportOptions extends FileOptions {
-  /** A file that `node.backup()` or `kontiki backup` wrote. */
+  /** A file that `node.backup()`, a service's `backup()` or `kontiki backup` wrote. */
   readonly backup: string;
   /** The SQLite file to create. It must not exist yet. */
   readonly out: string;
@@ -57,7 +57,12 @@ export interface ExportOptions extends FileOptions {
  *
  * @throws RecoveryRefused if an option is invalid, or the file is not a sound database. Nothing is left behind.
  */
-export async function importDatabase(options: ImportOptions): Promise<NewCluster> {
+export function importDatabase(options: ImportOptions): Promise<NewCluster> {
+  return importWith(writeNewCluster, options);
+}
+
+/** Like `importDatabase`, with a function that decides the layout of the members' directories. */
+export async function importWith(write: typeof writeNewCluster, options: ImportOptions): Promise<NewCluster> {
   const { file, out, members, group = 'default', version = 1, signal } = options;
   refuseBadMembers(members);
   if (!Number.isInteger(version) || version < 1 || version > 0xffff)
@@ -118,7 +123,7 @@ export async function importDatabase(options: ImportOptions): Promise<NewCluster
       const snapshot = { meta: { index: 1, term: 1, size, digest: hash.finish() }, chunks };
       const initialState = { group, term: 2, snapshot, async *entries(): AsyncGenerator<never> {} };
       const settings = { folder, members, backend: 'files', shards: 1, platform } as const;
-      return { value: await writeNewCluster(initialState, settings), publish: true };
+      return { value: await write(initialState, settings), publish: true };
     } finally {
       await database.close();
     }
@@ -152,7 +157,11 @@ export async function exportDatabase({ backup, out, driver, signal }: ExportOpti
           `${out}${suffix} belongs to an earlier database: remove it, or choose another name`,
         );
     await disk.makeDirectory(scratch);
-    await withBackup(disk, backup, signal, async ({ header, content }) => {
+    await withBackupGroups(disk, backup, signal, async ({ service, groups }) => {
+      const found = groups.find(({ header }) => service === null || header.group === 'sql');
+      if (found === undefined)
+        throw new RecoveryRefused('unreadable', `${backup} is the backup of a service without SQL`);
+      const { header, content } = found;
       const reader = new ChunkReader(content());
       await readSnapshotHead(reader, header.size);
       const files = { database: await create(path), wal: await create(`${path}-wal`) };

@@ -6,44 +6,85 @@ import {
   BACKUP_PREFIX_BYTES,
   BACKUP_TRAILER_BYTES,
   type BackupHeader,
+  type DecodedHead,
   decodeBackupHead,
   decodeBackupPrefix,
   encodeBackupTrailer,
+  type ServiceBackupHeader,
 } from '../backup-format.ts';
 import { RecoveryRefused } from '../errors.ts';
 
 const READ_BYTES = 1024 * 1024;
 export const CHECKSUM_MISMATCH = 'its checksum does not match';
 
-/** A backup file whose checksums have all been verified. */
+/** The backup of one group, whose checksums have all been verified. */
 export interface VerifiedBackup {
   readonly header: BackupHeader;
   /** Streams the snapshot content, reading the file again on each call. */
   content(): AsyncGenerator<Uint8Array>;
 }
 
+export interface VerifiedFile {
+  /** Null if the file is the backup of a single group. */
+  readonly service: ServiceBackupHeader | null;
+  readonly groups: readonly VerifiedBackup[];
+}
+
+/** The place of one group's backup in a file. Its head is at `start`, and its trailer at `end`. */
+export interface BackupPart {
+  readonly header: BackupHeader;
+  readonly start: number;
+  readonly contentAt: number;
+  readonly end: number;
+}
+
+export interface BackupLayout extends Pick<VerifiedFile, 'service'> {
+  /** The groups whose heads could be read. */
+  readonly parts: readonly BackupPart[];
+  /** The first problem with the heads or with the file's length, or null if there is none. */
+  readonly damage: string | null;
+}
+
 /**
- * Verifies a whole backup file, then passes it to `use`.
+ * Verifies a whole backup file, of a group or of a service, then passes it to `use`.
  *
  * @throws RecoveryRefused: `unreadable`, `not-a-backup`, `other-version`, or `damaged` with the details.
  */
-export async function withBackup<T>(
+export async function withBackupGroups<T>(
+  disk: Disk,
+  path: string,
+  signal: AbortSignal | undefined,
+  use: (backup: VerifiedFile) => Promise<T>,
+): Promise<T> {
+  const file = await openBackup(disk, path);
+  try {
+    const { service, parts, damage } = await readLayout(file, path);
+    if (damage !== null) throw damaged(path, damage);
+    for (const part of parts) await verify(file, path, part, signal);
+    const groups = parts.map(({ header, contentAt, end }) => ({
+      header,
+      content: () => bytesOf(file, { from: contentAt, to: end, signal }),
+    }));
+    return await use({ service, groups });
+  } finally {
+    await file.close();
+  }
+}
+
+/** Like `withBackupGroups`, but refuses the backup of a service with the reason `several-groups`. */
+export function withBackup<T>(
   disk: Disk,
   path: string,
   signal: AbortSignal | undefined,
   use: (backup: VerifiedBackup) => Promise<T>,
 ): Promise<T> {
-  const file = await openBackup(disk, path);
-  try {
-    const head = await readHead(file, path);
-    if (head.header === null) throw damaged(path, head.damage);
-    const { header, contentAt } = head;
-    const end = contentAt + header.size;
-    await verify(file, path, end, signal);
-    return await use({ header, content: () => bytesOf(file, { from: contentAt, to: end, signal }) });
-  } finally {
-    await file.close();
-  }
+  return withBackupGroups(disk, path, signal, ({ service, groups: [only] }) => {
+    if (service === null && only !== undefined) return use(only);
+    throw new RecoveryRefused(
+      'several-groups',
+      `${path} is the backup of a whole service: pass it to \`kontiki restore\``,
+    );
+  });
 }
 
 /** @throws RecoveryRefused: `unreadable`. */
@@ -56,45 +97,89 @@ export async function openBackup(disk: Disk, path: string): Promise<DiskFile> {
   }
 }
 
-/** @throws RecoveryRefused: `unreadable`, `not-a-backup` or `other-version`. */
-export async function readHead(
-  file: DiskFile,
-  path: string,
-): Promise<
-  | { readonly header: BackupHeader; readonly contentAt: number }
-  | { readonly header: null; readonly damage: string }
-> {
-  const prefix = await readBuffer(file, path, 0, BACKUP_PREFIX_BYTES);
-  const found = decodeBackupPrefix(prefix);
-  if (found.kind === 'not-a-backup') {
-    throw new RecoveryRefused(
-      'not-a-backup',
-      `${path} is not a Kontiki backup: it does not start with the backup signature`,
-    );
+/**
+ * Reads the heads in a backup file, and checks its length.
+ *
+ * @throws RecoveryRefused: `unreadable`, `not-a-backup` or `other-version`.
+ */
+export async function readLayout(file: DiskFile, path: string): Promise<BackupLayout> {
+  const head = await readHead(file, path, 0);
+  switch (head?.kind) {
+    case undefined:
+      throw new RecoveryRefused(
+        'not-a-backup',
+        `${path} is not a Kontiki backup: it does not start with the backup signature`,
+      );
+    case 'other-version':
+      throw new RecoveryRefused(
+        'other-version',
+        `${path} has backup format ${head.version}, which this version cannot read. Use the version that created it.`,
+      );
+    case 'damaged':
+      return { service: null, parts: [], damage: head.why };
+    case 'service':
+      return readServiceLayout(file, path, head.header, head.contentAt);
+    case 'header': {
+      const part = partAt(0, head);
+      return { service: null, parts: [part], damage: lengthProblem(await file.size(), part.end) };
+    }
   }
-  const text = await readBuffer(file, path, BACKUP_PREFIX_BYTES, found.headerBytes);
-  const head = decodeBackupHead(prefix, text);
-  if (head.kind === 'other-version') {
-    throw new RecoveryRefused(
-      'other-version',
-      `${path} has backup format ${head.version}, which this version cannot read. Use the version that created it.`,
-    );
-  }
-  if (head.kind === 'damaged') return { header: null, damage: head.why };
-  return { header: head.header, contentAt: BACKUP_PREFIX_BYTES + text.length };
 }
 
-async function verify(file: DiskFile, path: string, end: number, signal?: AbortSignal): Promise<void> {
-  const wrongLength = lengthProblem(await file.size(), end);
-  if (wrongLength !== null) throw damaged(path, wrongLength);
+async function readServiceLayout(
+  file: DiskFile,
+  path: string,
+  service: ServiceBackupHeader,
+  firstPartAt: number,
+): Promise<BackupLayout> {
+  const size = await file.size();
+  const parts: BackupPart[] = [];
+  let start = firstPartAt;
+  for (const { group, clusterId } of service.groups) {
+    if (start >= size) return { service, parts, damage: `it is truncated, and ends before group ${group}` };
+    const head = await readHead(file, path, start);
+    if (head?.kind !== 'header' || head.header.group !== group || head.header.clusterId !== clusterId) {
+      const why = head?.kind === 'damaged' ? head.why : `byte ${start} does not begin its backup`;
+      return { service, parts, damage: `in group ${group}, ${why}` };
+    }
+    const part = partAt(start, head);
+    parts.push(part);
+    start = part.end + BACKUP_TRAILER_BYTES;
+  }
+  return { service, parts, damage: lengthProblem(size, start - BACKUP_TRAILER_BYTES) };
+}
+
+function partAt(start: number, { header, contentAt }: Pick<BackupPart, 'header' | 'contentAt'>): BackupPart {
+  return { header, start, contentAt, end: contentAt + header.size };
+}
+
+/** Returns null if the backup signature is not at `offset`. */
+async function readHead(
+  file: DiskFile,
+  path: string,
+  offset: number,
+): Promise<(DecodedHead & { readonly contentAt: number }) | null> {
+  const prefix = await readBuffer(file, path, offset, BACKUP_PREFIX_BYTES);
+  const found = decodeBackupPrefix(prefix);
+  if (found.kind === 'not-a-backup') return null;
+  const text = await readBuffer(file, path, offset + BACKUP_PREFIX_BYTES, found.headerBytes);
+  return { ...decodeBackupHead(prefix, text), contentAt: offset + BACKUP_PREFIX_BYTES + text.length };
+}
+
+async function verify(
+  file: DiskFile,
+  path: string,
+  { start, end }: BackupPart,
+  signal?: AbortSignal,
+): Promise<void> {
   const digest = sha256();
-  for await (const bytes of bytesOf(file, { from: 0, to: end, signal })) digest.update(bytes);
+  for await (const bytes of bytesOf(file, { from: start, to: end, signal })) digest.update(bytes);
   const trailer = await readBuffer(file, path, end, BACKUP_TRAILER_BYTES);
   if (!encodeBackupTrailer(digest).equals(trailer)) throw damaged(path, CHECKSUM_MISMATCH);
 }
 
 /** Returns why a backup whose content ends at the offset `end` cannot have this size, or null if it can. */
-export function lengthProblem(size: number, end: number): string | null {
+function lengthProblem(size: number, end: number): string | null {
   const expected = end + BACKUP_TRAILER_BYTES;
   if (size < expected) return `it is truncated, with ${size} of ${expected} bytes`;
   return size > expected ? `it has extra data after its end at byte ${expected}` : null;

@@ -3,18 +3,25 @@ import type { DiskFile } from '../../platform/disk.ts';
 import { BACKUP_TRAILER_BYTES, type BackupHeader, encodeBackupTrailer } from '../backup-format.ts';
 import { InspectionRefused, RecoveryRefused } from '../errors.ts';
 import { type ActiveVersions, parseTablesPrefix, VERSIONS_PREFIX_BYTES } from '../library-format.ts';
-import { bytesOf, CHECKSUM_MISMATCH, lengthProblem, openBackup, readHead } from './backup-file.ts';
+import { type BackupPart, bytesOf, CHECKSUM_MISMATCH, openBackup, readLayout } from './backup-file.ts';
 import type { FileDigest } from './file-digests.ts';
 import type { Finding } from './finding.ts';
 import type { ReadingOptions } from './stopped-directory.ts';
 
 /** The result of inspecting a backup file, as plain data. Size and digest are those of the whole file. */
 export interface BackupInspection extends FileDigest {
-  /** The description of the snapshot in the backup, or null if it is damaged. */
+  /** The description of the snapshot in the backup, or null if it is damaged. For a service, that of its first group. */
   readonly header: BackupHeader | null;
   /** The versions that were active in the snapshot. Absent if none had been activated, or there is damage. */
   readonly versions?: ActiveVersions;
+  /** Present if the file is the backup of a whole service. */
+  readonly service?: { readonly takenAt: number; readonly groups: readonly InspectedGroup[] };
   readonly findings: readonly Finding[];
+}
+
+interface InspectedGroup {
+  readonly header: BackupHeader;
+  readonly versions?: ActiveVersions;
 }
 
 /**
@@ -40,7 +47,7 @@ async function inspectOpenFile(
   path: string,
   { signal, onProgress }: ReadingOptions,
 ): Promise<BackupInspection> {
-  const head = await readHead(file, path);
+  const layout = await readLayout(file, path);
   const all = await file.size();
   const whole = sha256();
   let bytes = 0;
@@ -51,33 +58,36 @@ async function inspectOpenFile(
       onProgress?.({ doing: 'checking bytes', done: bytes, all });
     }
   };
-  const result = (damage: string | null): BackupInspection => ({
+  const checkPart = async ({ header, start, contentAt, end }: BackupPart): Promise<string | null> => {
+    const [beforeTrailer, content] = [sha256(), sha256()];
+    await readUpTo(start);
+    await readUpTo(contentAt, beforeTrailer);
+    await readUpTo(end, beforeTrailer, content);
+    const trailer = await file.read(end, BACKUP_TRAILER_BYTES);
+    if (!encodeBackupTrailer(beforeTrailer).equals(trailer)) return CHECKSUM_MISMATCH;
+    // The trailer is computed while the backup is written, so it also fits a snapshot that was already corrupt.
+    return content.finish() === header.digest ? null : 'its snapshot does not match the digest in its header';
+  };
+  let { damage } = layout;
+  const groups: InspectedGroup[] = [];
+  for (const part of layout.parts) {
+    const { header, contentAt } = part;
+    damage ??= await checkPart(part);
+    const versions =
+      damage === null &&
+      parseTablesPrefix(await file.read(contentAt, Math.min(VERSIONS_PREFIX_BYTES, header.size)));
+    groups.push({ header, ...(versions && { versions }) });
+  }
+  await readUpTo(all);
+  return {
     file: path,
     bytes,
     sha256: whole.finish(),
-    header: head.header,
+    header: null,
     findings: damage === null ? [] : [{ kind: 'damage', what: `the backup cannot be restored: ${damage}` }],
-  });
-  if (head.header === null) {
-    await readUpTo(all);
-    return result(head.damage);
-  }
-  const { header, contentAt } = head;
-  const end = contentAt + header.size;
-  const [beforeTrailer, content] = [sha256(), sha256()];
-  await readUpTo(contentAt, beforeTrailer);
-  await readUpTo(Math.min(end, all), beforeTrailer, content);
-  await readUpTo(all);
-  const wrongLength = lengthProblem(bytes, end);
-  if (wrongLength !== null) return result(wrongLength);
-  const trailer = await file.read(end, BACKUP_TRAILER_BYTES);
-  if (!encodeBackupTrailer(beforeTrailer).equals(trailer)) return result(CHECKSUM_MISMATCH);
-  // The trailer is computed while the backup is written, so it also fits a snapshot that was already corrupt.
-  if (content.finish() !== header.digest)
-    return result('its snapshot does not match the digest in its header');
-  const start = await file.read(contentAt, Math.min(VERSIONS_PREFIX_BYTES, header.size));
-  const versions = parseTablesPrefix(start);
-  return { ...result(null), ...(versions && { versions }) };
+    ...groups[0],
+    ...(layout.service && { service: { takenAt: layout.service.takenAt, groups } }),
+  };
 }
 
 function asRefusal(path: string, cause: RecoveryRefused): InspectionRefused {

@@ -98,7 +98,7 @@ export async function writeNewCluster(
 }
 
 /** Refuses an id that reaches the directory of an earlier member, as `A` reaches `a` on macOS and Windows. */
-async function refuseSharedDirectory(disk: Disk, folder: string, id: string): Promise<void> {
+export async function refuseSharedDirectory(disk: Disk, folder: string, id: string): Promise<void> {
   if ((await namesIn(disk, `${folder}/${id}`)) === null) return;
   throw new RecoveryRefused(
     'wrong-options',
@@ -110,7 +110,10 @@ async function refuseSharedDirectory(disk: Disk, folder: string, id: string): Pr
  * Builds the new cluster's configuration. A configuration's id is derived from its log position, which here
  * is entry 1, or the snapshot's last entry if there is a snapshot.
  */
-function configurationOf(voters: NewCluster['members'], snapshot: InitialSnapshot | null): Configuration {
+export function configurationOf(
+  voters: Configuration['voters'],
+  snapshot: InitialSnapshot | null,
+): Configuration {
   const at = snapshot === null ? { index: 1, term: 1 } : snapshot.meta;
   return { id: configurationIdOf(at), voters, outgoing: [], learners: [], retired: [] };
 }

@@ -6,12 +6,12 @@ import { platformKey } from '../../raft/option-validation.ts';
 import type { FoundIdentity, IdentityRecord } from '../disk/metadata/identity-file.ts';
 import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { initialStateOf, type NewCluster, writeNewCluster } from './new-cluster.ts';
+import { type InitialState, initialStateOf, type NewCluster, writeNewCluster } from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
 import { omittedCommands } from './omitted-commands.ts';
 import { buildRecoveryReport, type RecoveryAccount } from './recovery-report.ts';
-import { buildStaged } from './staging.ts';
-import { identityIn, inspect, type Survivor, withCopy } from './survivor.ts';
+import { type Built, buildStaged, type Staging } from './staging.ts';
+import { type CopyOptions, identityIn, inspect, type Survivor, withCopy } from './survivor.ts';
 
 export interface RecoverOptions {
   /**
@@ -77,8 +77,29 @@ export interface Recovery {
  * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
  */
 export async function recoverCluster(options: RecoverOptions): Promise<Recovery> {
-  const { survivors: directories, out, members, group, omit = [], confirm, signal } = options;
+  const { survivors, members, group, omit = [], confirm, signal } = options;
   const platform = options[platformKey(options)] ?? nodeStoragePlatform();
+  return buildFromSurvivors<Recovery>(options, platform, async ({ result: folder, scratch }) => {
+    const { account, withState } = await planRecovery(
+      { survivors, members, omit },
+      { platform, scratch, signal, group },
+    );
+    if (confirm !== account.phrase) return { value: { account, cluster: null }, publish: false };
+    const { backend, shards } = account.chosen.identity;
+    const cluster = await withState((state) =>
+      writeNewCluster(state, { folder, members, backend, shards, platform }),
+    );
+    signal?.throwIfAborted();
+    return { value: { account, cluster }, publish: true };
+  });
+}
+
+/** Checks the options, and runs `buildStaged` while the survivors are locked. */
+export async function buildFromSurvivors<T>(
+  { survivors: directories, out, members }: Pick<RecoverOptions, 'survivors' | 'out' | 'members'>,
+  platform: StoragePlatform,
+  build: (staging: Staging) => Promise<Built<T>>,
+): Promise<T> {
   refuseBadMembers(members);
   if (directories.length === 0) {
     throw new RecoveryRefused('wrong-options', 'survivors: expected at least one directory');
@@ -87,32 +108,41 @@ export async function recoverCluster(options: RecoverOptions): Promise<Recovery>
   // Check that each path is a replica's directory before locking it, because taking the lock would create a
   // `lock` folder there.
   for (const directory of directories) await identityIn(platform, directory);
-  return withLocks(platform, directories, async () => {
-    const found = await Promise.all(directories.map((directory) => identityIn(platform, directory)));
-    return buildStaged<Recovery>(platform.disk, out, async ({ result: folder, scratch }) => {
-      const context = { platform, scratch, signal, group };
-      const survivors: Survivor[] = [];
-      for (const [position, directory] of directories.entries()) {
-        survivors.push(await inspect(directory, found[position] ?? { kind: 'none' }, context));
-      }
-      let account = buildRecoveryReport(onlyCluster(survivors), survivors, members);
-      const { directory } = account.chosen;
-      const identity = identityOf(found[directories.indexOf(directory)]);
-      if (omit.length > 0) {
-        const omitted = await withCopy(directory, identity, context, (copy) => omittedCommands(copy, omit));
-        account = { ...account, omitted, phrase: `${account.phrase}-omit-${omitted.join('-')}` };
-      }
-      if (confirm !== account.phrase) return { value: { account, cluster: null }, publish: false };
-      const term = 1 + Math.max(...survivors.map(({ held }) => held?.hardState.term ?? 0));
-      const cluster = await withCopy(directory, identity, context, (copy) => {
-        const { backend, shards } = identity;
-        const initialState = initialStateOf(copy, { term, signal, omitted: account.omitted });
-        return writeNewCluster(initialState, { folder, members, backend, shards, platform });
-      });
-      signal?.throwIfAborted();
-      return { value: { account, cluster }, publish: true };
-    });
-  });
+  return withLocks(platform, directories, () => buildStaged(platform.disk, out, build));
+}
+
+export interface RecoveryPlan {
+  readonly account: RecoveryAccount;
+  /** Passes the new cluster's initial state to `use`. The state can be read until `use` has settled. */
+  withState<T>(use: (state: InitialState) => Promise<T>): Promise<T>;
+}
+
+/** Chooses the survivor of one group. The directories must stay locked while the plan is used. */
+export async function planRecovery(
+  { survivors: directories, members, omit = [] }: Pick<RecoverOptions, 'survivors' | 'members' | 'omit'>,
+  context: CopyOptions,
+): Promise<RecoveryPlan> {
+  const { platform, signal } = context;
+  const found = await Promise.all(directories.map((directory) => identityIn(platform, directory)));
+  const survivors: Survivor[] = [];
+  for (const [position, directory] of directories.entries()) {
+    survivors.push(await inspect(directory, found[position] ?? { kind: 'none' }, context));
+  }
+  let account = buildRecoveryReport(onlyCluster(survivors), survivors, members);
+  const { directory } = account.chosen;
+  const identity = identityOf(found[directories.indexOf(directory)]);
+  if (omit.length > 0) {
+    const omitted = await withCopy(directory, identity, context, (copy) => omittedCommands(copy, omit));
+    account = { ...account, omitted, phrase: `${account.phrase}-omit-${omitted.join('-')}` };
+  }
+  const term = 1 + Math.max(...survivors.map(({ held }) => held?.hardState.term ?? 0));
+  return {
+    account,
+    withState: (use) =>
+      withCopy(directory, identity, context, (copy) =>
+        use(initialStateOf(copy, { term, signal, omitted: account.omitted })),
+      ),
+  };
 }
 
 /**

@@ -2,8 +2,8 @@ import { platformKey } from '../../raft/option-validation.ts';
 import type { BackupHeader } from '../backup-format.ts';
 import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { withBackup } from './backup-file.ts';
-import { type NewCluster, writeNewCluster } from './new-cluster.ts';
+import { type VerifiedBackup, withBackup } from './backup-file.ts';
+import { type InitialState, type NewCluster, writeNewCluster } from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
 import { buildStaged } from './staging.ts';
 
@@ -53,19 +53,31 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
   const { backup: path, out, members, backend = 'files', shards = 1, signal } = options;
   const platform = options[platformKey(options)] ?? nodeStoragePlatform();
   refuseBadMembers(members);
-  if (!Number.isInteger(shards) || shards < 1 || shards > 64) {
-    throw new RecoveryRefused('wrong-options', `shards: found ${String(shards)}, expected 1 to 64`);
-  }
+  refuseBadShards(shards);
   return withBackup(platform.disk, path, signal, (backup) =>
     buildStaged(platform.disk, out, async ({ result: folder }) => {
-      const { group, index, term, size, digest } = backup.header;
-      const snapshot = { meta: { index, term, size, digest }, chunks: () => backup.content() };
-      const initialState = { group, term: term + 1, snapshot, entries: noEntries };
-      const cluster = await writeNewCluster(initialState, { folder, members, backend, shards, platform });
+      const cluster = await writeNewCluster(restoredState(backup), {
+        folder,
+        members,
+        backend,
+        shards,
+        platform,
+      });
       signal?.throwIfAborted();
       return { value: { ...cluster, backup: backup.header }, publish: true };
     }),
   );
+}
+
+export function refuseBadShards(shards: number): void {
+  if (Number.isInteger(shards) && shards >= 1 && shards <= 64) return;
+  throw new RecoveryRefused('wrong-options', `shards: found ${String(shards)}, expected 1 to 64`);
+}
+
+export function restoredState(backup: VerifiedBackup): InitialState {
+  const { group, index, term, size, digest } = backup.header;
+  const snapshot = { meta: { index, term, size, digest }, chunks: () => backup.content() };
+  return { group, term: term + 1, snapshot, entries: noEntries };
 }
 
 async function* noEntries(): AsyncGenerator<never> {}

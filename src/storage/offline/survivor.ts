@@ -111,6 +111,62 @@ export async function withCopy<T>(
   options: CopyOptions,
   use: (copy: OpenedCopy) => Promise<T>,
 ): Promise<T> {
+  const { scratch } = options;
+  return withOpenedCopy(directory, identity, options, async (instance) => {
+    const { group, log: name, record } = await wantedGroup(directory, instance, options.group);
+    const log = await instance.openLog(name);
+    const { damage, hardState } = log.recovered;
+    if (damage !== null) throw damagedLogError(scratch, damage.report);
+    if (hardState.missing !== undefined)
+      throw damagedLogError(scratch, describeMissingEntries(hardState.missing));
+    const snapshots = instance.snapshots(name);
+    const held = recoverableStateOf(group, log.recovered, await snapshots.latest());
+    const groupIdentity = {
+      ...identity,
+      clusterId: record?.clusterId ?? identity.clusterId,
+      incarnation: record?.incarnation ?? identity.incarnation,
+    };
+    const lost = instance.lostHardStateOf(name);
+    return await use({ held, log, snapshots, lost, identity: groupIdentity });
+  });
+}
+
+/**
+ * Lists the groups in a survivor's directory, each with whether its replica has joined a cluster. Returns null if the
+ * directory cannot be opened, which `inspect` explains.
+ */
+export async function joinedGroupsIn(
+  directory: string,
+  options: Omit<CopyOptions, 'group'>,
+): Promise<Map<GroupId, boolean> | null> {
+  const found = await identityIn(options.platform, directory);
+  if (found.kind !== 'found') return null;
+  return withOpenedCopy(directory, found.identity, options, async (instance) => {
+    const logs = instance.groups;
+    const records = logs.includes(REGISTRY) ? (await openRegistry(instance)).records : new LogRecords();
+    // A group whose log is missing or was removed must not be left out without a word.
+    const groups = new Map(
+      records.all.filter(({ clusterId }) => clusterId !== null).map(({ group }) => [group, false]),
+    );
+    for (const [group, log] of liveGroups(logs, records)) {
+      const record = records.of(log);
+      const hasJoined =
+        record === null ? (await instance.openLog(log)).recovered.lastIndex > 0 : record.clusterId !== null;
+      if (hasJoined || record !== null) groups.set(group, hasJoined);
+    }
+    return groups;
+  }).catch((error: unknown) => {
+    if (error instanceof StorageRefused || isDamage(error)) return null;
+    throw error;
+  });
+}
+
+async function withOpenedCopy<T>(
+  directory: string,
+  identity: IdentityRecord,
+  options: Omit<CopyOptions, 'group'>,
+  use: (instance: FileStorageInstance) => Promise<T>,
+): Promise<T> {
   const { platform, scratch, signal } = options;
   try {
     await copyFolder(platform.disk, { from: directory, to: scratch }, { exclude: NOT_COPIED, signal });
@@ -126,21 +182,7 @@ export async function withCopy<T>(
     // With `isShared`, damage to another group's log does not prevent opening the storage.
     const instance = await openDirectory(settings, { id, isShared: true });
     try {
-      const { group, log: name, record } = await wantedGroup(directory, instance, options.group);
-      const log = await instance.openLog(name);
-      const { damage, hardState } = log.recovered;
-      if (damage !== null) throw damagedLogError(scratch, damage.report);
-      if (hardState.missing !== undefined)
-        throw damagedLogError(scratch, describeMissingEntries(hardState.missing));
-      const snapshots = instance.snapshots(name);
-      const held = recoverableStateOf(group, log.recovered, await snapshots.latest());
-      const groupIdentity = {
-        ...identity,
-        clusterId: record?.clusterId ?? identity.clusterId,
-        incarnation: record?.incarnation ?? identity.incarnation,
-      };
-      const lost = instance.lostHardStateOf(name);
-      return await use({ held, log, snapshots, lost, identity: groupIdentity });
+      return await use(instance);
     } finally {
       await instance.close();
     }

@@ -131,10 +131,10 @@ describe('an invalid backup file', () => {
   });
 
   it('with a newer format version is refused as `other-version`', async () => {
-    const later = withVersion(backup, 2);
+    const later = withVersion(backup, 3);
     const refused = restore(await diskWith(later));
     await expect(refused).rejects.toMatchObject({ reason: 'other-version' });
-    await expect(refused).rejects.toThrow('format 2');
+    await expect(refused).rejects.toThrow('format 3');
   });
 
   it('whose content does not match the digest in its header is refused, despite a valid checksum', async () => {

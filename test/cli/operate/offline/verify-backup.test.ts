@@ -116,12 +116,12 @@ describe('a backup file', () => {
 
   it('is refused if it is empty or has a later format, and the other files are still checked', async () => {
     const later = Buffer.from(intact);
-    later.writeUInt32LE(2, 16);
+    later.writeUInt32LE(3, 16);
     const header = later.subarray(28, 28 + later.readUInt32LE(20));
     later.writeUInt32LE(crc32(header, crc32(later.subarray(0, 24))), 24);
     const { code, out, err } = await kontiki('verify', fileOf(''), fileOf(later), fileOf(intact), '--json');
     expect(code).toBe(2);
-    expect(err).toMatch(/it is empty, compressed or corrupt.*\n.*has backup format 2/);
+    expect(err).toMatch(/it is empty, compressed or corrupt.*\n.*has backup format 3/);
     expect(JSON.parse(out)).toMatchObject({
       directories: [{ verdict: 'refused', reason: 'not-a-storage' }],
       backups: [{ verdict: 'refused', reason: 'other-format' }, { verdict: 'clean' }],

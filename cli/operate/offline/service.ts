@@ -1,0 +1,62 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { NewCluster, NewMember } from '../../../src/storage/index.ts';
+import type { CliEnvironment } from '../../environment.ts';
+import { invalidOption } from '../../option-values.ts';
+import { table } from '../cluster/output.ts';
+import { parseMembers } from './new-cluster.ts';
+
+/** Returns the storage directory inside the directory of a service, and any other path unchanged. */
+export function storageOf(path: string): string {
+  return !existsSync(join(path, 'identity')) && existsSync(join(path, 'raft')) ? join(path, 'raft') : path;
+}
+
+/** Returns the members of a new cluster. Those of a service default to the list with which it starts. */
+export function newMembersOf(
+  given: readonly string[] | undefined,
+  isService: boolean,
+  env: CliEnvironment,
+  problems: string[],
+): NewMember[] {
+  if (given !== undefined) return parseMembers(given, problems);
+  const endpoints = isService && env.variables.KONTIKI_ENDPOINTS?.match(/[^\s,]+/g);
+  if (endpoints) return parseMembers(endpoints, problems, 'KONTIKI_ENDPOINTS');
+  problems.push(
+    `required option '--member <id=host:port>' not specified${isService ? ', and KONTIKI_ENDPOINTS is not set' : ''}`,
+  );
+  return [];
+}
+
+export function tokenFloorOf(
+  text: string | undefined,
+  isService: boolean,
+  problems: string[],
+): number | undefined {
+  if (text === undefined) return undefined;
+  if (!isService) problems.push('--token-floor: it applies only to a whole service');
+  else if (!/^\d{1,16}$/.test(text) || Number(text) >= 2 ** 52)
+    problems.push(invalidOption('--token-floor', text, 'a whole number below 2^52'));
+  return Number(text);
+}
+
+/** Formats the members of a newly created service, with instructions for starting them. */
+export function formatNewService(
+  { groups, tokenFloor }: { readonly groups: readonly NewCluster[]; readonly tokenFloor?: number },
+  { out, backend, shards }: { readonly out: string; readonly backend: string; readonly shards: number },
+): string {
+  const members = groups[0]?.members ?? [];
+  const rows = members.map(({ id, address }) => ['', id, `at ${address}`, join(out, id)]);
+  const lines = [
+    ...groups.map(({ group, clusterId }) => `Created cluster ${clusterId} for group ${group}.`),
+    ...(tokenFloor === undefined ? [] : [`Fencing tokens continue above ${tokenFloor}.`]),
+    ...table(rows),
+    'Stop every former member first. Then make each directory the KONTIKI_DIRECTORY of its member, owned by the user that',
+    'runs the service, and start the members with',
+    `  KONTIKI_ENDPOINTS=${members.map(({ id, address }) => `${id}=${address}`).join(',')}`,
+    ...(backend === 'files' && shards === 1
+      ? []
+      : [`  start({ storage: { backend: '${backend}', shards: ${shards} } })`]),
+    'Client instances follow by themselves if the addresses are unchanged. Otherwise restart them with that list.',
+  ];
+  return `${lines.join('\n')}\n`;
+}

@@ -1,0 +1,118 @@
+import { fileURLToPath } from 'node:url';
+import {
+  AdminServers,
+  type AdminSettings,
+  isUnreachable,
+  resultOf,
+} from '../../client/admin/admin-servers.ts';
+import { GroupCaller } from '../../client/admin/group-caller.ts';
+import { AdminRefused } from '../../common/admin/errors.ts';
+import { BackupFailed, InvalidOptions } from '../../common/errors.ts';
+import { assertOptions, requestOptions } from '../../common/option-checks.ts';
+import type { CopyStatus } from '../../common/placement.ts';
+import type { RequestOptions } from '../../common/requests/request.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import type { GroupId } from '../../raft/identity.ts';
+import { formatValue } from '../../raft/option-validation.ts';
+import type { ServiceBackupHeader } from '../../storage/backup-format.ts';
+import type { Dial, DialledReplica } from '../../transport/client-channel.ts';
+import { isUrl } from '../options.ts';
+import { BACKUP_CHANNEL } from './backup-channel.ts';
+import { streamServiceBackup } from './backup-stream.ts';
+import { saveBackupFile } from './save-file.ts';
+
+type Save = (chunks: AsyncIterable<Uint8Array>) => Promise<unknown>;
+
+interface BackupSource {
+  /** The groups that this instance uses. The members may have more. */
+  readonly groups: readonly GroupId[];
+  /** Returns the member that takes the backup of a group. */
+  memberFor(group: GroupId, options: RequestOptions): Promise<DialledReplica>;
+}
+
+/** Takes the backups that an instance asks for, through its own member or over the network. */
+export class InstanceBackups {
+  readonly #caller: GroupCaller;
+  readonly #source: BackupSource;
+
+  constructor(settings: AdminSettings, source: BackupSource) {
+    const dial: Dial = (to, request, owner) =>
+      settings.dial(to, { ...request, group: BACKUP_CHANNEL }, owner);
+    this.#caller = new GroupCaller(new AdminServers({ ...settings, dial }), 'default', null);
+    this.#source = source;
+  }
+
+  async take(to: string | URL | Save, options: RequestOptions): Promise<void> {
+    assertOptions(options, requestOptions);
+    const save = saveTo(to, options.signal);
+    const takenAt = this.#caller.servers.settings.clock.wall();
+    const groups = await this.#listGroups(options).catch(explain);
+    const chunks = streamServiceBackup({ takenAt, groups }, (group) => this.#backupOf(group, options));
+    let isComplete = false;
+    async function* tracked(): AsyncGenerator<Uint8Array> {
+      yield* chunks;
+      isComplete = true;
+    }
+    try {
+      await save(tracked());
+    } finally {
+      // This releases the member's snapshot.
+      await chunks.return(undefined);
+    }
+    if (!isComplete)
+      throw new BackupFailed('the function returned before it had read the backup to its end', {
+        reason: 'interrupted',
+      });
+  }
+
+  /** Fails the backups in progress. */
+  close(): void {
+    this.#caller.close();
+  }
+
+  async #listGroups(options: RequestOptions): Promise<ServiceBackupHeader['groups']> {
+    const on = await this.#source.memberFor('default', options);
+    const clusters = new Map<GroupId, string | null>(this.#source.groups.map((group) => [group, null]));
+    await resultOf(this.#caller.call({ operation: 'hosts.list', on, changes: false }, options), (page) => {
+      for (const { group, clusterId } of page as CopyStatus[]) clusters.set(group, clusterId);
+    });
+    return Array.from(clusters, ([group, clusterId]) => {
+      if (clusterId !== null) return { group, clusterId };
+      throw new BackupFailed(
+        `${on.id} has no data of the group ${group} yet; \`kontiki status --service\` shows why`,
+        { reason: 'nothing-applied' },
+      );
+    });
+  }
+
+  async *#backupOf(group: GroupId, options: RequestOptions): AsyncGenerator<Uint8Array> {
+    const on = await this.#source.memberFor(group, options);
+    const caller = new GroupCaller(this.#caller.servers, group, this.#caller);
+    try {
+      yield* caller.call({ operation: 'backup', on, changes: false }, options) as AsyncGenerator<Uint8Array>;
+    } catch (error) {
+      explain(error);
+    }
+  }
+}
+
+function saveTo(to: string | URL | Save, signal: AbortSignal | undefined): Save {
+  if (typeof to === 'function') return to;
+  const path = isUrl(to) ? fileURLToPath(to.href) : to;
+  if (typeof path === 'string' && path !== '') return (chunks) => saveBackupFile(path, chunks, signal);
+  throw new InvalidOptions([`backup: expected the path of a file or a function, found ${formatValue(to)}`]);
+}
+
+function explain(cause: unknown): never {
+  if (isUnreachable(cause))
+    throw new BackupFailed(`the backup is incomplete; start again: ${messageOf(cause)}`, {
+      reason: 'interrupted',
+      cause,
+    });
+  if (cause instanceof AdminRefused && cause.reason === 'not-enabled')
+    throw new AdminRefused(
+      'members of release 0.3.0 serve no backups to clients; upgrade them, or use `kontiki backup`',
+      { reason: cause.reason },
+    );
+  throw cause;
+}

@@ -1,0 +1,87 @@
+import { CoordinationMachine } from '../../coordination/machine/coordination-machine.ts';
+import { State } from '../../coordination/machine/state.ts';
+import { RaftNode } from '../../node/raft-node.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
+import type { Index } from '../../raft/log/entry.ts';
+import type { StoragePlatform } from '../../storage/disk/storage-platform.ts';
+import { RecoveryRefused } from '../../storage/errors.ts';
+import { TIME_FORMAT } from '../../storage/library-format.ts';
+import { memoryStorage } from '../../storage/memory.ts';
+import { configurationOf, type InitialState, writeInitialState } from '../../storage/offline/new-cluster.ts';
+import { memoryNetwork } from '../../transport/index.ts';
+
+/** The state of coordination after the last entry of a restored or recovered log. */
+export interface Replayed {
+  readonly lastIndex: Index;
+  readonly lastToken: number;
+  readonly revision: number;
+  readonly restoreJump: number;
+  /** Whether the log may hold time records. */
+  readonly isTimed: boolean;
+}
+
+const ID = 'replay';
+const CLUSTER_ID = '0'.repeat(16);
+
+/**
+ * Applies the snapshot and the entries to a replica in memory. Only that gives the exact counters, because an entry may be
+ * a retry, may be refused, or may end a lease. The other voter does not exist, so the replica never leads or appends.
+ *
+ * @throws RecoveryRefused (`unreadable`) if the data is not that of `kontiki/coordination`.
+ */
+export async function replayCoordination(
+  state: InitialState,
+  { clock, random }: StoragePlatform,
+  signal: AbortSignal | undefined,
+): Promise<Replayed> {
+  const platform = { clock, random };
+  const storage = memoryStorage({ random });
+  const instance = await storage.open({ id: ID });
+  const voters = [ID, 'absent'].map((id) => ({
+    id,
+    address: id,
+    incarnation: instance.identity.incarnation,
+  }));
+  await instance.adoptCluster(CLUSTER_ID);
+  const bootstrap = { clusterId: CLUSTER_ID, configuration: configurationOf(voters, state.snapshot) };
+  const last = await writeInitialState(instance, state, bootstrap).finally(() => instance.close());
+  const stateMachine = new CoordinationMachine({ platform, historyRevisions: 1 });
+  const transport = memoryNetwork().transport(ID);
+  const refuse = (cause: unknown): never => {
+    signal?.throwIfAborted();
+    throw new RecoveryRefused(
+      'unreadable',
+      `the group default does not hold the keys and locks of a service: ${messageOf(cause)}`,
+      { cause },
+    );
+  };
+  const node = await RaftNode.open({ id: ID, storage, transport, stateMachine, platform }).catch(refuse);
+  try {
+    // The read waits until the log has been replayed, and fails if the replica stops.
+    await node.read(['revision'], { consistency: 'local', timeoutMs: 2 ** 30, signal }).catch(refuse);
+    const { appliedIndex, versions } = node.status();
+    if (appliedIndex !== last.index)
+      throw new Error(`the replay ended at entry ${appliedIndex} of ${last.index}`);
+    const { locks, keys, settings } = await countersOf(stateMachine);
+    return {
+      lastIndex: last.index,
+      lastToken: locks.lastToken,
+      revision: keys.revision,
+      restoreJump: settings.restoreJump,
+      isTimed: versions.active.format >= TIME_FORMAT,
+    };
+  } finally {
+    await node.close();
+  }
+}
+
+/** No query reveals the last token, but the first chunk of a snapshot holds all counters and settings. */
+async function countersOf(machine: CoordinationMachine): Promise<State> {
+  async function* head(): AsyncGenerator<Uint8Array> {
+    const [first] = machine.snapshot();
+    if (first !== undefined) yield first;
+  }
+  const state = new State({ historyEvents: 1, historyBytes: 1 });
+  await state.load(head());
+  return state;
+}

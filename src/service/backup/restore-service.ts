@@ -1,0 +1,74 @@
+import type { BackupHeader } from '../../storage/backup-format.ts';
+import { RecoveryRefused } from '../../storage/errors.ts';
+import { DEFAULT_GROUP } from '../../storage/log-records.ts';
+import { type VerifiedFile, withBackupGroups } from '../../storage/offline/backup-file.ts';
+import { refuseBadMembers } from '../../storage/offline/new-members.ts';
+import { type RestoreOptions, refuseBadShards, restoredState } from '../../storage/offline/restore-backup.ts';
+import { buildStaged } from '../../storage/offline/staging.ts';
+import { type NewService, refuseOtherGroups, writeNewService } from './new-service.ts';
+import { type FloorOptions, withTokenFloor } from './token-floor.ts';
+
+export interface ServiceRestoreOptions
+  extends Pick<RestoreOptions, 'out' | 'members' | 'backend' | 'shards'>,
+    Omit<FloorOptions, 'takenAt'> {
+  /** The backup of a service, or one backup for each of its groups. */
+  readonly backups: readonly string[];
+}
+
+export interface RestoredService extends NewService {
+  readonly backups: readonly BackupHeader[];
+  /** Null if the groups were backed up separately. */
+  readonly takenAt: number | null;
+}
+
+/**
+ * Like `restoreBackup`, for all groups of a service. Each `<out>/<id>` is a directory that `start()` opens.
+ *
+ * @throws RecoveryRefused, the signal's reason, or a disk error. Nothing is left behind.
+ */
+export async function restoreService(options: ServiceRestoreOptions): Promise<RestoredService> {
+  refuseBadMembers(options.members);
+  refuseBadShards(options.shards ?? 1);
+  const openNext = (files: readonly VerifiedFile[]): Promise<RestoredService> => {
+    const path = options.backups[files.length];
+    if (path === undefined) return restoreFiles(files, options);
+    return withBackupGroups(options.platform.disk, path, options.signal, (file) =>
+      openNext([...files, file]),
+    );
+  };
+  return openNext([]);
+}
+
+async function restoreFiles(
+  files: readonly VerifiedFile[],
+  options: ServiceRestoreOptions,
+): Promise<RestoredService> {
+  const { out, members, backend = 'files', shards = 1, platform, signal } = options;
+  const backups = files.flatMap(({ groups }) => groups);
+  const names = backups.map(({ header }) => header.group);
+  refuseOtherGroups(names);
+  const coordination = backups[names.indexOf(DEFAULT_GROUP)];
+  if (coordination === undefined || new Set(names).size < names.length) {
+    throw new RecoveryRefused(
+      'wrong-options',
+      `found backups of the groups ${names.join(', ')}, expected one of the group default and one of each other group of the service`,
+    );
+  }
+  const takenAt = files.find(({ service }) => service !== null)?.service?.takenAt;
+  return buildStaged(platform.disk, out, async ({ result: folder }) => {
+    const { state, tokenFloor } = await withTokenFloor(restoredState(coordination), { ...options, takenAt });
+    const groups = await writeNewService({ folder, members, backend, shards, platform }, async (add) => {
+      const added = [await add(state)];
+      for (const backup of backups) if (backup !== coordination) added.push(await add(restoredState(backup)));
+      return added;
+    });
+    signal?.throwIfAborted();
+    const value = {
+      groups,
+      tokenFloor,
+      backups: backups.map(({ header }) => header),
+      takenAt: takenAt ?? null,
+    };
+    return { value, publish: true };
+  });
+}

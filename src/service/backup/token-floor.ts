@@ -1,0 +1,106 @@
+// A backup does not know the fencing tokens that were granted after it, by its own cluster or by another restore. The date
+// bounds them all: a restored cluster starts at the number of microseconds since 1970, and grants fewer than one token per
+// microsecond. This assumes that the clock at a restore is not behind the clock at an earlier one.
+
+import { type CoordinationCommand, LIMITS } from '../../coordination/protocol.ts';
+import { msgpackCodec } from '../../index.ts';
+import type { ClusterId } from '../../raft/identity.ts';
+import type { Entry } from '../../raft/log/entry.ts';
+import type { StoragePlatform } from '../../storage/disk/storage-platform.ts';
+import { RecoveryRefused } from '../../storage/errors.ts';
+import type { ClusterBootstrap, InitialState } from '../../storage/offline/new-cluster.ts';
+import { encodeTimeRecord } from '../../storage/time-record.ts';
+import { type Replayed, replayCoordination } from './replay-coordination.ts';
+
+const TOKENS_PER_MS = 1000;
+/** The state machine refuses a jump beyond this. The date reaches it in the year 2112. */
+const FLOOR_LIMIT = 2 ** 52;
+/** No release is older than this, so a clock that shows an earlier date is wrong. */
+const EARLIEST_DATE = Date.UTC(2025, 0);
+const OVERRIDE = 'pass --token-floor with a number above every token that was ever granted';
+
+export interface FloorOptions {
+  readonly platform: StoragePlatform;
+  readonly signal?: AbortSignal | undefined;
+  /** Replaces the floor that the date gives. */
+  readonly tokenFloor?: number | undefined;
+  /** The date of the backup, if it is known. */
+  readonly takenAt?: number | undefined;
+}
+
+/**
+ * Appends the entries that raise the tokens of coordination to a floor. Every member starts with them in its log, so no
+ * command of the new cluster can precede them. They use only commands of version 1, so they need no activation.
+ *
+ * @throws RecoveryRefused if the clock is evidently wrong, or the floor is out of range.
+ */
+export async function withTokenFloor(
+  state: InitialState,
+  options: FloorOptions,
+): Promise<{ readonly state: InitialState; readonly tokenFloor: number }> {
+  const { platform, signal, takenAt } = options;
+  const replayed = await replayCoordination(state, platform, signal);
+  const { lastToken, lastIndex, revision } = replayed;
+  const tokenFloor = options.tokenFloor ?? floorAt(Math.floor(platform.clock.wall()), replayed, takenAt);
+  // A jump raises the revision by as much as the tokens.
+  const highest = FLOOR_LIMIT - 1 - Math.max(0, revision - lastToken);
+  if (!Number.isSafeInteger(tokenFloor) || tokenFloor <= lastToken || tokenFloor > highest) {
+    const source = options.tokenFloor === undefined ? `. Correct this machine's clock, or ${OVERRIDE}` : '';
+    throw new RecoveryRefused(
+      'wrong-options',
+      `the floor for fencing tokens is ${tokenFloor}, expected ${lastToken + 1} to ${highest}${source}`,
+    );
+  }
+  async function* entries(bootstrap: ClusterBootstrap): AsyncGenerator<readonly Entry[]> {
+    yield* state.entries(bootstrap);
+    const records = [...jumpsBy(tokenFloor - lastToken), ...endLeases(replayed, bootstrap.clusterId)];
+    yield records.map((record, at) => ({ ...record, index: lastIndex + 1 + at, term: state.term }));
+  }
+  return { state: { ...state, term: state.term + 1, entries }, tokenFloor };
+}
+
+function floorAt(now: number, { lastToken, restoreJump }: Replayed, takenAt: number | undefined): number {
+  const earliest = Math.max(EARLIEST_DATE, takenAt ?? 0);
+  if (now < earliest) {
+    const [shown, known] = [now, earliest].map((ms) => new Date(ms).toISOString());
+    throw new RecoveryRefused(
+      'wrong-options',
+      `this machine's clock shows ${shown}, but the data is from ${known} or later, so fencing tokens could go back. Correct the clock, or ${OVERRIDE}`,
+    );
+  }
+  const byDate = now * TOKENS_PER_MS;
+  // Tokens are ahead of the date after a jump, or after the restore of a single group. They then keep their lead.
+  if (takenAt !== undefined) return Math.max(byDate, lastToken + 1 + (now - takenAt) * TOKENS_PER_MS);
+  return byDate > lastToken ? byDate : lastToken + restoreJump;
+}
+
+interface LogRecord {
+  readonly kind: 'command' | 'session';
+  readonly payload: Uint8Array;
+}
+
+const codec = msgpackCodec<CoordinationCommand>();
+const command = (...value: CoordinationCommand): LogRecord => ({
+  kind: 'command',
+  payload: Uint8Array.from(codec.encode(value)),
+});
+
+/**
+ * The first time record of a new cluster ends all leases, and adds `restoreJump` to the tokens. Left to the first leader,
+ * it would put them days ahead of the date, and so above the floor of the next restore. Here it adds only 1.
+ */
+function endLeases({ isTimed, restoreJump }: Replayed, cluster: ClusterId): LogRecord[] {
+  if (!isTimed) return [];
+  return [
+    command('configure', { restoreJump: 1 }),
+    { kind: 'session', payload: encodeTimeRecord({ elapsedMs: 0, settings: { cluster, streams: [] } }) },
+    command('configure', { restoreJump }),
+  ];
+}
+
+function jumpsBy(distance: number): LogRecord[] {
+  const jumps: LogRecord[] = [];
+  for (let left = distance; left > 0; left -= LIMITS.jump)
+    jumps.push(command('jump', Math.min(left, LIMITS.jump)));
+  return jumps;
+}
