@@ -13,6 +13,8 @@ const manifest: { exports: Record<string, EntryPoint | string> } = JSON.parse(
 );
 const entryPoints = Object.values(manifest.exports).filter((entry) => typeof entry !== 'string');
 
+const PACKAGES = /^(node:|@|[\w-]+(\/|$))/;
+
 await build([
   // The CommonJS build is for Jest, which cannot `require` an ES module. All other loaders must get the ES
   // modules, or a program could have two copies of each class. In the package's `exports`, `module-sync` and
@@ -25,7 +27,7 @@ await build([
       ]),
     ),
     platform: 'node',
-    external: /^(node:|@|[\w-]+(\/|$))/,
+    external: PACKAGES,
     transform: { target: 'es2023' },
     output: {
       dir: 'dist/cjs',
@@ -36,6 +38,20 @@ await build([
       comments: false,
       // Jest refuses `import()` unless it runs with an experimental flag.
       dynamicImportInCjs: false,
+    },
+  },
+  // Node.js spends more time on resolving and linking the member's hundreds of modules than on running them.
+  {
+    input: './src/service/member.ts',
+    platform: 'node',
+    external: PACKAGES,
+    transform: { target: 'es2023' },
+    output: {
+      file: 'dist/src/service/member-bundle.js',
+      format: 'esm',
+      codeSplitting: false,
+      keepNames: true,
+      comments: false,
     },
   },
   // A bundled application has none of Kontiki's files, so the code of its worker and query processes travels as text.

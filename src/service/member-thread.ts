@@ -12,7 +12,7 @@ import { StorageRefused } from '../storage/errors.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import { MemberFailed, unpackErrors } from './errors.ts';
 import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
-import { loadModule, moduleFailed, tsxFor } from './module.ts';
+import { loadersFor, loadModule, moduleFailed } from './module.ts';
 import type { ServiceGroup, ServiceOptions } from './options.ts';
 import type { Port, ServicePlatform } from './platform.ts';
 import type { AnyClientSettings } from './remote-members.ts';
@@ -38,9 +38,9 @@ const MODULE_FAILED = 'module-failed';
  * application's module is a bundle, its copy of Kontiki runs the replicas, because a minifier can remove the names by which
  * two copies recognize each other's errors.
  */
-const WORKER_SCRIPT = `import('node:worker_threads').then(async ({ workerData: { port, settings, entry, script, tsx } }) => {
+const WORKER_SCRIPT = `import('node:worker_threads').then(async ({ workerData: { port, settings, entry, script, loaders } }) => {
   const refuse = (why) => { throw Object.assign(new Error(why), { code: '${MODULE_FAILED}' }); };
-  if (tsx) for (const api of ['tsx/cjs/api', 'tsx/esm/api']) (await import('node:module')).createRequire(tsx)(api).register();
+  for (const loader of loaders) (await import(loader)).register();
   const loaded = settings.module && await import(settings.module).catch((error) => refuse(error?.stack ?? String(error)));
   const module = { ...loaded?.default, ...loaded };
   let library = module.serveMember ? module : entry && await import(entry);
@@ -84,7 +84,10 @@ export class MemberThread {
       const entry = installedEntry(settings);
       const script = entry === null ? (await import('./embedded.ts')).memberScript : null;
       if (this.#isClosed) throw new Closed();
-      this.#startWorker({ port, settings, entry, script, tsx: tsxFor(settings) }, options.resourceLimits);
+      this.#startWorker(
+        { port, settings, entry, script, loaders: loadersFor(settings) },
+        options.resourceLimits,
+      );
     }
     this.#ended = new Promise((resolve) => {
       this.#onEnded = resolve;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { InvalidOptions } from '../common/errors.ts';
 import { codeOf, messageOf } from '../platform/thrown-value.ts';
 import type { TlsOptions } from '../transport/index.ts';
@@ -31,11 +31,19 @@ async function load(url: string): Promise<MemberModule & { readonly default?: Me
 }
 
 /**
- * If tsx runs this program, and the module is TypeScript, returns a file from which `tsx` can be resolved. The worker
- * must register it again, because tsx registers itself only on the main thread.
+ * Returns the URLs of the loaders that the worker must register before it imports the module. Other loaders reach a
+ * worker through Node's flags, but tsx registers itself only on the main thread.
  */
-export function tsxFor({ module }: MemberSettings): string | null {
-  if (module === null || !/\.[cm]?tsx?$/.test(module)) return null;
+export function loadersFor({ module }: MemberSettings): string[] {
+  const from = module !== null && /\.[cm]?tsx?$/.test(module) ? findTsx() : null;
+  if (from === null) return [];
+  // `require` finds the CommonJS builds, one of which fails to register its hooks on Node.js 20.
+  const paths = ['tsx/cjs/api', 'tsx/esm/api'].map((name) => createRequire(from).resolve(name));
+  return paths.map((path) => pathToFileURL(path.replace(/\.cjs$/, '.mjs')).href);
+}
+
+/** If tsx runs this program, returns a file from which it can be resolved. */
+function findTsx(): string | null {
   const flags = [...process.execArgv, ...(process.env.NODE_OPTIONS?.split(/\s+/) ?? [])];
   const preloads = flags.map((flag) => flag.replace(/^--\w+=/, ''));
   if (preloads.some((name) => /^tsx(\/esm)?$/.test(name))) return resolve('package.json');
