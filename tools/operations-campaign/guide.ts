@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageFolder } from '../../src/tooling/package.ts';
 
-const PAGES = ['operations.md', 'backup-and-recovery.md', 'tls.md'];
+const PAGES = ['operating-nodes.md', 'tls.md'];
 
 /** The text of the guide's pages for operators. It records which shell commands were taken, so that none goes untested. */
 export class Guide {
