@@ -161,7 +161,7 @@ export class KeyValueStore<Value> {
     const pin = { clusterId: originOfLease(lease, this.#connection.originsIn(options)) };
     try {
       const revision = await this.#puts.put(['put', key, stored, leaseId], options, pin);
-      this.#noteWrite(revision, [operation], pin);
+      this.#connection.origins.notePut(key, revision, pin.clusterId);
       return { revision, previous: null };
     } catch (error) {
       throw wasForeign(error) ? foreignLease() : this.#onRefused(error, pin);

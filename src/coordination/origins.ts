@@ -27,13 +27,17 @@ export type OriginOf = (identifier: string | number) => string;
 export class Origins {
   #newer = new Map<string | number, string>();
   #older = new Map<string | number, string>();
+  /** The latest puts, which are not in the maps yet. Most programs never pass a put's revision back. */
+  #puts: { readonly key: string; readonly revision: number; readonly clusterId: string }[] = [];
 
   of(identifier: string | number): string | undefined {
+    if (this.#puts.length > 0) this.#indexPuts();
     return this.#newer.get(identifier) ?? this.#older.get(identifier);
   }
 
   note(identifier: string | number, clusterId: string | null): void {
     if (clusterId === null) return;
+    if (this.#puts.length > 0) this.#indexPuts();
     this.#newer.set(identifier, clusterId);
     if (this.#newer.size < REMEMBERED) return;
     this.#older = this.#newer;
@@ -45,10 +49,24 @@ export class Origins {
     this.note(identifiers.keyRevision(key, revision), clusterId);
   }
 
+  /** The same as `noteKeyRevision` for a revision that is new, but much cheaper until another method is called. */
+  notePut(key: string, revision: number, clusterId: string | null): void {
+    if (clusterId === null || this.#puts.push({ key, revision, clusterId }) < REMEMBERED) return;
+    // Each put has two identifiers, so the newer half displaces everything before it.
+    this.#puts = this.#puts.slice(REMEMBERED / 2);
+    this.#newer.clear();
+    this.#older.clear();
+  }
+
   noteEntry({ key, createRevision, modRevision, lease }: Entry<unknown>, clusterId: string | null): void {
     this.noteKeyRevision(key, modRevision, clusterId);
     if (createRevision !== modRevision) this.noteKeyRevision(key, createRevision, clusterId);
     if (lease !== null) this.note(identifiers.lease(lease), clusterId);
+  }
+
+  #indexPuts(): void {
+    for (const { key, revision, clusterId } of this.#puts.splice(0))
+      this.noteKeyRevision(key, revision, clusterId);
   }
 }
 

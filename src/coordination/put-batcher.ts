@@ -14,17 +14,19 @@ interface Put {
 }
 
 /** A small batch lets the next one be on its way while this one is applied. */
-const PUTS_MAX = 32;
+const PUTS_MAX = 64;
 /** The limit for the lengths of the keys and values in one batch. */
-const LENGTH_MAX = 16 * 1024;
+const LENGTH_MAX = 32 * 1024;
 /** No encoded batch is larger: a character takes at most three bytes. */
 const BYTES_MAX = 4 * LENGTH_MAX;
-/** Callers whose answers arrived together resume a few microtasks apart. Waiting for the turn's end would add a turn. */
+/** Callers whose answers arrived together resume a few microtasks apart. */
 const QUIET_MICROTASKS = 8;
 
 /**
  * Sends the puts that a program makes in one go as one command. Each keeps its own revision and refusal. Most of the cost
- * of a put is that of a command, so this raises the throughput, and a batch waits only for the running code to return.
+ * of a put is that of a command, so this raises the throughput. A batch waits for the running code to return or, while
+ * another is unanswered, for the end of the turn. A client gets each answer in a callback of its own, so callers that had
+ * once been in different batches would otherwise never share one again.
  *
  * The waiting puts are sent before any other command, so commands keep their order.
  */
@@ -35,6 +37,11 @@ export class PutBatcher {
   #clusterId: string | null = null;
   /** The microtasks that have yet to pass before the waiting puts are sent. */
   #quietLeft = 0;
+  /** The number of batches that have been sent and not answered. */
+  #inFlight = 0;
+  #isEndOfTurnAwaited = false;
+  /** Whether the latest batch had several puts. Their callers will probably return together. */
+  #expectsSeveral = false;
   /** Set if the cluster's limits do not admit a batch. */
   #isTooLarge: boolean;
 
@@ -55,11 +62,11 @@ export class PutBatcher {
     const isElsewhere = pin.clusterId !== null && pin.clusterId !== clusterId;
     // A put that is alone does not wait for others. One that the codec refuses would make its whole batch fail.
     if (
-      connection.writes.isEmpty ||
+      (connection.writes.isEmpty && !this.#expectsSeveral) ||
       hasOwnLimits ||
       isElsewhere ||
       losesMark(key) ||
-      length > LENGTH_MAX / 2 ||
+      length > LENGTH_MAX / 4 ||
       this.#isTooLarge
     )
       return connection.propose(command, options, pin);
@@ -77,10 +84,8 @@ export class PutBatcher {
       this.#flush();
     this.#clusterId = clusterId;
     this.#length += length;
-    if (this.#quietLeft === 0) {
-      pendingFlushes.add(this.#flush);
-      void RESOLVED.then(this.#countDown);
-    }
+    if (this.#waiting.length === 0) pendingFlushes.add(this.#flush);
+    if (this.#quietLeft === 0) void RESOLVED.then(this.#countDown);
     this.#quietLeft = QUIET_MICROTASKS;
     const revision = new Promise<number>((resolve, reject) =>
       this.#waiting.push({ command, pin, resolve, reject }),
@@ -94,15 +99,22 @@ export class PutBatcher {
     if (puts.length === 0) return;
     this.#waiting = [];
     this.#length = 0;
-    if (puts.length === 1) this.#sendEach(puts);
-    else this.#sendTogether(puts);
+    this.#expectsSeveral = puts.length > 1;
+    this.#inFlight += 1;
+    pendingFlushes.delete(this.#flush);
+    const answer = puts.length === 1 ? this.#sendAlone(puts[0] as Put) : this.#sendTogether(puts);
+    answer.then(this.#onAnswered, this.#onAnswered);
   };
 
-  #sendTogether(puts: readonly Put[]): void {
+  readonly #onAnswered = (): void => {
+    this.#inFlight -= 1;
+  };
+
+  #sendTogether(puts: readonly Put[]): Promise<void> {
     const fields: Stored[] = [];
     for (const { command } of puts) fields.push(command[1], command[2], command[3]);
     const clusterId = this.#clusterId;
-    this.#connection.propose(['puts', fields], {}, { clusterId }).then(
+    return this.#connection.propose(['puts', fields], {}, { clusterId }).then(
       (results) => {
         for (const [at, put] of puts.entries()) settle(put, results[at] as PutResult, clusterId);
       },
@@ -110,23 +122,31 @@ export class PutBatcher {
         // The batch had no effect, and each put alone might succeed, or have another error.
         const isTooLarge = error instanceof ProposalDropped && error.reason === 'too-large';
         this.#isTooLarge ||= isTooLarge;
-        if (isTooLarge || wasForeign(error)) this.#sendEach(puts);
+        if (isTooLarge || wasForeign(error)) for (const put of puts) void this.#sendAlone(put);
         else for (const { reject } of puts) reject(error);
       },
     );
   }
 
-  #sendEach(puts: readonly Put[]): void {
-    for (const { command, pin, resolve } of puts) resolve(this.#connection.propose(command, {}, pin));
+  #sendAlone({ command, pin, resolve }: Put): Promise<number> {
+    const revision = this.#connection.propose(command, {}, pin);
+    resolve(revision);
+    return revision;
   }
 
   readonly #countDown = (): void => {
     this.#quietLeft -= 1;
     if (this.#quietLeft > 0) void RESOLVED.then(this.#countDown);
-    else {
-      pendingFlushes.delete(this.#flush);
-      this.#flush();
+    else if (this.#inFlight === 0) this.#flush();
+    else if (!this.#isEndOfTurnAwaited) {
+      this.#isEndOfTurnAwaited = true;
+      this.#connection.clock.endOfTurn(this.#onEndOfTurn);
     }
+  };
+
+  readonly #onEndOfTurn = (): void => {
+    this.#isEndOfTurnAwaited = false;
+    this.#flush();
   };
 }
 

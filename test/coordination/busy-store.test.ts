@@ -211,6 +211,22 @@ describe('puts that are made in one go', () => {
     },
   );
 
+  it('stay in one batch while their callers keep writing', async () => {
+    const cluster = await Cluster.ready(['n1']);
+    const user = cluster.user('client');
+    const writeRounds = () =>
+      Promise.all(
+        numbers(64).map(async (caller) => {
+          for (const round of numbers(5)) await user.coordinator.kv.put(`k${caller}`, round);
+        }),
+      );
+    await cluster.settle(writeRounds());
+    await cluster.settle(Promise.all(numbers(3).map((at) => user.coordinator.kv.put('warm', at))));
+    user.proposed.length = 0;
+    await cluster.settle(writeRounds());
+    expect(user.proposed.map(([kind]) => kind)).toEqual(Array(5).fill('puts'));
+  });
+
   it('are sent before their client closes', async () => {
     const cluster = await Cluster.ready(['n1']);
     const platform = cluster.clientPlatform('client');

@@ -4,7 +4,7 @@ import { sharedByCopies } from '../../platform/copies.ts';
 export const commandLimits = sharedByCopies('commandLimits', new WeakMap<object, number>());
 
 /**
- * The functions that send the calls that are waiting to be joined, each for a few microtasks. A client runs them before
+ * The functions that send the calls that are waiting to be joined, each for at most a turn. A client runs them before
  * it closes, because it still completes the commands that it has been given. The list is global, since a wrapper can hide
  * which client a call is for.
  */
