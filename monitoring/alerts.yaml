@@ -101,3 +101,70 @@ groups:
         annotations:
           summary: The {{ $labels.role }} certificate of replica {{ $labels.replica }} expires soon or has expired.
           description: No connection can be made with an expired certificate. Renew it, as in docs/guide/tls.md.
+
+  - name: kontiki-service
+    rules:
+      - alert: KontikiClusterDown
+        # A process that is down exports nothing, so this looks for the scrape jobs that had replicas within the last day.
+        # After that day, the alert keeps firing for as long as the job has targets.
+        expr: >-
+          (count by (job) (last_over_time(raft_running[1d]))
+          or (count by (job) (ALERTS{alertname="KontikiClusterDown"}) and on (job) up))
+          unless on (job) raft_running
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No member of {{ $labels.job }} exports metrics.
+          description: All members are down, or Prometheus cannot reach them. Run `kontiki status`.
+
+      - alert: KontikiInstanceNotReady
+        expr: service_ready == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Instance {{ $labels.replica }} cannot use the cluster.
+          description: Its log and its readiness probe give the reason.
+
+      - alert: KontikiJobFailing
+        # With the default retries, three failures give up an occurrence. A single one counts if no success follows it.
+        expr: >-
+          max by (job, name) (coordination_job_consecutive_failures) >= 3
+          or (max by (job, name) (min_over_time(coordination_job_consecutive_failures[15m])) > 0
+          and on (job, name) coordination_job_consecutive_failures > 0)
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Job {{ $labels.name }} is failing.
+          description: Run `kontiki jobs` to see its last error. The alert ends with the next successful run.
+
+      - alert: KontikiJobHung
+        expr: coordination_job_running_seconds > 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: Job {{ $labels.name }} has been running on {{ $labels.replica }} for over an hour.
+          description: Restart that instance, and give the job a `timeoutMs`. For longer jobs, raise the threshold.
+
+      - alert: KontikiJobOverdue
+        # The minimum ignores one instance whose date is ahead.
+        expr: min by (job, name) (coordination_job_overdue_seconds) > 600
+        labels:
+          severity: warning
+        annotations:
+          summary: Job {{ $labels.name }} is more than 10 minutes late.
+          description: An earlier run hangs, or the dates of the instances disagree. Run `kontiki jobs`.
+
+      - alert: KontikiMigrationNotApplied
+        # A service calls the group of its database `sql`. Other groups may keep an old version on purpose.
+        expr: >-
+          max by (job) (raft_state_machine_version_max{group="sql"})
+          > max by (job) (raft_state_machine_version{group="sql"})
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A migration of {{ $labels.job }} is not applied.
+          description: It fails, or a member still lacks it. Run `kontiki status`, and see docs/reference/migrations.md.

@@ -150,6 +150,6 @@ it('KontikiCertificateExpiring fires 14 days before the certificate expires', as
   }
 });
 
-it('every shipped alert is tested', () => {
+it('every alert on replicas is tested', () => {
   expect([...Object.keys(causes), 'KontikiCertificateExpiring']).toEqual(rules.map(({ alert }) => alert));
 });

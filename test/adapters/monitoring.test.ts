@@ -3,8 +3,10 @@ import { Registry, type RegistryContentType } from 'prom-client';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { collectMetrics, type MetricsSource } from '../../src/adapters/prom-client.ts';
+import { CallCounter } from '../../src/service/monitoring/call-counter.ts';
 import { fileStorage } from '../../src/storage/index.ts';
 import { ServedCluster } from '../client/served-cluster.ts';
+import { Cluster } from '../coordination/cluster.ts';
 import type { Node } from '../node/nodes.ts';
 import { temporaryFolderForFile } from '../support/folders.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
@@ -74,6 +76,19 @@ function capture(node: Node): void {
   sources.push({ id: node.id, group: node.group, metrics: () => metrics });
 }
 
+async function serviceSources() {
+  const cluster = await Cluster.ready(['n1']);
+  const { coordinator } = cluster.user('n1');
+  const calls = new CallCounter();
+  calls.countCoordinator(coordinator);
+  coordinator.jobs.schedule('report', '@daily', () => {});
+  return {
+    nodes: [...sources, { id: 'n1', group: 'sql', metrics: () => cluster.leader.metrics() }],
+    coordinators: [coordinator],
+    services: [{ id: 'n1', group: '', metrics: () => ({ service_ready: 1, ...calls.metrics() }) }],
+  };
+}
+
 const directory = temporaryFolderForFile();
 
 // Some series exist only on a leader with peers, after a failure, with TLS, or on a real disk.
@@ -100,8 +115,12 @@ beforeAll(async () => {
 async function scrapeIn(contentType: RegistryContentType): Promise<Map<string, Labels[]>> {
   const registry = new Registry<RegistryContentType>();
   registry.setContentType(contentType);
-  collectMetrics({ registry: registry as Registry, nodes: sources });
-  const scrape = new Map<string, Labels[]>();
+  collectMetrics({ registry: registry as Registry, ...(await serviceSources()) });
+  // Prometheus writes these two itself.
+  const scrape = new Map<string, Labels[]>([
+    ['up', [{ job: 'kontiki' }]],
+    ['ALERTS', rules.map(({ alert }) => ({ alertname: alert }))],
+  ]);
   for (const [, name = '', text = ''] of (await registry.metrics()).matchAll(/^(\w+)\{(.*)\} /gm)) {
     const labels = [...text.matchAll(/(\w+)="([^"]*)"/g)].map(([, label, value]) => [label, value]);
     scrape.set(name, [...(scrape.get(name) ?? []), { job: 'kontiki', ...Object.fromEntries(labels) }]);

@@ -21,6 +21,8 @@ export const jobsFeature: Feature = {
         'const claim = record.current ?? record.manual;',
         'record.current?.attempts > record.current?.failures',
       ],
+      'job is run by hand': 'const time = manualTimeOf(',
+      'job times out': ['const ending = this.#ending(', "result === 'timed-out'"],
       'job skips occurrences': 'this.#reporter.skipped(skip);',
     },
     'src/coordination/jobs/job-clock.js': {

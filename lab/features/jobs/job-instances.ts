@@ -4,6 +4,7 @@ import {
   type JobOptions,
   type JobRun,
 } from '../../../src/coordination/index.ts';
+import { JOB_KEY_PREFIX } from '../../../src/coordination/protocol.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { sleep } from '../../../src/platform/timer.ts';
 import { pick } from '../../generators/families.ts';
@@ -15,6 +16,7 @@ import type { Driver } from '../../world/stage.ts';
 import { clockBoundsOf } from '../coordination/checkers/clock-bounds.ts';
 import { PausableThread } from '../coordination/pausable-thread.ts';
 import { type Attempt, JobOccurrences } from './job-occurrences.ts';
+import { ManualRuns, type RunRequest } from './manual-runs.ts';
 
 interface Options {
   readonly scenario: Scenario;
@@ -36,10 +38,14 @@ const UNREST_MS = 3000;
 
 /**
  * Instances in external clients that schedule one job. Each lives for a few seconds, and then crashes or closes its
- * coordinator. Once the job knows of two clocks, a further instance joins whose date is wrong by a year.
+ * coordinator. Once the job knows of two clocks, a further instance joins whose date is wrong by a year. In half of the
+ * runs the job has a timeout, and some handlers hang. In half, independently, the instances also run it by hand.
  */
 export class JobInstances implements Driver {
-  readonly checkers: readonly [JobOccurrences];
+  readonly checkers: readonly [JobOccurrences, ...ManualRuns[]];
+  readonly #manual: ManualRuns | null;
+  /** Whether a manual run from after the faults has yet to end. */
+  #awaitsManualRun: boolean;
   readonly #options: Options;
   readonly #intervalMs: number;
   readonly #job: JobOptions;
@@ -61,13 +67,19 @@ export class JobInstances implements Driver {
       lateMaxMs: pick(random, [1000, 60_000]),
       retriesMax,
       retryDelayMs: 20,
+      timeoutMs: random.chance(500) ? pick(random, [100, 300]) : undefined,
       onError: (problem) => this.checkers[0].problems.push(problem),
     };
-    this.checkers = [new JobOccurrences({ intervalMs: this.#intervalMs, retriesMax })];
+    const occurrences = new JobOccurrences({ intervalMs: this.#intervalMs, retriesMax });
+    this.#manual = random.chance(500) ? new ManualRuns() : null;
+    this.#awaitsManualRun = this.#manual !== null;
+    this.checkers = this.#manual === null ? [occurrences] : [occurrences, this.#manual];
   }
 
   get whyStillWriting(): string | null {
-    return this.#slots > 0 ? 'the scheduled job did not finish a new occurrence, or did not stop,' : null;
+    return this.#slots > 0
+      ? 'the scheduled job did not finish a new occurrence or manual run, or did not stop,'
+      : null;
   }
 
   start(): void {
@@ -105,7 +117,8 @@ export class JobInstances implements Driver {
     const { propose } = cluster;
     let isLastWriteApplied = false;
     cluster.propose = async (command, options) => {
-      if (command[0] !== 'transaction') return propose(command, options);
+      if (command[0] !== 'transaction' || !command[2][0]?.[1].startsWith(JOB_KEY_PREFIX))
+        return propose(command, options);
       isLastWriteApplied = false;
       const answer = (await propose(command, options)) as readonly [number, boolean];
       isLastWriteApplied = answer[1];
@@ -116,28 +129,58 @@ export class JobInstances implements Driver {
     const handler = async ({ scheduledFor, token, signal }: JobRun): Promise<void> => {
       const start = { by, scheduledFor: +scheduledFor, token, atMs: trueNowMs(), wall: clock.wall() };
       const attempt: Attempt = { ...start, outcome: null, isSettled: false };
-      this.checkers[0].attempts.push(attempt);
+      ((this.#isManual(attempt) && this.#manual) || this.checkers[0]).attempts.push(attempt);
       signal.addEventListener('abort', () => {
         attempt.isSettled =
           attempt.outcome !== null && isLastWriteApplied && signal.reason.message === 'the lock was released';
       });
-      const isCalm = this.#isCalm;
-      if (!isCalm && random.chance(80))
-        void thread.pause(random.integer(1, 2 * spec.ttlMs), random.chance(500));
-      await sleep(thread.clock, isCalm ? 1 : pick(random, [1, 50, 200, 2 * this.#intervalMs]), signal);
-      if (signal.aborted) return;
-      // Every third occurrence keeps failing, and so uses up its retries.
-      const fails = (+scheduledFor / this.#intervalMs) % 3 === 0 || random.chance(100);
-      attempt.outcome = !isCalm && fails ? 'failed' : 'finished';
-      if (attempt.outcome === 'failed') throw new Error('the handler failed');
-      if (+scheduledFor > this.#calmFrom) this.#ended.abort();
+      await this.#work(attempt, thread, signal);
     };
     const schedule = this.#intervalMs === 1000 ? '* * * * * *' : this.#intervalMs;
     coordinator.jobs.schedule('job', schedule, handler, this.#job);
+    void this.#runByHand(by, coordinator, thread.clock);
     await sleep(clock, random.integer(spec.ttlMs / 2, LIFE_TTLS_MAX * spec.ttlMs), this.#ended.signal);
     // After the faults the instances stay, so the job must make progress beside the wrong date.
     if (this.#isCalm) await sleep(clock, 3_600_000, this.#ended.signal);
     if (this.#isCalm || random.chance(500)) await coordinator.close();
     thread.kill();
+  }
+
+  #isManual({ scheduledFor }: Attempt): boolean {
+    return scheduledFor % this.#intervalMs !== 0;
+  }
+
+  async #work(attempt: Attempt, thread: PausableThread, signal: AbortSignal): Promise<void> {
+    const { random } = this.#options;
+    const isCalm = this.#isCalm;
+    await (isCalm ? sleep(thread.clock, 1, signal) : this.#stall(thread, signal));
+    if (signal.aborted) return;
+    // Every third occurrence keeps failing, and so uses up its retries.
+    const fails = (attempt.scheduledFor / this.#intervalMs) % 3 === 0 || random.chance(100);
+    attempt.outcome = !isCalm && fails ? 'failed' : 'finished';
+    if (attempt.outcome === 'failed') throw new Error('the handler failed');
+    if (attempt.scheduledFor > this.#calmFrom && !this.#isManual(attempt) && !this.#awaitsManualRun)
+      this.#ended.abort();
+  }
+
+  #stall(thread: PausableThread, signal: AbortSignal): Promise<void> {
+    const { random, spec } = this.#options;
+    if (random.chance(80)) void thread.pause(random.integer(1, 2 * spec.ttlMs), random.chance(500));
+    if (this.#job.timeoutMs !== undefined && random.chance(100)) return new Promise(() => {});
+    return sleep(thread.clock, pick(random, [1, 50, 200, 2 * this.#intervalMs]), signal);
+  }
+
+  /** @param clock - The instance's clock, whose timers end with it. */
+  async #runByHand(by: string, { jobs }: Coordinator, clock: Clock): Promise<void> {
+    const { random, spec, trueNowMs } = this.#options;
+    while (this.#awaitsManualRun) {
+      await sleep(clock, random.integer(1, 6 * spec.ttlMs), this.#ended.signal);
+      if (!this.#awaitsManualRun) return;
+      const isCalm = this.#isCalm;
+      const request: RunRequest = { by, atMs: trueNowMs(), outcome: null };
+      this.#manual?.requests.push(request);
+      request.outcome = await jobs.run('job').catch(() => null);
+      if (isCalm && request.outcome !== null) this.#awaitsManualRun = false;
+    }
   }
 }

@@ -9,7 +9,7 @@ export interface Attempt {
   readonly atMs: number;
   /** The true date at which the call began. */
   readonly wall: number;
-  /** Null if the handler was interrupted. */
+  /** Null if the handler was interrupted or timed out. */
   outcome: 'finished' | 'failed' | null;
   /** Whether the instance then released the lock, without having lost it or failed to write the job's record. */
   isSettled: boolean;

@@ -331,6 +331,27 @@ export const coordinationMutants: readonly Mutant[] = [
     edits: [{ find: 'claim.failures < retriesMax', plant: 'true' }],
   },
   {
+    name: 'job-is-done-when-timed-out',
+    description: 'A handler that returns because it has timed out completes its occurrence.',
+    source: 'a common mistake',
+    file: 'src/coordination/jobs/job-handler.js',
+    edits: [{ find: 'timeout !== null', plant: 'false' }],
+  },
+  {
+    name: 'job-keeps-a-served-request',
+    description: 'The request for a manual run stays in the store, and is served again.',
+    source: 'a common mistake',
+    file: 'src/coordination/jobs/job-runner.js',
+    edits: [{ find: 'record.manual?.request === request', plant: 'false' }],
+  },
+  {
+    name: 'job-answers-with-an-earlier-run',
+    description: 'A request for a manual run is answered with the outcome of the previous one.',
+    source: 'a common mistake',
+    file: 'src/coordination/jobs/job-requests.js',
+    edits: [{ find: '(lastManual.request ?? 0) >= request', plant: 'true' }],
+  },
+  {
     name: 'large-event-loses-a-change',
     description: 'A watch misses the first of its changes in an event that is large enough to be indexed.',
     source: 'a common mistake',

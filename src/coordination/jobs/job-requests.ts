@@ -5,6 +5,7 @@ import { sleep, Timer } from '../../platform/timer.ts';
 import { boundsOf } from '../arguments.ts';
 import { type Connection, isTransient, type Pin, RETRY_MS, unpinned } from '../connection.ts';
 import { CoordinationRefused } from '../errors.ts';
+import { successor } from '../key-order.ts';
 import type { Locks } from '../locks.ts';
 import { JOB_KEY_PREFIX, JOB_REQUEST_PREFIX, KEY_STREAM, type KeyEvent } from '../protocol.ts';
 import { changesIn } from '../watches/key-events.ts';
@@ -62,11 +63,7 @@ export class JobRequests {
       });
     try {
       if (!this.#listeners.has(name)) await requireInstance(name, locks, signal);
-      const request = await connection.propose(
-        ['put', JOB_REQUEST_PREFIX + name, connection.owner, 0],
-        { signal },
-        pin,
-      );
+      const request = await this.#request(JOB_REQUEST_PREFIX + name, pin, signal);
       for (let polls = 0; ; polls += 1) {
         await sleep(connection.clock, backoffMs(POLL, polls), signal);
         signal.throwIfAborted();
@@ -81,6 +78,19 @@ export class JobRequests {
       timer.stop();
       for (const stopListening of listeners) stopListening();
     }
+  }
+
+  /** Resolves with the request's revision. One that is waiting is joined, because a write would make its claim fail. */
+  async #request(key: string, pin: Pin, signal: AbortSignal): Promise<number> {
+    const put = ['put', key, this.#connection.owner, 0, false] as const;
+    const command = [
+      'transaction',
+      [['modRevision', key, '=', 0]],
+      [put],
+      [['get', key, successor(key), 1]],
+    ] as const;
+    const [revision, , [waiting]] = await this.#connection.propose(command, { signal }, pin);
+    return waiting?.[1][0]?.[3] ?? revision;
   }
 
   /** Returns null if the run is not done, or during an outage. The run of a later request serves this one too. */

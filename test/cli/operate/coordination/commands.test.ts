@@ -189,3 +189,27 @@ it.each([() => null, () => Promise.reject(new Error('unknown query'))])(
     ]);
   },
 );
+
+it('lists jobs, runs one, and exits with its outcome', async () => {
+  const cluster = await Cluster.ready(['n1']);
+  const { jobs } = cluster.user('n1').coordinator;
+  expect(await run(cluster, 'jobs')).toEqual({ code: 0, out: '', err: 'No job has been scheduled.\n' });
+  jobs.schedule('good', '@daily', () => {});
+  jobs.schedule('hung', '@daily', () => new Promise(() => {}));
+  jobs.schedule('bad', '@daily', () => Promise.reject(new Error('no\u001b[2J paper')), {
+    retriesMax: 0,
+    onError() {},
+  });
+  await cluster.sleep(200);
+  const codes: number[] = [];
+  for (const words of ['good --run', 'bad --run', 'hung --run --timeout 1s', 'typo --run', 'typo', '--run'])
+    codes.push((await run(cluster, `jobs ${words}`)).code);
+  expect(codes).toEqual([0, 1, 4, 1, 1, 2]);
+  const { out } = await run(cluster, 'jobs');
+  expect(out).toMatch(/^good +@daily \(UTC\) +1 +idle +succeeded +2026\S+ +2026-01-02T00:00:00Z$/m);
+  expect(out).toMatch(/^hung .* running/m);
+  expect(out).toMatch(/^bad failed .*no\\u001b\[2J paper$/m);
+  expect(JSON.parse((await run(cluster, 'jobs bad --json')).out).jobs).toMatchObject([
+    { consecutiveFailures: 1 },
+  ]);
+});
