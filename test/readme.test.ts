@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { kontiki } from './support/cli.ts';
 import { blocksOf, runPrograms } from './support/doc-programs.ts';
 import { temporaryFolder } from './support/folders.ts';
 
@@ -17,7 +16,8 @@ it('the scenario in the README has the output that it shows', async () => {
   const at = blocks.findIndex(({ name }) => name === 'failover.yaml');
   const file = join(temporaryFolder(), 'failover.yaml');
   await writeFile(file, blocks[at].code);
-  expect((await kontiki('run', file, '--seed', '1')).out).toContain(blocks[at + 1].code);
+  const command = [join(root, 'dist/cli/main.js'), 'run', file, '--seed', '1'];
+  expect((await promisify(execFile)(process.execPath, command)).stdout).toContain(blocks[at + 1].code);
 });
 
 it('the code examples in doc comments run in sequence without errors', async () => {

@@ -12,6 +12,7 @@ const SET = 'UPDATE accounts SET balance = ? WHERE id = ?';
 const EXPECTED = /^(SQLITE_(BUSY|BUSY_SNAPSHOT|CONSTRAINT_CHECK|INTERRUPT)|(TRANSACTION|CLIENT)_CLOSED)$/;
 
 const POLL_ROUNDS = 12;
+const WAITS_MAX = 30;
 const WEIGHTS: Readonly<Record<BankCall['kind'], number>> = {
   execute: 4,
   batch: 4,
@@ -44,19 +45,26 @@ export class Bank {
   /** Plain writes come in bursts, so that they can share a command. */
   async callAtRandom(db: SqlClient, think: Think): Promise<void> {
     const kind = pick(this.#random, KINDS);
-    if (kind.endsWith('query') && this.#random.chance(500)) return this.#poll(db, kind, think);
+    if (kind.endsWith('query') && this.#random.chance(500)) return this.poll(db, kind, think);
     const length = kind === 'execute' ? this.#random.integer(1, 5) : 1;
     await Promise.all(Array.from({ length }, () => this.call(db, kind, think)));
   }
 
   /** Queries in quick succession around a write, because only such queries are grouped or bypass the replica's thread. */
-  async #poll(db: SqlClient, kind: BankCall['kind'], think: Think): Promise<void> {
+  async poll(db: SqlClient, kind: BankCall['kind'], think: Think): Promise<void> {
     for (let round = 0; round < POLL_ROUNDS; round += 1) {
+      if (round % 4 === 3) await this.#untilAnotherTransfer(think);
       const next = this.#random.chance(150) ? 'execute' : kind;
       const length = next === kind ? this.#random.integer(1, 5) : 1;
       const calls = await Promise.all(Array.from({ length }, () => this.call(db, next, think)));
       if (calls.some(({ outcome }) => outcome !== 'ok')) return;
     }
+  }
+
+  /** A read without its barrier is stale only just after another replica has acknowledged a write. */
+  async #untilAnotherTransfer(think: Think): Promise<void> {
+    const floor = this.#floor;
+    for (let waits = 0; waits < WAITS_MAX && this.#floor === floor; waits += 1) await think();
   }
 
   /** Makes one call. It never settles if its process is killed, and its outcome then stays unknown. */

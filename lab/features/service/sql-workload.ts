@@ -41,6 +41,8 @@ export class SqlWorkload {
   startOn({ service, threads: { app, worker, host }, signal }: Running): void {
     const node = host?.nodes.get('sql');
     const isAlive = (): boolean => app.alive;
+    // The other callers spend most of their time waiting for the write lock.
+    if (this.#random.chance(500)) void this.#call(service.sql, app.clock, isAlive, signal, true);
     if (node === undefined || this.#random.chance(600))
       void this.#call(service.sql, app.clock, isAlive, signal);
     else {
@@ -73,14 +75,20 @@ export class SqlWorkload {
     this.#isStopped = true;
   }
 
-  async #call(db: SqlClient, clock: Clock, isAlive: () => boolean, signal?: AbortSignal): Promise<void> {
+  async #call(
+    db: SqlClient,
+    clock: Clock,
+    isAlive: () => boolean,
+    signal?: AbortSignal,
+    onlyPolls = false,
+  ): Promise<void> {
     const random = this.#random;
     const think = (): Promise<void> => sleep(clock, random.integer(0, random.chance(5) ? 4000 : 20), signal);
     this.#callers.add(isAlive);
     while (!this.#isStopped && !signal?.aborted) {
-      await (random.chance(250)
-        ? this.tally.add(db, random.integer(2, 7))
-        : this.bank.callAtRandom(db, think));
+      if (onlyPolls) await this.bank.poll(db, random.chance(600) ? 'local query' : 'query', think);
+      else if (random.chance(250)) await this.tally.add(db, random.integer(2, 7));
+      else await this.bank.callAtRandom(db, think);
       await sleep(clock, random.integer(1, 800), signal);
     }
     this.#callers.delete(isAlive);
