@@ -166,7 +166,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
       groups: [...(this.#program?.host?.nodes.values() ?? [])].map(({ group }) => group),
       timers: this.#process === null ? 0 : this.clock.timersOf(this.#process),
       inheritedPaths: this.#inheritedPaths,
-      paths: this.groups.paths,
+      // A service on this machine has a storage of its own, with groups of the same names.
+      paths: this.groups.paths.filter((path) => path.startsWith(DIRECTORY)),
       removedLogs: this.groups.removedLogs,
     };
   }
