@@ -6,7 +6,7 @@ import type { Fault, RotTarget, Scenario } from './scenario.ts';
  */
 export function whyEndsByItself(fault: Fault): string | null {
   if (fault.kind === 'membership') return 'a membership change ends when it completes';
-  if (fault.kind === 'drill') return 'a drill takes its data at once';
+  if (['drill', 'restore'].includes(fault.kind)) return `a ${fault.kind} takes its data at once`;
   if (['upgrade', 'consistency', 'deploy'].includes(fault.kind)) return 'a later step must undo this one';
   if (fault.kind === 'writer') return 'a writer is restarted at once';
   if (fault.kind === 'hand-over') return 'a leadership transfer ends by itself';
@@ -22,7 +22,17 @@ export function whyEndsByItself(fault: Fault): string | null {
 /** The faults that a feature of the lab injects. */
 export type FeatureFault = Extract<
   Fault,
-  { readonly kind: 'group' | 'drill' | 'upgrade' | 'consistency' | 'deploy' | 'writer' | 'old-volume' }
+  {
+    readonly kind:
+      | 'group'
+      | 'drill'
+      | 'upgrade'
+      | 'consistency'
+      | 'deploy'
+      | 'writer'
+      | 'restore'
+      | 'old-volume';
+  }
 >;
 
 /** Returns the start of the fault's description in a report. The affected replicas follow it. */
@@ -30,6 +40,7 @@ export function describeFeatureFault(fault: FeatureFault): string {
   if (fault.kind === 'group') return `group ${fault.action}: ${fault.group} on`;
   if (fault.kind === 'drill') return `drill ${fault.action}:`;
   if (fault.kind === 'writer') return `writer: ${fault.action} on`;
+  if (fault.kind === 'restore') return `restore: ${fault.source} on`;
   if (fault.kind === 'old-volume') return 'old volume:';
   if (fault.kind === 'deploy') return `deploy: migrations [${fault.migrations.join(', ')}] on`;
   return `${fault.action}:${fault.kind === 'upgrade' ? ` version ${fault.version}` : ''} on`;

@@ -331,6 +331,8 @@ export type Fault =
   /** Closes the selected instances of the service, and starts a release on them. */
   | { readonly kind: 'old-volume'; readonly on: Selector; readonly again: boolean }
   | ({ readonly kind: 'deploy'; readonly on: Selector; readonly losesDatabase: boolean } & ServiceRelease)
+  /** Takes data from the service, from which it is restored at the end. */
+  | { readonly kind: 'restore'; readonly on: Selector; readonly source: 'backup' | 'survivor' }
   /** Kills the SQL writers of the selected instances, at once or at the time limit of their next trial. */
   | { readonly kind: 'writer'; readonly on: Selector; readonly action: 'kill' | 'fail-trial' }
   /** Restarts the selected replicas with other code, or asks them to activate a version. */

@@ -46,6 +46,7 @@ export function generateService(random: SimulatedRandom): ScenarioDocument {
       ...generateFaults(random),
       ...generateDeploys(random),
       ...generateWriterFaults(random),
+      ...generateRestores(random.stream('restores')),
     ],
     expect: { 'recovery-within': '30s' },
   };
@@ -105,5 +106,17 @@ function generateWriterFaults(random: SimulatedRandom): StepDocument[] {
   return Array.from({ length: random.integer(0, 5) }, () => ({
     at: random.integer(1000, DURATION_MS),
     fault: { writer: { on: pick(random, ['all', 'all', 'n1']), do: pick(random, ['kill', 'fail-trial']) } },
+  }));
+}
+
+function generateRestores(random: SimulatedRandom): StepDocument[] {
+  return Array.from({ length: pick(random, [0, 0, 1, 2]) }, () => ({
+    at: random.integer(2000, DURATION_MS),
+    fault: {
+      restore: {
+        on: pick(random, ['all', 'all', 'n1', 'n2']),
+        source: pick(random, ['backup', 'backup', 'survivor']),
+      },
+    },
   }));
 }

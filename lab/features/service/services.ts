@@ -27,6 +27,7 @@ import { DataLosses } from './data-losses.ts';
 import { type Running, ServiceInstance } from './instance.ts';
 import { JobWorkload } from './job-workload.ts';
 import { MigrationsOnce } from './migrations-once.ts';
+import { Restores } from './restores.ts';
 import { migrationsOf } from './schema.ts';
 import { findSqlDriver } from './sql-driver.ts';
 import { SqlSerializable } from './sql-serializable.ts';
@@ -57,6 +58,7 @@ export class Services implements Extension {
     hasExamined: false,
   };
   readonly #raftCheckers = new Map(['default', 'sql'].map((group) => [group, raftCheckers()]));
+  readonly #restores: Restores;
   readonly #losses: DataLosses;
   /** The groups that have committed an entry. */
   readonly #committed = new Set<string>();
@@ -79,6 +81,13 @@ export class Services implements Extension {
     this.#jobs = new JobWorkload(hasTrueDates ? wall : () => Number.POSITIVE_INFINITY);
     this.#serializable = new SqlSerializable(hasTrueDates);
     this.#migrations = new MigrationsOnce(cluster.bootstrapIds);
+    this.#restores = new Restores(run, {
+      hasSql: this.#driver !== null,
+      wall,
+      options: () => this.#optionsOf({ migrations: [...this.#allMigrations], renamed: false }),
+      step: (what, work) => this.#step(what, work),
+      until: (condition) => this.#until(condition),
+    });
     this.#instances = [
       ...cluster.bootstrapIds.map((id) => this.#createInstance(id)),
       ...Array.from({ length: spec.clients ?? 0 }, (_, number) => this.#createClient(number)),
@@ -86,8 +95,9 @@ export class Services implements Extension {
   }
 
   drive(): GroupDriver {
+    const restores = hasFault(this.#run.scenario, 'restore') ? [this.#restores.checker] : [];
     return {
-      checkers: [this.#recovers, this.#jobs, this.#serializable, this.#migrations],
+      checkers: [this.#recovers, this.#jobs, this.#serializable, this.#migrations, ...restores],
       start: () => this.#driver !== null && this.#sql.startExternalClients(),
     };
   }
@@ -122,6 +132,7 @@ export class Services implements Extension {
 
   inject(fault: FeatureFault, { on }: Targets): FaultHandle | undefined {
     if (fault.kind === 'writer') return this.#injectIntoWriters(fault.action, on);
+    if (fault.kind === 'restore') return this.#takeForRestore(fault.source, on);
     if (fault.kind !== 'deploy') return undefined;
     for (const number of fault.migrations) this.#allMigrations.add(number);
     const instances = this.#instances.filter(({ runsOn }) => on.includes(runsOn));
@@ -148,12 +159,22 @@ export class Services implements Extension {
     if (this.#spec.jobs)
       await this.#step('run its job', () => this.#until(() => this.#jobs.hasFinishedSince(nowMs)));
     await this.#step('agree on its state', () => this.#checkConsistency());
+    await this.#restores.takeLastToken(() => this.#running[0] as Running);
     await this.#step('close', () => this.#close());
+    await this.#restores.restoreAll();
     this.#recovers.hasExamined = !this.#run.isOver();
   }
 
   dispose(): void {
     for (const instance of this.#instances) instance.dispose();
+    this.#restores.dispose();
+  }
+
+  /** A client instance takes the backup if the machines have one. */
+  #takeForRestore(source: 'backup' | 'survivor', on: readonly NodeId[]): FaultHandle {
+    const ready = this.#instances.filter(({ runsOn, running }) => on.includes(runsOn) && running !== null);
+    if (source === 'backup') return this.#restores.backUp(ready.at(-1)?.running ?? undefined);
+    return this.#restores.keepSurvivor(ready.find(({ host }) => host !== null)?.id);
   }
 
   #injectIntoWriters(action: 'kill' | 'fail-trial', on: readonly NodeId[]): FaultHandle {

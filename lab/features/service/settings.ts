@@ -48,6 +48,19 @@ export const writer = section({
     'Injects a fault into the processes that write the database of `workload.service`. This step takes no `for`.',
   );
 
+export const restore = section({
+  on: selector.describe('The machines, of which one with a ready instance supplies the data.'),
+  source: keyword(['backup', 'survivor'])
+    .default('backup')
+    .describe(
+      "`backup` calls `cluster.backup`. `survivor` copies a member's directory, for `kontiki recover`.",
+    ),
+})
+  .transform((step): Fault => ({ kind: 'restore', ...step }))
+  .describe(
+    'Takes data from `workload.service`, from which the whole service is restored after the faults. This step takes no `for`.',
+  );
+
 /** These settings bypass the links of the service, or observe all nodes and files of a process. */
 const excludedSettings = [
   ['cluster', 'groups'],
@@ -61,7 +74,7 @@ export function findConflicts({ written, timeline }: PartialScenario): Contradic
   const pathsOf = (isMeant: (fault: Fault) => boolean): Contradiction['path'][] =>
     timeline.filter(({ step }) => isMeant(step.fault)).map(({ faultPath }) => faultPath);
   if (written.workload.service === undefined)
-    return pathsOf(({ kind }) => kind === 'deploy' || kind === 'writer').map((path) => ({
+    return pathsOf(({ kind }) => ['deploy', 'writer', 'restore'].includes(kind)).map((path) => ({
       path,
       expected: 'this only with `workload.service`',
     }));

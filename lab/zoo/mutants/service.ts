@@ -52,6 +52,22 @@ export const serviceMutants: readonly Mutant[] = [
     edits: [{ find: 'tls: this.#tls,', plant: "tls: this.#tls, readConsistency: 'local'," }],
   },
   {
+    name: 'backup-saves-coordination-last',
+    description: 'A backup records a job as done, and lacks its SQL writes.',
+    source: 'docs/reference/recovery.md: the backup of a service',
+    testOnly: true,
+    file: 'src/service/backup/backup-stream.js',
+    edits: [{ find: '[...coordination, ...others]', plant: '[...others, ...coordination]' }],
+  },
+  {
+    name: 'restore-sets-no-token-floor',
+    description: 'A restore adds only `restoreJump`, so two restores of one backup grant the same tokens.',
+    source: 'docs/reference/recovery.md: the floor for fencing tokens',
+    testOnly: true,
+    file: 'src/service/backup/token-floor.js',
+    edits: [{ find: 'jumpsBy(tokenFloor - lastToken)', plant: 'jumpsBy(replayed.restoreJump)' }],
+  },
+  {
     name: 'service-leaves-its-host-open',
     description: 'A service reports that it has closed while its replicas still run.',
     source: 'docs/guide/service.md: probes and shutdown',

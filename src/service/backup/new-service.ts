@@ -45,6 +45,8 @@ export async function writeNewService<T>(layout: Layout, fill: (add: AddGroup) =
       storages.push(storage);
       hosts.push({ id, address, storage, registry: await GroupRegistry.open(storage) });
     }
+    // A storage syncs only its own parent, so a power cut could still remove the members' directories.
+    await platform.disk.syncDirectory(folder);
     return await fill((state) =>
       addGroup(hosts, state, Buffer.from(platform.random.bytes(8)).toString('hex')),
     );

@@ -27,3 +27,14 @@ expect: {recovery-within: 30s}`);
   expect(violation).toBeNull();
   expect(injections).toHaveLength(2);
 });
+
+it('a service is restored from the backup of a client, and recovered from a survivor', async () => {
+  const scenario = parseScenario(`
+workload: {clients: 1, operations-per-second: 2, service: {sql: false, clients: 1}}
+duration: 5s
+timeline:
+  - {at: 4s, restore: {on: n1}}
+  - {at: 4s, restore: {on: n2, source: survivor}}
+`);
+  expect((await runScenario(scenario, { seed: 1 })).violation).toBeNull();
+});

@@ -1,0 +1,154 @@
+import { messageOf } from '../../../src/platform/thrown-value.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Service } from '../../../src/service/service.ts';
+import { effective, type FaultHandle, skipped } from '../../faults/active-fault.ts';
+import { hasFault } from '../../scenario/fault-traits.ts';
+import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
+import type { SimulatedRun } from '../../world/simulated/extension.ts';
+import { type DiskCopy, Hardware } from '../../world/simulated/hardware.ts';
+import {
+  SERVICE_DIRECTORY,
+  type SimulatedServiceOptions,
+  serviceAddress,
+} from '../../world/simulated/service/service-process.ts';
+import { SqlFiles } from '../../world/simulated/service/sql-files.ts';
+import { folderOf, runTool } from '../drills/workbench.ts';
+import { type Running, ServiceInstance } from './instance.ts';
+import { type RestoreSource, survivorOn, takeBackup } from './restore-sources.ts';
+import { RestoresWhole } from './restores-whole.ts';
+
+/** The parts of `Services` that a restore uses. */
+export interface RestoreHost {
+  readonly hasSql: boolean;
+  /** Returns the true date. */
+  wall(): number;
+  /** Returns the options of the last release. */
+  options(): SimulatedServiceOptions;
+  step(what: string, work: () => Promise<unknown>): Promise<void>;
+  until(condition: () => boolean | Promise<boolean>): Promise<void>;
+}
+
+const OUT = '/restored';
+
+/**
+ * Carries out the `restore` steps. Each takes its data during the faults. Once the service has closed, the operator restores
+ * them one after another onto new disks at the same addresses, while one client instance keeps running.
+ */
+export class Restores {
+  readonly checker: RestoresWhole;
+  readonly #run: SimulatedRun;
+  readonly #host: RestoreHost;
+  readonly #sources: RestoreSource[] = [];
+  readonly #started: ServiceInstance[] = [];
+  #client: ServiceInstance | null = null;
+
+  constructor(run: SimulatedRun, host: RestoreHost) {
+    this.#run = run;
+    this.#host = host;
+    this.checker = new RestoresWhole(host.hasSql);
+  }
+
+  backUp(running: Running | undefined): FaultHandle {
+    if (running === undefined) return skipped('no instance was ready');
+    let whyNoEffect: string | null = 'a fault prevented the backup';
+    running.threads.app
+      .run(() => takeBackup(running, this.checker))
+      .then(
+        (source) => {
+          if (source === null) return;
+          // The second restore knows nothing of the tokens of the first.
+          this.#sources.push(source, source);
+          whyNoEffect = null;
+        },
+        (error) => this.#run.report(this.checker.name, `a backup failed: ${messageOf(error)}`),
+      );
+    return { ...effective(), whyNoEffect: () => whyNoEffect };
+  }
+
+  keepSurvivor(id: NodeId | undefined): FaultHandle {
+    if (id === undefined) return skipped('no member was ready');
+    this.#sources.push(survivorOn(this.#run.cluster.machine(id).copyDisk()));
+    return effective();
+  }
+
+  /** Takes a token that none of the sources knows. Call it before the service closes. */
+  async takeLastToken(running: () => Running): Promise<void> {
+    if (this.#sources.length > 0)
+      await this.#host.step('grant a lock', () => this.checker.checkToken(running().service));
+  }
+
+  async restoreAll(): Promise<void> {
+    const { step, until, wall } = this.#host;
+    for (const source of this.#sources) {
+      await step('reach the date of its backup', () => until(() => wall() >= source.notBefore));
+      const disk = this.#run.isOver() ? null : await this.#create(source);
+      if (disk !== null) await step('work after a restore', () => this.#check(source, disk));
+    }
+    const client = this.#client;
+    if (client !== null) await step('close after a restore', () => client.stop());
+  }
+
+  dispose(): void {
+    for (const instance of this.#started) instance.dispose();
+  }
+
+  /** Runs the offline tool, and returns its disk after a power cut. */
+  async #create(source: RestoreSource): Promise<DiskCopy | null> {
+    const { cluster, simulation, scenario, report } = this.#run;
+    const members = cluster.bootstrapIds.map((id) => ({ id, address: serviceAddress(id) }));
+    const { backend, shards } = scenario.cluster;
+    const { outcome, disk } = await runTool(source.disk, simulation.random.stream('restore'), (own) => {
+      const platform = { ...own, clock: { ...own.clock, wall: this.#host.wall } };
+      return source.create({ out: OUT, members, backend, shards, platform });
+    });
+    if (outcome?.status === 'fulfilled') return disk;
+    const mayHaveLostData = source.due === null && hasFault(scenario, 'disk', 'old-volume');
+    if (!mayHaveLostData || !['damaged', 'nothing-to-recover'].includes(outcome?.reason?.reason))
+      report(this.checker.name, `the tool failed: ${messageOf(outcome?.reason ?? 'it did not end')}`);
+    return null;
+  }
+
+  async #check({ due }: RestoreSource, disk: DiskCopy): Promise<void> {
+    const { cluster, report } = this.#run;
+    const { checker } = this;
+    const members = cluster.bootstrapIds.map((id) =>
+      this.#start(id, folderOf(disk, `${OUT}/${id}/raft`, SERVICE_DIRECTORY)),
+    );
+    this.#client ??= this.#start('lasting-client', null);
+    for (const member of members) {
+      const service = await this.#whenReady(member);
+      report(checker.name, await checker.checkToken(service));
+      report(checker.name, await checker.checkData(service, due));
+    }
+    await checker.work(await this.#whenReady(this.#client));
+    await Promise.all(members.map((member) => member.stop()));
+  }
+
+  async #whenReady(instance: ServiceInstance): Promise<Service> {
+    await this.#host.until(async () => (await instance.running?.service.readiness())?.ok === true);
+    return (instance.running as Running).service;
+  }
+
+  /** Starts a member on a new machine with this disk, or a client if it is null. */
+  #start(id: NodeId, disk: DiskCopy | null): ServiceInstance {
+    const { cluster, simulation, report } = this.#run;
+    const { bootstrapIds: members, network } = cluster;
+    const name = `${id} after restore ${this.#started.length}`;
+    const hardware = new Hardware({ simulation, name, random: simulation.random.stream(`disk of ${name}`) });
+    if (disk !== null) hardware.replaceDisk(disk);
+    const role = disk === null && { clientOn: members[0] as NodeId };
+    const instance = new ServiceInstance(
+      { id, members, hardware, network, sqlFiles: new SqlFiles(), ...role },
+      {
+        optionsOf: this.#host.options,
+        onReady: () => {},
+        onEnded: () => {},
+        handleLoss: () => false,
+        onProblem: (message) => report(this.checker.name, `after a restore, ${message}`),
+      },
+    );
+    this.#started.push(instance);
+    instance.onProcessStart(new SimulatedProcess(simulation, name));
+    return instance;
+  }
+}
