@@ -88,7 +88,7 @@ export function diagnoseService({ groups, jobs }: ServiceView, nowMs: number, is
   }
   const { health, problems: own } = diagnoses[0] as Diagnosis;
   const others = problems.filter((one) => !one.groups?.includes('default'));
-  const message = `The table and the health cover only the group default, of ${groups.map(({ group }) => group).join(', ')}.`;
+  const message = `The service has ${groups.length} groups, and the table and the health cover only the group default.`;
   const scope =
     groups.length > 1
       ? [finding('other-groups', null, message, 'To cover all, run `kontiki status --service`.')]
