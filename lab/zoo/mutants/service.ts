@@ -45,11 +45,18 @@ export const serviceMutants: readonly Mutant[] = [
   },
   {
     name: 'client-instance-reads-locally',
-    description: 'An instance without a replica reads from whichever member it reaches, without a barrier.',
+    description:
+      'An instance without a replica treats the last of its endpoints as its own member, and reads from it without a barrier.',
     source: 'docs/reference/service.md: clients',
     testOnly: true,
     file: 'src/service/remote-members.js',
-    edits: [{ find: 'tls: this.#tls,', plant: "tls: this.#tls, readConsistency: 'local'," }],
+    edits: [
+      { find: 'settings.members ?? [],', plant: "settings.members.slice(-1), readConsistency: 'local'," },
+      {
+        find: 'return clientSettings({',
+        plant: 'return ((all) => ({ ...clientSettings(all), usesOnlySeeds: true }))({',
+      },
+    ],
   },
   {
     name: 'backup-saves-coordination-last',
