@@ -1,8 +1,8 @@
-import type { DirectReads } from './direct-reads.ts';
 import { ReadFailed } from '../../../common/errors.ts';
 import type { ReadConsistency } from '../../../common/requests/read-options.ts';
 import type { Answer, EachAnswer, WireStatement } from '../protocol.ts';
 import type { ClusterLink } from './cluster-link.ts';
+import type { DirectReads } from './direct-reads.ts';
 
 interface Group {
   readonly statements: WireStatement[];
@@ -28,6 +28,8 @@ export class ReadGroups {
   readonly #open = new Map<ReadConsistency | undefined, Group>();
   readonly #quickTexts = new Set<string>();
   #inFlight = 0;
+  /** The callers of a group tend to come back together, and the first of them must not leave without the others. */
+  #wasLastShared = false;
 
   constructor(link: ClusterLink, direct: DirectReads | null) {
     this.#direct = direct;
@@ -37,7 +39,8 @@ export class ReadGroups {
   async read(statement: WireStatement, consistency: ReadConsistency | undefined): Promise<Answer> {
     if (this.#quickTexts.has(statement[0]) && isShort(statement)) {
       // A lone caller waits for nothing.
-      if (this.#inFlight === 0) return (await this.#send([statement], consistency, true))[0] as Answer;
+      if (this.#inFlight === 0 && !this.#wasLastShared)
+        return (await this.#send([statement], consistency, true))[0] as Answer;
       const group = this.#groupFor(consistency);
       const position = group.statements.push(statement) - 1;
       const answer = (await group.answers)[position];
@@ -59,7 +62,11 @@ export class ReadGroups {
     return group;
   }
 
-  async #send(statements: readonly WireStatement[], consistency: ReadConsistency | undefined, areQuick: boolean): Promise<readonly Answer[]> {
+  async #send(
+    statements: readonly WireStatement[],
+    consistency: ReadConsistency | undefined,
+    areQuick: boolean,
+  ): Promise<readonly Answer[]> {
     this.#inFlight += 1;
     try {
       const direct = areQuick && consistency === 'local' ? this.#direct?.read(statements) : null;
@@ -73,12 +80,18 @@ export class ReadGroups {
       return statements.length === 1 ? [reply] : [];
     } finally {
       this.#inFlight -= 1;
+      this.#wasLastShared = statements.length > 1;
     }
   }
 
-  async #askReplica(statements: readonly WireStatement[], consistency: ReadConsistency | undefined): Promise<EachAnswer | Answer> {
+  async #askReplica(
+    statements: readonly WireStatement[],
+    consistency: ReadConsistency | undefined,
+  ): Promise<EachAnswer | Answer> {
     const sentAt = this.#link.clock.now();
-    const reply = await this.#link.read<EachAnswer | Answer>(['read', null, statements, 'each'], { consistency });
+    const reply = await this.#link.read<EachAnswer | Answer>(['read', null, statements, 'each'], {
+      consistency,
+    });
     this.#direct?.onServed(sentAt);
     return reply;
   }
