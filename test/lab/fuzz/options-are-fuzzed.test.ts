@@ -28,7 +28,7 @@ const apis: readonly Api[] = [
     passed: ({ cluster }) => snapshotSettings(cluster),
   },
   {
-    declared: ['FileStorageOptions', 'storage/disk/file-storage.ts'],
+    declared: ['FileStorageOptions', 'storage/disk/file-storage-options.ts'],
     passed: ({ cluster }) => storageSettings(cluster),
   },
   { declared: ['ClientOptions', 'client/options.ts'], passed: ({ cluster }) => clientLimits(cluster) },
