@@ -64,6 +64,8 @@ export class Dispatcher {
    * are treated as lost.
    */
   readonly #deposed = new Map<ReplicaLink, TimerHandle>();
+  readonly #backoffs = new Map<TimerHandle, () => void>();
+  #isClosed = false;
 
   /** @param requestTimeoutMs - The default timeout. Calls with this timeout share one timer. */
   constructor(members: readonly BootstrapMember[], settings: ViewSettings, requestTimeoutMs: number) {
@@ -132,10 +134,18 @@ export class Dispatcher {
 
   /**
    * Calls back after an exponential backoff with random jitter, so that calls that failed together do not
-   * retry together.
+   * retry together. Closing ends the wait, so that a closed client has no timers.
    */
   afterBackoff(failures: number, callback: () => void): void {
-    this.clock.setTimer(backoffMs(RETRY_BACKOFF, failures, this.#random), callback);
+    if (this.#isClosed) {
+      this.clock.endOfTurn(callback);
+      return;
+    }
+    const timer = this.clock.setTimer(backoffMs(RETRY_BACKOFF, failures, this.#random), () => {
+      this.#backoffs.delete(timer);
+      callback();
+    });
+    this.#backoffs.set(timer, callback);
   }
 
   /**
@@ -163,10 +173,16 @@ export class Dispatcher {
   }
 
   close(): void {
+    this.#isClosed = true;
+    for (const [timer, callback] of this.#backoffs) {
+      this.clock.clearTimer(timer);
+      this.clock.endOfTurn(callback);
+    }
+    this.#backoffs.clear();
     for (const call of [...this.#waiting]) call.end(new Closed(null, 'client'));
     for (const request of [...this.#waitingForLeader.keys()]) request.fail(new Closed(null, 'client'));
-    for (const timer of this.#deposed.values()) this.clock.clearTimer(timer);
     this.cluster.close();
+    for (const timer of this.#deposed.values()) this.clock.clearTimer(timer);
     this.timers.stop();
   }
 

@@ -19,7 +19,6 @@ import type { Dial, DialledReplica } from '../../transport/client-channel.ts';
 import { isUrl } from '../options.ts';
 import { BACKUP_CHANNEL } from './backup-channel.ts';
 import { streamServiceBackup } from './backup-stream.ts';
-import { saveBackupFile } from './save-file.ts';
 
 type Save = (chunks: AsyncIterable<Uint8Array>) => Promise<unknown>;
 
@@ -99,7 +98,9 @@ export class InstanceBackups {
 function saveTo(to: string | URL | Save, signal: AbortSignal | undefined): Save {
   if (typeof to === 'function') return to;
   const path = isUrl(to) ? fileURLToPath(to.href) : to;
-  if (typeof path === 'string' && path !== '') return (chunks) => saveBackupFile(path, chunks, signal);
+  // Few applications save a backup to a file, so the others do not load that code at their start.
+  if (typeof path === 'string' && path !== '')
+    return async (chunks) => (await import('./save-file.ts')).saveBackupFile(path, chunks, signal);
   throw new InvalidOptions([`backup: expected the path of a file or a function, found ${formatValue(to)}`]);
 }
 
