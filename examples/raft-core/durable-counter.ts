@@ -11,7 +11,7 @@ import {
   type SnapshotMeta,
 } from 'kontiki/raft';
 
-/** What the counter needs from its surroundings. */
+/** The clock and the I/O that the counter needs from its machine. */
 export interface Machine {
   now(): number;
   send(envelope: Envelope): void;

@@ -6,7 +6,7 @@
 //                   Add ?consistency=lease or ?consistency=local for a faster read than a linearizable one.
 //   GET  /status
 //
-// The server runs any SQL that it receives, and a write cannot be interrupted. Serve only trusted clients.
+// The server runs any SQL that it receives, so serve only trusted clients.
 import { createServer } from 'node:http';
 import { InvalidOptions, KontikiError, RaftNode, ValueRefused } from 'kontiki';
 import { SqlClient, SqlError, sqlDatabase } from 'kontiki/sqlite';

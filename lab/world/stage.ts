@@ -31,7 +31,7 @@ export interface StageHooks {
  */
 export interface Stage {
   readonly features: readonly CheckedFeature[];
-  /** Those `properties` of the features for which the run had something to judge. Default: none. */
+  /** The `properties` of the features for which the run had something to judge. Default: none. */
   readonly examined?: ReadonlySet<string>;
   /** When a replica discarded its state for a repair. That can be long after the step that began the repair. */
   readonly repairedAtMs?: readonly number[];

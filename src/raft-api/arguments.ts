@@ -49,7 +49,7 @@ export interface RaftCoreOptions {
    * log is empty. Otherwise the option has no effect, and an empty replica waits for a leader.
    */
   readonly bootstrap?: readonly Member[] | undefined;
-  /** What the replica stored before a restart. */
+  /** The state that the replica stored before a restart. */
   readonly stored?: CoreStoredState | undefined;
   /** Timeouts and limits, with the defaults in docs/reference/options.md. */
   readonly raft?: Partial<Omit<RaftOptions, (typeof NODE_OPTIONS)[number]>> | undefined;

@@ -21,7 +21,7 @@ const ROUND_MS = 50;
 const ROUNDS_MAX = 20;
 
 /**
- * Rejects if the clock stands still. The limit is the timeout of an unconnected socket, which no library of fake timers
+ * Rejects if the clock is stopped. The limit is the timeout of an unconnected socket, which no library of fake timers
  * replaces. Each round takes a turn of the event loop, so a busy thread is not mistaken for a stopped clock.
  */
 export async function assertTimersRun(clock: Clock): Promise<void> {

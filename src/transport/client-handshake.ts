@@ -20,7 +20,7 @@ import {
  */
 export const clientProtocolVersion = 1002;
 
-/** The version of release `0c3e1e1`, and of a channel that does not state its version. */
+/** The version of release 0.1.0, and of a channel that does not state its version. */
 export const firstClientProtocolVersion = 1001;
 
 /**

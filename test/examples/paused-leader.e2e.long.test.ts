@@ -10,7 +10,7 @@ const ISOLATED_MS = 1_500;
 const startCluster = clusterPerTest();
 
 /**
- * ZOO L3, L4: a leader that was paused while another was elected must not serve stale reads. No message about
+ * A leader that was paused while another was elected must not serve stale reads. No message about
  * the election reaches it, not even in its socket buffers when it resumes, so it must detect the situation by
  * itself.
  */

@@ -4,7 +4,7 @@ import { IncomingHeartbeat, OutgoingHeartbeats } from '../../src/host/host-heart
 import type { IdleState } from '../../src/raft/quiescence.ts';
 import { plainHeartbeatBody } from './heartbeat-body.ts';
 
-/** Reads a body as release 0c3e1e1 does: as one JSON text. */
+/** Reads a body as release 0.1.0 does: as one JSON text. */
 function parsedWhole(body: Uint8Array) {
   const lists: [string, number, number][][] = JSON.parse(Buffer.from(body).toString());
   return lists.map((list) => new Map(list.map(([group, term, index]) => [group, { term, index }])));

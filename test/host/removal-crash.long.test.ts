@@ -151,7 +151,7 @@ async function interrupted(
 }
 
 describe.each(['files', 'level'] as const)('removing groups from a storage of the %s backend', (backend) => {
-  it('leaves each group intact or gone after a fault at any step, in this version and in release 0c3e1e1', async (context) => {
+  it('leaves each group intact or gone after a fault at any step, in this version and in release 0.1.0', async (context) => {
     const release = await secondRelease();
     if (release === null) return context.skip(noHistory);
     const faults: readonly Fault[] = ['kill', 'power loss', 'failed sync'];

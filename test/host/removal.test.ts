@@ -57,7 +57,7 @@ describe.each(['files', 'level'] as const)('a host with the %s backend', (backen
     expect(incarnations).toEqual([expect.any(String), incarnations[0]]);
   });
 
-  it('cleans up the removed groups that release 0c3e1e1 has piled up, which can still open the directory', async (context) => {
+  it('cleans up the removed groups that release 0.1.0 has piled up, which can still open the directory', async (context) => {
     const release = await secondRelease();
     if (release === null) return context.skip(noHistory);
     const machine = new Machine({ seed: 1, backend });

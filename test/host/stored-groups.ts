@@ -104,7 +104,7 @@ export const present: Version = {
   inspect: (platform) => inspectDirectory('/data', { ...reading, platform }),
 };
 
-/** Returns release 0c3e1e1, or null if the repository does not have its commit. */
+/** Returns the second build of release 0.1.0, or null if the repository does not have its commit. */
 export async function secondRelease(): Promise<Version | null> {
   const folder = await builtRelease('second');
   if (folder === null) return null;

@@ -33,7 +33,7 @@ export interface SettlingBounds {
  * can reach a quorum, one leader must emerge, remain leader and serve clients while the fault lasts. Each
  * period from `withinMs` after a change in the faults until the next change is checked; changes that are
  * closer together are skipped. Bridge, ring and one-way partitions test this property, because a replica that
- * cannot reach the leader may depose it through one that can (ZOO V10, V11).
+ * cannot reach the leader may depose it through one that can.
  */
 export function findUnsettled(evidence: SettlingEvidence, bounds: SettlingBounds): Violation | null {
   const { leaderships, operations, untilMs } = evidence;

@@ -21,7 +21,7 @@ export const failoverFeature: Feature = {
   aim: atFailover,
   situations: {
     'src/raft/election/failover.js': {
-      'a replica is told of a lost peer': 'export function onPeerLost(',
+      'a replica is notified of a lost peer': 'export function onPeerLost(',
       'a replica that reports its leader lost has promised not to vote': [
         'if (!mayCampaign(state) || isStorageStalled(state)',
         'now < state.silentUntil',

@@ -197,7 +197,7 @@ export class TcpNetwork implements Wiring {
   }
 }
 
-/** Dials as release `0c3e1e1` does: with protocol version 1001, and one connection for each channel. */
+/** Dials as release 0.1.0 does: with protocol version 1001, and one connection for each channel. */
 function firstVersionDial(settings: TcpDialSettings): Dial {
   const activity = { sends: 0 };
   return ({ id, address: text }, hello, owner) => {

@@ -13,7 +13,7 @@ export const clientMutants: readonly Mutant[] = [
   {
     name: 'long-query-is-resent',
     description: 'A client resends a long query to the next leader while the former one may be running it.',
-    source: 'release a821399 of Kontiki',
+    source: 'release 0.2.0 of Kontiki',
     file: 'src/client/read-call.js',
     edits: [{ find: "link.notice.longQueries === 'none'", plant: 'true' }],
   },

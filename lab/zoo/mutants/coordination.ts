@@ -253,21 +253,21 @@ export const coordinationMutants: readonly Mutant[] = [
   {
     name: 'lease-outlives-its-cluster',
     description: "A client that follows a new cluster renews the lease that has its own lease's id there.",
-    source: 'release a821399 of Kontiki',
+    source: 'release 0.2.0 of Kontiki',
     file: 'src/coordination/lease-keeper.js',
     edits: [{ find: 'this.clusterId = clusterId;', plant: 'this.clusterId = null;' }],
   },
   {
     name: 'revision-outlives-its-cluster',
     description: 'A new cluster accepts a write whose condition names a revision or token of the former one.',
-    source: 'release a821399 of Kontiki',
+    source: 'release 0.2.0 of Kontiki',
     file: 'src/coordination/connection.js',
     edits: [{ find: 'this.grants.of(identifier) ?? this.origins.of(identifier) ?? ', plant: '' }],
   },
   {
     name: 'renewal-waits-behind-bulk-work',
     description: 'A replica treats the renewal of a lease like any other command, and refuses it under load.',
-    source: 'release a821399 of Kontiki',
+    source: 'release 0.2.0 of Kontiki',
     file: 'src/node/requests/proposal-queue.js',
     edits: [
       { find: "const isHighPriority = options.priority === 'high';", plant: 'const isHighPriority = false;' },

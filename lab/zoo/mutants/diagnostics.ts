@@ -44,7 +44,7 @@ export const diagnosticMutants: readonly Mutant[] = [
   {
     name: 'class-instance-is-refused',
     description: 'A command that is an instance of a class with plain fields cannot be proposed.',
-    source: 'release 0c3e1e1 of Kontiki',
+    source: 'release 0.1.0 of Kontiki',
     file: 'src/common/codec/value-packer.js',
     edits: [
       { find: 'this.#instance(value, depth, prototype);', plant: "throw new TypeError('not plain data');" },

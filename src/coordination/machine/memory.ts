@@ -3,9 +3,9 @@ import { oldGeneration } from '../../platform/node-heap.ts';
 import { JOB_KEY_PREFIX, JOB_REQUEST_PREFIX } from '../protocol.ts';
 import type { State } from './state.ts';
 
-/** What a key, a lease or a lock request takes besides its text. */
+/** The memory that a key, a lease or a lock request takes besides its text. */
 const ROW_BYTES = 200;
-/** What a member needs with an empty store. */
+/** The memory that a member needs with an empty store. */
 const BASE_BYTES = 24 * 2 ** 20;
 /** A member holds two states while it restores a snapshot, and the garbage collector needs room as well. */
 const STORE_SHARE = 0.4;

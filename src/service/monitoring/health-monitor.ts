@@ -6,7 +6,7 @@ import type { Clock } from '../../platform/clock.ts';
 import { Timer } from '../../platform/timer.ts';
 import { type Condition, coordinatorConditions, replicaConditions } from './conditions.ts';
 
-/** What a check has found out about an instance. */
+/** The results of one check of an instance's health. */
 export interface Observed {
   /** Why the instance is not ready, or null. */
   readonly problem: string | null;

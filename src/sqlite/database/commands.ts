@@ -24,7 +24,7 @@ export type Command = { readonly ticket: Ticket | null } & (
   | { readonly kind: 'renew' | 'unlock' }
 );
 
-/** What the writer runs for a command. */
+/** The SQL that the writer runs for a command. */
 export interface Work {
   readonly sql: Statements;
   readonly meta: ApplyMeta;

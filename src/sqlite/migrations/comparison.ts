@@ -192,7 +192,7 @@ export class Comparison {
     );
   }
 
-  /** A pending step may replace applied ones that are gone: it stands in their place, or has all statements of one. */
+  /** A pending step may replace applied ones that are gone: it has their position, or all statements of one. */
   #whyReplaced(): string | null {
     const missing = this.#missing();
     if (missing.length === 0 || this.pending.length === 0) return null;

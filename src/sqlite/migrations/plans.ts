@@ -23,7 +23,7 @@ export interface Outlook {
   readonly plan: MigrationPlan;
   readonly comparison: Comparison;
   readonly pending: readonly PlacedStep[];
-  /** What an activation writes to the journal besides its steps. */
+  /** The changes that an activation writes to the journal besides its steps. */
   readonly updates: JournalChange;
   readonly warnings: readonly string[];
 }

@@ -4,7 +4,7 @@ import type { SqlMigration } from '../options.ts';
 import { statementsOf } from '../rules/sql-text.ts';
 import { withoutOuterTransaction } from './outer-transaction.ts';
 
-/** What a step is recognized by. */
+/** The fields that identify a step. */
 export interface StepIdentity {
   /** The path of its file in the folder, or null for an item of an array. */
   readonly name: string | null;

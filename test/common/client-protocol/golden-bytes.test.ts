@@ -11,7 +11,7 @@ import {
 } from '../../../src/common/client-protocol/client-request.ts';
 import { Overloaded, ReadFailed } from '../../../src/common/errors.ts';
 
-// The bytes of version 1001 were produced by release 0c3e1e1. The bytes of a released version never change.
+// The bytes of version 1001 were produced by release 0.1.0. The bytes of a released version never change.
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'hex'));

@@ -24,7 +24,7 @@ function stallWhileOthersWrite(cluster: Cluster, id: string, forMs: number): voi
   cluster.unstall(id, 'storage');
 }
 
-describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
+describe('a leader whose disk or state machine stalls', () => {
   test('reports once per stall (no-transfer-target) that no follower can take over leadership', () => {
     const cluster = clusterWithLeader();
     cluster.stall('n1', 'storage');

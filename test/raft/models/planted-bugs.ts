@@ -24,7 +24,7 @@ function grant(cluster: Cluster, id: string, mayBeGranted: (round: number) => bo
   }
 }
 
-/** Known bugs in reads and leases (ZOO L1 to L5), by description. A test injects one at a time. */
+/** Known bugs in reads and leases, by description. A test injects one at a time. */
 export const plantedBugs = {
   "a read is granted before an entry of the leader's term is committed (L1)": (cluster) => {
     cluster.beforeDrain = ({ id, core }) => {

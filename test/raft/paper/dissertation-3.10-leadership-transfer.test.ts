@@ -171,7 +171,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(cluster.transfer('n2')).toMatchObject({ accepted: true, to: 'n1' });
   });
 
-  test('a newly added voter can be the target, because it has the configuration that lists it (ZOO M6)', () => {
+  test('a newly added voter can be the target, because it has the configuration that lists it', () => {
     const cluster = new ChangingCluster('abc', 'd').ledBy('a', 300);
     expect(cluster.change('a', { add: [memberOf('d')] })).toMatchObject({ accepted: true });
     cluster.run(3000);

@@ -38,7 +38,7 @@ describe('routing requests to the leader (dissertation 6.2)', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n1']);
   });
 
-  test('an isolated leader steps down before another is elected, whichever replica campaigns first (ZOO L5)', () => {
+  test('an isolated leader steps down before another is elected, whichever replica campaigns first', () => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const cluster = new Cluster(ids, { seed }).ledBy('n1', 300);
       const leaderCounts: number[] = [];

@@ -36,7 +36,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
     expect(cluster.grantedAt('n1', readId)).toBe(granted);
   });
 
-  test('half of an even-sized cluster cannot confirm a read (ZOO R8)', () => {
+  test('half of an even-sized cluster cannot confirm a read', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3', 'n4']).ledBy('n1', 300);
     const readId = cluster.read('n1');
     cluster.settle(between('n1', 'n2'));

@@ -19,7 +19,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
     expect(cluster.core('n1').state.hardState.term).toBeGreaterThan(2);
   });
 
-  test('with pre-vote, a partitioned server keeps its term and rejoins without disruption (ZOO V10)', () => {
+  test('with pre-vote, a partitioned server keeps its term and rejoins without disruption', () => {
     const cluster = clusterWithLeader({ checkQuorum: false }, ids);
     cluster.run(60_000, without('n3'));
     expect(terms(cluster)).toEqual([2, 2, 2]);
@@ -57,7 +57,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
   });
 
-  test('a follower in contact with its leader grants no pre-vote (ZOO V9)', () => {
+  test('a follower in contact with its leader grants no pre-vote', () => {
     const cluster = clusterWithLeader({}, ids);
     // n3 can send messages but receives none.
     cluster.run(20_000, ({ to }) => to.id !== 'n3');
@@ -65,7 +65,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n1']);
   });
 
-  test('granting a pre-vote does not reset the election timer (ZOO V9)', () => {
+  test('granting a pre-vote does not reset the election timer', () => {
     const cluster = clusterWithLeader({}, ids);
     cluster.crash('n1');
     cluster.now += 500;
@@ -80,7 +80,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
     expect(cluster.core('n2').deadline).toBe(before);
   });
 
-  test('the server with the most up-to-date log is elected even if its only live peer has a higher term (ZOO V8)', () => {
+  test('the server with the most up-to-date log is elected even if its only live peer has a higher term', () => {
     for (let seed = 1; seed <= 10; seed += 1) {
       const cluster = new Cluster(ids, {
         seed,

@@ -103,7 +103,7 @@ export class SqlFiles {
   }
 }
 
-/** Virtual time stands still during a query, so this clock makes some queries look slow, which cuts their group short. */
+/** Virtual time does not advance during a query, so this clock makes some queries look slow, which cuts their group short. */
 function queryClock(thread: SimulatedThread): { now(): number } {
   const random = thread.random.stream('query time');
   let nowMs = 0;
@@ -128,7 +128,7 @@ class FileAccess {
   readonly #random: SimulatedRandom;
   readonly #driver: Connect;
   readonly #closers: Set<() => void>;
-  /** Those of `#closers` that belong to this thread. */
+  /** The entries of `#closers` that belong to this thread. */
   readonly #own = new Set<() => void>();
 
   constructor(thread: SimulatedThread, driver: Connect, closers: Set<() => void>) {

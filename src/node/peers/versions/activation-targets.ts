@@ -9,7 +9,7 @@ import { lacksStep, supportIn, supportInFormat } from './reported-support.ts';
 
 /** An activation that a leader works toward. */
 export interface Target {
-  /** It is 0 for a journal without steps, which has the active version 1 all the same. */
+  /** The target version is 0 for a journal without steps, although its active version is 1. */
   readonly version: number;
   readonly stamped: boolean;
   /** Present if the versions count migrations. */

@@ -243,7 +243,8 @@ export class QueryPool {
     const { clock, limits } = this.#settings;
     const { job } = process;
     // Another process would fail to start in the same way.
-    if (!process.isReady) this.#failWaiting(refusal('INTERRUPT', `a query process could not start (${exit.cause})`));
+    if (!process.isReady)
+      this.#failWaiting(refusal('INTERRUPT', `a query process could not start (${exit.cause})`));
     // A direct read may have ended the process before the job began.
     const mayBeBlameless = process.onAddress !== undefined && clock.now() - process.changedAt < limits.timeMs;
     if (job !== null && !isGroup(job) && mayBeBlameless) {
@@ -273,7 +274,7 @@ const isAborted = ({ context }: Job): boolean => context?.signal.aborted === tru
 /** After a stall of this thread, one review can find a job whose reply is already waiting. Two cannot. */
 const isStuck = ({ reviews }: Process): boolean => reviews >= 2;
 
-/** It is not known which query of a group is to blame, so none of them fails. */
+/** Fails a single query. A group is left unanswered, because any of its queries may have caused the failure. */
 function fail(job: Job, failure: Failure): void {
   job.settle(isGroup(job) ? UNANSWERED : { answers: [failure], slow: [0] });
 }
