@@ -1,8 +1,9 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defaultRaftOptions } from 'kontiki';
 import { expect, it } from 'vitest';
+import manifest from '../package.json' with { type: 'json' };
 import { referencePages } from '../tools/reference/pages.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -16,7 +17,8 @@ const filesIn = (folder: string): string[] =>
     .filter((entry) => entry.isFile())
     .map((entry) => relative(root, join(entry.parentPath, entry.name)).replaceAll(sep, '/'));
 
-const folders = '.ci .github bench cli docs examples lab monitoring scenarios schema src test tools';
+const folders =
+  '.ci .github bench changelog cli docs examples lab monitoring scenarios schema src test tools';
 const files = [
   ...readdirSync(root).filter((file) => /\.(md|json)$/.test(file)),
   ...folders.split(' ').flatMap(filesIn),
@@ -37,16 +39,57 @@ function anchorsOf(page: string): string[] {
 const resolves = (target: string, anchor?: string): boolean =>
   existsSync(join(root, target)) && (anchor === undefined || anchorsOf(target).includes(anchor));
 
+const links = pages.flatMap((page) =>
+  [...read(page).matchAll(/\]\((?!https?:)([^)\s]+)\)/g)].map(([, link = '']) => {
+    const [path = '', anchor] = link.split('#');
+    return { page, target: path === '' ? page : posix.join(posix.dirname(page), path), anchor };
+  }),
+);
+const manual = pages
+  .filter((page) => page.startsWith('docs/'))
+  .map(read)
+  .join('\n');
+
 it('every relative link in the documentation points to an existing file and anchor', () => {
-  const dead = pages.flatMap((page) =>
-    [...read(page).matchAll(/\]\(([^)\s]+)\)/g)].flatMap(([, link = '']) => {
-      if (/^https?:/.test(link)) return [];
-      const [path = '', anchor] = link.split('#');
-      return resolves(path === '' ? page : join(dirname(page), path), anchor) ? [] : [`${page}: ${link}`];
-    }),
-  );
-  expect(pages.length).toBeGreaterThan(20);
-  expect(dead).toEqual([]);
+  expect(links.length).toBeGreaterThan(100);
+  expect(links.filter(({ target, anchor }) => !resolves(target, anchor))).toEqual([]);
+});
+
+it('the pages in the package link only to files in the package', () => {
+  const isPacked = (path: string): boolean =>
+    manifest.files.some((entry) => `${path}/`.startsWith(`${entry}/`));
+  const packed = links.filter(({ page }) => isPacked(page));
+  expect(packed.length).toBeGreaterThan(100);
+  expect(packed.filter(({ target }) => !isPacked(target))).toEqual([]);
+});
+
+it('every path in the repository that the manual names exists', () => {
+  const paths = manual.match(/(?<=`)(?:bench|cli|examples|lab|src|test|tools)\/[\w./-]+(?=`)/g) ?? [];
+  expect(paths.length).toBeGreaterThan(100);
+  expect(paths.filter((path) => !resolves(path))).toEqual([]);
+});
+
+const entryPoints = Object.entries(manifest.exports)
+  .filter(([, target]) => typeof target !== 'string')
+  .map(([path]) => posix.join('kontiki', path));
+
+it.each(entryPoints)('the manual names every value that %s exports', async (entryPoint) => {
+  const code = manual.match(/^```[\s\S]*?^```|`[^`\n]+`/gm) ?? [];
+  const named = new Set(code.join(' ').match(/\w+/g));
+  const exported = Object.keys(await import(entryPoint));
+  expect(exported).not.toEqual([]);
+  expect(exported.filter((name) => !named.has(name))).toEqual([]);
+});
+
+it('examples/README.md lists every example', () => {
+  const examples = new Set(files.flatMap((file) => file.match(/(?<=^examples\/)[^/]+(?=\/)/) ?? []));
+  expect(new Set(read('examples/README.md').match(/(?<=^\| \[`)[^`]+/gm))).toEqual(examples);
+});
+
+it('decision 4 gives a reason for every dependency', () => {
+  const cells = read('docs/internals/decisions/0004-dependencies.md').match(/(?<=^\| )[^|]+(?= \|)/gm) ?? [];
+  const listed = cells.flatMap((cell) => cell.split(', '));
+  expect(Object.keys(manifest.dependencies).filter((name) => !listed.includes(name))).toEqual([]);
 });
 
 it('every page that an error message, an alert, a comment or a script names exists, with its anchor', () => {
