@@ -12,7 +12,8 @@ import { Timer } from '../platform/timer.ts';
 export const realClock: Clock = nodeClock({
   setTimeout,
   clearTimeout,
-  setImmediate,
+  // Jest removes this global in its jsdom environment, where the import must still succeed.
+  setImmediate: globalThis.setImmediate,
   performance: { now: performance.now.bind(performance) },
   Date: { now: Date.now },
 });
