@@ -39,8 +39,8 @@ const LOADS: readonly Load[] = [
 const SECONDS = 1.5;
 const WARM_SECONDS = 6;
 /** The leases of earlier work end, and the job's first vote is taken, before the idle time begins. */
-const SETTLE_SECONDS = 10;
-const IDLE_SECONDS = 60;
+const SETTLE_SECONDS = 60;
+const IDLE_SECONDS = 120;
 const clock = nodeClock();
 
 /** Runs the `service` benchmark. @param other - A checkout of another version, in which `npm ci` has run. */
