@@ -159,11 +159,11 @@ function memberPlace(sources: Sources, members: MemberSettings['members']): Plac
   return {
     id,
     listen: listen?.value ?? (own === undefined || problems.length > 0 ? null : listenFor(own.address)),
-    directory: directoryOf(sources, members === null),
+    directory: directoryOf(sources, members === null, id),
   };
 }
 
-function directoryOf(sources: Sources, isStandalone: boolean): string {
+function directoryOf(sources: Sources, isStandalone: boolean, id: string): string {
   const { options, variables, problems } = sources;
   if (options.temporary) return resolve(tmpdir(), `kontiki-${randomUUID()}`);
   const clusterSetting = sources.find('id') ?? sources.find('certs');
@@ -184,12 +184,24 @@ function directoryOf(sources: Sources, isStandalone: boolean): string {
       'KONTIKI_DIRECTORY: it is not set; name a directory that outlives this process and its container',
     );
   const path = resolve(directory?.value ?? 'kontiki-data');
-  if (existsSync(join(path, 'identity'))) {
-    problems.push(
-      `${directory?.source ?? 'KONTIKI_DIRECTORY'}: ${path} is a storage directory; move its contents into ${join(path, 'raft')}`,
-    );
-  }
+  const misplaced = misplacedData(path, id);
+  if (misplaced !== null) problems.push(`${directory?.source ?? 'KONTIKI_DIRECTORY'}: ${misplaced}`);
   return path;
+}
+
+/**
+ * Finds data one level from where it belongs, as `mv restored/n1 /data` leaves it if `/data` exists. Members that overlooked it
+ * would form an empty cluster, and grant fencing tokens from 1 again.
+ */
+function misplacedData(path: string, id: string): string | null {
+  const isStorage = (folder: string): boolean => existsSync(join(folder, 'identity'));
+  const [storage, nested] = [join(path, 'raft'), join(path, id)];
+  if (isStorage(path)) return `${path} is a storage directory; move its contents into ${storage}`;
+  if (isStorage(storage)) return null;
+  if (isStorage(join(nested, 'raft')))
+    return `${path} has no data of its own, but ${nested} has; name that directory, or move its contents into ${path}`;
+  const stray = [nested, join(storage, 'raft')].find(isStorage);
+  return stray === undefined ? null : `${stray} is a storage directory; move its contents into ${storage}`;
 }
 
 function certsOf(sources: Sources, name: string): MemberSettings['certs'] {

@@ -95,6 +95,22 @@ it('a storage directory is not mistaken for an empty one', () => {
   expect(() => memberSettings({ directory }, {})).toThrow('is a storage directory');
 });
 
+it.each(['n1/raft', 'n1', 'raft/raft'])(
+  'restored data that was moved to %s does not start an empty cluster',
+  (place) => {
+    const directory = temporaryFolder();
+    const options = { directory, id: 'n1', endpoints: ['n1=127.0.0.1:7001'] };
+    const createStorage = (name: string): void => {
+      mkdirSync(join(directory, name), { recursive: true });
+      writeFileSync(join(directory, name, 'identity'), '');
+    };
+    createStorage(place);
+    expect(() => memberSettings(options, {})).toThrow('move its contents into');
+    createStorage('raft');
+    expect(memberSettings(options, {}).directory).toBe(directory);
+  },
+);
+
 it('certificates may have the names of a Kubernetes secret', () => {
   const certs = join(temporaryFolder(), 'certs');
   mkdirSync(certs);
