@@ -17,7 +17,8 @@ const testsByTemplate: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** The files that belong neither in version control nor in an image. */
-const IGNORED = 'node_modules/\ndata/\nkontiki-data/\ncerts/\nbackups/\nrestored/\n*.backup\n';
+const IGNORED =
+  'node_modules/\ndata/\nkontiki-data/\ncerts/\nbackups/\nrestored/\n/left/\nrecovered/\n*.backup\n';
 
 const servicePackages = {
   // This port of `node:sqlite` is prebuilt, so it needs no install script.
