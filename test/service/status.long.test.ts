@@ -39,6 +39,7 @@ it('status covers every group, job and migration of a service, and its advice wo
   expect(await kontiki.ok('status', '--service')).toMatch(
     /default +a .*machine +a .*sql +b .*The service is healthy/s,
   );
+  expect(await kontiki.ok('status')).toContain('Start more members, and run `kontiki member add NEW`');
   expect(await kontiki('status', '--service', '--group', 'sql')).toMatchObject({ code: 2 });
 
   const c = await member('c', { endpoints: all, waitUntilReady: false });

@@ -71,6 +71,17 @@ async function readJobs(options: ClusterContext['connection'], limits: Limits): 
 
 /** These findings advise membership commands, which cover the whole service and so need no `--group`. */
 const OF_MEMBERS = ['newcomer', 'changing', 'unreachable', 'not-ready'];
+/** Every member of a service has every group, so `kontiki hosts` finds no spare host to place a replica on. */
+const IN_PLACE_OF_HOSTS = new Map([
+  [
+    'no-fault-tolerance',
+    'A service needs three healthy voters to survive one. Start more members, and run `kontiki member add NEW`.',
+  ],
+  [
+    'zone-majority',
+    'Use three zones. Start a member in another zone, and run `kontiki member replace OLD NEW`.',
+  ],
+]);
 const OF_PENDING_MIGRATIONS = ['migration-failed', 'migration-differs'];
 
 /** @param isWhole - If false, only the group `default` decides the health, and all other problems are notes. */
@@ -105,8 +116,11 @@ function diagnoseGroup(view: GroupView, nowMs: number, hasOthers: boolean): Diag
     names.length > explained.length
       ? [finding('migration-pending', null, message, 'To see why, run `kontiki migrations`.')]
       : [];
-  const advised = (one: Finding): Finding =>
-    hasOthers && !OF_MEMBERS.includes(one.kind) ? inGroup(one, view.group) : one;
+  const advised = (one: Finding): Finding => {
+    const advice = one.advice.includes('`kontiki hosts') ? IN_PLACE_OF_HOSTS.get(one.kind) : undefined;
+    if (advice !== undefined) return { ...one, advice };
+    return hasOthers && !OF_MEMBERS.includes(one.kind) ? inGroup(one, view.group) : one;
+  };
   return {
     health,
     problems: [...problems, ...explained, ...pending].map(advised),

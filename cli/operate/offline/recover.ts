@@ -10,7 +10,7 @@ import type { recover } from './commands.ts';
 import { formatNewCluster } from './new-cluster.ts';
 import { offlineCommand } from './offline-command.ts';
 import { formatRecoveryReport } from './recovery-report.ts';
-import { formatNewService, newMembersOf, storageOf, tokenFloorOf } from './service.ts';
+import { formatNewService, isStorage, newMembersOf, storageOf, tokenFloorOf } from './service.ts';
 
 /**
  * `kontiki recover`: reports which data may be lost and, once the operator confirms, creates a new cluster
@@ -22,8 +22,10 @@ export async function recoverCommand(
 ): Promise<ExitCode> {
   const { directories, out, group, confirm } = args;
   const survivors = directories.map(storageOf);
-  const isService =
-    args.service ?? (group === undefined && survivors.some((path, at) => path !== directories[at]));
+  const hasServiceLayout = survivors.some((path, at) => path !== directories[at]);
+  // The error for a mistyped directory must name it, and not a `--member` that a service does not need.
+  const isMistyped = args.member === undefined && !survivors.every(isStorage);
+  const isService = args.service ?? (group === undefined && (hasServiceLayout || isMistyped));
   const problems = isService && group !== undefined ? ['expected --service or --group, found both'] : [];
   const members = newMembersOf(args.member, isService, env, problems);
   const tokenFloor = tokenFloorOf(args.tokenFloor, isService, problems);

@@ -6,9 +6,11 @@ import { invalidOption } from '../../option-values.ts';
 import { table } from '../cluster/output.ts';
 import { parseMembers } from './new-cluster.ts';
 
+export const isStorage = (path: string): boolean => existsSync(join(path, 'identity'));
+
 /** Returns the storage directory inside the directory of a service, and any other path unchanged. */
 export function storageOf(path: string): string {
-  return !existsSync(join(path, 'identity')) && existsSync(join(path, 'raft')) ? join(path, 'raft') : path;
+  return !isStorage(path) && existsSync(join(path, 'raft')) ? join(path, 'raft') : path;
 }
 
 /** Returns the members of a new cluster. Those of a service default to the list with which it starts. */

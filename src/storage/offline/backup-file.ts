@@ -92,8 +92,7 @@ export async function openBackup(disk: Disk, path: string): Promise<DiskFile> {
   try {
     return await disk.open(path, { readOnly: true });
   } catch (cause) {
-    const why = codeOf(cause) === 'ENOENT' ? 'there is no such file' : messageOf(cause);
-    throw new RecoveryRefused('unreadable', `${path}: ${why}`, { cause });
+    throw unreadable(path, cause);
   }
 }
 
@@ -206,8 +205,16 @@ async function readBuffer(file: DiskFile, path: string, offset: number, length: 
   try {
     return bufferOf(await file.read(offset, length));
   } catch (cause) {
-    throw new RecoveryRefused('unreadable', `${path}: ${messageOf(cause)}`, { cause });
+    throw unreadable(path, cause);
   }
+}
+
+function unreadable(path: string, cause: unknown): RecoveryRefused {
+  let why = messageOf(cause);
+  if (codeOf(cause) === 'ENOENT') why = 'there is no such file';
+  if (codeOf(cause) === 'EISDIR')
+    why = "it is a directory, and not a backup. For a member's directory, see `kontiki recover --help`";
+  return new RecoveryRefused('unreadable', `${path}: ${why}`, { cause });
 }
 
 function damaged(path: string, why: string): RecoveryRefused {

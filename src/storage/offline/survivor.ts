@@ -267,7 +267,7 @@ async function wantedGroup(
   if (wanted === undefined && names.length > 1) {
     throw new RecoveryRefused(
       'several-groups',
-      `${directory} holds the logs of several groups (${names.join(', ')}); name the one to recover with --group`,
+      `${directory} holds the logs of several groups (${names.join(', ')}); name the one to recover with --group, or pass --service if they belong to a service`,
     );
   }
   const log = groups.get(group);

@@ -10,7 +10,7 @@ import { restoreBackup } from '../../../src/storage/index.ts';
 import { type BackupPart, openBackup, readLayout } from '../../../src/storage/offline/backup-file.ts';
 import { kontiki } from '../../support/cli.ts';
 import { temporaryFolder } from '../../support/folders.ts';
-import { GOLDEN } from './support.ts';
+import { commandsFor, GOLDEN } from './support.ts';
 
 const real = nodeStoragePlatform();
 const golden = readFileSync(GOLDEN);
@@ -88,4 +88,19 @@ it('backups of single groups restore together, but not without coordination or t
   await expect(restoreBackup({ backup: GOLDEN, out: join(folder, 'data'), members })).rejects.toMatchObject({
     reason: 'several-groups',
   });
+});
+
+it('a wrong path for restore or recover is named, with what to do', async () => {
+  const folder = temporaryFolder();
+  const offline = commandsFor(['a=127.0.0.1:7001']);
+  const errorOf = async (command: string, path: string, ...flags: string[]): Promise<string> => {
+    const { code, err } = await offline(command, join(folder, path), '--out', join(folder, 'out'), ...flags);
+    expect(code).toBe(2);
+    return err;
+  };
+  await restoreAt(0, { out: join(folder, 'left'), tokenFloor: 2 });
+  expect(await errorOf('recover', 'lfet')).toContain("lfet is not a replica's directory");
+  expect(await errorOf('recover', 'left')).toContain("left is not a replica's directory");
+  expect(await errorOf('recover', 'left/a/raft', '--member', 'a=127.0.0.1:7001')).toContain('pass --service');
+  if (process.platform !== 'win32') expect(await errorOf('restore', 'left/a')).toContain('kontiki recover');
 });
