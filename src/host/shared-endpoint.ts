@@ -98,6 +98,12 @@ export class SharedEndpoint {
       const { callsAgainWithinMs = 0 } = shared;
       return Math.max(0, this.#openedAt + callsAgainWithinMs - this.#clock.now());
     };
+    // While this thread is blocked, a peer's connection waits to be accepted. If any peer can call, a group
+    // therefore assumes that one did when the endpoint opened, and listens for two election timeouts of its own.
+    const lastCallMsAgo = (): number | undefined =>
+      shared.lastCallMsAgo === Number.POSITIVE_INFINITY && shared.callsAgainWithinMs !== 0
+        ? this.#clock.now() - this.#openedAt
+        : shared.lastCallMsAgo;
     return {
       get address() {
         return shared.address;
@@ -115,7 +121,7 @@ export class SharedEndpoint {
         return waitMs();
       },
       get lastCallMsAgo() {
-        return shared.lastCallMsAgo;
+        return lastCallMsAgo();
       },
       ...(shared.addressMistake === undefined ? {} : { addressMistake: shared.addressMistake.bind(shared) }),
       ...(shared.foundBy === undefined ? {} : { foundBy: shared.foundBy.bind(shared) }),
