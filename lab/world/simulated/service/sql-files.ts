@@ -106,11 +106,11 @@ export class SqlFiles {
 /** Virtual time does not advance during a query, so this clock makes some queries look slow, which cuts their group short. */
 function queryClock(thread: SimulatedThread): { now(): number } {
   const random = thread.random.stream('query time');
-  let nowMs = 0;
+  let addedMs = 0;
   return {
     now() {
-      if (random.chance(50)) nowMs += random.integer(1, 60);
-      return nowMs;
+      if (random.chance(50)) addedMs += random.integer(1, 60);
+      return thread.clock.now() + addedMs;
     },
   };
 }

@@ -1,8 +1,7 @@
-import type { Index } from '../../../raft/log/entry.ts';
-import type { DirectReply, DirectRequest, PoolReply, PoolRequest, Read } from './messages.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Parent, WorkLimits } from '../../../platform/processes.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
+import type { Index } from '../../../raft/log/entry.ts';
 import { connectionOf, type SqlConnection } from '../../connection.ts';
 import {
   type Connect,
@@ -15,11 +14,15 @@ import { queryRunner, type SqlRunner } from '../../rules/sql-runner.ts';
 import type { Answer, WireStatement } from '../protocol.ts';
 import { refusalOfSize, sizeOf } from '../refusals.ts';
 import { failureOf, runStatements } from '../run-statements.ts';
+import type { DirectReply, DirectRequest, PoolReply, PoolRequest, Read } from './messages.ts';
 
 type Stopwatch = Pick<Clock, 'now'>;
 
 /** The pool's next job waits for a direct read, which is expected to be quick, so its limit is short. */
 const DIRECT_MS_MAX = 250;
+/** After a direct request that has run for longer than this, the process declines others for as long as it ran. */
+const DIRECT_SLOW_MS = 5;
+const DECLINED: DirectReply = [[], [], 0];
 /** A read that exceeds one of these gains little from sharing a message. */
 const QUICK = { ms: 1, bytes: 64 * 1024 };
 /** The reads that are left when one of these is used up go back to their callers. */
@@ -36,11 +39,22 @@ export function serveQueries(parent: Parent, load: (driver: string) => Connect, 
     reader.endTransaction();
     return result;
   };
-  const onDirect = (request: DirectRequest): DirectReply =>
-    within(Math.min(DIRECT_MS_MAX, limits.timeMs / 2), () => answerDirectly(reader, request, clock));
+  let declinesUntil = Number.NEGATIVE_INFINITY;
+  const onDirect = (request: DirectRequest): DirectReply => {
+    const beganAt = clock.now();
+    if (beganAt < declinesUntil) return DECLINED;
+    const timeMs = Math.min(DIRECT_MS_MAX, limits.timeMs / 2);
+    const answer = within(timeMs, () => answerDirectly(reader, request, clock));
+    // Many requests like this one may be queued. The pool's job would wait for them all, and exceed its time limit.
+    const tookMs = clock.now() - beganAt;
+    if (tookMs > DIRECT_SLOW_MS) declinesUntil = clock.now() + tookMs;
+    return answer;
+  };
   parent.listen((request: PoolRequest) => {
-    if (request[0] === 'run') reply('run', ...within(limits.timeMs, () => answerAll(reader, request[1], clock)));
-    else if (request[0] === 'direct') void parent.acceptDirect(onDirect).then((address) => reply('direct', address));
+    if (request[0] === 'run')
+      reply('run', ...within(limits.timeMs, () => answerAll(reader, request[1], clock)));
+    else if (request[0] === 'direct')
+      void parent.acceptDirect(onDirect).then((address) => reply('direct', address));
     else {
       const [, driver, path] = request;
       reader = new Reader(load(driver)(path));
@@ -53,13 +67,17 @@ export function serveQueries(parent: Parent, load: (driver: string) => Connect, 
 /** The answers end before the first failure, because a failure ends the transaction, and the replica must learn of damage. */
 function answerDirectly(reader: Reader, [reads, indexMin]: DirectRequest, clock: Stopwatch): DirectReply {
   const index = reader.storedIndex();
-  if (index === null || index < indexMin) return [[], [], 0];
+  if (index === null || index < indexMin) return DECLINED;
   const [answers, slow] = answerAll(reader, reads, clock);
   const failed = answers.findIndex((answer) => 'code' in answer);
   return [failed < 0 ? answers : answers.slice(0, failed), slow, index];
 }
 
-function answerAll(reader: Reader, reads: readonly Read[], clock: Stopwatch): [answers: Answer[], slow: number[], busyMs: number] {
+function answerAll(
+  reader: Reader,
+  reads: readonly Read[],
+  clock: Stopwatch,
+): [answers: Answer[], slow: number[], busyMs: number] {
   const answers: Answer[] = [];
   const slow: number[] = [];
   const beganAt = clock.now();
