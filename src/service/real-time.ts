@@ -2,30 +2,38 @@ import { Socket } from 'node:net';
 import { MessageChannel } from 'node:worker_threads';
 import { InvalidOptions } from '../common/errors.ts';
 import type { Clock } from '../platform/clock.ts';
+import { captureClock } from '../platform/node-captured-clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { Timer } from '../platform/timer.ts';
-
-/**
- * A clock with the timers that existed when this module was loaded. The replicas run in real time whatever a test does
- * to the application's thread, so calls and lease renewals must do so too.
- */
-export const realClock: Clock = nodeClock({
-  setTimeout,
-  clearTimeout,
-  // Jest removes this global in its jsdom environment, where the import must still succeed.
-  setImmediate: globalThis.setImmediate,
-  performance: { now: performance.now.bind(performance) },
-  Date: { now: Date.now },
-});
 
 const ROUND_MS = 50;
 const ROUNDS_MAX = 20;
 
+let captured = captureClock();
+
 /**
- * Rejects if the clock is stopped. The limit is the timeout of an unconnected socket, which no library of fake timers
+ * Resolves with a clock that runs in real time. The replicas do so whatever a test does to the application's thread, so
+ * calls and lease renewals must do so too.
+ *
+ * @param needsGlobals - Whether the replicas run on this thread, where they use the global timers.
+ * @throws InvalidOptions if fake timers prevent that.
+ */
+export async function realClock(needsGlobals: boolean): Promise<Clock> {
+  // The timers may have been fake only while this module was loaded.
+  const isStopped = !(await runs(captured));
+  if (isStopped) captured = captureClock();
+  if (!(isStopped || needsGlobals) || (await runs(nodeClock()))) return captured;
+  throw new InvalidOptions([
+    'fake timers have stopped the clock that the service needs. Enable them only after `kontiki/service` has been ' +
+      "imported, and do not combine them with `thread: 'main'`. To test in simulated time, use `serviceUnderFaults`",
+  ]);
+}
+
+/**
+ * Tests whether the clock runs. The limit is the timeout of an unconnected socket, which no library of fake timers
  * replaces. Each round takes a turn of the event loop, so a busy thread is not mistaken for a stopped clock.
  */
-export async function assertTimersRun(clock: Clock): Promise<void> {
+async function runs(clock: Clock): Promise<boolean> {
   const timer = new Timer(clock);
   const limit = new Socket();
   // The timeout of a socket does not keep the process alive, but a port with a listener does.
@@ -41,9 +49,5 @@ export async function assertTimersRun(clock: Clock): Promise<void> {
   timer.stop();
   limit.destroy();
   port.close();
-  if (isRunning) return;
-  throw new InvalidOptions([
-    'fake timers have stopped the clock that the service needs. Enable them only after `kontiki/service` has been ' +
-      "imported, and do not combine them with `thread: 'main'`. To test in simulated time, use `serviceUnderFaults`",
-  ]);
+  return isRunning;
 }

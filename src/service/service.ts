@@ -13,7 +13,6 @@ import type { RequestOptions } from '../common/requests/request.ts';
 import { Coordinator } from '../coordination/coordinator.ts';
 import type { RaftHostEvents, RaftNodeEvents } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
-import { nodeClock } from '../platform/node-clock.ts';
 import { dialChild } from '../platform/node-direct.ts';
 import { processName } from '../platform/node-machine.ts';
 import { nodeRandom } from '../platform/node-random.ts';
@@ -32,7 +31,7 @@ import { HealthMonitor, type Observed } from './monitoring/health-monitor.ts';
 import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import type { MachineTypes, MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
 import type { ServicePlatform } from './platform.ts';
-import { assertTimersRun, realClock } from './real-time.ts';
+import { realClock } from './real-time.ts';
 import { type AnyClient, RemoteMembers } from './remote-members.ts';
 import { type MemberSettings, memberSettings } from './settings.ts';
 import { createTemporaryDirectory } from './temporary-directory.ts';
@@ -128,19 +127,22 @@ export class Service<Value = unknown, Module = unknown>
   #closing: Promise<void> | null = null;
 
   static {
-    startOn = (platform, options) => Service.#start(platform, options);
+    startOn = async (platform, options) =>
+      Service.#start(platform, memberSettings(options, platform.variables), options);
   }
 
   /** The same as the function `start`. */
   static async start<Value, Module = unknown>(options: ServiceOptions): Promise<Service<Value, Module>> {
-    const platform = nodePlatform();
-    await assertTimersRun(realClock);
-    if (options?.thread === 'main') await assertTimersRun(nodeClock());
-    return Service.#start(platform, options);
+    // This precedes the first wait, because the caller may then change the options or variables for another member.
+    const settings = memberSettings(options, process.env);
+    return Service.#start(nodePlatform(await realClock(options.thread === 'main')), settings, options);
   }
 
-  static async #start<Value>(platform: ServicePlatform, options: ServiceOptions): Promise<Service<Value>> {
-    const settings = memberSettings(options, platform.variables);
+  static async #start<Value>(
+    platform: ServicePlatform,
+    settings: MemberSettings,
+    options: ServiceOptions,
+  ): Promise<Service<Value>> {
     const module = settings.role === 'client' ? await loadModule(settings, options) : {};
     options.signal?.throwIfAborted();
     const service = new Service<Value>(settings, options, platform, module);
@@ -336,13 +338,13 @@ export class Service<Value = unknown, Module = unknown>
     if (settings.sql !== null)
       this.#sql = new SqlClient(this.#connect('sql'), { platform: this.#platform, ...options.sql?.client });
     if (this.#sql !== null) this.#calls.countSql(this.#sql);
-    if (options.temporary) this.#deleteDirectory = createTemporaryDirectory(settings.directory);
+    if (settings.isTemporary) this.#deleteDirectory = createTemporaryDirectory(settings.directory);
     this.#opened = await this.#member.open(settings, options);
     const { address, groups, hasCodecs } = this.#opened;
     const { codecs } = hasCodecs ? await loadModule(settings, options) : { codecs: {} };
     if (this.#closing !== null) throw new Closed();
     if (groups.includes('machine') && !this.#clients.has('machine')) this.#connect('machine', codecs);
-    if (settings.members === null && options.allowStandalone !== true && !options.temporary) {
+    if (settings.members === null && options.allowStandalone !== true && !settings.isTemporary) {
       this.#logger.warn(
         `Kontiki runs as one standalone member, ${this.id}=${address}, with its data in ${settings.directory}. ` +
           'Its locks exclude no other instance. Set KONTIKI_ENDPOINTS to form a cluster',
@@ -444,8 +446,8 @@ export class Service<Value = unknown, Module = unknown>
   }
 }
 
-const nodePlatform = (): ServicePlatform => ({
-  clock: realClock,
+const nodePlatform = (clock: Clock): ServicePlatform => ({
+  clock,
   random: nodeRandom(),
   variables: { ...process.env },
   processName: processName(),

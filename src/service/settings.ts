@@ -22,6 +22,8 @@ export interface MemberSettings {
   /** Null if a standalone member may use any free port. */
   readonly listen: string | null;
   readonly directory: string;
+  /** Whether the service has chosen the directory, and deletes it. */
+  readonly isTemporary?: boolean | undefined;
   readonly zone: string | undefined;
   readonly certs: Readonly<Record<'ca' | 'cert' | 'key', string>> | null;
   readonly insecure: boolean;
@@ -97,6 +99,7 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
   const settings: MemberSettings = {
     ...place,
     role,
+    isTemporary: options.temporary,
     members,
     zone: zone?.value,
     certs: certsOf(sources, role === 'client' ? 'client' : place.id),

@@ -49,3 +49,33 @@ it('fake timers from before the import are refused', async () => {
     await start({ temporary: true }).catch(({ message }) => console.log(message));`;
   expect(await run(program)).toContain('fake timers have stopped the clock');
 });
+
+it('fake timers that were enabled only during the import do no harm', async () => {
+  const program = `import { mock } from 'node:test';
+    mock.timers.enable();
+    const { start } = await import('kontiki/service');
+    mock.timers.reset();
+    const cluster = await start({ temporary: true });
+    console.log(await cluster.locks.request('one', () => 'granted'));
+    await cluster.close();`;
+  expect(await run(program)).toContain('granted');
+});
+
+it('jobs follow a fake date if the timers are real', async () => {
+  vi.useFakeTimers({ toFake: ['Date'], now: new Date('2001-06-01') });
+  onTestFinished(() => void vi.useRealTimers());
+  const { jobs } = await started({ temporary: true });
+  jobs.schedule('report', '@yearly', () => {});
+  expect((await jobs.run('report')).scheduledFor.getUTCFullYear()).toBe(2001);
+});
+
+it('changing the options after the call neither moves a member nor deletes its directory', async () => {
+  const folder = temporaryFolder();
+  const program = `import { start } from 'kontiki/service';
+    const options = { directory: process.env.FOLDER + '/kept' };
+    const starting = start(options);
+    Object.assign(options, { directory: undefined, temporary: true });
+    await (await starting).close();`;
+  await run(program, { FOLDER: folder });
+  expect(readdirSync(folder)).toEqual(['kept']);
+});
