@@ -36,7 +36,7 @@ export interface CoordinatorOptions {
   readonly owner?: string | undefined;
   /**
    * Receives what goes wrong in the background: the problems of jobs without an `onError`, lost leases and failing
-   * mirrors. Default: the problems of jobs are process warnings, and the others are not logged.
+   * mirrors. The problems of jobs are also process warnings. Default: no logger.
    */
   readonly logger?: PlainLogger | undefined;
   /** Replaces the clock, for example in a simulation. A coordinator needs no randomness, and ignores other members. */

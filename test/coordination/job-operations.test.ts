@@ -98,6 +98,29 @@ describe('a manual run', () => {
     expect(new Set(fleet.times).size).toBe(1);
   });
 
+  it('does not let an occurrence that waits for it start later than `lateMaxMs`', async () => {
+    const { fleet, jobs, settle } = await fleetWith({ schedule: 3000, options: { lateMaxMs: 1000 } });
+    const { clock } = fleet.cluster.clientPlatform('work');
+    fleet.handler = () => new Promise<void>((done) => clock.setTimer(2000, done));
+    fleet.start('a');
+    await fleet.until(2800);
+    await settle(jobs.run('report'));
+    await fleet.until(6200);
+    expect([fleet.times.slice(1), fleet.reported]).toEqual([[6000], [['missed', 3000, 3000, 1]]]);
+  });
+
+  it('does not take its time from one wrong clock', async () => {
+    const { fleet, jobs, settle } = await fleetWith({ schedule: '@yearly' });
+    const right = [fleet.start('a'), fleet.start('b')];
+    await fleet.until(1000);
+    fleet.start('wrong', YEAR_MS / 2);
+    await fleet.until(1500);
+    for (const user of right) user.afterRead = never() as Promise<void>;
+    const { scheduledFor } = await settle(jobs.run('report'));
+    expect(fleet.runs).toMatchObject([{ by: 'wrong' }]);
+    expect(fleet.timeOf(scheduledFor)).toBeLessThan(fleet.now + 180 * TTL_MS);
+  });
+
   it('is refused without an instance, and its caller can stop waiting', async () => {
     const { fleet, jobs, kv, settle } = await fleetWith({ schedule: '@daily', handler: never });
     await expect(settle(jobs.run('report'))).rejects.toThrow('no running instance');
@@ -133,6 +156,28 @@ it.each([
   });
   await fleet.until(6150);
   expect(fleet.times).toEqual([3000, 3000, 6000]);
+});
+
+it('the handler of a stopped job keeps the lock until its timeout', async () => {
+  const { fleet } = await fleetWith({ handler: never, options: { timeoutMs: 3000 } });
+  const { job } = fleet.start('a');
+  await fleet.until(1200);
+  fleet.start('b');
+  void job.stop();
+  await fleet.until(4000);
+  expect(fleet.runs).toMatchObject([{ by: 'a' }]);
+  await fleet.until(5000);
+  expect(fleet.runs).toMatchObject([{ by: 'a' }, { by: 'b' }]);
+});
+
+it('a run is not repeated because the store has no room for its outcome', async () => {
+  const { fleet, kv, settle, status } = await fleetWith({ schedule: 3000 });
+  await settle(kv.put('large', 'x'.repeat(5000)));
+  fleet.handler = () => coordinator.configure({ storeBytesMax: 4096 });
+  const { coordinator } = fleet.start('a');
+  await fleet.until(5500);
+  expect([fleet.times, fleet.reported]).toEqual([[3000], []]);
+  expect(await status()).toMatchObject({ current: null, last: null });
 });
 
 describe('a job whose next occurrence is far away', () => {

@@ -1,6 +1,7 @@
-import { expect, expectTypeOf, it } from 'vitest';
+import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { CallCounter } from '../../src/service/monitoring/call-counter.ts';
 import { HealthMonitor } from '../../src/service/monitoring/health-monitor.ts';
+import { logProcessWarnings } from '../../src/service/monitoring/process-warnings.ts';
 import { Cluster } from '../coordination/cluster.ts';
 
 function recordingLogger() {
@@ -67,6 +68,9 @@ it("the logger gets a job's repeated error once, its recovery, and a lost lease"
   const { lines, logger } = recordingLogger();
   const { jobs, leases } = cluster.user('a', { logger }).coordinator;
   const error = new Error('no paper');
+  const emitWarning = vi.spyOn(process, 'emitWarning');
+  onTestFinished(() => emitWarning.mockRestore());
+  onTestFinished(logProcessWarnings(logger));
   let runs = 0;
   jobs.schedule('report', 200, () => ++runs <= 3 && Promise.reject(error), { retriesMax: 0 });
   await cluster.settle(leases.grant({ ttlMs: 300, keepAlive: false }));
@@ -79,4 +83,8 @@ it("the logger gets a job's repeated error once, its recovery, and a lost lease"
     { text: 'job "report" has succeeded again' },
     { err: { reason: 'not-found' } },
   ]);
+  // Programs of release 0.3.0 may listen for these warnings.
+  expect(emitWarning.mock.calls.map(([, options]) => options)).toMatchObject(
+    Array(3).fill({ code: 'KONTIKI_JOB_PROBLEM' }),
+  );
 });

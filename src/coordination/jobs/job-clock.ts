@@ -37,6 +37,8 @@ export interface ClockContext {
 export interface Verdict {
   /** The job's time. It is before the record's `through` only if the clocks agree that the record is wrong. */
   readonly now: number;
+  /** The latest date that the majority's clocks can show, given how old a reading may be. */
+  readonly latest: number;
   readonly isConfirmed: boolean;
   /** False if no voter declares the record's schedule. `now` is then the time at which the new one starts. */
   readonly isDeclared: boolean;
@@ -91,6 +93,11 @@ export class JobClock {
   /** The longest time until `decide` must be called again. A resting instance must notice in time that it is needed. */
   get checkIntervalMs(): number {
     return this.#neededSince === null ? this.#ttlMs / 2 : READING_TTLS * this.#ttlMs;
+  }
+
+  /** This instance's date, as far as earlier votes and the time since then support it. */
+  get supportedWall(): number {
+    return Math.min(this.#clock.wall(), this.#clock.now() + this.#reachedOffset);
   }
 
   /** Call it after using a lock, whose short lease a resting job will not need again soon. */
@@ -177,6 +184,7 @@ export class JobClock {
     const voters = isOutvoted ? readings.filter((reading) => !isBehind(reading)) : readings;
     const middle = voters.length >> 1;
     const { wall: time } = voters[middle] as Reading;
+    const latest = time + READING_TTLS * RESTING_TTLS * ttlMs;
     const goesBack =
       voters.slice(middle).every(isBehind) && (second !== undefined || time < through - CORRECTION_MS);
 
@@ -190,7 +198,8 @@ export class JobClock {
     const isEstablished =
       second === undefined ? isLongAlone : established.length >= Math.min(2, voters.length);
     const mayLeap = isEstablished || (isLeap && this.#isRoutine(time, readings, progress));
-    if (wasConfirmed && isLeap && !mayLeap) return { now: through, isConfirmed: true, isDeclared: true };
+    if (wasConfirmed && isLeap && !mayLeap)
+      return { now: through, latest, isConfirmed: true, isDeclared: true };
     this.#reachedOffset = Math.max(this.#reachedOffset, time - at);
 
     // A new schedule must neither run its occurrences from before the change, nor lose those during the wait above.
@@ -198,7 +207,7 @@ export class JobClock {
     // A reading that is newer than this instance's own cannot be left over from its predecessor.
     const hasCompany = own !== undefined && readings.some(({ token }) => token > own.token);
     const isSeconded = hasCompany && (second as Reading).wall >= now - ttlMs;
-    return { now, isConfirmed: isSeconded || (wasConfirmed && !isLongAlone), isDeclared };
+    return { now, latest, isConfirmed: isSeconded || (wasConfirmed && !isLongAlone), isDeclared };
   }
 
   /**

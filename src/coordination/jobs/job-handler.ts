@@ -1,6 +1,7 @@
 import type { Clock } from '../../platform/clock.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { Timer } from '../../platform/timer.ts';
+import { LeaseLost } from '../errors.ts';
 import type { Lock } from '../lock-runner.ts';
 import type { Fence } from '../transactions.ts';
 import type { Claim, Ending } from './job-record.ts';
@@ -29,6 +30,8 @@ interface Limits {
   readonly timeoutMs: number | undefined;
   /** How long a handler that has timed out may take to return, before the job goes on without it. */
   readonly graceMs: number;
+  /** Aborts when the coordinator is closed. */
+  readonly closed: AbortSignal;
 }
 
 interface HandlerResult {
@@ -41,11 +44,12 @@ export async function callHandler(
   handler: JobHandler,
   { scheduledFor, attempts: attempt, token }: Claim,
   lock: Lock,
-  { clock, timeoutMs, graceMs }: Limits,
+  { clock, timeoutMs, graceMs, closed }: Limits,
 ): Promise<HandlerResult> {
   const [ended, timer] = [new AbortController(), new Timer(clock)];
   let hasSignal = false;
   let timeout: DOMException | null = null;
+  let stopListening = (): void => {};
   onAbort(lock.signal, (reason) => ended.abort(reason));
   const givenUp = new Promise<void>((resolve) => {
     if (timeoutMs === undefined) return;
@@ -57,8 +61,13 @@ export async function callHandler(
       timer.start(graceMs, resolve);
       ended.abort(timeout);
     });
-    // After an interruption, a handler that hangs must neither hold up this instance nor keep its process alive.
-    onAbort(lock.signal, () => timer.isRunning && timer.start(graceMs, resolve));
+    // Without its lease, a handler that hangs must neither hold up this instance nor keep its process alive. A job that
+    // was only stopped still holds the lock, and releasing that early would let another run overlap this one.
+    const giveUpSoon = (): void => {
+      if (timer.isRunning) timer.start(graceMs, resolve);
+    };
+    onAbort(lock.signal, (reason) => reason instanceof LeaseLost && giveUpSoon());
+    stopListening = onAbort(closed, giveUpSoon);
   });
   const run: JobRun = {
     scheduledFor: new Date(scheduledFor),
@@ -81,6 +90,7 @@ export async function callHandler(
   };
   const returned = await Promise.race([call(), givenUp]);
   timer.stop();
+  stopListening();
   if (timeout !== null) return { result: 'timed-out', cause: timeout };
   return returned ?? { result: 'interrupted' };
 }

@@ -1,6 +1,6 @@
 import { KontikiError } from '../../common/errors.ts';
 
-/** Reports that a job did not run as scheduled. It is passed to `onError`, or else logged or emitted as a process warning. */
+/** Reports that a job did not run as scheduled. It is passed to `onError`, or else logged and emitted as a process warning. */
 export class JobProblem extends KontikiError {
   readonly code = 'KONTIKI_JOB_PROBLEM';
   readonly outcomeKnown = true;

@@ -101,6 +101,7 @@ export function* sortOut(
   schedule: Schedule,
   now: number,
   { catchUpMax, lateMaxMs, overlap }: SkipPolicy,
+  manualEndedAt = 0,
 ): Steps<{ readonly waiting: number[]; readonly skips: Skip[] }> {
   const skips: Skip[] = [];
   /** Skips the scheduled occurrences after `after`, up to `until`, and the `earlier` ones before them. */
@@ -118,7 +119,7 @@ export function* sortOut(
   const start = overlap === 'skip' ? Math.max(through, Math.min(busyUntil, now)) : through;
   yield* skip('overlapped', [], through, start);
   // `now` comes from readings, which can be older than the end of the latest run.
-  const isLate = (at: number): boolean => Math.max(now, busyUntil) - at > lateMaxMs;
+  const isLate = (at: number): boolean => Math.max(now, busyUntil, manualEndedAt) - at > lateMaxMs;
   const due: number[] = [];
   let oldest = now + 1;
   while (due.length < catchUpMax) {

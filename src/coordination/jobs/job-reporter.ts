@@ -14,7 +14,7 @@ interface ProblemCounts {
   skips: number;
 }
 
-/** Counts the problems of one job, and passes them to its `onError`, or else to the logger or the process's warnings. */
+/** Counts the problems of one job, and passes them to its `onError`, or else to the logger and the process's warnings. */
 export class JobReporter {
   readonly #job: ReportedJob;
   readonly #logger: PlainLogger | undefined;
@@ -92,8 +92,9 @@ export class JobReporter {
 
   #warn({ job, reason, code }: JobProblem, message: string, err: unknown): void {
     const level = reason === 'abandoned' ? 'error' : 'warn';
-    if (this.#logger === undefined) process.emitWarning(message, { type: 'KontikiWarning', code });
-    else this.#log.write(`${reason} ${messageOf(err)}`, level, () => [{ job, reason, err }, message]);
+    // A service always has a logger, and programs of release 0.3.0 may listen for the warning.
+    process.emitWarning(message, { type: 'KontikiWarning', code });
+    this.#log.write(`${reason} ${messageOf(err)}`, level, () => [{ job, reason, err }, message]);
   }
 }
 

@@ -110,7 +110,7 @@ export class JobRequests {
     throw new JobProblem(
       name,
       'record-lost',
-      'has no outcome of the manual run: its keys were deleted or overwritten',
+      'has no outcome of the manual run: its keys were deleted or overwritten, or the store was full',
     );
   }
 

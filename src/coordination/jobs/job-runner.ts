@@ -4,7 +4,7 @@ import { onAbort } from '../../platform/on-abort.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { sleep } from '../../platform/timer.ts';
 import { type Connection, isTransient, type Pin, unpinned, wasForeign } from '../connection.ts';
-import { LeaseLost } from '../errors.ts';
+import { CoordinationRefused, LeaseLost } from '../errors.ts';
 import { successor } from '../key-order.ts';
 import type { Lock } from '../lock-runner.ts';
 import { runSteps } from '../machine/work.ts';
@@ -189,7 +189,7 @@ export class JobRunner {
     const verdict = await this.#persist(() => this.#time.decide(stored, this.#stopped.signal));
     if (lock.signal.aborted || verdict === null || !hasWork(stored, verdict)) return;
     const caughtUp = this.#abandonIfInterrupted(await this.#catchUp(stored, verdict));
-    const record = this.#withNextRun(caughtUp, stored);
+    const record = this.#withNextRun(caughtUp, stored, verdict);
     const next = record.current ?? record.manual;
     const claim = next && { ...next, token: lock.token, attempts: next.attempts + 1 };
     const claimed =
@@ -199,7 +199,7 @@ export class JobRunner {
       await this.#attempt(claim, claimed, { ...stored, revision, request: 0 }, lock);
   }
 
-  #withNextRun(record: JobRecord, { request, schedule }: Stored): JobRecord {
+  #withNextRun(record: JobRecord, { request, schedule }: Stored, { latest }: Verdict): JobRecord {
     if (record.current !== null || record.manual !== undefined) return record;
     const unstarted = { token: 0, attempts: 0, failures: 0 };
     const [scheduledFor, ...waiting] = record.waiting;
@@ -207,7 +207,7 @@ export class JobRunner {
     if (scheduledFor !== undefined && (request === 0 || lastAttemptOf(record)?.request !== undefined))
       return { ...record, current: { scheduledFor, ...unstarted }, waiting };
     if (request === 0) return record;
-    const time = manualTimeOf(record, schedule, this.#context.connection.clock.wall());
+    const time = manualTimeOf(record, schedule, Math.min(this.#context.connection.clock.wall(), latest));
     return { ...record, manual: { scheduledFor: time, ...unstarted, request } };
   }
 
@@ -239,8 +239,13 @@ export class JobRunner {
         manual: record?.manual,
       };
     }
+    // The end of a manual run is a date of one clock, which must not make an occurrence late by being wrong.
+    const manualEndedAt = Math.min(record.lastManual?.endedAt ?? 0, this.#time.supportedWall);
     // A skip is reported before it is recorded, so a crash in between repeats the report instead of losing it.
-    const { waiting, skips } = await runSteps(clock, sortOut(record, stored.schedule, now, this.#job));
+    const { waiting, skips } = await runSteps(
+      clock,
+      sortOut(record, stored.schedule, now, this.#job, manualEndedAt),
+    );
     for (const skip of skips) this.#reporter.skipped(skip);
     // A new schedule starts now, so its earlier occurrences do not count as missed.
     return { ...record, schedule: isDeclared ? record.schedule : own, through: now, isConfirmed, waiting };
@@ -267,7 +272,7 @@ export class JobRunner {
   }
 
   async #attempt(claim: Claim, record: JobRecord, stored: Stored, lock: Lock): Promise<void> {
-    const { connection, ttlMs } = this.#context;
+    const { connection, ttlMs, closed } = this.#context;
     const { clock } = connection;
     const { handler, retriesMax, retryDelayMs, timeoutMs } = this.#job;
     if (lock.signal.aborted) return;
@@ -281,7 +286,8 @@ export class JobRunner {
     };
     this.counts.runs += 1;
     this.#runningSince = clock.now();
-    const { result, cause } = await callHandler(handler, claim, lock, { clock, timeoutMs, graceMs: ttlMs });
+    const limits = { clock, timeoutMs, graceMs: ttlMs, closed };
+    const { result, cause } = await callHandler(handler, claim, lock, limits);
     const ending = this.#ending(result, cause);
     this.#runningSince = null;
     clock.clearTimer(slow);
@@ -290,8 +296,7 @@ export class JobRunner {
     const isRetried = result !== 'succeeded' && claim.failures < retriesMax;
     if (result === 'succeeded') this.#reporter.succeeded(lastAttemptOf(record)?.consecutiveFailures ?? 0);
     else this.#reporter.failed(claim, cause, isRetried);
-    // The outcome needs no lock: if the record is unchanged, no other instance has claimed the occurrence since.
-    if ((await this.#write(afterAttempt(record, claim, ending, isRetried), stored, null)) === null)
+    if ((await this.#writeOutcome(afterAttempt(record, claim, ending, isRetried), stored)) === null)
       return reportLoss();
     if (isRetried)
       await sleep(
@@ -299,6 +304,17 @@ export class JobRunner {
         backoffMs({ fromMs: retryDelayMs, toMs: 64 * retryDelayMs }, claim.failures),
         lock.signal,
       );
+  }
+
+  /** The outcome needs no lock: if the record is unchanged, no other instance has claimed the occurrence since. */
+  async #writeOutcome(record: JobRecord, stored: Stored): Promise<number | null> {
+    try {
+      return await this.#write(record, stored, null);
+    } catch (error) {
+      if (!(error instanceof CoordinationRefused && error.reason === 'store-full')) throw error;
+      // A full store accepts a record that shrinks. Losing the details is better than repeating the run.
+      return this.#write({ ...record, last: undefined, lastManual: stored.record?.lastManual }, stored, null);
+    }
   }
 
   async #read(): Promise<Stored> {

@@ -33,7 +33,7 @@ export interface JobOptions {
   readonly retriesMax?: number | undefined;
   /** The delay before the first retry. It doubles with each further one, up to 64 times. Default: 1,000. */
   readonly retryDelayMs?: number | undefined;
-  /** Receives failures and skips on the instance that notices them. Default: the coordinator's `logger` does. */
+  /** Receives failures and skips on the instance that notices them. Default: a process warning, and the `logger`. */
   readonly onError?: ((problem: JobProblem) => unknown) | undefined;
 }
 

@@ -3,6 +3,8 @@ import { codeOf } from '../../platform/thrown-value.ts';
 
 /** One listener serves all services of a thread, because Node warns of more than ten. */
 const loggers: PlainLogger[] = [];
+/** The codes of the warnings whose source has called its logger itself. */
+const ALREADY_LOGGED = new Set<string | null>([LOGGER_FAILED, 'KONTIKI_JOB_PROBLEM']);
 
 /**
  * Copies Kontiki's process warnings on this thread to a logger, until the returned function is called. They come from
@@ -17,6 +19,6 @@ export function logProcessWarnings(logger: PlainLogger): () => void {
 }
 
 function onWarning(warning: Error): void {
-  if (warning.name !== 'KontikiWarning' || codeOf(warning) === LOGGER_FAILED) return;
+  if (warning.name !== 'KontikiWarning' || ALREADY_LOGGED.has(codeOf(warning))) return;
   for (const logger of new Set(loggers)) log(logger, 'warn', { err: warning }, warning.message);
 }
