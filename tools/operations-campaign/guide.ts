@@ -6,10 +6,15 @@ const PAGES = ['operating-nodes.md', 'tls.md'];
 
 /** The text of the guide's pages for operators. It records which shell commands were taken, so that none goes untested. */
 export class Guide {
-  readonly #text = PAGES.map((page) => readFileSync(join(packageFolder, 'docs', 'guide', page), 'utf8'))
-    .join('')
-    .replaceAll('\r', '');
+  readonly #text: string;
   readonly #taken = new Set<string>();
+
+  constructor(pages: readonly string[] = PAGES) {
+    this.#text = pages
+      .map((page) => readFileSync(join(packageFolder, 'docs', 'guide', page), 'utf8'))
+      .join('')
+      .replaceAll('\r', '');
+  }
 
   /** Returns the first code block in `language` that contains `words`. */
   block(words: string, language = 'sh'): string {
