@@ -6,7 +6,7 @@ import type { Logger } from 'pino';
 import { ADMIN_CHANNEL } from '../common/admin/protocol.ts';
 import { coordination } from '../coordination/index.ts';
 import type { AnyGroupOptions } from '../host/host-options.ts';
-import { type EventMessage, InvalidOptions, RaftHost } from '../index.ts';
+import { type EventMessage, InvalidOptions, RaftHost, Removed } from '../index.ts';
 import { stoppedReplicasOf } from '../metrics/stopped-replicas.ts';
 import { channels } from '../node/base/channels.ts';
 import { messageOf } from '../platform/thrown-value.ts';
@@ -26,6 +26,9 @@ import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import { type MemberModule, type ServiceGroup, suppliedOptions } from './options.ts';
 import type { MemberPlatform, Port } from './platform.ts';
 import type { MemberSettings } from './settings.ts';
+
+const WAS_REMOVED =
+  'an operator has removed this member. Stop it. To add it again, first restart it with an empty directory';
 
 /** Runs the replicas of a service on this thread. */
 export function serveMember(port: MessagePort, settings: MemberSettings, module: MemberModule): void {
@@ -228,7 +231,8 @@ export class Member {
     const status = this.#host?.nodes.get(group)?.status();
     // A command that stops one replica stops them all, so a failed probe would take every instance out of service.
     if (this.#isolated.has(group)) return null;
-    if (status === undefined) return 'this member has no replica of it';
+    if (status === undefined)
+      return this.#errors.get(group) instanceof Removed ? WAS_REMOVED : 'this member has no replica of it';
     const admit = (...ids: string[]): string => `\`kontiki member add ${ids.join(' ')} --service\``;
     if (this.#isAlone(group)) {
       const others = (this.#settings.members ?? []).map(({ id }) => id).filter((id) => id !== status.id);

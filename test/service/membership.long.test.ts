@@ -59,4 +59,5 @@ it('members that ran standalone grant nothing until they are one cluster, which 
   expect(await kontiki('member', 'remove', 'b')).toMatchObject({ code: 0 });
   await expect.poll(reasonOf(a), PATIENTLY).toBe('ok');
   expect(await a.machine().propose(5)).toBe(5);
+  await expect.poll(reasonOf(b), PATIENTLY).toContain('an operator has removed this member');
 });

@@ -119,6 +119,9 @@ function diagnoseGroup(view: GroupView, nowMs: number, hasOthers: boolean): Diag
   const advised = (one: Finding): Finding => {
     const advice = one.advice.includes('`kontiki hosts') ? IN_PLACE_OF_HOSTS.get(one.kind) : undefined;
     if (advice !== undefined) return { ...one, advice };
+    // A member learns of its removal by asking to join, and then stops its replicas. The leader cannot tell the two apart.
+    if (one.kind === 'newcomer')
+      return { ...one, advice: `${one.advice} If you have just removed it, stop it instead.` };
     return hasOthers && !OF_MEMBERS.includes(one.kind) ? inGroup(one, view.group) : one;
   };
   return {

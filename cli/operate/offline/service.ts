@@ -50,10 +50,12 @@ export function formatNewService(
   const rows = members.map(({ id, address }) => ['', id, `at ${address}`, join(out, id)]);
   const lines = [
     ...groups.map(({ group, clusterId }) => `Created cluster ${clusterId} for group ${group}.`),
-    ...(tokenFloor === undefined ? [] : [`Fencing tokens continue above ${tokenFloor}.`]),
+    tokenFloor === undefined
+      ? 'This is a new service: it has no keys or job records, and its fencing tokens begin at 1.'
+      : `Fencing tokens continue above ${tokenFloor}.`,
     ...table(rows),
     'Stop every former member first. Then make each directory the KONTIKI_DIRECTORY of its member, owned by the user that',
-    'runs the service, and start the members with',
+    'runs the service. Move any former data away, instead of copying over it. Start the members with',
     `  KONTIKI_ENDPOINTS=${members.map(({ id, address }) => `${id}=${address}`).join(',')}`,
     ...(backend === 'files' && shards === 1
       ? []

@@ -132,7 +132,7 @@ it('a service starts on an imported database', async () => {
   const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a')];
   const kontiki = commandsFor(endpoints);
   await kontiki.ok('sql-export', join(folder, 'notes.db'), '--backup', GOLDEN, '--driver', driver);
-  await kontiki.ok(
+  const printed = await kontiki.ok(
     'sql-import',
     join(folder, 'notes.db'),
     '--service',
@@ -141,6 +141,7 @@ it('a service starts on an imported database', async () => {
     '--driver',
     driver,
   );
+  expect(printed).toMatch(/fencing tokens begin at 1.*Move any former data away/s);
   const service = await started({ sql, endpoints, id: 'a', directory: join(folder, 'data/a') });
   expect((await service.sql.execute('SELECT text FROM notes')).rows).toEqual([{ text: 'milk' }]);
   await service.kv.put('key', 1);
