@@ -153,7 +153,7 @@ async function startLibsql(directory: string): Promise<Peer> {
 }
 
 function emptyStartMs(cluster: ServiceCluster): Promise<number> {
-  return cluster.start('alone', {}).finally(() => cluster.close());
+  return cluster.start('alone', { allowStandalone: true }).finally(() => cluster.close());
 }
 
 async function readyMs(cluster: ServiceCluster): Promise<number> {
