@@ -35,7 +35,9 @@ export const acceptDirect: Parent['acceptDirect'] = async (reply) => {
   };
   return new Promise((resolve) => {
     server.on('error', () => resolve(null));
-    server.listen({ path: pathOf(name), exclusive: true }, () => resolve([name, threadSecret, childSecret].join(' ')));
+    server.listen({ path: pathOf(name), exclusive: true }, () =>
+      resolve([name, threadSecret, childSecret].join(' ')),
+    );
   });
 };
 

@@ -1,7 +1,7 @@
-import { acceptDirect } from './node-direct.ts';
 import { Socket } from 'node:net';
 import { Worker } from 'node:worker_threads';
 import { encodeMessage, MessageReader } from './message-stream.ts';
+import { acceptDirect } from './node-direct.ts';
 import type { Parent } from './processes.ts';
 
 /**

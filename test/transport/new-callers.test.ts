@@ -4,7 +4,11 @@ import type { NewCallers } from '../../src/transport/new-callers.ts';
 
 async function opened(id: string, clusterId: string | null) {
   const transport = tcpTransport({ listen: '127.0.0.1:0' });
-  await transport.open({ identity: { id, incarnation: 'a'.repeat(16), boot: 1, clusterId }, receive() {}, observe() {} });
+  await transport.open({
+    identity: { id, incarnation: 'a'.repeat(16), boot: 1, clusterId },
+    receive() {},
+    observe() {},
+  });
   onTestFinished(() => transport.close());
   return transport as typeof transport & NewCallers;
 }

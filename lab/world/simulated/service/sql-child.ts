@@ -1,5 +1,12 @@
 import { encodeMessage, MessageReader } from '../../../../src/platform/message-stream.ts';
-import type { Child, ChildExit, ChildOwner, DialChild, DirectConnection, Parent } from '../../../../src/platform/processes.ts';
+import type {
+  Child,
+  ChildExit,
+  ChildOwner,
+  DialChild,
+  DirectConnection,
+  Parent,
+} from '../../../../src/platform/processes.ts';
 import type { SimulatedThread } from './thread.ts';
 
 /** A simulated child process. It pauses and dies with its parent, and can also die alone. */

@@ -1,4 +1,3 @@
-import { DirectReads, directAccess } from './direct-reads.ts';
 import { InvalidOptions } from '../../../common/errors.ts';
 import { assertOptions } from '../../../common/option-checks.ts';
 import type { ReadConsistency } from '../../../common/requests/read-options.ts';
@@ -27,6 +26,7 @@ import {
 } from '../statements.ts';
 import { migrationSteps } from './client-migrations.ts';
 import { ClusterLink, resultsOf, type SqlCluster } from './cluster-link.ts';
+import { DirectReads, directAccess } from './direct-reads.ts';
 import { locatedInBatch, locatedInScript } from './failed-statement.ts';
 import { ReadGroups } from './read-groups.ts';
 import { readOnly, type SqlTransaction, Transaction } from './transaction.ts';

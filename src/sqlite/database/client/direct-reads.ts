@@ -86,7 +86,9 @@ export class DirectReads {
     const isCurrent = (): boolean => generation === this.#generation;
     this.#dialsFrom = Number.POSITIVE_INFINITY;
     // The read that caused this call meets the same error, and reports it.
-    const address = await this.#link.read<string | null>(['direct'], { consistency: 'local' }).catch(() => null);
+    const address = await this.#link
+      .read<string | null>(['direct'], { consistency: 'local' })
+      .catch(() => null);
     if (!isCurrent()) return;
     if (address === null) return this.close();
     this.#connection = this.#access.dial(address, {
