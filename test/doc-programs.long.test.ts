@@ -24,7 +24,7 @@ function notRun(blocks: Block[]): Block[] {
   });
 }
 
-// readme.test.ts runs the README.
+// readme.long.test.ts runs the README.
 for (const { page, blocks } of pages.filter(({ page }) => page !== 'README.md')) {
   // Outside the guide, a page is run only if it shows the output of a program.
   if (!blocks.some((block) => isProgram(block) && (isGuide(page) || !isTest(block)))) continue;
