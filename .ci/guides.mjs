@@ -28,19 +28,15 @@ export async function tryStateMachines(docs, first) {
 }
 
 /**
- * Performs the main tasks in docs/guide/operations.md and docs/guide/backup-and-recovery.md without TLS,
- * on a cluster that already holds data.
+ * Performs the main tasks in docs/guide/operating-nodes.md without TLS, on a cluster that already holds data.
  * `npm run campaign operations` performs all of them, with TLS and under load.
  */
 export async function tryOperations(docs, project) {
-  const page = join(docs, 'guide', 'operations.md');
+  const page = join(docs, 'guide', 'operating-nodes.md');
   const [line] = codeBlocks(page, 'Add, replace and remove servers', 'text');
   const connect = 'export KONTIKI_CONFIG=kontiki.yaml\n';
   const [, add, remove] = codeBlocks(page, 'Add, replace and remove servers', 'sh');
-  const backupPage = join(docs, 'guide', 'backup-and-recovery.md');
-  const [backup] = codeBlocks(backupPage, '# Backup and recovery', 'sh');
-  const [restore] = codeBlocks(backupPage, 'Restore a backup', 'sh');
-  const [recover] = codeBlocks(backupPage, 'When the majority is lost', 'sh');
+  const [backup, , restore, recover] = codeBlocks(page, 'Back up and restore', 'sh');
   const members = join(project, 'members.mjs');
   const originalMembers = readFileSync(members, 'utf8');
   const apples = await withServers(project, initialIds, async (terminals) => {
