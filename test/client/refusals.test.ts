@@ -130,6 +130,7 @@ it("a host's client waits for a group to open, but not for one that refuses clie
   const clientOf = (group: string) => connect({ members, group, reconnect: { fromMs: 1, toMs: 10 } });
 
   await using early = clientOf('late');
+  await expect(early.read(null, { timeoutMs: 1000 })).rejects.toThrow('it has not opened that group yet');
   const proposed = early.propose(1);
   await until(() => transport.stats().refusedHandshakes >= 3);
   const late = await open('late', true);

@@ -194,10 +194,12 @@ export class TcpInbound {
     const { identity, servedGroups } = this.#context;
     const accept = servedGroups.get(group);
     if (accept !== undefined) return (channel) => accept(channel, () => this.#identifyClient());
+    const isTemporary = this.#context.mayServeLater(group);
+    const why = isTemporary ? 'it has not opened that group yet' : 'open its node with `serveClients: true`';
     return {
       reason: 'not-served',
-      isTemporary: this.#context.mayServeLater(group),
-      message: `${identity.id} does not accept clients for group ${group}: open its node with \`serveClients: true\``,
+      isTemporary,
+      message: `${identity.id} does not accept clients for group ${group}: ${why}`,
     };
   }
 

@@ -273,7 +273,8 @@ function diedRepeatedly(index: Index | undefined, { cause }: ChildExit): Error {
   if (index === undefined) return new Error(`it has died ${DEATHS_MAX} times in a row (${cause})`);
   return new StateMachineFailed(
     `the SQL writer has died ${DEATHS_MAX} times at entry ${index} (${cause}). This replica has stopped. Restart it with more ` +
-      `memory. If no member can apply the entry, leave it out with \`kontiki recover --omit ${index}\`.`,
+      `memory. If no member can apply the entry, leave it out with \`kontiki recover --omit ${index}\`, or for a ` +
+      `service with \`--omit sql:${index}\`.`,
     { reason: 'apply-failed' },
   );
 }
