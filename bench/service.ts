@@ -81,8 +81,8 @@ export async function benchService(
       await Promise.all(clusters.map((cluster) => cluster.startThree()));
       for (const load of LOADS) await compare(load, clusters, join(directory, load.operation), rounds);
       print(
-        'member afterwards, MiB',
-        clusters.map((cluster) => cluster.usage('status', 'VmRSS') / 1024),
+        'loaded member, MiB',
+        clusters.map((cluster) => cluster.residentKibMax / 1024),
       );
       print('idle member writes, B/s', await Promise.all(clusters.map(idleBytesPerSecond)));
     } finally {

@@ -12,6 +12,8 @@ import { USERS } from './users-table.ts';
 
 /** The instances of one build's service, each in a process of its own. */
 export class ServiceCluster {
+  /** The most memory that an instance had at the end of a measurement. V8 returns some while a build waits for its turn. */
+  residentKibMax = 0;
   readonly #build: string;
   readonly #directory: string;
   readonly #children: ChildProcess[] = [];
@@ -54,6 +56,7 @@ export class ServiceCluster {
     const results = await Promise.all(
       children.map((child) => callChild<ServiceRequest, Measured>(child, request)),
     );
+    this.residentKibMax = Math.max(this.residentKibMax, this.usage('status', 'VmRSS'));
     return results.reduce((sum, { perSecond }) => sum + perSecond, 0);
   }
 
