@@ -412,9 +412,10 @@ export class SnapshotFiles implements SnapshotStorage {
     return this.#step(`opening ${name}`, () => this.#disk.open(this.#path(name)).catch(nullWhenMissing));
   }
 
-  #remove(name: string): Promise<void> {
+  /** Deletes a file that is no longer needed, unless another program has already deleted it. */
+  async #remove(name: string): Promise<void> {
     this.#sums.delete(name);
-    return this.#step(`removing ${name}`, () => this.#disk.remove(this.#path(name)));
+    await this.#step(`removing ${name}`, () => this.#disk.remove(this.#path(name)).catch(nullWhenMissing));
   }
 
   /** Returns the names of the snapshot files in index order. */

@@ -49,6 +49,18 @@ async function written(): Promise<MemoryDisk> {
 }
 
 describe('a snapshot on disk', () => {
+  it('causes no failure if another program deletes it just as compaction does', async () => {
+    const disk = await written();
+    const snapshots = snapshotsOn(disk);
+    await snapshots.latest();
+    expect(namesOn(disk)).toHaveLength(2);
+    const remove = disk.remove.bind(disk);
+    disk.remove = (path) => remove(path).then(() => remove(path));
+    await snapshots.dropBelow(2);
+    expect(namesOn(disk)).toHaveLength(1);
+    expect(await latestOn(snapshots)).toBe(2);
+  });
+
   it('is skipped by `latest` if any byte of its metadata or content is flipped, but not if a byte of its unused padding is', async () => {
     const disk = await written();
     const length = disk.files.get(pathOf(disk, 2))?.length ?? 0;
