@@ -245,7 +245,7 @@ describe('with a buggy state machine, underFaults', () => {
             return super.apply(command);
           }
         })(),
-      /apply\(\) sets a timer, at .*apply.*unusual-machines\.test\.ts:\d+.* which changes `total` later/,
+      /apply\(\) sets a timer, at .*apply.*unusual-machines\.long\.test\.ts:\d+.* which changes `total` later/,
     ],
     [
       'reports a refused command that changed private state',
