@@ -25,7 +25,7 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
   ],
   'leader-loses-its-snapshot-file': [
     'src/node/runtime/effect-runner.js',
-    'this.#replaceIfLost(snapshot, error)',
+    'this.#replaceIfLost(snapshot, error, takenBefore)',
     'Promise.resolve()',
   ],
   'lost-leader-event': 'lost-leader-is-not-reported',

@@ -50,6 +50,8 @@ export class EffectRunner implements BootService {
   readonly #watch: StallWatch;
   /** The index of the committed position that the storage has. */
   #savedIndex: Index;
+  /** Counts the snapshots taken, since a replacement can have the same metadata as the snapshot it replaces. */
+  #takenCount = 0;
 
   constructor(
     boot: Boot,
@@ -91,6 +93,7 @@ export class EffectRunner implements BootService {
       snapshots,
       core,
       taken: (meta, keepFrom) => {
+        this.#takenCount += 1;
         this.#actions.observe({ kind: 'snapshot-stored', meta, origin: 'taken' });
         this.#consistency.onSnapshotTaken(meta);
         this.#actions.emit('snapshot-taken', meta);
@@ -120,11 +123,12 @@ export class EffectRunner implements BootService {
    * first read of its content does that. A damaged snapshot is replaced, and the log is not compacted for it.
    */
   async #verifyAndCompactTo(snapshot: SnapshotMeta): Promise<void> {
+    const takenBefore = this.#takenCount;
     try {
       await this.#boot.snapshots.read(snapshot, { offset: 0, length: 1 });
     } catch (error) {
       if (this.#actions.isOver() || error instanceof SnapshotMismatch) return;
-      if (error instanceof SnapshotDamaged) this.#onDamaged(snapshot, error);
+      if (error instanceof SnapshotDamaged) this.#onDamaged(snapshot, error, takenBefore);
       else this.#actions.storageFailed(error);
       return;
     }
@@ -246,28 +250,38 @@ export class EffectRunner implements BootService {
       feed(null);
       return;
     }
+    const takenBefore = this.#takenCount;
     this.#boot.snapshots.read(snapshot, { offset, length }).then(
       // A short read is not a valid chunk of this snapshot.
       (bytes) => feed(bytes.length === Math.min(length, snapshot.size - offset) ? bytes : null),
       (error: unknown) => {
         if (this.#actions.isOver()) return;
-        if (error instanceof SnapshotDamaged) this.#onDamaged(snapshot, error);
+        if (error instanceof SnapshotDamaged) this.#onDamaged(snapshot, error, takenBefore);
         // A storage that cannot even list its snapshots fails its next write.
-        else if (error instanceof SnapshotMismatch) this.#replaceIfLost(snapshot, error).catch(() => {});
+        else if (error instanceof SnapshotMismatch) {
+          this.#replaceIfLost(snapshot, error, takenBefore).catch(() => {});
+        }
         feed(null);
       },
     );
   }
 
   /** The storage no longer has `snapshot`. That is damage, unless another snapshot has taken its place. */
-  async #replaceIfLost(snapshot: SnapshotMeta, { message }: SnapshotMismatch): Promise<void> {
+  async #replaceIfLost(
+    snapshot: SnapshotMeta,
+    { message }: SnapshotMismatch,
+    takenBefore: number,
+  ): Promise<void> {
     const latest = await this.#boot.snapshots.latest();
     const isSuperseded = latest !== null && latest.index >= snapshot.index && !sameSnapshot(latest, snapshot);
     if (isSuperseded || this.#actions.isOver()) return;
-    this.#onDamaged(snapshot, new SnapshotDamaged(`the latest snapshot is lost: ${message}`));
+    this.#onDamaged(snapshot, new SnapshotDamaged(`the latest snapshot is lost: ${message}`), takenBefore);
   }
 
-  #onDamaged({ index, term }: SnapshotMeta, error: SnapshotDamaged): void {
+  /** @param takenBefore - The value of `#takenCount` when the failed read began. */
+  #onDamaged({ index, term }: SnapshotMeta, error: SnapshotDamaged, takenBefore: number): void {
+    // The snapshot was replaced during the read. If its replacement is damaged too, the next read finds that.
+    if (takenBefore !== this.#takenCount) return;
     const { snapshot } = this.#boot.core.state;
     // A newer snapshot exists and is sent from now on, so the damaged one needs no replacement.
     if (snapshot === null || snapshot.index > index) return;

@@ -234,6 +234,9 @@ function rottingBeforeRestore(id: string, faults: { isRotten: boolean }): Storag
 }
 
 describe('a leader whose snapshot is corrupted on disk while it runs', () => {
+  // A second leader would send its own intact snapshot, so a short stall must not cause an election.
+  const raft = { electionTimeoutMinMs: 1500, electionTimeoutMaxMs: 2500 };
+
   it.each([
     { what: 'of the last applied entry', more: 0, damage: rot },
     { what: 'of an earlier entry', more: 3, damage: rot },
@@ -241,8 +244,6 @@ describe('a leader whose snapshot is corrupted on disk while it runs', () => {
   ])('reports the damaged snapshot $what once, and sends a new one instead', async ({ more, damage }) => {
     await prepareDirectories(22, () => compacting);
     // The third replica stays down until the others have compacted past the end of its log.
-    // A second leader would send its own intact snapshot, so a short stall must not cause an election.
-    const raft = { electionTimeoutMinMs: 1500, electionTimeoutMaxMs: 2500 };
     const two = await Promise.all(
       ['n1', 'n2'].map((id) => open(id, { bootstrap: { members }, ...compacting, raft })),
     );
@@ -267,5 +268,38 @@ describe('a leader whose snapshot is corrupted on disk while it runs', () => {
     expect(transferred).toContain('completed');
     // The replica also restored its own snapshot when it was opened.
     expect(n3.machine.restored).toBe(2);
+  });
+
+  it('does not report the snapshot again for a failed read that ends after the replacement', async () => {
+    const failReads: (() => void)[] = [];
+    const withTwoFailingReads = (storage: Storage): Storage => ({
+      open: async (request) =>
+        wrapInstance(await storage.open(request), {
+          snapshots: (snapshots) => ({
+            read: (meta, range) =>
+              failReads.length === 2
+                ? snapshots.read(meta, range)
+                : new Promise((_, reject) => failReads.push(() => reject(new SnapshotDamaged('corrupt')))),
+          }),
+        }),
+    });
+    const { leader, followers } = await nodes.bootstrap([...ids, 'n4', 'n5'], () => ({
+      storage: withTwoFailingReads(memoryStorage()),
+      ...compacting,
+      raft,
+    }));
+    const damaged: unknown[] = [];
+    leader.on('snapshot-damaged', (event) => damaged.push(event));
+    const heal = nodes.isolate(leader, followers.slice(0, 2));
+    while (leader.status().lastIndex < 8) await leader.propose(1);
+    await until(() => leader.status().floorIndex === 8);
+    heal();
+    await until(() => failReads.length === 2);
+    const replaced = next(leader, 'snapshot-taken');
+    failReads[0]?.();
+    expect(await replaced).toMatchObject({ index: 8 });
+    failReads[1]?.();
+    await until(() => followers.every((node) => node.status().appliedIndex === 8));
+    expect(damaged).toHaveLength(1);
   });
 });
