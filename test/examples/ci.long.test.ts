@@ -11,11 +11,14 @@ import { temporaryFolder } from '../support/folders.ts';
 const documentsOf = (name: string) =>
   parseAllDocuments(readFileSync(join(packageFolder, 'examples/ci', name), 'utf8')).map((one) => one.toJS());
 
-/** Long enough to start a run, which then finishes. */
-const FUZZ_TIME = '100ms';
+const FUZZ_TIME = '2m';
+
+/** Runs this build, and ends a campaign after two runs. A short time could expire before the first one. */
+const THIS_BUILD = `case "$*" in *--time*) set -- "$@" --runs 2 ;; esac
+exec "${process.execPath}" "${packageFolder}/dist/cli/main.js" "$@"`;
 
 /** Returns a new project in which `kontiki` is this build, or else the given shell code. */
-function project(kontiki = `exec "${process.execPath}" "${packageFolder}/dist/cli/main.js" "$@"`): string {
+function project(kontiki = THIS_BUILD): string {
   const folder = temporaryFolder();
   mkdirSync(join(folder, 'node_modules/.bin'), { recursive: true });
   writeFileSync(join(folder, 'package.json'), '{}');
