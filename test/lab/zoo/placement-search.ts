@@ -12,15 +12,17 @@ export async function runPlacement(seed: number, { parseScenario, runScenario } 
     if (event.kind === 'replica' && event.observation.kind === 'opened' && event.replica > 'n3')
       copies.add(event.observation.identity.incarnation);
   };
-  return { ...(await runScenario(scenario, { seed, observe, tellsSteps: false })), copies: copies.size };
+  // As in the fuzzer, a generated fault that finds no target does not make the run undecided.
+  const options = { seed, observe, tellsSteps: false, onMissedFault: () => {} };
+  return { ...(await runScenario(scenario, options)), copies: copies.size };
 }
 
 /** Runs placement scenarios with a mutant, and returns the first violation within this many seeds. */
 export async function firstPlacementViolation(mutant: string, seeds: number): Promise<string | null> {
   const build = await mutatedBuild(mutant);
   for (let seed = 1; seed <= seeds; seed += 1) {
-    const { violation } = await runPlacement(seed, build);
-    if (violation !== null) return `seed ${seed}: ${violation.checker}: ${violation.message}`;
+    const { verdict, violation } = await runPlacement(seed, build);
+    if (verdict === 'violated') return `seed ${seed}: ${violation?.checker}: ${violation?.message}`;
   }
   return null;
 }
