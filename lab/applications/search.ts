@@ -10,6 +10,9 @@ import { lineOf } from './sandbox/call-site.ts';
 
 /** The time between the scheduling of a rare job and its occurrence, in which the instances agree on the job's record. */
 const JOB_LEAD_MS = 5000;
+/** A failure with at most this many faults is simple enough to report. */
+const FEW_FAULTS = 2;
+const OTHER_PLANS_MAX = 5;
 
 /** The runs of one seed. Those of the survey have the number 0, and the others count from 1. */
 export class Search {
@@ -77,8 +80,23 @@ export class Search {
     return new ApplicationRun(this.#options, plan, settings).execute();
   }
 
-  /** Returns the run with the fewest of these faults that fails in the same way. A plan is small, so all subsets are tried. */
+  /**
+   * Returns a run with few faults that fails in the same way. A fault can be needed only for the timing that it causes, so
+   * if many remain, the next few plans are tried too.
+   */
   async shrink(failed: RunContext): Promise<RunContext> {
+    let best = await this.#removeFaults(failed);
+    for (let step = 1; step <= OTHER_PLANS_MAX && best.faults.length > FEW_FAULTS; step += 1) {
+      const { context } = await this.execute(this.planOf(failed.plan.number + step));
+      if (signatureOf(context) !== signatureOf(failed)) continue;
+      const other = await this.#removeFaults(context);
+      if (other.faults.length < best.faults.length) best = other;
+    }
+    return best;
+  }
+
+  /** Returns the run with the fewest of these faults that fails in the same way. A plan is small, so all subsets are tried. */
+  async #removeFaults(failed: RunContext): Promise<RunContext> {
     const injected = failed.plan.faults.filter((fault) =>
       failed.faults.some(({ planned }) => planned === fault),
     );
