@@ -49,6 +49,9 @@ export class PlacedHosts implements Extension {
         return cluster.bootstrapIds.every(isReady) ? null : 'the initial members did not all get the log';
       },
       start: () => name === firstGroup && this.#operators.start(),
+      observe: (world) => {
+        if (world.kind === 'rolled-back') this.#checker.onRolledBack(world.replica, name);
+      },
       disruptedAtMs: this.#operators.steppedAtMs,
     };
   }

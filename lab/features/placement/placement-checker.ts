@@ -15,7 +15,7 @@ interface GroupRecord {
   readonly clusterId: ClusterId;
   /** The latest configuration that any replica has committed. */
   committed: Configuration;
-  readonly deleted: MemberId[];
+  deleted: MemberId[];
 }
 
 /**
@@ -82,6 +82,12 @@ export class PlacementChecker {
     if (copy === undefined) return;
     if (copy.wasNeeded) this.#report(`${host} deleted its copy of ${group} while it was a member`);
     else this.#groups.get(group)?.deleted.push(copy.self);
+  }
+
+  /** An old volume can bring back a copy that the host has deleted. That copy may then be placed again, as a learner. */
+  onRolledBack(host: NodeId, name: GroupId): void {
+    const group = this.#groups.get(name);
+    if (group !== undefined) group.deleted = group.deleted.filter(({ id }) => id !== host);
   }
 
   /**
