@@ -36,6 +36,11 @@ const HOOK = `export function resolve(specifier, context, nextResolve) {
   return found.then ? found.then(mark) : mark(found);
 }`;
 
+/** Vitest replaces `import()` in a linked package with its own loader, which ignores the hook. It leaves this module alone. */
+const NODE_IMPORT = 'export default (url) => import(url)';
+
+const moduleUrlOf = (source: string): string => `data:text/javascript,${encodeURIComponent(source)}`;
+
 let loads = 0;
 /** Loads take turns, because they share the cache of CommonJS modules. */
 let lastLoad: Promise<unknown> | null = null;
@@ -50,6 +55,7 @@ export function importAfresh(path: string | URL, thread: SimulatedThread): Promi
 }
 
 async function load(url: URL, thread: SimulatedThread): Promise<Exports> {
+  const { default: nodeImport } = await import(moduleUrlOf(NODE_IMPORT));
   const { cache } = nodeModule.createRequire(url);
   const cached = takeOwnModules(cache);
   let timer: NodeJS.Timeout | undefined;
@@ -59,7 +65,7 @@ async function load(url: URL, thread: SimulatedThread): Promise<Exports> {
   });
   loadingThreads.add(thread);
   try {
-    const loaded = await Promise.race([enterThread(thread, () => import(url.href)), timeout]);
+    const loaded = await Promise.race([enterThread(thread, () => nodeImport(url.href)), timeout]);
     return { ...loaded.default, ...loaded };
   } finally {
     loadingThreads.delete(thread);
@@ -79,7 +85,7 @@ function takeOwnModules(cache: NodeJS.Dict<NodeJS.Module>): NodeJS.Dict<NodeJS.M
 }
 
 async function registerHook(): Promise<void> {
-  const url = `data:text/javascript,${encodeURIComponent(HOOK)}`;
+  const url = moduleUrlOf(HOOK);
   const { registerHooks } = nodeModule as { registerHooks?: (hooks: object) => void };
   if (registerHooks === undefined) nodeModule.register(url);
   else registerHooks(await import(url));
