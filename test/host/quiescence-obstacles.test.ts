@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { RaftHost } from '../../src/index.ts';
+import { type RaftHost, snapshotPolicy } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
 import { linksBetween } from '../support/cluster.ts';
 import { HostWorld, type Node, type Options } from './world.ts';
@@ -84,4 +84,27 @@ describe('a hosted group becomes quiescent', () => {
     await world.advance(10_000);
     expect(await stepsWhenIdle()).toBe(0);
   });
+});
+
+it('a quiescent leader that wakes without an input starts its timers from the present', async () => {
+  const world = new HostWorld();
+  const steps: { now: number; rests: boolean; writes: number; wokeAt: number | null }[] = [];
+  const [leader] = (await world.bootstrap('orders', [await world.host('n1')], {
+    snapshots: snapshotPolicy({ keepEntries: 0 }),
+    observer: (seen) => {
+      if (seen.kind === 'step') steps.push({ ...seen.state, writes: seen.state.writes.length });
+    },
+  })) as [Node];
+  await world.settle(leader.propose(5));
+  await world.advance(4000);
+  // The compaction after the snapshot is a write that does not end. The next step notices it, and wakes the group.
+  leader.once('snapshot-taken', () => world.machine('n1').device.stall());
+  await world.settle(leader.snapshot());
+  await world.advance(50);
+  const before = steps.at(-1);
+  expect(before).toMatchObject({ rests: true, writes: 1 });
+  // A local read causes a step, but passes nothing to the Raft core.
+  await world.settle(leader.read('total', { consistency: 'local' }));
+  await world.advance(1);
+  expect(Number(steps.at(-1)?.wokeAt) - Number(before?.now)).toBeGreaterThanOrEqual(50);
 });
