@@ -97,7 +97,9 @@ export class Restores {
     const { cluster, simulation, scenario, report } = this.#run;
     const members = cluster.bootstrapIds.map((id) => ({ id, address: serviceAddress(id) }));
     const { backend, shards } = scenario.cluster;
-    const { outcome, disk } = await runTool(source.disk, simulation.random.stream('restore'), (own) => {
+    // Each restore needs a stream of its own, or two restored clusters would get the same id.
+    const random = simulation.random.stream(`restore after ${this.#started.length} starts`);
+    const { outcome, disk } = await runTool(source.disk, random, (own) => {
       const platform = { ...own, clock: { ...own.clock, wall: this.#host.wall } };
       return source.create({ out: OUT, members, backend, shards, platform });
     });
