@@ -26,7 +26,11 @@ export const placementMutants: readonly Mutant[] = [
     name: 'moved-group-is-bootstrapped-again',
     description: 'A host that restarts bootstraps an initial group that has moved to other hosts.',
     file: 'src/host/placed-groups.js',
-    edits: [{ find: '!instance.registry.wasRemoved(group)', plant: 'true' }],
+    edits: [
+      { find: '!instance.registry.wasRemoved(group)', plant: 'true' },
+      // The announcements of the group's new hosts are a second defense, which would hide the bug.
+      { find: 'if (initial !== undefined) {', plant: 'if (false) {' },
+    ],
   },
   {
     ...common,
