@@ -20,6 +20,7 @@ import { serveWriter } from '../../../../src/sqlite/database/writer/serve-writer
 import { WRITER_MODULE } from '../../../../src/sqlite/database/writer/writer-link.ts';
 import type { Connect, DriverConnection } from '../../../../src/sqlite/driver.ts';
 import type { SimulatedRandom } from '../engine/random.ts';
+import { NativeReferences } from './native-references.ts';
 import { SimulatedChild } from './sql-child.ts';
 import type { SimulatedThread } from './thread.ts';
 
@@ -32,15 +33,16 @@ export class SqlFiles {
   #root: string | null = null;
   /** The functions that close the connections and files that are open. */
   readonly #closers = new Set<() => void>();
+  readonly #references = new NativeReferences();
 
   open(thread: SimulatedThread, options: SqlDatabaseOptions): SqlDatabase {
     const driver = loadDriver(options.driver ?? DEFAULT_DRIVER);
-    const { disk, connect } = new FileAccess(thread, driver, this.#closers);
+    const { disk, connect } = new FileAccess(thread, driver, this.#closers, this.#references);
     const spawn: Spawn = ({ module }, owner) => {
       const own = thread.spawn();
       const [child, access] = [
         new SimulatedChild(thread, own, owner),
-        new FileAccess(own, driver, this.#closers),
+        new FileAccess(own, driver, this.#closers, this.#references),
       ];
       // If the whole instance dies, `onKilled` closes its files.
       own.onKill(() => thread.alive && access.release());
@@ -90,6 +92,7 @@ export class SqlFiles {
     this.#closeAll();
     if (this.#root !== null) fs.rmSync(this.#root, { recursive: true, force: true });
     this.#root = null;
+    this.#references.release();
   }
 
   #directory(): string {
@@ -128,20 +131,27 @@ class FileAccess {
   readonly #random: SimulatedRandom;
   readonly #driver: Connect;
   readonly #closers: Set<() => void>;
+  readonly #references: NativeReferences;
   /** The entries of `#closers` that belong to this thread. */
   readonly #own = new Set<() => void>();
 
-  constructor(thread: SimulatedThread, driver: Connect, closers: Set<() => void>) {
+  constructor(
+    thread: SimulatedThread,
+    driver: Connect,
+    closers: Set<() => void>,
+    references: NativeReferences,
+  ) {
     this.#thread = thread;
     this.#random = thread.random.stream('sqlite');
     this.#driver = driver;
     this.#closers = closers;
+    this.#references = references;
   }
 
   readonly connect = (path: string): DriverConnection => {
     const connection = this.#driver(path);
     const close = connection.close.bind(connection);
-    const value = this.#held(() => {
+    const closeOnce = this.#held(() => {
       try {
         // A driver may keep a closed connection, and its transaction, until its statements are garbage-collected.
         connection.exec('ROLLBACK');
@@ -150,7 +160,7 @@ class FileAccess {
       }
       close();
     });
-    return Object.defineProperty(connection, 'close', { value });
+    return this.#references.adopt(connection, closeOnce);
   };
 
   /** Closes what a process that has died alone has left open. */
