@@ -1,5 +1,4 @@
 import { EventEmitter } from 'node:events';
-import { inspect } from 'node:util';
 import { MessageChannel } from 'node:worker_threads';
 import type {
   CoordinatorMetricsSource,
@@ -27,6 +26,7 @@ import { MemberThread } from './member-thread.ts';
 import type { Answers, Opened } from './messages.ts';
 import { loadModule } from './module.ts';
 import { CallCounter } from './monitoring/call-counter.ts';
+import { defaultLogger } from './monitoring/default-logger.ts';
 import { HealthMonitor, type Observed } from './monitoring/health-monitor.ts';
 import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import type { MachineTypes, MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
@@ -458,17 +458,3 @@ const nodePlatform = (clock: Clock): ServicePlatform => ({
 
 const healthOf = (problem: string | null): Health =>
   problem === null ? { ok: true, status: 200, reason: 'ok' } : { ok: false, status: 503, reason: problem };
-
-/** The default logger avoids pino, which is CommonJS and so fails in an ES module that esbuild has bundled. */
-function defaultLogger(): NonNullable<ServiceOptions['logger']> {
-  const levels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'];
-  const lowest = levels.indexOf(process.env.KONTIKI_LOG_LEVEL?.trim() || 'warn');
-  if (lowest < 0) throw new InvalidOptions([`KONTIKI_LOG_LEVEL: expected one of ${levels.join(', ')}`]);
-  const method = (level: string) => (first: unknown, text?: string) => {
-    if (levels.indexOf(level) < lowest) return;
-    const { group, err } = Object(first);
-    const line = `kontiki ${level}${group ? ` (group ${group})` : ''}: ${text ?? first}`;
-    process.stderr.write(`${line}\n${err === undefined ? '' : `${inspect(err)}\n`}`);
-  };
-  return { info: method('info'), warn: method('warn'), error: method('error') };
-}
