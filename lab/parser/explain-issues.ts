@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { spellingHint } from '../scenario/did-you-mean.ts';
+import { spellingHint } from '../../src/common/did-you-mean.ts';
 import type { ScenarioProblem } from '../scenario/problems.ts';
 import type { Path, YamlDocument } from '../scenario/yaml-document.ts';
 

@@ -1,5 +1,5 @@
+import { didYouMean } from '../../src/common/did-you-mean.ts';
 import { InvalidOptions } from '../../src/common/errors.ts';
-import { didYouMean } from '../scenario/did-you-mean.ts';
 import { type AnyStateMachine, faultFamilies, type UnderFaultsOptions } from './options.ts';
 
 interface Expected {

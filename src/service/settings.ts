@@ -1,15 +1,21 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { InvalidOptions } from '../common/errors.ts';
 import { anId, assertOptions, validateMembers } from '../common/option-checks.ts';
+import { log } from '../common/plain-logger.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import { formatValue } from '../raft/option-validation.ts';
 import { stepsOf } from '../sqlite/migrations/folder.ts';
 import type { StepList } from '../sqlite/migrations/steps.ts';
 import { type Address, isLoopback, isWildcard, parseAddress } from '../transport/address.ts';
+import { dataDirectory, hasData, misplacedData } from './inputs/data-directory.ts';
+import { correctionOf, doubtAboutHost, parseEndpoints } from './inputs/endpoints.ts';
+import { existingPath } from './inputs/paths.ts';
+import { cleanValue, type Found, SettingsReader, type Variables } from './inputs/reader.ts';
+import { defaultLogger } from './monitoring/default-logger.ts';
 import { isUrl, type ServiceOptions, serviceOptions } from './options.ts';
 
 /** All that a member needs to start. It is plain data, so that it can reach the worker. */
@@ -38,7 +44,6 @@ export interface MemberSettings {
   readonly module: string | null;
 }
 
-type Variables = Readonly<Record<string, string | undefined>>;
 type Shared =
   | 'role'
   | 'endpoints'
@@ -51,47 +56,34 @@ type Shared =
   | 'insecure';
 type Place = Pick<MemberSettings, 'id' | 'listen' | 'directory'>;
 
-/** A setting's value, and the option or variable that it came from. */
-interface Found {
-  readonly value: string;
-  readonly source: string;
-}
-
-/** Looks settings up in the options and then in the variables, and collects their problems. */
-class Sources {
-  readonly problems: string[] = [];
+class Sources extends SettingsReader<Shared> {
+  /** Mistakes with which a deployment can be running. They refuse a new member, and are warnings for any other instance. */
+  readonly doubts: string[] = [];
+  readonly warnings: string[] = this.misspellings;
   readonly options: ServiceOptions;
-  readonly variables: Variables;
 
   constructor(options: ServiceOptions, variables: Variables) {
-    this.options = options;
     // A test must not join the cluster that the developer's shell names, and may run in Kubernetes.
-    this.variables = options.temporary ? { NODE_ENV: variables.NODE_ENV } : variables;
+    super(options, options.temporary ? { NODE_ENV: variables.NODE_ENV } : variables);
+    this.options = options;
   }
 
-  find(name: Shared): Found | undefined {
-    if (this.options[name] !== undefined) return { value: String(this.options[name]), source: name };
-    const source = `KONTIKI_${name.replace(/[A-Z]/g, '_$&').toUpperCase()}`;
-    // A file of variables that was saved on Windows leaves a carriage return on each value.
-    const value = this.variables[source]?.trim();
-    return value ? { value, source } : undefined;
-  }
-
-  isOn(name: Shared): boolean {
-    const { value = 'false', source } = this.find(name) ?? {};
-    if (!/^(true|false|1|0)$/i.test(value))
-      this.problems.push(`${source}: expected true or false, found ${formatValue(value)}`);
-    return /^(true|1)$/i.test(value);
+  get isProduction(): boolean {
+    return cleanValue(this.variables.NODE_ENV).toLowerCase() === 'production';
   }
 }
 
-/** @throws InvalidOptions listing every problem, each under the name of its option or variable. */
+/**
+ * Reads the settings, and logs the warnings about them.
+ *
+ * @throws InvalidOptions listing every problem, each under the name of its option or variable.
+ */
 export function memberSettings(options: ServiceOptions, variables: Variables): MemberSettings {
   assertOptions(options, serviceOptions);
   const sources = new Sources(options, variables);
-  const { problems } = sources;
+  const { problems, doubts, warnings } = sources;
   const [endpoints, id, zone] = (['endpoints', 'id', 'zone'] as const).map((name) => sources.find(name));
-  const members = endpoints === undefined ? null : membersOf(endpoints, problems);
+  const members = endpoints === undefined ? null : membersOf(endpoints, sources);
   const role = roleOf(sources);
   if (options.temporary) checkTemporary(sources);
   const place = role === 'client' ? clientPlace(sources, members) : memberPlace(sources, members);
@@ -110,23 +102,26 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
     onGroupFailure: options.onGroupFailure,
     module: moduleUrl(options.module),
   };
+  (role === 'client' || hasData(place.directory) ? warnings : problems).push(...doubts);
+  for (const warning of warnings) log(options.logger ?? defaultLogger(), 'warn', {}, warning);
   if (problems.length > 0) throw new InvalidOptions(problems);
   return settings;
 }
 
 function roleOf(sources: Sources): MemberSettings['role'] {
   const { value = 'member', source } = sources.find('role') ?? {};
-  if (value === 'member' || value === 'client') return value;
+  const role = value.toLowerCase();
+  if (role === 'member' || role === 'client') return role;
   throw new InvalidOptions([`${source}: expected member or client, found ${formatValue(value)}`]);
 }
 
-function checkTemporary({ options, variables, problems }: Sources): void {
+function checkTemporary({ options, isProduction, problems }: Sources): void {
   for (const name of ['endpoints', 'directory'] as const)
     if (options[name] !== undefined)
       problems.push(
         `${name}: a temporary member is standalone and has a directory of its own; omit this or \`temporary\``,
       );
-  if (variables.NODE_ENV?.trim() === 'production' && !options.allowStandalone)
+  if (isProduction && !options.allowStandalone)
     problems.push(
       'temporary: NODE_ENV is production, and this member would delete its data; if that is meant, set `allowStandalone` too',
     );
@@ -155,63 +150,65 @@ function memberPlace(sources: Sources, members: MemberSettings['members']): Plac
         'For an instance without a replica, set KONTIKI_ROLE=client',
     );
   }
-  const listen = sources.find('listen');
-  const listenAt = listen && parseAddress(listen.value);
-  if (typeof listenAt === 'string') problems.push(`${listen?.source}: ${listenAt}`);
-  else if (listenAt?.port === 0) problems.push(`${listen?.source}: expected a port other than 0`);
-  return {
-    id,
-    listen: listen?.value ?? (own === undefined || problems.length > 0 ? null : listenFor(own.address)),
-    directory: directoryOf(sources, members === null, id),
-  };
+  return { id, listen: listenOf(sources, own), directory: directoryOf(sources, members === null, id) };
+}
+
+/** A port alone keeps the default host, so it never exposes a member whose address is on the loopback. */
+function listenOf(sources: Sources, own: BootstrapMember | undefined): string | null {
+  const { problems } = sources;
+  const usual = own === undefined || problems.length > 0 ? null : listenFor(own.address);
+  const found = sources.find('listen');
+  if (found === undefined) return usual;
+  const port = /^:?(\d+)$/.exec(found.value)?.[1];
+  const listen = port === undefined ? found.value : (usual ?? '127.0.0.1:0').replace(/\d+$/, port);
+  const parsed = parseAddress(listen);
+  if (typeof parsed === 'string') problems.push(`${found.source}: ${parsed}`);
+  else if (parsed.port === 0) problems.push(`${found.source}: expected a port other than 0`);
+  return listen;
 }
 
 function directoryOf(sources: Sources, isStandalone: boolean, id: string): string {
-  const { options, variables, problems } = sources;
-  if (options.temporary) return resolve(tmpdir(), `kontiki-${randomUUID()}`);
+  if (sources.options.temporary) return resolve(tmpdir(), `kontiki-${randomUUID()}`);
+  const found = sources.read('directory');
+  const { path, warning, doubt } = dataDirectory(found, sources.variables);
+  if (warning !== undefined) sources.warnings.push(warning);
+  if (doubt !== undefined) sources.doubts.push(doubt);
+  checkDeployment(sources, isStandalone, found.value !== '' || warning !== undefined);
+  const misplaced = misplacedData(path, id);
+  if (misplaced !== null) sources.problems.push(`${found.source}: ${misplaced}`);
+  return path;
+}
+
+/** The defaults are for development only. */
+function checkDeployment(sources: Sources, isStandalone: boolean, hasDirectory: boolean): void {
+  const { variables } = sources;
   const clusterSetting = sources.find('id') ?? sources.find('certs');
-  const deployed =
+  const evident =
     (variables.NODE_ENV?.trim() === 'production' && 'NODE_ENV is production') ||
     (variables.KUBERNETES_SERVICE_HOST && 'this process runs in Kubernetes') ||
     (clusterSetting && `${clusterSetting.source} is set`);
+  const deployed = evident || (sources.isProduction && 'NODE_ENV is production');
+  // Release 0.4.0 started a standalone member under the other spellings of NODE_ENV.
+  const findings = evident || !isStandalone ? sources.problems : sources.doubts;
   if (!sources.isOn('allowStandalone') && isStandalone && deployed) {
-    problems.push(
+    findings.push(
       `KONTIKI_ENDPOINTS: it is not set, but ${deployed}. Standalone instances would each grant the same lock. ` +
         'List all members as ID=HOST:PORT, or set KONTIKI_ALLOW_STANDALONE=true if there is only ever one instance',
     );
   }
-  const directory = sources.find('directory');
   // A default directory in a container would be lost at the next deployment.
-  if (directory === undefined && (!isStandalone || deployed))
-    problems.push(
+  if (!hasDirectory && (!isStandalone || deployed))
+    findings.push(
       'KONTIKI_DIRECTORY: it is not set; name a directory that outlives this process and its container',
     );
-  const path = resolve(directory?.value ?? 'kontiki-data');
-  const misplaced = misplacedData(path, id);
-  if (misplaced !== null) problems.push(`${directory?.source ?? 'KONTIKI_DIRECTORY'}: ${misplaced}`);
-  return path;
-}
-
-/**
- * Finds data one level from where it belongs, as `mv restored/n1 /data` leaves it if `/data` exists. Members that overlooked it
- * would form an empty cluster, and grant fencing tokens from 1 again.
- */
-function misplacedData(path: string, id: string): string | null {
-  const isStorage = (folder: string): boolean => existsSync(join(folder, 'identity'));
-  const [storage, nested] = [join(path, 'raft'), join(path, id)];
-  if (isStorage(path)) return `${path} is a storage directory; move its contents into ${storage}`;
-  if (isStorage(storage)) return null;
-  if (isStorage(join(nested, 'raft')))
-    return `${path} has no data of its own, but ${nested} has; name that directory, or move its contents into ${path}`;
-  const stray = [nested, join(storage, 'raft')].find(isStorage);
-  return stray === undefined ? null : `${stray} is a storage directory; move its contents into ${storage}`;
 }
 
 function certsOf(sources: Sources, name: string): MemberSettings['certs'] {
   const { options, variables, problems } = sources;
   const certs = sources.find('certs');
-  if (certs !== undefined) return certificateFiles(certs, name, problems);
-  const unread = ['KONTIKI_CA', 'KONTIKI_CERT', 'KONTIKI_KEY'].find((one) => variables[one]);
+  if (certs !== undefined)
+    return certificateFiles({ ...certs, value: existingPath(certs, variables) }, name, problems);
+  const unread = ['KONTIKI_CA', 'KONTIKI_CERT', 'KONTIKI_KEY'].find((one) => cleanValue(variables[one]));
   if (unread !== undefined && options.module === undefined)
     problems.push(
       `${unread}: only the command line reads it; set KONTIKI_CERTS to the directory of this instance's certificate`,
@@ -219,18 +216,18 @@ function certsOf(sources: Sources, name: string): MemberSettings['certs'] {
   return null;
 }
 
-function membersOf({ value, source }: Found, problems: string[]): BootstrapMember[] {
+function membersOf({ value, source }: Found, { problems, doubts }: Sources): BootstrapMember[] {
   const before = problems.length;
-  const members =
-    value.match(/[^\s,]+/g)?.map((text) => {
-      const [, id = '', address = ''] = /^([^=]*)=(.*)$/.exec(text) ?? [];
-      const parsed = parseAddress(address);
-      if (typeof parsed === 'string' || parsed.port === 0 || isWildcard(parsed))
-        problems.push(
-          `${source}: expected ID=HOST:PORT with an address that the others can reach, found ${formatValue(text)}`,
-        );
-      return { id, address };
-    }) ?? [];
+  const members = parseEndpoints(value).map((endpoint) => {
+    const { text, id = '', address } = endpoint;
+    const [parsed, doubt] = [parseAddress(address), doubtAboutHost(endpoint)];
+    if (id === '' || typeof parsed === 'string' || parsed.port === 0 || isWildcard(parsed))
+      problems.push(
+        `${source}: expected ID=HOST:PORT with an address that the others can reach, found ${formatValue(text)}${correctionOf(endpoint)}`,
+      );
+    else if (doubt !== null) doubts.push(`${source}: ${doubt}`);
+    return { id, address };
+  });
   if (members.length === 0) problems.push(`${source}: expected at least one ID=HOST:PORT`);
   if (problems.length === before) problems.push(...validateMembers(source, members).problems);
   const shared = members.find(({ address }, at) => members.findIndex((one) => one.address === address) < at);

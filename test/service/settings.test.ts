@@ -51,7 +51,7 @@ it.each([
   [{ ...CLUSTER, KONTIKI_ENDPOINTS: 'a=0.0.0.0:7001' }, 'an address that the others can reach'],
   [{ ...CLUSTER, KONTIKI_ENDPOINTS: 'a=x:1,a=y:1' }, 'KONTIKI_ENDPOINTS[1].id: "a" is listed twice'],
   [{ ...CLUSTER, KONTIKI_ENDPOINTS: 'a=x:1,b=x:1' }, 'x:1 is listed twice'],
-  [{ ...CLUSTER, KONTIKI_LISTEN: '7001' }, 'KONTIKI_LISTEN: "7001" is not an address'],
+  [{ ...CLUSTER, KONTIKI_LISTEN: 'one' }, 'KONTIKI_LISTEN: "one" is not an address'],
   [{ KONTIKI_LISTEN: '127.0.0.1:0' }, 'KONTIKI_LISTEN: expected a port other than 0'],
   [{ ...CLUSTER, KONTIKI_INSECURE: 'yes please' }, 'KONTIKI_INSECURE: expected true or false'],
   [{ ...CLUSTER, KONTIKI_CERTS: 'nowhere' }, 'KONTIKI_CERTS: found neither a.key nor tls.key'],

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import { spellingHint } from '../../../lab/scenario/did-you-mean.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
+import { spellingHint } from '../../../src/common/did-you-mean.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, existingText } from '../../environment.ts';
 import { expandFiles } from '../../file-patterns.ts';

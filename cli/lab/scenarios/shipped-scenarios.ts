@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { didYouMean } from '../../../lab/scenario/did-you-mean.ts';
+import { didYouMean } from '../../../src/common/did-you-mean.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 
 const folder = join(packageFolder, 'scenarios');

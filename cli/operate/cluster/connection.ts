@@ -1,6 +1,10 @@
 import { dirname, join, resolve } from 'node:path';
 import type { ConnectOptions, TlsOptions } from '../../../src/client/index.ts';
+import { correctionOf, doubtAboutHost, parseEndpoints } from '../../../src/service/inputs/endpoints.ts';
+import { existingPath, expandPath } from '../../../src/service/inputs/paths.ts';
+import { type Found, SettingsReader } from '../../../src/service/inputs/reader.ts';
 import { normalisePastedText } from '../../../src/tooling/pasted-text.ts';
+import { tcpAddressMistake } from '../../../src/transport/tcp/address-mistake.ts';
 import { type CliEnvironment, FileRefused, messageOf } from '../../environment.ts';
 import { durationOption } from '../../option-values.ts';
 import { holdsPem } from '../../secrets.ts';
@@ -29,7 +33,7 @@ Paths in the config file are relative to that file. A command that changes
 something is refused if the settings lead to more than one cluster.`;
 
 const FILE_SETTINGS = ['endpoints', 'group', 'ca', 'cert', 'key', 'clusterId'] as const;
-const PATH_SETTINGS: readonly string[] = ['ca', 'cert', 'key', 'config'];
+const PATH_SETTINGS: readonly string[] = ['ca', 'cert', 'key', 'certs', 'config'];
 /** The parser's time grows with the square of the number of keys. */
 const CONFIG_BYTES_MAX = 64 * 1024;
 type Setting = (typeof FILE_SETTINGS)[number] | 'config' | 'timeout';
@@ -63,12 +67,6 @@ export interface ResolvedConnection extends ConnectionOptions {
     | undefined;
 }
 
-/** A setting's value, and the flag, variable or file that it came from, for error messages. */
-interface Found {
-  readonly value: string;
-  readonly source: string;
-}
-
 /**
  * Resolves each connection setting from its flag, its `KONTIKI_*` variable or the config file, in that order.
  * There is no default endpoint, so that a command never changes a cluster that the user did not name.
@@ -80,14 +78,17 @@ export async function resolveConnection(
   env: CliEnvironment,
   problems: string[],
 ): Promise<ResolvedConnection> {
-  const given = (name: Setting): Found | undefined => {
-    const [flag, variable] = [args[name], `KONTIKI_${name.toUpperCase()}`];
-    if (flag !== undefined)
-      return { value: flag, source: name === 'clusterId' ? '--cluster-id' : `--${name}` };
+  const reader = new SettingsReader<Setting | 'certs'>(args, env.variables, '--');
+  const given = (name: Setting | 'certs'): Found | undefined => {
     // The pin has no variable, because it guards against stale variables.
-    const value = name === 'clusterId' ? undefined : env.variables[variable];
-    return value ? { value, source: variable } : undefined;
+    if (name === 'clusterId')
+      return args.clusterId === undefined ? undefined : { ...reader.read(name), source: '--cluster-id' };
+    const found = reader.find(name);
+    return found && PATH_SETTINGS.includes(name)
+      ? { ...found, value: existingPath(found, env.variables) }
+      : found;
   };
+  warn(reader.misspellings, env);
   const configFile = given('config');
   const problemsBefore = problems.length;
   for (const name of [...FILE_SETTINGS, 'config'] as const) problems.push(...pemProblems(name, given(name)));
@@ -97,14 +98,10 @@ export async function resolveConnection(
       : await readConfig(configFile, env, problems);
   if (problems.length > problemsBefore) return { members: [] };
   const [endpoints, group, ca, cert, key, clusterId] = FILE_SETTINGS.map(
-    (name) => given(name) ?? config[name] ?? inCertsDirectory(name, env),
+    (name) => given(name) ?? config[name] ?? inCertsDirectory(name, given('certs')),
   );
   const members = membersOf(endpoints);
-  if (members.length === 0) {
-    problems.push(
-      'found no endpoints: name a member with --endpoints ID=HOST:PORT, with KONTIKI_ENDPOINTS, or in a --config file',
-    );
-  }
+  checkEndpoints(endpoints, env, problems);
   const timeout = given('timeout');
   const timeoutMs = timeout && durationOption(timeout.source, timeout.value, problems);
   if (timeoutMs === 0) problems.push(`${timeout?.source}: expected a duration greater than 0`);
@@ -134,14 +131,35 @@ export async function resolveConnection(
 }
 
 /** `kontiki/service` reads the same variable, for the member's own certificate. */
-function inCertsDirectory(name: string, { variables }: CliEnvironment): Found | undefined {
-  const directory = variables.KONTIKI_CERTS?.trim();
+function inCertsDirectory(name: string, directory: Found | undefined): Found | undefined {
   const file = { ca: 'ca.pem', cert: 'admin.pem', key: 'admin.key' }[name];
-  return directory && file ? { value: join(directory, file), source: 'KONTIKI_CERTS' } : undefined;
+  return directory && file ? { ...directory, value: join(directory.value, file) } : undefined;
 }
 
 const membersOf = (endpoints: Found | undefined): string[] =>
-  (endpoints?.value ?? '').split(/[\s,]+/).filter((member) => member !== '');
+  parseEndpoints(endpoints?.value ?? '').map(({ text }) => text);
+
+/** One member is enough, so the command goes on while any address can be dialed. */
+function checkEndpoints(found: Found | undefined, env: CliEnvironment, problems: string[]): void {
+  const endpoints = parseEndpoints(found?.value ?? '');
+  if (endpoints.length === 0) {
+    problems.push(
+      'found no endpoints: name a member with --endpoints ID=HOST:PORT, with KONTIKI_ENDPOINTS, or in a --config file',
+    );
+  }
+  if (env.clientPlatform?.dial !== undefined) return;
+  const findings = endpoints.flatMap((endpoint) => {
+    const mistake = tcpAddressMistake(endpoint.address);
+    const finding = mistake === null ? doubtAboutHost(endpoint) : mistake + correctionOf(endpoint);
+    return finding === null ? [] : `${found?.source}: ${finding}`;
+  });
+  if (endpoints.some(({ address }) => tcpAddressMistake(address) === null)) warn(findings, env);
+  else problems.push(...findings);
+}
+
+function warn(warnings: readonly string[], env: CliEnvironment): void {
+  for (const warning of warnings) env.printError(`Warning: ${warning}\n`);
+}
 
 function pemProblems(name: string, found: Found | undefined): string[] {
   if (found === undefined || !holdsPem(found.value)) return [];
@@ -193,9 +211,10 @@ async function readConfig(
         `${source}: expected ${name === 'endpoints' ? 'a list of ID=HOST:PORT' : 'a string'}${found === null ? ', found no value' : ''}`,
       );
     } else {
-      problems.push(...pemProblems(name, { value, source }));
+      problems.push(...pemProblems(name, { value, source, literal: value }));
       const isPath = PATH_SETTINGS.includes(name);
-      config[name] = { value: isPath ? resolve(dirname(file.value), value) : value, source };
+      const path = resolve(dirname(file.value), expandPath(value, env.variables));
+      config[name] = { value: isPath ? path : value, source, literal: value };
     }
   }
   return config;

@@ -1,3 +1,4 @@
+import { correctionOf, doubtAboutHost, parseEndpoints } from '../../../src/service/inputs/endpoints.ts';
 import type { NewCluster, NewMember } from '../../../src/storage/index.ts';
 import { parseAddress } from '../../../src/transport/address.ts';
 
@@ -8,15 +9,22 @@ export function parseMembers(
   source = '--member',
 ): NewMember[] {
   const members: NewMember[] = [];
-  for (const text of values) {
-    const [, id, address] = /^([^=]*)=(.*)$/.exec(text) ?? [];
-    const parsed = address === undefined ? '' : parseAddress(address);
-    if (id === undefined || address === undefined) {
-      problems.push(`${source}: found ${JSON.stringify(text)}, expected <id>=<host:port>`);
-    } else if (typeof parsed === 'string') problems.push(`${source} ${id}: ${parsed}`);
+  for (const endpoint of values.flatMap(parseEndpoints)) {
+    const { text, id, address } = endpoint;
+    const [parsed, doubt, correction] = [
+      parseAddress(address),
+      doubtAboutHost(endpoint),
+      correctionOf(endpoint),
+    ];
+    if (id === undefined) {
+      problems.push(`${source}: found ${JSON.stringify(text)}, expected <id>=<host:port>${correction}`);
+    } else if (typeof parsed === 'string') problems.push(`${source} ${id}: ${parsed}${correction}`);
+    else if (doubt !== null) problems.push(`${source}: ${doubt}`);
     else if (parsed.port === 0) problems.push(`${source} ${id}: port 0 is not reachable by other members`);
     else members.push({ id, address });
   }
+  if (values.some((value) => parseEndpoints(value).length === 0))
+    problems.push(`${source}: found an empty value, expected <id>=<host:port>`);
   return members;
 }
 

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { SettingsReader } from '../../../src/service/inputs/reader.ts';
 import type { NewCluster, NewMember } from '../../../src/storage/index.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { invalidOption } from '../../option-values.ts';
@@ -21,10 +22,12 @@ export function newMembersOf(
   problems: string[],
 ): NewMember[] {
   if (given !== undefined) return parseMembers(given, problems);
-  const endpoints = isService && env.variables.KONTIKI_ENDPOINTS?.match(/[^\s,]+/g);
-  if (endpoints) return parseMembers(endpoints, problems, 'KONTIKI_ENDPOINTS');
+  const reader = new SettingsReader<'endpoints'>({}, isService ? env.variables : {});
+  const endpoints = reader.find('endpoints');
+  if (endpoints) return parseMembers([endpoints.value], problems, endpoints.source);
   problems.push(
     `required option '--member <id=host:port>' not specified${isService ? ', and KONTIKI_ENDPOINTS is not set' : ''}`,
+    ...reader.misspellings,
   );
   return [];
 }

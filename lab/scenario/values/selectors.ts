@@ -1,6 +1,6 @@
+import { spellingHint } from '../../../src/common/did-you-mean.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { expected, type Parsed, parsed } from '../../../src/tooling/parsed.ts';
-import { spellingHint } from '../did-you-mean.ts';
 import type { Selector } from '../scenario.ts';
 
 export const selectorWords = [

@@ -1,11 +1,15 @@
 import { inspect } from 'node:util';
 import { InvalidOptions } from '../../common/errors.ts';
+import { cleanValue } from '../inputs/reader.ts';
 import type { ServiceOptions } from '../options.ts';
+
+const SYNONYMS: Readonly<Record<string, string>> = { warning: 'warn', off: 'silent', none: 'silent' };
 
 /** The default logger avoids pino, which is CommonJS and so fails in an ES module that esbuild has bundled. */
 export function defaultLogger(): NonNullable<ServiceOptions['logger']> {
   const levels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'];
-  const lowest = levels.indexOf(process.env.KONTIKI_LOG_LEVEL?.trim() || 'warn');
+  const name = cleanValue(process.env.KONTIKI_LOG_LEVEL).toLowerCase() || 'warn';
+  const lowest = levels.indexOf(SYNONYMS[name] ?? name);
   if (lowest < 0) throw new InvalidOptions([`KONTIKI_LOG_LEVEL: expected one of ${levels.join(', ')}`]);
   const method = (level: string) => (first: unknown, text?: string) => {
     if (levels.indexOf(level) < lowest) return;

@@ -42,6 +42,24 @@ describe('the connection settings', () => {
     expect(await resolve({ config })).toMatchObject({ members: ['a=file:1'], group: 'null', problems: [] });
   });
 
+  it('are read as the service reads them', async () => {
+    const HOME = join(configFile('ca: ~/ca.pem\ncert: cert.pem\nkey: key.pem'), '..');
+    const variables = {
+      HOME,
+      KONTIKI_CONFIG: '"~/kontiki.yaml"',
+      KONTIKI_ENDPOINTS: 'a = one:1; [::1]:2 # all',
+      KONTIKI_GROUP: 'sql\r',
+      KONTIKI_TIMEOUT: "'2s'",
+    };
+    expect(await resolve({}, variables)).toMatchObject({
+      members: ['a=one:1', '[::1]:2'],
+      group: 'sql',
+      requestTimeoutMs: 2000,
+      tls: { ca: 'ca' },
+      problems: [],
+    });
+  });
+
   it('can be JSON in UTF-16', async () => {
     const config = configFile(Buffer.from('\ufeff{"endpoints": "a=file:1"}\r\n', 'utf16le'));
     expect(await resolve({ config })).toMatchObject({ members: ['a=file:1'], tls: undefined, problems: [] });
@@ -49,6 +67,7 @@ describe('the connection settings', () => {
 
   it.each([
     [{}, 'found no endpoints'],
+    [{ endpoints: 'a=http://one:1/' }, 'write a=one:1'],
     [{ endpoints: ',' }, 'found no endpoints'],
     [{ endpoints: 'a=b:1', timeout: '5' }, '--timeout: found "5", expected a unit'],
     [{ endpoints: 'a=b:1', timeout: '0s' }, '--timeout: expected a duration greater than 0'],

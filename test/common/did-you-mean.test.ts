@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { didYouMean } from '../../../lab/scenario/did-you-mean.ts';
+import { didYouMean } from '../../src/common/did-you-mean.ts';
 
 const words = ['partition', 'network', 'disk', 'clock', 'crash', 'pause', 'at', 'for', 'election-timeout'];
 

@@ -1,0 +1,105 @@
+// Reads the settings of the service and of the command line. A shell removes quotes and comments, but Docker's
+// `--env-file`, systemd and the forms of hosting platforms pass on some of them as part of the value.
+import { didYouMean } from '../../common/did-you-mean.ts';
+import { formatValue } from '../../raft/option-validation.ts';
+
+export type Variables = Readonly<Record<string, string | undefined>>;
+
+/** A setting, and the option, flag, variable or file that it came from. */
+export interface Found {
+  readonly value: string;
+  readonly source: string;
+  /** The value with its quotes and its comment. */
+  readonly literal: string;
+}
+
+/** The variables without their prefix, and the words by which people misname them. */
+const VARIABLES: Readonly<Record<string, RegExp | null>> = {
+  ENDPOINTS: /ENDPOINT|^(MEMBERS|PEERS|NODES|SEEDS|HOSTS|SERVERS|CLUSTER|URLS?)$/,
+  CERTS: /CERT|TLS|SSL/,
+  DIRECTORY: /^(DATA|DIR|STORAGE|PATH)/,
+  ID: /^(NODE|MEMBER)_(ID|NAME)$/,
+  LISTEN: /^(LISTEN|BIND)/,
+  LOG_LEVEL: /^LOG$/,
+  ALLOW_STANDALONE: /STANDALONE/,
+  ROLE: null,
+  ZONE: null,
+  INSECURE: null,
+  GROUP: null,
+  CA: null,
+  CERT: null,
+  KEY: null,
+  CONFIG: null,
+  TIMEOUT: null,
+};
+/** Kubernetes sets these for every service whose name begins with `kontiki`. */
+const SERVICE_LINK = /_(SERVICE_HOST|PORT)(_|$)/;
+
+/** Looks a setting up among the options or flags, and then in its `KONTIKI_*` variable. */
+export class SettingsReader<Name extends string> {
+  readonly problems: string[] = [];
+  readonly variables: Variables;
+  readonly #given: { readonly [Key in Name]?: unknown };
+  readonly #prefix: string;
+
+  /** @param prefix - Precedes the name of a given setting in messages. */
+  constructor(given: { readonly [Key in Name]?: unknown }, variables: Variables, prefix: '' | '--' = '') {
+    this.#given = given;
+    this.variables = variables;
+    this.#prefix = prefix;
+  }
+
+  /** An empty variable counts as not set. */
+  find(name: Name): Found | undefined {
+    const found = this.read(name);
+    return found.value !== '' || this.#given[name] !== undefined ? found : undefined;
+  }
+
+  /** Like `find`, but returns an empty value for a setting that is missing. */
+  read(name: Name): Found {
+    if (this.#given[name] !== undefined) {
+      const literal = String(this.#given[name]);
+      return { value: unquoted(literal) || literal.trim(), source: this.#prefix + name, literal };
+    }
+    const source = `KONTIKI_${name.replace(/[A-Z]/g, '_$&').toUpperCase()}`;
+    const literal = this.variables[source]?.trim() ?? '';
+    return { value: cleanValue(literal), source, literal };
+  }
+
+  isOn(name: Name): boolean {
+    const { value, source } = this.read(name);
+    if (/^(true|1|yes|y|on)$/i.test(value)) return true;
+    if (!/^(false|0|no|n|off|)$/i.test(value))
+      this.problems.push(`${source}: expected true or false, found ${formatValue(value)}`);
+    return false;
+  }
+
+  /** Describes the variables that seem to be meant for one that is not set. Others may belong to the application. */
+  get misspellings(): string[] {
+    return Object.keys(this.variables).flatMap((name) => {
+      const meant = this.variables[name] ? variableMeantBy(name) : null;
+      if (meant === null || this.variables[meant]) return [];
+      const shown = JSON.stringify(name).replace('\ufeff', '<byte order mark>');
+      return `the variable ${shown} is not a setting, and is ignored; did you mean ${meant}?`;
+    });
+  }
+}
+
+/** Returns the value of a variable without its quotes, its comments and the white space around it. */
+export function cleanValue(text = ''): string {
+  return unquoted(text) ?? text.replace(/(^|\s)#.*/g, '').trim();
+}
+
+/** Returns undefined unless one pair of quotes encloses the value. A word processor makes them typographic. */
+function unquoted(text: string): string | undefined {
+  const [, double, single] = /^(?:["“]([^"”]*)["”]|['‘]([^'’]*)['’])(?:\s*#.*)?$/.exec(text.trim()) ?? [];
+  return (double ?? single)?.trim();
+}
+
+function variableMeantBy(name: string): string | null {
+  const word = /^KONTIKI[_-](.+)$/.exec(name.trim().toUpperCase())?.[1];
+  if (word === undefined || SERVICE_LINK.test(name)) return null;
+  const known = Object.keys(VARIABLES);
+  const meant = didYouMean(word, known) ?? known.find((one) => VARIABLES[one]?.test(word));
+  return meant === undefined ? null : `KONTIKI_${meant}`;
+}

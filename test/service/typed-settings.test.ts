@@ -1,0 +1,148 @@
+import { mkdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { afterEach, expect, it, vi } from 'vitest';
+import { parseMembers } from '../../cli/operate/offline/new-cluster.ts';
+import { defaultLogger } from '../../src/service/monitoring/default-logger.ts';
+import { memberSettings } from '../../src/service/settings.ts';
+import { temporaryFolder } from '../support/folders.ts';
+
+const HOME = resolve('/nowhere');
+const DATA = join(HOME, 'data');
+const ENDPOINTS = 'a=one:7001,b=[fd00::2]:7001';
+const CLUSTER = { HOME, KONTIKI_ID: 'a', KONTIKI_ENDPOINTS: ENDPOINTS, KONTIKI_DIRECTORY: DATA };
+
+function read(variables: Record<string, string>) {
+  const warnings: string[] = [];
+  const logger = { info() {}, error() {}, warn: (_: object, text: string) => warnings.push(text) };
+  return { ...memberSettings({ logger: logger as never }, variables), warnings };
+}
+
+function withData(directory: string): string {
+  mkdirSync(join(directory, 'raft'), { recursive: true });
+  return directory;
+}
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.restoreAllMocks();
+});
+
+it.each([
+  [
+    'DIRECTORY',
+    DATA,
+    [
+      `"${DATA}"`,
+      `'${DATA}' # kept`,
+      `“${DATA}”`,
+      `${DATA} # kept\r`,
+      '~/data',
+      '"$HOME/data"',
+      pathToFileURL(DATA).href,
+    ],
+  ],
+  [
+    'ENDPOINTS',
+    ENDPOINTS,
+    [
+      'a = one:7001; b = [fd00::2]:7001;',
+      '["a=one:7001", "b=[fd00::2]:7001"]',
+      '"a=one:7001","b=[fd00::2]:7001"',
+      '- a=one:7001 # first\n- b=[fd00::2]:7001',
+    ],
+  ],
+  ['ROLE', 'client', ['CLIENT', '"Client"']],
+  ['INSECURE', 'true', ['yes', 'ON', '"1"']],
+  ['INSECURE', 'false', ['no', 'off', '""']],
+  ['LISTEN', '0.0.0.0:7002', [':7002', '7002']],
+  ['ZONE', 'east', ['east\r', '"east"\r']],
+])('the spellings of KONTIKI_%s=%s have one meaning', (name, clean, spellings) => {
+  const readWith = (value: string) => read({ ...CLUSTER, [`KONTIKI_${name}`]: value });
+  for (const spelling of spellings) expect(readWith(spelling), spelling).toEqual(readWith(clean));
+});
+
+it('a port alone does not expose a standalone member', () => {
+  expect(read({ KONTIKI_LISTEN: ':7001' }).listen).toBe('127.0.0.1:7001');
+});
+
+it.each([
+  ['INFO', 2],
+  ['"warning"', 1],
+  ['off', 0],
+])('the log level %s lets %d of two lines through', (level, count) => {
+  vi.stubEnv('KONTIKI_LOG_LEVEL', level);
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  defaultLogger().info('one');
+  defaultLogger().warn('two');
+  expect(write).toHaveBeenCalledTimes(count);
+});
+
+it.each(["'data'", "''", '~/data', 'data # kept'])(
+  'a folder named %s stays in use if it has the data',
+  (name) => {
+    const folder = temporaryFolder();
+    vi.spyOn(process, 'cwd').mockReturnValue(folder);
+    withData(join(folder, 'data'));
+    const directory = withData(join(folder, name));
+    expect(read({ ...CLUSTER, KONTIKI_DIRECTORY: name })).toMatchObject({
+      directory,
+      warnings: [expect.stringContaining('is read literally')],
+    });
+  },
+);
+
+it.each(['$DATA/a', '"/data', '~app/data', '/disk #2/data'])(
+  'the unclear directory %s is refused',
+  (name) => {
+    expect(() => read({ ...CLUSTER, KONTIKI_DIRECTORY: name })).toThrow('KONTIKI_DIRECTORY: ');
+  },
+);
+
+it.each([
+  [{ NODE_ENV: '"production"' }, 'but NODE_ENV is production'],
+  [{ NODE_ENV: 'PRODUCTION' }, 'but NODE_ENV is production'],
+  [{ ...CLUSTER, KONTIKI_ENDPOINTS: `a=one:1,b=\${HOST}:1` }, 'has a placeholder'],
+  [{ ...CLUSTER, KONTIKI_ENDPOINTS: 'a=one:1,b=127.0.0.256:1' }, 'not a valid IP address'],
+  [{ ...CLUSTER, KONTIKI_ENDPOINTS: 'a=one:1,b==two:1' }, 'has a stray "="'],
+])('%j refuses a new member, and warns one that has data', (variables, message) => {
+  const KONTIKI_DIRECTORY = temporaryFolder();
+  expect(() => read({ ...variables, KONTIKI_DIRECTORY })).toThrow(message);
+  withData(KONTIKI_DIRECTORY);
+  expect(read({ ...variables, KONTIKI_DIRECTORY }).warnings).toEqual([expect.stringContaining(message)]);
+});
+
+it('a client starts although one host is mistyped', () => {
+  expect(read({ KONTIKI_ROLE: 'client', KONTIKI_ENDPOINTS: 'a=one:1,b==two:1' }).warnings).toHaveLength(1);
+});
+
+it.each([
+  ['a=https://one:7001/', 'write a=one:7001'],
+  ['one:7001', 'write ID=one:7001'],
+  ['a@one:7001', 'write a=one:7001'],
+  ['a=one', 'write a=one:PORT'],
+  ['a=10.0.1:7001', 'not a valid IP address'],
+])('a start and a restore both explain the endpoint %s', (endpoint, message) => {
+  expect(() => read({ ...CLUSTER, KONTIKI_ENDPOINTS: endpoint })).toThrow(message);
+  const problems: string[] = [];
+  parseMembers([endpoint], problems);
+  expect(problems).toEqual([expect.stringContaining(message)]);
+});
+
+it.each([
+  ['KONTIKI_ENDPOINT', 'ENDPOINTS'],
+  ['\ufeffKONTIKI_ENDPOINTS', 'ENDPOINTS'],
+  ['KONTIKI_CERTS_DIR', 'CERTS'],
+  ['kontiki_data_dir', 'DIRECTORY'],
+])('%s is ignored with a warning', (name, meant) => {
+  expect(read({ [name]: 'a=one:1' })).toEqual({
+    ...read({}),
+    warnings: [expect.stringContaining(`did you mean KONTIKI_${meant}?`)],
+  });
+});
+
+it('the variables of Kubernetes and of the application cause no warning', () => {
+  expect(read({ KONTIKI_PORT: '1', KONTIKI_DATA_SERVICE_HOST: 'x', KONTIKI_THEME: 'dark' }).warnings).toEqual(
+    [],
+  );
+});
