@@ -230,8 +230,8 @@ export class Service<Value = unknown, Module = unknown>
    * Saves all groups of the service in one backup, for `kontiki restore`. It holds every write that was acknowledged before
    * the call, and needs a majority. See docs/guide/backup-and-recovery.md.
    *
-   * @param to - A file, which is created or replaced only once the backup is complete and verified. Or a function that reads
-   *   the backup to its end, for example to upload it.
+   * @param to - A file, which appears only once the backup is complete and verified. It replaces an earlier backup of this
+   *   cluster, and any other file is moved aside. Or a function that reads the backup to its end, for example to upload it.
    * @param options - The timeout limits each wait for the cluster, and not the transfer.
    * @throws BackupFailed, AdminFailed, AdminRefused, ReadFailed, or the error of the file system or of the function.
    */
@@ -244,6 +244,7 @@ export class Service<Value = unknown, Module = unknown>
     const settings = this.#member.clientSettings({ requestTimeoutMs }, this.id);
     this.#backups ??= new InstanceBackups(settings, {
       groups: [...this.#clients.keys()],
+      warn: (message) => log(this.#logger, 'warn', {}, message),
       // Any member can take a backup, and a leader is one that is known to be up.
       memberFor: async (group, limits) => {
         const client =

@@ -4,6 +4,7 @@ import { link, lstat, open, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { nullWhenMissing } from '../../../src/platform/disk.ts';
 import { codeOf } from '../../../src/platform/thrown-value.ts';
+import { replaceBackup } from '../../../src/service/backup/save-file.ts';
 import type { BackupHeader } from '../../../src/storage/backup-format.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
@@ -75,7 +76,8 @@ export async function withBackupFile<T>(
       await file.close().catch(fail);
       output.progress(() => `${path}: verifying ${formatBytes(bytes)}`);
       const saved = await withBackupGroups(disk, temporary, signal, async (found) => found).catch(fail);
-      await (overwrite ? rename(temporary, path) : publish(temporary, path)).catch(fail);
+      const warn = (message: string): void => output.note(`Warning: ${message}.`);
+      await (overwrite ? replaceBackup({ temporary, path }, warn) : publish(temporary, path)).catch(fail);
       await disk.syncDirectory(dirname(path)).catch((cause: unknown) => {
         const message = `${path} was written, but may not survive a power cut: ${messageOf(cause)}`;
         throw new CommandFailed('KONTIKI_BACKUP_FAILED', message, { reason: 'not-saved', cause });

@@ -157,7 +157,7 @@ export const backup = {
     '<file>': 'the file to create',
     '--member <id>': 'the member that takes the backup (default: the leader)',
     '--local': 'back up what --member has applied; needs no quorum',
-    '--overwrite': 'replace an existing file, once the new backup is verified',
+    '--overwrite': 'replace an earlier backup of this cluster, and move any other file aside',
     ...service,
     ...connectionParameters,
   },

@@ -27,6 +27,7 @@ interface BackupSource {
   readonly groups: readonly GroupId[];
   /** Returns the member that takes the backup of a group. */
   memberFor(group: GroupId, options: RequestOptions): Promise<DialledReplica>;
+  readonly warn: (message: string) => void;
 }
 
 /** Takes the backups that an instance asks for, through its own member or over the network. */
@@ -43,7 +44,7 @@ export class InstanceBackups {
 
   async take(to: string | URL | Save, options: RequestOptions): Promise<void> {
     assertOptions(options, requestOptions);
-    const save = saveTo(to, options.signal);
+    const save = saveTo(to, options.signal, this.#source.warn);
     const takenAt = this.#caller.servers.settings.clock.wall();
     const groups = await this.#listGroups(options).catch(explain);
     const chunks = streamServiceBackup({ takenAt, groups }, (group) => this.#backupOf(group, options));
@@ -95,12 +96,12 @@ export class InstanceBackups {
   }
 }
 
-function saveTo(to: string | URL | Save, signal: AbortSignal | undefined): Save {
+function saveTo(to: string | URL | Save, signal: AbortSignal | undefined, warn: BackupSource['warn']): Save {
   if (typeof to === 'function') return to;
   const path = isUrl(to) ? fileURLToPath(to.href) : to;
   // Few applications save a backup to a file, so the others do not load that code at their start.
   if (typeof path === 'string' && path !== '')
-    return async (chunks) => (await import('./save-file.ts')).saveBackupFile(path, chunks, signal);
+    return async (chunks) => (await import('./save-file.ts')).saveBackupFile(path, chunks, signal, warn);
   throw new InvalidOptions([`backup: expected the path of a file or a function, found ${formatValue(to)}`]);
 }
 

@@ -1,5 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { builtRelease, noHistory } from '../../promises/releases.ts';
@@ -36,6 +44,19 @@ it('a standalone service takes a backup that restores, without the lock that was
   await expectFilled(restored);
   expect(await tokenOf(restored)).toBeGreaterThan(1e15);
   expect((await restored.coordinator.status()).settings.restoreJump).toBe(1e12);
+});
+
+it('a restored service keeps a backup from before the restore, warns, and replaces its own', async () => {
+  const [folder, out] = [temporaryFolder(), join(temporaryFolder(), 'data')];
+  const [file, former] = [join(folder, 'backup'), readFileSync(GOLDEN)];
+  writeFileSync(file, former);
+  await commandsFor(await endpointsOf('local')).ok('restore', file, '--out', out);
+  const restored = await started({ ...program, directory: join(out, 'local') });
+  await restored.backup(file);
+  await restored.backup(file);
+  const kept = readdirSync(folder).filter((name) => name !== 'backup');
+  expect(kept.map((name) => readFileSync(join(folder, name)))).toEqual([former]);
+  expect(restored.log.find((line) => line.includes('backup of another cluster'))).toContain(kept[0]);
 });
 
 it('a failed backup leaves no file', async () => {

@@ -8,13 +8,21 @@ import { bytesOf } from '../../../support/chunks.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
 import { VirtualCluster } from '../../../support/virtual-cluster.ts';
 
+let earlier: Buffer;
 let backup: Buffer;
+let later: Buffer;
+let ofAnotherGroup: Buffer;
 beforeAll(async () => {
   const cluster = new VirtualCluster();
   await cluster.play(async () => {
     const { leader } = await cluster.bootstrap(['a']);
+    earlier = await bytesOf(leader.backup());
     await leader.propose(1234);
     backup = await bytesOf(leader.backup());
+    await leader.propose(1);
+    later = await bytesOf(leader.backup());
+    await cluster.close();
+    ofAnotherGroup = await bytesOf((await cluster.bootstrap(['b'], { group: 'orders' })).leader.backup());
     await cluster.close();
   });
 });
@@ -84,9 +92,25 @@ describe('a backup file', () => {
     await expect(overtaken).rejects.toThrow('another program created the file');
     await expect(save(path, whole)).rejects.toThrow('already exists');
     expect(readFileSync(path, 'utf8')).toBe('other');
+  });
+
+  it.each<[string, () => Buffer, boolean]>([
+    ['replaces an earlier backup', () => earlier, false],
+    ['replaces an equal backup', () => backup, false],
+    ['replaces an empty file', () => Buffer.alloc(0), false],
+    ['keeps a backup with later writes', () => later, true],
+    ['keeps the backup of another group', () => ofAnotherGroup, true],
+    ['keeps a backup whose header is damaged', () => later.subarray(0, 50), true],
+    ['keeps a file that is not a backup', () => Buffer.from('notes'), true],
+  ])('with --overwrite %s', async (_, former, isKept) => {
+    const folder = temporaryFolder();
+    const path = join(folder, 'x.backup');
+    writeFileSync(path, former());
     await save(path, whole, true);
-    expect(readFileSync(path)).toEqual(backup);
-    expect(readdirSync(folder)).toEqual(['x.backup']);
+    const files = readdirSync(folder)
+      .sort()
+      .map((name) => readFileSync(join(folder, name)));
+    expect(files).toEqual(isKept ? [backup, former()] : [backup]);
   });
 
   it('is refused if its directory is missing, or if it names a directory', async () => {
