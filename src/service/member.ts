@@ -238,7 +238,7 @@ export class Member {
       const others = (this.#settings.members ?? []).map(({ id }) => id).filter((id) => id !== status.id);
       return (
         `${status.id} has the data of a cluster of one, and would grant locks without the other endpoints. Start those ` +
-        `with empty directories and run ${admit(...others)}, or empty this directory if the data of another member is to be kept`
+        `with empty directories and run ${admit(...others)}, or, to use the data of another member instead, move this directory aside and keep it`
       );
     }
     // A new group waits for all members, so a rolling deployment that adds it could never get beyond one instance.
