@@ -2,7 +2,11 @@ import type { Client } from '../client/client.ts';
 import { type ClientSettings, clientSettings } from '../client/options.ts';
 import { log } from '../common/plain-logger.ts';
 import type { Anything } from '../common/requests/read-options.ts';
+import type { Metrics } from '../metrics/catalogue.ts';
+import { earliestExpiries } from '../metrics/certificate-expiries.ts';
 import { messageOf } from '../platform/thrown-value.ts';
+import type { CertificateStatus } from '../transport/contract.ts';
+import { type Certificates, certificatesOf } from '../transport/tcp/tls/tls-options.ts';
 import type { Opened } from './messages.ts';
 import { groupsOf, tlsOf } from './module.ts';
 import type { MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
@@ -19,18 +23,25 @@ interface ClientInstance {
   readonly logger: NonNullable<ServiceOptions['logger']>;
 }
 
+const RELOAD_INTERVAL_MS = 60_000;
+
 /** The cluster as an instance with the role `client` reaches it: over the network, without a replica of its own. */
 export class RemoteMembers {
   readonly #platform: ServicePlatform;
   readonly #instance: ClientInstance;
   /** One function for all groups, so that their clients share a connection to each member. */
   readonly #tls: ReturnType<typeof tlsOf>;
+  readonly #certificates: Certificates | null;
+  #reloadedAt: number;
   #clusterId: string | null = null;
 
   constructor(platform: ServicePlatform, instance: ClientInstance) {
     this.#platform = platform;
     this.#instance = instance;
     this.#tls = tlsOf(instance.settings, instance.module);
+    // `clientSettings` refuses invalid certificates.
+    this.#certificates = certificatesOf(this.#tls, []);
+    this.#reloadedAt = platform.clock.now();
   }
 
   async open(): Promise<Opened> {
@@ -69,6 +80,23 @@ export class RemoteMembers {
     const problems = (await Promise.all(checks)).flat();
     if (problems.length === 0) this.#logClusterChange();
     return problems;
+  }
+
+  /**
+   * Returns the certificates that a new connection would use. Connections last for months, so without this check
+   * an expiry would go unnoticed until one breaks.
+   */
+  certificates(): readonly CertificateStatus[] {
+    const now = this.#platform.clock.now();
+    if (now - this.#reloadedAt >= RELOAD_INTERVAL_MS) {
+      this.#reloadedAt = now;
+      this.#certificates?.reload();
+    }
+    return this.#certificates?.credentials.statuses ?? [];
+  }
+
+  metrics(): Pick<Metrics, 'transport_certificate_expiry_timestamp_seconds'> {
+    return { transport_certificate_expiry_timestamp_seconds: earliestExpiries(this.certificates()) };
   }
 
   async close(): Promise<void> {}

@@ -294,6 +294,8 @@ export class Service<Value = unknown, Module = unknown>
     const ofService: ServiceMetricsSource['metrics'] = () => ({
       service_ready: Number(this.#monitor.isReady),
       ...this.#calls.metrics(),
+      // A member's replicas report its certificates.
+      ...(this.#member instanceof RemoteMembers && this.#member.metrics()),
     });
     return {
       nodes,
@@ -370,7 +372,8 @@ export class Service<Value = unknown, Module = unknown>
     const [{ ok, reason }, answer] = await Promise.all([this.readiness(), this.#ask('metrics')]);
     const running = new Map(answer);
     const replicas = answer && [...this.#clients.keys()].map((group) => [group, running.get(group)] as const);
-    return { problem: ok ? null : reason, replicas, coordinator: this.coordinator.metrics() };
+    const certificates = this.#member instanceof RemoteMembers ? this.#member.certificates() : [];
+    return { problem: ok ? null : reason, replicas, certificates, coordinator: this.coordinator.metrics() };
   }
 
   #connect(group: ServiceGroup, codecs: object = {}): AnyClient {

@@ -117,6 +117,37 @@ describe.skipIf(isMissing && process.env.CI !== 'true')('in promtool', { timeout
     promtool('test', { rule_files: [pathOf('alerts.yaml')], evaluation_interval: '1m', tests });
   });
 
+  it('the dashboard counts the dead members, with a leader, without one, and when all are dead', () => {
+    const { panels } = JSON.parse(readFileSync(pathOf('dashboard.json'), 'utf8'));
+    const [{ expr }] = panels.find(({ title }) => title === 'Missing members').targets;
+    // One more member dies each minute, and the leader `a` is the last.
+    const series = [
+      ['raft_running', 'replica="a"', '1 1 1 stale'],
+      ['raft_running', 'replica="b"', '1 1 stale'],
+      ['raft_running', 'replica="c"', '1 stale'],
+      ['raft_is_leader', 'replica="a"', '1 1 0 stale'],
+      ['raft_membership_voters', 'replica="a"', '3 3 3 stale'],
+      ['raft_membership_learners', 'replica="a"', '0 0 0 stale'],
+      ['raft_peer_match_lag', 'replica="a",peer="c"', '0 0 stale'],
+      ['raft_peer_contact_age_seconds', 'replica="a",peer="c"', '0 40 stale'],
+    ];
+    const test = {
+      interval: '1m',
+      input_series: ['default', 'sql'].flatMap((group) =>
+        series.map(([name, labels, values]) => ({
+          series: `${name}{job="shop",group="${group}",${labels}}`,
+          values,
+        })),
+      ),
+      promql_expr_test: [0, 1, 2, 3].map((dead) => ({
+        expr: expr.replaceAll('$job', 'shop').replaceAll('$group', '.*'),
+        eval_time: `${dead}m`,
+        exp_samples: [{ labels: '{}', value: dead }],
+      })),
+    };
+    promtool('test', { tests: [test] });
+  });
+
   it('every query of the dashboard is valid', () => {
     const { panels } = JSON.parse(readFileSync(pathOf('dashboard.json'), 'utf8'));
     const rules = panels

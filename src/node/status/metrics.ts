@@ -1,11 +1,11 @@
 import type { MetricSample, Metrics } from '../../metrics/catalogue.ts';
+import { earliestExpiries } from '../../metrics/certificate-expiries.ts';
 import { cacheBytes } from '../../raft/log/log.ts';
 import { uncommittedBytes } from '../../raft/log/proposals.ts';
 import { isJoint } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import { isInContact } from '../../raft/replication/presence.ts';
 import type { Progress } from '../../raft/replication/progress.ts';
-import type { CertificateStatus } from '../../transport/contract.ts';
 import type { EventName, RaftNodeEvents } from '../base/events.ts';
 import type { RequestTally } from '../base/instruments.ts';
 import type { AnyNodeParts } from '../serving/served-parts.ts';
@@ -232,13 +232,6 @@ function pendingOf({ total, succeeded, failed }: RequestTally): number {
 
 function byReason(counts: Iterable<readonly [string, number]>): MetricSample<'reason'>[] {
   return [...counts].map(([reason, value]) => ({ labels: { reason }, value }));
-}
-
-function earliestExpiries(certificates: readonly CertificateStatus[]): MetricSample<'role'>[] {
-  const earliest = new Map<string, number>();
-  for (const { role, validToMs } of certificates)
-    earliest.set(role, Math.min(validToMs, earliest.get(role) ?? validToMs));
-  return [...earliest].map(([role, ms]) => ({ labels: { role }, value: ms / 1000 }));
 }
 
 type PeerLabels = { readonly peer: string; readonly incarnation: string };

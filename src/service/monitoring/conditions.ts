@@ -2,6 +2,8 @@
 
 import type { Metrics } from '../../metrics/catalogue.ts';
 import type { CoordinatorMetrics } from '../../metrics/coordinator-metrics.ts';
+import type { CertificateStatus } from '../../transport/contract.ts';
+import { validityProblem } from '../../transport/tcp/tls/tls-expiry.ts';
 
 export interface Condition {
   /** The warning, which may change while the condition lasts. */
@@ -75,6 +77,15 @@ export function* coordinatorConditions(metrics: CoordinatorMetrics): Generator<C
       text: `a mirror may lack the writes of the last ${Math.round(staleSeconds)} s`,
       ended: 'the open mirrors are current again',
     };
+}
+
+export function* certificateConditions(
+  certificates: readonly CertificateStatus[],
+  wallMs: number,
+): Generator<Condition> {
+  const problems = certificates.flatMap((one) => validityProblem(one, wallMs)?.message ?? []);
+  if (problems.length > 0)
+    yield { text: problems.join('; '), ended: 'the TLS certificates are valid, and none expires soon' };
 }
 
 /** A peer that has never answered this leader has no contact age. */

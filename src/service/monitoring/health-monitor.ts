@@ -4,7 +4,13 @@ import type { CoordinatorMetrics } from '../../metrics/coordinator-metrics.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { Timer } from '../../platform/timer.ts';
-import { type Condition, coordinatorConditions, replicaConditions } from './conditions.ts';
+import type { CertificateStatus } from '../../transport/contract.ts';
+import {
+  type Condition,
+  certificateConditions,
+  coordinatorConditions,
+  replicaConditions,
+} from './conditions.ts';
 
 /** The results of one check of an instance's health. */
 export interface Observed {
@@ -13,6 +19,8 @@ export interface Observed {
   /** The metrics of each group that should have a replica here. Null if there is no member, or it does not answer. */
   readonly replicas: readonly (readonly [group: string, metrics: Metrics | undefined])[] | null;
   readonly coordinator: CoordinatorMetrics;
+  /** The certificates of a client instance. A member's transport watches its own. */
+  readonly certificates?: readonly CertificateStatus[];
 }
 
 interface Episode {
@@ -64,13 +72,17 @@ export class HealthMonitor {
   }
 
   async #check(): Promise<void> {
-    const { problem, replicas, coordinator } = await this.#observe();
+    const { problem, replicas, coordinator, certificates = [] } = await this.#observe();
     if (this.#isStopped) return;
     this.start(problem === null);
     // The conditions of a member that does not answer are not known to have ended.
     if (replicas !== null)
       this.#ofReplicas = replicas.flatMap(([group, metrics]) => [...replicaConditions(group, metrics)]);
-    const conditions = [...this.#ofReplicas, ...coordinatorConditions(coordinator)];
+    const conditions = [
+      ...this.#ofReplicas,
+      ...coordinatorConditions(coordinator),
+      ...certificateConditions(certificates, this.#clock.wall()),
+    ];
     if (problem !== null)
       conditions.unshift({
         text: `${this.#id} is not ready: ${problem}`,
