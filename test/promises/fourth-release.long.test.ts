@@ -7,6 +7,7 @@ import { temporaryFolder } from '../support/folders.ts';
 import {
   closedLater,
   current,
+  fifthRelease,
   fourthRelease,
   readService,
   type ServiceLibrary,
@@ -14,8 +15,8 @@ import {
   writeService,
 } from './fourth-workloads.ts';
 
-// Services of 0.3.0 work in one cluster with current ones (docs/reference/compatibility.md). third-release.long.test.ts
-// also runs this release's nodes, hosts and clients.
+// Services of 0.3.0 and 0.4.0 work in one cluster with current ones (docs/reference/compatibility.md).
+// third-release.long.test.ts also runs their nodes, hosts and clients.
 
 const ids = ['n1', 'n2', 'n3'];
 const groups = ['default', 'sql', 'machine'];
@@ -47,6 +48,11 @@ class Services {
     return service;
   }
 
+  async client(kontiki: ServiceLibrary): Promise<Service> {
+    const options = { role: 'client', endpoints: this.#endpoints, driver, migrations: 1 } as const;
+    return closedLater(await startService(kontiki, join(this.#folder, 'client'), options));
+  }
+
   admin(kontiki: ServiceLibrary) {
     return closedLater(kontiki.connectAdmin({ members: this.#endpoints, requestTimeoutMs: 60_000 }));
   }
@@ -64,54 +70,71 @@ class Services {
   }
 }
 
-it('a service with locks, SQL and stamps is upgraded one member at a time, and downgraded', async (context) => {
-  const fourth = await fourthRelease(context);
-  const services = new Services(await freePorts(3));
-  await Promise.all(ids.map((id) => services.deploy(id, fourth)));
-  await services.writeAndCompare('n3', current);
-  for (const [from, to] of [
-    [fourth, current],
-    [current, fourth],
-  ] as const) {
-    await services.deploy('n1', to);
-    await services.writeAndCompare('n1', from);
-    await services.deploy('n2', to);
-    await services.writeAndCompare('n3', to);
-    await services.deploy('n3', to);
-    await services.writeAndCompare('n2', from);
-  }
-});
+const releases = [
+  ['0.3.0', fourthRelease],
+  ['0.4.0', fifthRelease],
+] as const;
 
-it('members of both versions bootstrap together, take over a job, and see the drain marks', async (context) => {
-  const fourth = await fourthRelease(context);
-  const services = new Services(await freePorts(3));
-  const [newer, older] = await Promise.all([
-    services.deploy('n1', current),
-    services.deploy('n2', fourth),
-    services.deploy('n3', fourth),
-  ]);
-  await services.writeAndCompare('n1', fourth);
+it.for(releases)(
+  '%s: a service with locks, SQL and stamps is upgraded one member at a time, and downgraded',
+  async ([, load], context) => {
+    const release = await load(context);
+    const services = new Services(await freePorts(3));
+    await Promise.all(ids.map((id) => services.deploy(id, release)));
+    await services.writeAndCompare('n3', current);
+    for (const [from, to] of [
+      [release, current],
+      [current, release],
+    ] as const) {
+      await services.deploy('n1', to);
+      await services.writeAndCompare('n1', from);
+      await services.deploy('n2', to);
+      await services.writeAndCompare('n3', to);
+      await services.deploy('n3', to);
+      await services.writeAndCompare('n2', from);
+    }
+  },
+);
 
-  const occurrences: number[] = [];
-  for (const instances of [[older], [newer], [older], [older, newer]]) {
-    const jobs = instances.map((service) =>
-      service.jobs.schedule('report', 500, (run) => occurrences.push(run.scheduledFor.getTime()), {
-        catchUpMax: 1000,
-      }),
-    );
-    const count = occurrences.length + 2;
-    await vi.waitUntil(() => occurrences.length >= count, patiently);
-    await Promise.all(jobs.map((job) => job.stop()));
-  }
-  expect(occurrences).toEqual(occurrences.map((_, at) => Number(occurrences[0]) + at * 500));
+it.for(releases)(
+  '%s: members of both versions bootstrap together, take over a job, and see the drain marks',
+  async ([, load], context) => {
+    const release = await load(context);
+    const services = new Services(await freePorts(3));
+    const [newer, older] = await Promise.all([
+      services.deploy('n1', current),
+      services.deploy('n2', release),
+      services.deploy('n3', release),
+    ]);
+    await services.writeAndCompare('n1', release);
+    // Client instances exist from 0.4.0 on.
+    if (load !== fourthRelease) {
+      expect(await readService(await services.client(release))).toEqual(await readService(newer));
+      await services.writeAndCompare('n2', current);
+      expect(await readService(await services.client(current))).toEqual(await readService(older));
+    }
 
-  for (const [id, drains, releases] of [
-    ['n1', fourth, current],
-    ['n2', current, fourth],
-  ] as const) {
-    await services.admin(drains).hosts.drain(id);
-    const { hosts } = services.admin(releases);
-    expect((await hosts.list()).hosts.filter(({ drained }) => drained)).toMatchObject([{ id }]);
-    expect((await hosts.release(id)).hosts.filter(({ drained }) => drained)).toEqual([]);
-  }
-});
+    const occurrences: number[] = [];
+    for (const instances of [[older], [newer], [older], [older, newer]]) {
+      const jobs = instances.map((service) =>
+        service.jobs.schedule('report', 500, (run) => occurrences.push(run.scheduledFor.getTime()), {
+          catchUpMax: 1000,
+        }),
+      );
+      const count = occurrences.length + 2;
+      await vi.waitUntil(() => occurrences.length >= count, patiently);
+      await Promise.all(jobs.map((job) => job.stop()));
+    }
+    expect(occurrences).toEqual(occurrences.map((_, at) => Number(occurrences[0]) + at * 500));
+
+    for (const [id, drains, releases] of [
+      ['n1', release, current],
+      ['n2', current, release],
+    ] as const) {
+      await services.admin(drains).hosts.drain(id);
+      const { hosts } = services.admin(releases);
+      expect((await hosts.list()).hosts.filter(({ drained }) => drained)).toMatchObject([{ id }]);
+      expect((await hosts.release(id)).hosts.filter(({ drained }) => drained)).toEqual([]);
+    }
+  },
+);

@@ -1,14 +1,14 @@
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JobProblem, JobRun } from 'kontiki/coordination';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { connectSqlite as connect, sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts';
 import { nodeClock } from '../../src/platform/node-clock.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import {
   closedLater,
   current,
-  fixtures,
+  fifthRelease,
   fourthRelease,
   openHosts,
   openReplica,
@@ -19,7 +19,7 @@ import {
 } from './fourth-workloads.ts';
 import type { Outcomes } from './third-workloads.ts';
 
-// Data that 0.3.0 stored opens completely, and its logs replay as they first did (docs/reference/compatibility.md).
+// Data that 0.3.0 and 0.4.0 stored opens completely, and its logs replay as they first did (docs/reference/compatibility.md).
 
 interface Replay {
   readonly outcomes: Outcomes;
@@ -29,89 +29,117 @@ interface Replay {
 type Name = 'database' | 'database-log' | 'sqlite' | 'coordination';
 type Start = 'state' | 'snapshot' | 'beginning';
 
-const recorded: {
-  driver: string;
-  replicas: Record<Name, Replay & { snapshotIndex: number; stateIndex: number }>;
-  service: { contents: object; lastRun: { scheduledFor: number; token: number } };
-} = JSON.parse(readFileSync(join(fixtures, 'directories/recorded.json'), 'utf8'));
-
-function copyOf(name: string): string {
-  const folder = temporaryFolder();
-  cpSync(join(fixtures, 'directories', name), folder, { recursive: true });
-  return folder;
+/** Makes the applications deploy their second migration in UTF-8, as in the recording of 0.4.0. */
+function withUtf8(kontiki: ServiceLibrary): ServiceLibrary {
+  const resave = (folder: unknown): string => {
+    cpSync(`${import.meta.dirname}/../fixtures/deb73ce/2_cents.sql`, `${folder}/2_cents.sql`);
+    return String(folder);
+  };
+  return {
+    ...kontiki,
+    readMigrations: (folder) => kontiki.readMigrations(resave(folder)),
+    start(options) {
+      resave(Object(options?.sql).migrations);
+      return kontiki.start(options);
+    },
+  };
 }
 
-async function replay(kontiki: ServiceLibrary, name: Name, from: Start): Promise<Replay> {
-  const folder = copyOf(name);
-  if (from !== 'state') rmSync(join(folder, 'state'), { recursive: true, force: true });
-  const replica = await openReplica(kontiki, name.replace('-log', ''), folder, { connect, driver });
-  closedLater(replica.node);
-  return { contents: await replica.contents(), outcomes: replica.outcomes };
-}
+describe.for([
+  { commit: '777fe09', release: fourthRelease, asRecorded: (kontiki: ServiceLibrary) => kontiki },
+  { commit: 'deb73ce', release: fifthRelease, asRecorded: withUtf8 },
+])('$commit', ({ commit, release, asRecorded }) => {
+  const fixtures = `${import.meta.dirname}/../fixtures/${commit}`;
+  const recorded: {
+    driver: string;
+    replicas: Record<Name, Replay & { snapshotIndex: number; stateIndex: number }>;
+    service: { contents: object; lastRun: { scheduledFor: number; token: number } };
+  } = JSON.parse(readFileSync(join(fixtures, 'directories/recorded.json'), 'utf8'));
 
-function recordedReplay(name: Name, from: Start): Replay {
-  const { contents, outcomes, snapshotIndex, stateIndex } = recorded.replicas[name];
-  const start = from === 'state' ? stateIndex : snapshotIndex;
-  const later = Object.entries(outcomes).filter(([index]) => Number(index) > start);
-  return { contents, outcomes: Object.fromEntries(later) };
-}
+  function copyOf(name: string): string {
+    const folder = temporaryFolder();
+    cpSync(join(fixtures, 'directories', name), folder, { recursive: true });
+    return folder;
+  }
 
-it.for([
-  { name: 'database', from: 'state' },
-  { name: 'database', from: 'snapshot' },
-  { name: 'database-log', from: 'beginning' },
-  { name: 'sqlite', from: 'state' },
-  { name: 'sqlite', from: 'snapshot' },
-  { name: 'coordination', from: 'snapshot' },
-] as const)(
-  'the log of $name replays from its $from with the same results, refusals, data and digest',
-  async ({ name, from }, context) => {
-    // Drivers differ in details. With another one, the release itself shows what is expected.
-    const before =
-      driver === recorded.driver || name === 'coordination'
-        ? recordedReplay(name, from)
-        : await replay(await fourthRelease(context), name, from);
-    const now = await replay(current, name, from);
-    expect(Object.keys(before.outcomes).length).toBeGreaterThan(5);
-    expect(now.outcomes).toEqual(before.outcomes);
-    expect(now.contents).toMatchObject(before.contents);
-  },
-);
+  async function replay(kontiki: ServiceLibrary, name: Name, from: Start): Promise<Replay> {
+    const folder = copyOf(name);
+    if (from !== 'state') rmSync(join(folder, 'state'), { recursive: true, force: true });
+    const replica = await openReplica(asRecorded(kontiki), name.replace('-log', ''), folder, {
+      connect,
+      driver,
+    });
+    closedLater(replica.node);
+    return { contents: await replica.contents(), outcomes: replica.outcomes };
+  }
 
-it.for(['kept', 'lost'])('a service whose database is %s has its keys, rows and stamps', async (database) => {
-  const folder = copyOf('service');
-  if (database === 'lost') rmSync(join(folder, 'data/sql'), { recursive: true });
-  const service = closedLater(await startService(current, folder, { driver, migrations: 3 }));
-  expect(await readService(service)).toEqual(recorded.service.contents);
-  await writeService(service, 4);
-  expect((await readService(service)).stamps).toHaveLength(4);
-});
+  function recordedReplay(name: Name, from: Start): Replay {
+    const { contents, outcomes, snapshotIndex, stateIndex } = recorded.replicas[name];
+    const start = from === 'state' ? stateIndex : snapshotIndex;
+    const later = Object.entries(outcomes).filter(([index]) => Number(index) > start);
+    return { contents, outcomes: Object.fromEntries(later) };
+  }
 
-it('a job continues after its last occurrence, and reports those that it missed', async () => {
-  const { scheduledFor, token } = recorded.service.lastRun;
-  // The date of the machine that runs this test may be before that of the recording.
-  const offsetMs = scheduledFor + 60_000 - Date.now();
-  const coordinator = { platform: { clock: { ...nodeClock(), wall: () => Date.now() + offsetMs } } };
-  const service = closedLater(
-    await startService(current, copyOf('service'), { driver, migrations: 3, coordinator }),
+  it.for([
+    { name: 'database', from: 'state' },
+    { name: 'database', from: 'snapshot' },
+    { name: 'database-log', from: 'beginning' },
+    { name: 'sqlite', from: 'state' },
+    { name: 'sqlite', from: 'snapshot' },
+    { name: 'coordination', from: 'snapshot' },
+  ] as const)(
+    'the log of $name replays from its $from with the same results, refusals, data and digest',
+    async ({ name, from }, context) => {
+      // Drivers differ in details. With another one, the release itself shows what is expected.
+      const before =
+        driver === recorded.driver || name === 'coordination'
+          ? recordedReplay(name, from)
+          : await replay(await release(context), name, from);
+      const now = await replay(current, name, from);
+      expect(Object.keys(before.outcomes).length).toBeGreaterThan(5);
+      expect(now.outcomes).toEqual(before.outcomes);
+      expect(now.contents).toMatchObject(before.contents);
+    },
   );
-  const problems: JobProblem[] = [];
-  const run = await new Promise<JobRun>((resolve) => {
-    service.jobs.schedule('report', 1000, resolve, { onError: (problem) => problems.push(problem) });
-  });
-  expect(run.token).toBeGreaterThan(token);
-  expect(problems[0]).toMatchObject({
-    reason: 'missed',
-    occurrences: { from: new Date(scheduledFor + 1000) },
-  });
-});
 
-it('a host keeps its drain mark until it is released', async () => {
-  const [admin, ...hosts] = await openHosts(current, copyOf('hosts'));
-  for (const one of [...hosts, admin]) closedLater(one);
-  expect((await admin.hosts.list()).hosts).toMatchObject([
-    { zone: 'zone-of-n1', drained: null },
-    { zone: 'zone-of-n2', drained: 'replicas' },
-  ]);
-  expect((await admin.hosts.release('n2')).hosts).toMatchObject([{ drained: null }, { drained: null }]);
+  it.for(['kept', 'lost'])(
+    'a service whose database is %s has its keys, rows and stamps',
+    async (database) => {
+      const folder = copyOf('service');
+      if (database === 'lost') rmSync(join(folder, 'data/sql'), { recursive: true });
+      const service = closedLater(await startService(asRecorded(current), folder, { driver, migrations: 3 }));
+      expect(await readService(service)).toEqual(recorded.service.contents);
+      await writeService(service, 4);
+      expect((await readService(service)).stamps).toHaveLength(4);
+    },
+  );
+
+  it('a job continues after its last occurrence, and reports those that it missed', async () => {
+    const { scheduledFor, token } = recorded.service.lastRun;
+    // The date of the machine that runs this test may be before that of the recording.
+    const offsetMs = scheduledFor + 60_000 - Date.now();
+    const coordinator = { platform: { clock: { ...nodeClock(), wall: () => Date.now() + offsetMs } } };
+    const service = closedLater(
+      await startService(asRecorded(current), copyOf('service'), { driver, migrations: 3, coordinator }),
+    );
+    const problems: JobProblem[] = [];
+    const run = await new Promise<JobRun>((resolve) => {
+      service.jobs.schedule('report', 1000, resolve, { onError: (problem) => problems.push(problem) });
+    });
+    expect(run.token).toBeGreaterThan(token);
+    expect(problems[0]).toMatchObject({
+      reason: 'missed',
+      occurrences: { from: new Date(scheduledFor + 1000) },
+    });
+  });
+
+  it('a host keeps its drain mark until it is released', async () => {
+    const [admin, ...hosts] = await openHosts(current, copyOf('hosts'));
+    for (const one of [...hosts, admin]) closedLater(one);
+    expect((await admin.hosts.list()).hosts).toMatchObject([
+      { zone: 'zone-of-n1', drained: null },
+      { zone: 'zone-of-n2', drained: 'replicas' },
+    ]);
+    expect((await admin.hosts.release('n2')).hosts).toMatchObject([{ drained: null }, { drained: null }]);
+  });
 });

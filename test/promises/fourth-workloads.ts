@@ -12,11 +12,14 @@ export type ServiceLibrary = FullLibrary & { readonly start: typeof start };
 
 export const current: ServiceLibrary = { ...full, start };
 
-export async function fourthRelease(context: TestContext): Promise<ServiceLibrary> {
-  const folder = await releaseFolder('fourth', context);
+export const fourthRelease = (context: TestContext) => serviceRelease('fourth', context);
+export const fifthRelease = (context: TestContext) => serviceRelease('fifth', context);
+
+async function serviceRelease(name: 'fourth' | 'fifth', context: TestContext): Promise<ServiceLibrary> {
+  const folder = await releaseFolder(name, context);
   const paths = ['', 'client/', 'storage/', 'transport/', 'coordination/', 'level/', 'sqlite/', 'service/'];
   const modules = await Promise.all(paths.map((path) => import(`${folder}/dist/src/${path}index.js`)));
-  return Object.assign({ name: 'fourth' }, ...modules);
+  return Object.assign({ name }, ...modules);
 }
 
 export function closedLater<Closable extends { close(): unknown }>(closable: Closable): Closable {
@@ -24,7 +27,7 @@ export function closedLater<Closable extends { close(): unknown }>(closable: Clo
   return closable;
 }
 
-export const fixtures = `${import.meta.dirname}/../fixtures/777fe09`;
+const fixtures = `${import.meta.dirname}/../fixtures/777fe09`;
 
 interface Workloads {
   openReplica(

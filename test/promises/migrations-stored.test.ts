@@ -11,7 +11,11 @@ const fixtures = `${import.meta.dirname}/../fixtures/migrations`;
 const { openReplica, workloads } = await import(`${fixtures}/workloads.mjs`);
 const { replicas } = JSON.parse(readFileSync(join(fixtures, 'directories/recorded.json'), 'utf8'));
 
-async function open(name: string, from: string, changeFiles = (files: object): object => files) {
+async function open(
+  name: string,
+  from: string,
+  changeFiles = (files: Record<string, unknown>): object => files,
+) {
   const [folder, workload] = [temporaryFolder(), name.replace('-log', '')];
   cpSync(join(fixtures, 'directories', name), folder, { recursive: true });
   if (from === 'snapshot') rmSync(join(folder, 'state'), { recursive: true });

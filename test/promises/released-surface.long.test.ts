@@ -5,12 +5,13 @@ import { coordinatorMetricCatalogue } from 'kontiki/coordination';
 import * as opentelemetry from 'kontiki/opentelemetry';
 import { MemberFailed } from 'kontiki/service';
 import { expect, it, type TestContext } from 'vitest';
+import { serviceMetricCatalogue } from '../../src/metrics/service-metrics.ts';
 import { current, type Library, releaseFolder } from './libraries.ts';
 
 // The exports, defaults and metrics of the releases after the first are still there (docs/promises.md). Additions are
 // fine.
 
-const releases = ['second', 'third', 'fourth'] as const;
+const releases = ['second', 'third', 'fourth', 'fifth'] as const;
 
 const mainOf = async (name: (typeof releases)[number], context: TestContext): Promise<Library> =>
   import(`${await releaseFolder(name, context)}/dist/src/index.js`);
@@ -46,12 +47,24 @@ it.for(releases)('%s: Raft options have their defaults, and metrics their shapes
   expect(current.metricCatalogue).toMatchObject(Object.fromEntries(definitions));
 });
 
-it("fourth: the coordinator's metrics have their shapes, and the service's error its code", async (context) => {
-  const release = await import(`${await releaseFolder('fourth', context)}/dist/src/coordination/index.js`);
-  const before: typeof coordinatorMetricCatalogue = release.coordinatorMetricCatalogue;
+it.for(['fourth', 'fifth'] as const)(
+  "%s: the coordinator's metrics have their shapes, and the service's error its code",
+  async (name, context) => {
+    const release = await import(`${await releaseFolder(name, context)}/dist/src/coordination/index.js`);
+    const before: typeof coordinatorMetricCatalogue = release.coordinatorMetricCatalogue;
+    const definitions = Object.entries(before).map(([name, { help: _, ...rest }]) => [name, rest]);
+    expect(coordinatorMetricCatalogue).toMatchObject(Object.fromEntries(definitions));
+    expect(new MemberFailed('')).toMatchObject({ code: 'KONTIKI_MEMBER_FAILED', outcomeKnown: false });
+  },
+);
+
+it("fifth: the service's metrics have their shapes", async (context) => {
+  const release = await import(
+    `${await releaseFolder('fifth', context)}/dist/src/metrics/service-metrics.js`
+  );
+  const before: typeof serviceMetricCatalogue = release.serviceMetricCatalogue;
   const definitions = Object.entries(before).map(([name, { help: _, ...rest }]) => [name, rest]);
-  expect(coordinatorMetricCatalogue).toMatchObject(Object.fromEntries(definitions));
-  expect(new MemberFailed('')).toMatchObject({ code: 'KONTIKI_MEMBER_FAILED', outcomeKnown: false });
+  expect(serviceMetricCatalogue).toMatchObject(Object.fromEntries(definitions));
 });
 
 class Reader extends MetricReader {

@@ -11,6 +11,7 @@ const releases = {
   second: '0c3e1e1d03ffde7c6e6a0600477957044f091116',
   third: 'a821399a490b482336222b99ecb8c64a3f3efbfd',
   fourth: '777fe09dc2ca829d99dfa6fba5de6906d91aa8e8',
+  fifth: 'deb73ce0091750f31b0c46ffda6a90312a0edf5b',
 } as const;
 
 export type ReleaseName = keyof typeof releases;

@@ -4,12 +4,12 @@ import { pipeline } from 'node:stream/promises';
 import type { Admin, Client } from 'kontiki/client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { eventually } from '../node/nodes.ts';
-import { fourthRelease } from './fourth-workloads.ts';
+import { fifthRelease, fourthRelease } from './fourth-workloads.ts';
 import { WorkloadCluster } from './third-cluster.ts';
 import { current, type FullLibrary, thirdRelease, type WorkloadName, workloads } from './third-workloads.ts';
 
 // Replicas, hosts, clients, coordinators and admin clients of the third release work with current ones
-// (docs/promises.md). In the cases for 0.3.0, that release takes the place of `third`.
+// (docs/promises.md). In the cases for a later one, that release takes the place of `third`.
 
 interface Side {
   readonly kontiki: FullLibrary;
@@ -111,6 +111,12 @@ it.for([
     release: fourthRelease,
   },
   { what: 'SQLite nodes of 0.3.0', tls: false, activatedBy: { sqlite: 'n3' }, release: fourthRelease },
+  {
+    what: 'hosts of 0.4.0 with TLS',
+    tls: true,
+    activatedBy: { sqlite: 'n3', level: 'n1', coordination: null },
+    release: fifthRelease,
+  },
 ])(
   '$what are upgraded one at a time, activate a version while mixed, and are downgraded',
   async ({ tls, activatedBy, release = thirdRelease }, context) => {
@@ -178,6 +184,7 @@ async function mixedHosts(third: FullLibrary): Promise<{ cluster: WorkloadCluste
 const releases = [
   ['0.2.0', thirdRelease],
   ['0.3.0', fourthRelease],
+  ['0.4.0', fifthRelease],
 ] as const;
 
 it.for(releases)(
@@ -258,7 +265,7 @@ it.for(releases)('%s: admin clients operate hosts of the other version', async (
     const drained = await admin.hosts.drain(member);
     expect(drained.hosts).toContainEqual(expect.objectContaining({ id: member, leaders: 0 }));
     // From 0.3.0 on, a drain leaves a mark, which would block the next one.
-    if (release === fourthRelease) await admin.hosts.release(member);
+    if (release !== thirdRelease) await admin.hosts.release(member);
     expect((await admin.hosts.list()).groups.map(({ name }) => name)).toEqual(['coordination', 'level']);
     const save = (old: AsyncIterable<Uint8Array>) => pipeline(old, createWriteStream(`${backup}.old`));
     expect(await admin.repairState({ member, from, save })).toMatchObject({ from });

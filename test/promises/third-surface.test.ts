@@ -12,8 +12,8 @@ import { testMachine } from '../lab/cli/test-machine.ts';
 // The commands, scenario files, error codes and defaults that the third release added are still there
 // (docs/promises.md). released-surface.long.test.ts checks its exports and metrics.
 
-/** The commands and scenario files of 0.3.0 are recorded in the same way. */
-const commits = ['a821399', '777fe09'];
+/** The commands and scenario files of later releases are recorded in the same way. */
+const commits = ['a821399', '777fe09', 'deb73ce'];
 
 const read = (file: string): string => readFileSync(new URL(`../fixtures/${file}`, import.meta.url), 'utf8');
 
