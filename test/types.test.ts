@@ -1,8 +1,12 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type ProposeOptions, RaftNode, type RaftNodeOptions, snapshotPolicy } from 'kontiki';
 import { type FileStorageOptions, fileStorage, memoryStorage } from 'kontiki/storage';
 import { memoryNetwork, type TcpTransportOptions, tcpTransport } from 'kontiki/transport';
+import { globSync } from 'tinyglobby';
 import { expect, it } from 'vitest';
 
 // These tests also check types. `npm run check` verifies that this file compiles.
@@ -116,4 +120,18 @@ it('the type declarations use no generic typed arrays, which TypeScript 5.4 cann
   const found: string[] = [];
   for (const name of files) if (tooNew.test(await readFile(dist + name, 'utf8'))) found.push(name);
   expect(found).toEqual([]);
+});
+
+it('every test that asserts a type is included in tsconfig.check.json', () => {
+  const cwd = resolve(import.meta.dirname, '..');
+  const list = ['node_modules/typescript/bin/tsc', '--project', 'tsconfig.check.json', '--listFilesOnly'];
+  const lines = execFileSync(process.execPath, list, { cwd, encoding: 'utf8' }).split(/\r?\n/);
+  const compiled = new Set(lines.map((line) => resolve(line)));
+  const assertion =
+    /\b(expectTypeOf|assertType|ts-expect-error)\b|^(?!\s*(\/\/|\/?\*)).*\bsatisfies (typeof|[A-Z{[]|\w+\.[A-Z])/m;
+  const asserting = globSync('test/**/*.{ts,mts,cts}', { cwd }).filter((file) =>
+    assertion.test(readFileSync(resolve(cwd, file), 'utf8')),
+  );
+  expect(asserting).toContain('test/types.test.ts');
+  expect(asserting.filter((file) => !compiled.has(resolve(cwd, file)))).toEqual([]);
 });

@@ -46,7 +46,7 @@ it('three processes of 0.3.0 take an upgrade, a merged migration and a rollback 
       silent: true,
     });
     let log = '';
-    child.stderr.on('data', (text) => {
+    child.stderr?.on('data', (text) => {
       log += text;
     });
     child.on('message', (written: string) => acknowledged.push(written));
