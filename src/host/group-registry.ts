@@ -325,7 +325,7 @@ export class GroupRegistry {
 function damaged(report: string): StorageRefused {
   return new StorageRefused(
     'damaged',
-    `${report}. It is therefore unknown which groups the storage holds and what this replica's identity is in each. Keep a copy, then ` +
-      'empty the directory so that every group recovers from its other members.',
+    `${report}. It is therefore unknown which groups the storage holds and what this replica's identity is in each. If every group has a leader elsewhere, ` +
+      'move the directory aside so that each recovers from its other members.',
   );
 }

@@ -1,10 +1,11 @@
 import { GroupHealth, memberProblemOf, replicaProblemOf } from '../../../src/common/group-health.ts';
 import type { ConsistencyStatus, NodeStatus } from '../../../src/index.ts';
-import { isVoter, membersWithId } from '../../../src/raft/membership/configuration.ts';
+import { membersWithId } from '../../../src/raft/membership/configuration.ts';
 import { isLoopback, parseAddress } from '../../../src/transport/address.ts';
 import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
 import { describeProgress, formatBytes } from './formats.ts';
+import { describeLostQuorum } from './lost-quorum.ts';
 import { describeDifferences, migrationWarnings, pendingMigrations } from './migration-findings.ts';
 
 /** Something that an operator should know about a cluster, and what to do about it. */
@@ -31,7 +32,8 @@ export interface Diagnosis {
 const NEWCOMER_MS_MAX = 10_000;
 
 /** The commands in an advice that act on one group. */
-const GROUP_COMMAND = /(?<=`kontiki (?:(?:member|repair|upgrade) [^`]*|migrations|status|check))`/g;
+const GROUP_COMMAND =
+  /(?<=`kontiki (?:(?:member|repair|upgrade|recover(?! --help)) [^`]*|migrations|status|check))`/g;
 
 /** @param nowMs - The wall-clock time, against which certificates are checked. */
 export function diagnose(view: ClusterView, nowMs: number, group?: string): Diagnosis {
@@ -122,16 +124,8 @@ function outageOf({ reference, leader }: ClusterView, members: readonly MemberVi
       'An election takes a few seconds. If this lasts, check the network between the members.',
     );
   }
-  const voters = members.filter(({ membership }) => membership === 'voter');
-  const unable = health.problems
-    .map(({ member }) => member)
-    .filter((member) => isVoter(reference.configuration, member) && !health.canVote(member));
-  const down = voters.map(({ id }) => id).filter((id) => unable.some((member) => member.id === id));
-  return outage(
-    'no-quorum',
-    `There is no quorum: ${down.length} of the ${voters.length} voters did not answer, or cannot vote.`,
-    `Bring back ${down.join(', ')}. If too many are permanently lost, see \`kontiki recover --help\`.`,
-  );
+  const { message, advice } = describeLostQuorum(reference.configuration, health);
+  return outage('no-quorum', message, advice);
 }
 
 function healthOf({ configuration, clusterId }: NodeStatus, members: readonly MemberView[]): GroupHealth {
@@ -231,8 +225,8 @@ function readinessProblemOf(
         '`kontiki check` prints the command that repairs it.',
       );
     case 'not-ready':
-      // Without a leader no member is ready, and the outage already says so. A member without data adds why it waits.
-      if (leader === null && clusterId !== null) return null;
+      // Without a leader no member is ready, and the outage already says so. Before a bootstrap, each adds why it waits.
+      if (leader === null && reference !== null) return null;
       return problem(kind, `${id} is not ready: ${notReady}.`, 'Do not stop another member until it is.');
   }
 }

@@ -69,8 +69,8 @@ async function readJobs(options: ClusterContext['connection'], limits: Limits): 
   }
 }
 
-/** These findings advise membership commands, which cover the whole service and so need no `--group`. */
-const OF_MEMBERS = ['newcomer', 'changing', 'unreachable', 'not-ready'];
+/** These findings advise membership commands or `recover`, which cover the whole service and so need no `--group`. */
+const OF_MEMBERS = ['newcomer', 'changing', 'unreachable', 'not-ready', 'no-quorum'];
 /** Every member of a service has every group, so `kontiki hosts` finds no spare host to place a replica on. */
 const IN_PLACE_OF_HOSTS = new Map([
   [

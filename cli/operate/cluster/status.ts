@@ -123,7 +123,7 @@ function withConnectionFlags(
   const completed = (one: Finding): Finding => ({
     ...one,
     advice: one.advice.replace(
-      /`(kontiki [^`]*)(?<!--help)`/g,
+      /`(kontiki (?!recover )[^`]*)(?<!--help)`/g,
       (_, command: string) => `\`${command}${scopeFor(command)}${flags}\``,
     ),
   });

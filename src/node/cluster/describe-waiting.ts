@@ -46,9 +46,10 @@ export function describeWaiting(waiting: BootstrapWaiting): string {
     const alsoKnown = obstacles.filter(({ reason }) => reason === 'known-to-cluster');
     return (
       `cluster not bootstrapped: this replica has no data, but is known to ${namesOf(knownBy)} of the existing cluster ${known.clusterId}. ` +
-      'It asks to join that cluster, which needs a leader and must admit it; if it lacks their addresses, give them in `join`. ' +
-      'To create a new cluster instead, stop those servers first, then restart this replica and ' +
-      `${alsoKnown.length === 0 ? 'the other new members' : namesOf(alsoKnown)}; the stopped servers can take part only with an empty storage`
+      'It asks to join that cluster, which needs a leader and must admit it; if it lacks their addresses, give them in `join`; ' +
+      `${LAST_COPY_ADVICE}, ` +
+      'stop those servers, move their directories aside, then restart this replica and ' +
+      `${alsoKnown.length === 0 ? 'the other new members' : namesOf(alsoKnown)}`
     );
   }
   const unexplained = (ids: readonly NodeId[]): string =>
@@ -112,7 +113,7 @@ function whyNotInGroup(situation: Situation): string {
   if (isOrphaned) return `${orphanReport}. It has asked to be readmitted${describeAsked(situation)}`;
   if (waiting !== null) return describeWaiting(waiting);
   if (clusterId !== null) {
-    const advice = `${describeAsked(situation)}. If that cluster no longer exists, empty the storage of this replica and restart it`;
+    const advice = `${describeAsked(situation)}. If that cluster no longer exists, stop this replica, move its directory aside and restart it`;
     return `cluster ${clusterId} invited this replica, but has not admitted it yet${invitedForMs > BOOTSTRAP_WITHIN_MS ? advice : ''}`;
   }
   if (bootstrapNode !== null) return [NOT_ADMITTED, whyNotBootstrapped(situation) ?? []].flat().join('; ');
@@ -197,9 +198,9 @@ function bootstrapAdvice(id: NodeId, reason: ObstacleReason): string {
         "`kontiki recover` or `kontiki restore`. To start without the old data instead, move the state machine's files away and restart it"
       );
     case 'known-to-cluster':
-      return `to create a new cluster, stop those servers, then restart ${id}`;
+      return `${LAST_COPY_ADVICE}, stop those servers, then restart ${id}`;
     case 'in-cluster':
-      return `to create a new cluster, stop that one, then restart ${id} with an empty storage`;
+      return `${LAST_COPY_ADVICE}, stop that one, move the directory of ${id} aside and restart it`;
     case 'joining':
     case 'unconfigured':
       return `restart ${id} with this replica's \`bootstrap\` list`;
@@ -214,9 +215,13 @@ const SAME_GROUP = 'give all members the same `group`';
 const SAME_LIST = 'give all members the same `bootstrap` list, in the same order';
 const JOIN_ADVICE =
   'Only a leader can admit it, so `join.seeds` must name a member of a cluster that has one';
+/** A replica without data cannot tell a forgotten cluster from the survivors of its own. */
+const LAST_COPY_ADVICE =
+  'that cluster may be down to the last copy of its data, so delete nothing, and run `kontiki status` to see whether it ' +
+  'needs `kontiki recover`. Only if that cluster is unwanted';
 const QUARANTINE_ADVICE =
   'Start the members that still have their data. If they are not a majority, use `kontiki recover` or `kontiki restore`. ' +
-  'To start without the old data instead, stop all members and give each an empty directory';
+  'To start without the old data instead, stop all members and move their directories aside';
 
 /**
  * How long a replica may wait to be admitted before its error messages suggest that the cluster which invited
@@ -235,9 +240,9 @@ const JOIN_ANSWER_TEXTS: Partial<Record<JoinOutcome, string>> = {
   'waiting-for-operator': 'will admit this replica once an operator calls changeMembership',
   'waiting-for-change': 'will admit this replica after the current membership change',
   'member-is-alive':
-    'refuses this replica, because another replica with the same id is still running: stop that one, or give this one another id and an empty storage',
+    'refuses this replica, because another replica with the same id is still running: stop that one, or give this one another id and another directory',
   'other-cluster':
-    'refuses this replica, because it belongs to another cluster: correct the addresses, or restart this replica with an empty storage',
+    'refuses this replica, because it belongs to another cluster: correct the addresses, or move its directory aside and restart it. Keep that directory, which may hold the last copy of its cluster',
 };
 
 const namesOf = (nodes: readonly { readonly id: string }[]): string => nodes.map(({ id }) => id).join(', ');

@@ -197,7 +197,7 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
     await servers.stop(...ids);
     servers.wipe('n1', 'n2');
     await servers.startEach(ids);
-    expect(await servers.why('n1')).toMatch(/known to n3 .* then restart this replica and n2;/);
+    expect(await servers.why('n1')).toMatch(/known to n3 .* then restart this replica and n2$/);
     expect(await servers.why('n3')).toMatch(/stop n3, empty it, and then restart n1, n2, n3\./);
     await servers.stop('n3');
     servers.wipe('n3');
@@ -221,7 +221,7 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
       await servers.sleep(4000);
       expect(servers.node('n2').status()).toMatchObject({ clusterId, incarnation });
       expect(quarantines).toEqual(ids);
-      expect(await servers.why('n1')).toMatch(/n2 lost its durable state.* give each an empty directory/);
+      expect(await servers.why('n1')).toMatch(/n2 lost its durable state.* move their directories aside/);
       await servers.stop(...ids);
       servers.wipe(...ids);
       await servers.startEach(ids);
@@ -346,7 +346,9 @@ describe('a replica says why it is not admitted when', () => {
       await servers.sleep(20_000);
       expect(await servers.why('n2')).toMatch(/has not admitted it yet$/);
       await servers.sleep(20_000);
-      expect(await servers.why('n2')).toMatch(/no response from n1 .* no longer exists, empty the storage/);
+      expect(await servers.why('n2')).toMatch(
+        /no response from n1 .* no longer exists, stop this replica, move its directory aside/,
+      );
     },
   );
 });

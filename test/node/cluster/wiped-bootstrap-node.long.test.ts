@@ -152,7 +152,7 @@ describe('a replica of another group that starts at the address of a stopped mem
     await until(() => stray.status().bootstrap?.knownBy?.[0]?.clusterId === clusterId);
     // Wait longer than the others would take to replace an unresponsive member with an admitted one.
     await expect(stray.waitForLeader({ timeoutMs: 1_500 })).rejects.toThrow(
-      'To create a new cluster instead, stop those servers first',
+      'Only if that cluster is unwanted, stop those servers',
     );
     expect(stray.status()).toMatchObject({ clusterId: null, lastIndex: 0 });
     await Promise.all([stray, ...others].map((node) => node.close()));

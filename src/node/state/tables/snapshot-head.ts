@@ -132,7 +132,7 @@ async function takeHead(reader: ChunkReader): Promise<Buffer> {
     throw new StorageRefused(
       'other-format',
       'the snapshot does not begin with a session table, so it was written by another program or version. ' +
-        'Use the version that wrote it, or start with an empty directory so that the replica recovers from the others.',
+        'Use the version that wrote it. Or, if the other members have a leader, move the directory aside so that the replica recovers from them.',
     );
   }
   return head;
@@ -148,7 +148,7 @@ async function readSessionTable(
     throw new StorageRefused(
       'other-format',
       `the snapshot's session table has version ${version}, but this release reads only up to ${TABLES_HEAD_VERSION}. ` +
-        'Use the version that wrote it, or start with an empty directory so that the replica recovers from the others.',
+        'Use the version that wrote it. Or, if the other members have a leader, move the directory aside so that the replica recovers from them.',
     );
   }
   const length = readIntegerLE(head, 5);
@@ -300,6 +300,6 @@ function damaged(detail: string): StorageRefused {
   return new StorageRefused(
     'damaged',
     `the session table at the start of the snapshot is damaged: ${detail}. ` +
-      'Keep a copy, then empty the directory so that the replica recovers from the others.',
+      'If the other members have a leader, move the directory aside so that the replica recovers from them.',
   );
 }

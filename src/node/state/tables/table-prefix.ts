@@ -114,6 +114,6 @@ function damaged(detail: string): StorageRefused {
   return new StorageRefused(
     'damaged',
     `the library tables at the start of the snapshot are damaged: ${detail}. ` +
-      'Keep a copy, then empty the directory so that the replica recovers from the others.',
+      'If the other members have a leader, move the directory aside so that the replica recovers from them.',
   );
 }

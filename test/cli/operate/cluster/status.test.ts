@@ -3,7 +3,7 @@ import { clusterViewOf } from '../../../../cli/operate/cluster/cluster-view.ts';
 import { diagnose } from '../../../../cli/operate/cluster/diagnosis.ts';
 import { statusCommand } from '../../../../cli/operate/cluster/status.ts';
 import type { NodeStatus } from '../../../../src/index.ts';
-import { Operator } from './operator.ts';
+import { Operator, served } from './operator.ts';
 
 const once = { interval: '2s' };
 
@@ -44,6 +44,34 @@ describe('kontiki status', () => {
         out: expect.stringContaining('No member answered.'),
       });
     }));
+
+  it.each([
+    ['a', ['b', 'c']],
+    ['b', ['a', 'c']],
+  ])('gives one diagnosis and one command when only %s has its data', (survivor, lost) =>
+    Operator.play(async (operator) => {
+      const { cluster } = operator;
+      for (const id of lost) await cluster.stop(id);
+      const restartEmpty = async (id = '') => {
+        cluster.storages.delete(id);
+        await cluster.start(id, served);
+        await cluster.sleep(8000);
+        return JSON.parse((await operator.run(statusCommand, { ...once, json: true })).out).problems;
+      };
+      expect(await restartEmpty(lost[0])).toMatchObject([
+        { advice: expect.stringContaining('Bring back c.') },
+        { kind: 'unreachable' },
+      ]);
+      const command = `kontiki recover DIRECTORY_OF_${survivor} --out recovered --member a=a --member b=b --member c=c`;
+      expect(await restartEmpty(lost[1])).toMatchObject([
+        { kind: 'no-quorum', advice: expect.stringContaining(command) },
+      ]);
+      for (const id of lost) {
+        expect(cluster.node(id)?.status().notReady).toContain('last copy');
+        expect(cluster.node(id)?.status().notReady).not.toContain('empty');
+      }
+    }),
+  );
 
   it('keeps watching while the members refuse the call', () =>
     Operator.play(async (operator) => {
