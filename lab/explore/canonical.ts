@@ -53,6 +53,9 @@ export function canonical(state: RaftState): string {
     freshness: {
       proven: fresh(state.freshness.proven),
       applying: fresh(state.freshness.applying),
+      // These affect only readiness.
+      replicating: null,
+      replicated: null,
       anomalyAt: ago(state.freshness.anomalyAt),
       sleptMs: 0,
     },

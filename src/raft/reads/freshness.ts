@@ -2,6 +2,7 @@ import { canLeadAlone } from '../membership/membership.ts';
 import type { ProvenFreshness } from '../message.ts';
 import type { Progress } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
+import { recordReplicated } from './keeping-up.ts';
 import { type FreshAsOf, noFreshness } from './state.ts';
 
 /**
@@ -28,20 +29,28 @@ import { type FreshAsOf, noFreshness } from './state.ts';
  * is known.
  */
 export function stalenessMs(state: RaftState): number | null {
-  // Nothing can be committed without a sole voter, so its commit index is always current and needs no
-  // heartbeat round as proof. A leader without peers sends no periodic heartbeats.
+  proveAlone(state);
+  const { proven } = state.freshness;
+  return proven === null ? null : state.now - proven.at;
+}
+
+/**
+ * Nothing can be committed without a sole voter, so its commit index is always current and needs no heartbeat
+ * round as proof. A leader without peers sends no periodic heartbeats, so it also takes a proof just before each
+ * commit. Otherwise its staleness under load would be the time since a caller last asked for it.
+ */
+export function proveAlone(state: RaftState): void {
   const { role, commitIndex, termStartIndex, now } = state;
   if (role === 'leader' && commitIndex >= termStartIndex && canLeadAlone(state)) {
     recordFreshness(state, { at: now, index: commitIndex });
   }
-  const { proven } = state.freshness;
-  return proven === null ? null : now - proven.at;
 }
 
 export function recordFreshness(state: RaftState, fresh: FreshAsOf): void {
   const { freshness, appliedIndex } = state;
   const { anomalyAt } = freshness;
   if ((anomalyAt !== null && fresh.at <= anomalyAt) || fresh.at > state.now) return;
+  recordReplicated(state, fresh);
   if (fresh.index > appliedIndex) freshness.applying ??= fresh;
   else if (freshness.proven === null || fresh.at > freshness.proven.at) freshness.proven = fresh;
 }

@@ -46,6 +46,10 @@ export interface Freshness {
    * the state machine has not applied its index. Null if there is none.
    */
   applying: FreshAsOf | null;
+  /** A freshness proof whose index was not committed locally when it arrived, or null. See keeping-up.ts. */
+  replicating: FreshAsOf | null;
+  /** The latest period throughout which the local log was proven to be current, or null. See keeping-up.ts. */
+  replicated: { readonly from: number; readonly to: number } | null;
   /**
    * The time of the last clock anomaly, or null if there was none. Timestamps from this time or earlier
    * cannot be used to bound the staleness of reads. That includes timestamps from exactly this time, because
@@ -68,4 +72,11 @@ export interface FreshAsOf {
   readonly index: Index;
 }
 
-export const noFreshness: Freshness = { proven: null, applying: null, anomalyAt: null, sleptMs: 0 };
+export const noFreshness: Freshness = {
+  proven: null,
+  applying: null,
+  replicating: null,
+  replicated: null,
+  anomalyAt: null,
+  sleptMs: 0,
+};

@@ -10,6 +10,7 @@ import { trimCache } from '../log/log-changes.ts';
 import { isVoter } from '../membership/configuration.ts';
 import { currentConfiguration } from '../membership/membership.ts';
 import type { AppendEntriesResponse, AppendRejected } from '../message.ts';
+import { proveAlone } from '../reads/freshness.ts';
 import type { RaftState } from '../state.ts';
 import { lastIndexForNearlyFull } from './disk-space.ts';
 import type { Progress } from './progress.ts';
@@ -119,6 +120,7 @@ export function advanceCommit(context: Context): void {
   if (state.commitIndex === state.log.lastIndex) return;
   const commitIndex = quorumCommitIndex(state);
   if (commitIndex <= state.commitIndex) return;
+  proveAlone(state);
   advanceCommitIndex(context, commitIndex);
   trimCache(state);
 }
