@@ -1,5 +1,6 @@
 import type { JobHandler, JobOptions, Jobs } from '../../src/coordination/index.ts';
-import { type Schedule, scheduleOf } from '../../src/coordination/jobs/schedule.ts';
+import type { Schedule } from '../../src/coordination/jobs/schedule.ts';
+import { readSchedule } from '../../src/coordination/jobs/schedule-spelling.ts';
 import type { Service } from '../../src/service/service.ts';
 import { callbackOf, type Invocation, invocationOf } from './calls.ts';
 
@@ -93,12 +94,12 @@ function tracedJobs(jobs: Jobs, tracer: Tracer): Jobs {
     const tracedHandler: JobHandler = (run) =>
       tracer.isEnding() ? new Promise(() => {}) : tracer.trace(invocation, () => handler(run));
     // Faults interrupt jobs all the time, and the default would print a warning for each.
-    const { onError = () => {}, timeZone = 'UTC' } = options;
+    const { onError = () => {}, timeZone } = options;
     const job = jobs.schedule(name, when, typeof handler === 'function' ? tracedHandler : handler, {
       ...options,
       onError,
     });
-    tracer.onSchedule(name, scheduleOf(typeof when === 'number' ? when : [when, timeZone]));
+    tracer.onSchedule(name, readSchedule(when, timeZone));
     return job;
   };
   return overlay(jobs, { schedule });

@@ -7,7 +7,7 @@ import {
   ReadFailed,
   ValueRefused,
 } from '../common/errors.ts';
-import { type PlainLogger, ThrottledLog } from '../common/plain-logger.ts';
+import { log, type PlainLogger, ThrottledLog } from '../common/plain-logger.ts';
 import { ForeignCursor } from '../common/subscriptions/cursor-errors.ts';
 import { ReaderTurns } from '../common/subscriptions/reader-turns.ts';
 import type {
@@ -145,6 +145,12 @@ export class Connection {
     this.turns = new ReaderTurns(clock);
     this.pacer = new Pacer(clock);
     this.#watchersMax = watchersMax;
+  }
+
+  /** Reports a call that is valid, but probably a mistake. */
+  warn(message: string): void {
+    if (this.logger === undefined) process.emitWarning(message, { type: 'KontikiWarning' });
+    else log(this.logger, 'warn', {}, message);
   }
 
   get isClosed(): boolean {

@@ -101,6 +101,7 @@ export class KeyValueStore<Value> {
   readonly #mirrors: Mirrors;
   /** The updates of each key run in turn. Otherwise n concurrent ones would take n² attempts. */
   readonly #updates = new Map<string, PendingWrites>();
+  #hasWarnedOfCondition = false;
 
   constructor(keeper: LeaseKeeper, holds: HeldLocks, mirrors: Mirrors) {
     this.#mirrors = mirrors;
@@ -150,6 +151,7 @@ export class KeyValueStore<Value> {
     options: PutOptions = {},
   ): Promise<{ readonly revision: number; readonly previous: Entry<Value> | null }> {
     checkOptions(options, PUT_OPTIONS);
+    this.#checkCondition(options);
     const { lease, previous, ifRevision, ifLock } = options;
     const operation = { put: key, value, lease, previous };
     if (previous === true || ifRevision !== undefined || ifLock !== undefined) {
@@ -208,6 +210,7 @@ export class KeyValueStore<Value> {
     readonly previous: readonly Entry<Value>[];
   }> {
     checkOptions(options, WRITE_OPTIONS);
+    this.#checkCondition(options);
     const key = typeof keys === 'string' ? keys : keys?.key;
     const operation = { delete: keys, previous: options.previous };
     const [revision, { count, entries }] = await this.#write(operation, key, options);
@@ -338,6 +341,16 @@ export class KeyValueStore<Value> {
     }
     const why = `other writes changed ${JSON.stringify(key)} during each of ${UPDATE_ATTEMPTS} attempts to update it`;
     throw new CoordinationRefused('condition-failed', why);
+  }
+
+  /** `entry?.modRevision` is undefined for a missing key, so two callers that create the key would both succeed. */
+  #checkCondition(options: WriteOptions): void {
+    if (this.#hasWarnedOfCondition || options.ifRevision !== undefined || !('ifRevision' in options)) return;
+    this.#hasWarnedOfCondition = true;
+    this.#connection.warn(
+      'a write has `ifRevision: undefined`, which is no condition, so it can overwrite another write. To require a ' +
+        'missing key, write `entry?.modRevision ?? 0`. For no condition, leave the option out',
+    );
   }
 
   async #write(

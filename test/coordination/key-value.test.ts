@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type CoordinationQuery, Coordinator, coordination } from '../../src/coordination/index.ts';
 import { LIMITS } from '../../src/coordination/protocol.ts';
 import { WatchIterator } from '../../src/coordination/watches/watch-iterator.ts';
@@ -307,4 +307,17 @@ it('docs/reference/coordination.md names every option, setting and reason', () =
   const page = read('docs/reference/coordination.md');
   expect(Math.min(options.length, reasons.length)).toBeGreaterThan(15);
   expect([...options, ...reasons].filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
+});
+
+it.each(['put', 'delete'])('a %s with an explicit `ifRevision: undefined` warns once', async (method) => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const { kv } = (await Cluster.ready(['n1'])).user('n1').coordinator;
+  const counts = [{}, { ifRevision: 0 }, { ifRevision: undefined }, { ifRevision: undefined }].map(
+    (options) => {
+      (method === 'put' ? kv.put('a', 1, options) : kv.delete('a', options)).catch(() => {});
+      return warn.mock.calls.length;
+    },
+  );
+  expect(counts).toEqual([0, 0, 1, 1]);
 });

@@ -37,7 +37,10 @@ export function kvPutCommand(args: ArgumentsOf<typeof kvPut>, env: CliEnvironmen
     const value = args.parse ? parsed(args.value, problems) : args.value;
     const ifRevision = revisionOption('--if-revision', args.ifRevision, 0, problems);
     return async ({ kv }, { output, signal }) => {
-      const { revision } = await kv.put(args.name, value, { ifRevision, signal });
+      const { revision } = await kv.put(args.name, value, {
+        ...(ifRevision !== undefined && { ifRevision }),
+        signal,
+      });
       output.result({ revision }, [`Set ${args.name} at revision ${revision}.`]);
       return exitCode.ok;
     };
@@ -55,20 +58,22 @@ export function kvDelCommand(args: ArgumentsOf<typeof kvDel>, env: CliEnvironmen
       const { output, signal } = context;
       const { revision, deleted } = await (args.inPages && args.prefix !== undefined
         ? deleteInPages(kv, args.prefix, context)
-        : kv.delete(selector, { ifRevision, signal }).catch((error: unknown) => {
-            if (
-              !(
-                error instanceof CoordinationRefused &&
-                error.reason === 'transaction-too-large' &&
-                args.prefix
+        : kv
+            .delete(selector, { ...(ifRevision !== undefined && { ifRevision }), signal })
+            .catch((error: unknown) => {
+              if (
+                !(
+                  error instanceof CoordinationRefused &&
+                  error.reason === 'transaction-too-large' &&
+                  args.prefix
+                )
               )
-            )
-              throw error;
-            throw new CoordinationRefused(
-              error.reason,
-              `${error.message}; to delete them in several writes, add --in-pages`,
-            );
-          }));
+                throw error;
+              throw new CoordinationRefused(
+                error.reason,
+                `${error.message}; to delete them in several writes, add --in-pages`,
+              );
+            }));
       const keys = deleted === 1 ? '1 key' : `${deleted} keys`;
       output.result({ revision, deleted }, [
         deleted === 0 ? 'No key matches.' : `Deleted ${keys} at revision ${revision}.`,

@@ -13,7 +13,7 @@ import type { JobProblem } from './job-problem.ts';
 import { OCCURRENCES_MAX } from './job-record.ts';
 import { type JobContext, type JobCounts, JobRunner } from './job-runner.ts';
 import { type JobOutcome, type JobStatus, readStatuses } from './job-status.ts';
-import { scheduleOf } from './schedule.ts';
+import { doubtsAbout, readSchedule } from './schedule-spelling.ts';
 
 export interface JobOptions {
   /** The IANA time zone of a cron expression. Default: `UTC`, whatever the machine's zone. */
@@ -83,9 +83,11 @@ export class Jobs {
       'retryDelayMs',
       'onError',
     ]);
-    const { timeZone = 'UTC', overlap = 'wait', onError } = options;
-    if (typeof schedule === 'number' && options.timeZone !== undefined)
-      invalid('timeZone: an interval has no time zone: use a cron expression');
+    const { timeZone, overlap = 'wait', onError } = options;
+    const read = readSchedule(
+      schedule,
+      timeZone === undefined ? undefined : checkedText('timeZone', timeZone),
+    );
     if (overlap !== 'wait' && overlap !== 'skip') invalid("overlap: expected 'wait' or 'skip'");
     if (onError !== undefined && typeof onError !== 'function') invalid('onError: expected a function');
     const integer = (option: keyof JobOptions, fallback: number, min: number, max = 2 ** 40): number => {
@@ -95,9 +97,7 @@ export class Jobs {
     };
     const runner = new JobRunner(this.#context, {
       name,
-      schedule: scheduleOf(
-        typeof schedule === 'number' ? schedule : [schedule, checkedText('timeZone', timeZone)],
-      ),
+      schedule: read,
       handler,
       catchUpMax: integer('catchUpMax', 1, 1, OCCURRENCES_MAX),
       lateMaxMs: integer('lateMaxMs', 2 ** 40, 1000),
@@ -107,6 +107,8 @@ export class Jobs {
       retryDelayMs: integer('retryDelayMs', 1000, 0),
       onError,
     });
+    for (const doubt of doubtsAbout(read))
+      this.#context.connection.warn(`job ${JSON.stringify(name)}: ${doubt}`);
     const ended = runner.run();
     let stopping: Promise<void> | undefined;
     // The wait is bounded, because the caller may be the handler itself.

@@ -13,7 +13,7 @@ export interface Schedule {
 }
 
 const INTERVAL_MIN_MS = 100;
-const EXPRESSION_LENGTH_MAX = 500;
+export const EXPRESSION_LENGTH_MAX = 500;
 
 /** @throws InvalidOptions */
 export function scheduleOf(spec: ScheduleSpec): Schedule {

@@ -151,7 +151,10 @@ function drawConditions(
   }
   const ifLock = drawFence(episode);
   if (ifLock !== undefined) compare.push({ lock: ifLock });
-  return { compare, options: { ifRevision, ifLock, previous: participant.chance(500) } };
+  return {
+    compare,
+    options: { ...(ifRevision !== undefined && { ifRevision }), ifLock, previous: participant.chance(500) },
+  };
 }
 
 function drawFence({ participant, name, allTokens }: Episode): WriteOptions['ifLock'] {
