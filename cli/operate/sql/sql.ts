@@ -1,12 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
+import { basename } from 'node:path';
 import { connect } from '../../../src/client/index.ts';
 import { ReadFailed } from '../../../src/common/errors.ts';
 import { writeNewService } from '../../../src/service/backup/new-service.ts';
 import { loadDriver } from '../../../src/sqlite/database/driver-module.ts';
 import { importWith } from '../../../src/sqlite/database/files.ts';
 import { roleOf } from '../../../src/sqlite/database/statements.ts';
+import { doubtAboutSql } from '../../../src/sqlite/files/doubtful-sql.ts';
 import { parseSqlFile } from '../../../src/sqlite/files/sql-file.ts';
 import {
   exportDatabase,
@@ -128,6 +130,8 @@ async function openDatabase(
 function readScript(file: string): string {
   const { sql, problem } = parseSqlFile(readBytes(file, SCRIPT_BYTES_MAX));
   if (sql === undefined) throw new InvalidInput(`${file} ${problem}`);
+  const doubt = doubtAboutSql(basename(file), sql);
+  if (doubt !== null) throw new InvalidInput(`${file} ${doubt}`);
   return sql;
 }
 

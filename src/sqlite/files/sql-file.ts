@@ -106,7 +106,10 @@ function terminateAtBreakpoints(text: string): string {
 }
 
 /** Returns the comments that lie between the first token of a statement and its end. They must be in the text's order. */
-function insideStatements<T extends { readonly at: number }>(text: string, comments: readonly T[]): Set<T> {
+export function insideStatements<T extends { readonly at: number }>(
+  text: string,
+  comments: readonly T[],
+): Set<T> {
   const inner = new Set<T>();
   let next = 0;
   for (const statement of statementsOf(text)) {

@@ -1,5 +1,6 @@
-import { hasStatements, statementsOf, type Token } from '../rules/sql-text.ts';
-import { identityOf, labelOf, type Step, type StepIdentity } from './steps.ts';
+import { howToConfirm, isConfirmed } from '../files/doubtful-sql.ts';
+import { statementsOf, type Token } from '../rules/sql-text.ts';
+import { identityOf, isBlank, isEdited, labelOf, type Step, type StepIdentity } from './steps.ts';
 
 /** A step that the database has had. */
 export interface AppliedStep {
@@ -39,12 +40,13 @@ export class Comparison {
     this.#exact = this.#matchExactly();
     const edited = this.#matchBy(({ name }) => name);
     this.#matchFunctions();
-    this.#matchBy(({ hash }) => hash);
+    const unclearRename = this.#undoUnclearRenames(this.#matchBy(({ hash }) => hash));
     const replaced = this.#matchByPosition(
       ({ identities }, step) => step.name === null || identities.every(({ name }) => name === null),
-    );
-    this.pending = [...this.#unmatched];
+    ).filter((at) => this.#isEdited(at));
+    this.pending = [...this.#unmatched].sort((a, b) => a - b);
     this.obstacle =
+      unclearRename ??
       this.#whyRenumbered(edited) ??
       this.#whyTextReturned() ??
       this.#whyListChanged(replaced) ??
@@ -63,9 +65,9 @@ export class Comparison {
   }
 
   get warnings(): string[] {
-    const warnings = this.#applied.flatMap(({ identities: [ran] }, at) => {
+    const warnings = this.#applied.flatMap((_, at) => {
       const step = this.#fileOf(at);
-      if (step === undefined || ran === undefined || ran.hash === step.hash) return [];
+      if (step === undefined || !this.#isEdited(at)) return [];
       return `migration ${labelOf(step, at)} was edited after it had been applied, and its new text does not run: put the change into a new migration`;
     });
     const missing = this.#missing();
@@ -80,14 +82,20 @@ export class Comparison {
 
   /** Returns the name of an applied step, as this member knows it. */
   labelOf(at: number): string {
-    return labelOf(
-      { name: this.#fileOf(at)?.name ?? this.#applied[at]?.identities.at(-1)?.name ?? null },
-      at,
-    );
+    return labelOf({ name: this.#fileOf(at)?.name ?? this.#lastNameOf(at) }, at);
   }
 
   #fileOf(at: number): Step | undefined {
     return this.#steps[this.matches[at] ?? -1];
+  }
+
+  #isEdited(at: number): boolean {
+    const [step, ran] = [this.#fileOf(at), this.#applied[at]?.identities[0]];
+    return step !== undefined && ran !== undefined && isEdited(step, ran);
+  }
+
+  #lastNameOf(at: number): string | null {
+    return this.#applied[at]?.identities.at(-1)?.name ?? null;
   }
 
   #missing(): number[] {
@@ -141,6 +149,52 @@ export class Comparison {
     return step !== undefined && this.#unmatched.delete(step);
   }
 
+  /**
+   * A generator gives the same change the same text. So a file with the text of one that is gone may be new, if it follows
+   * steps that can have undone that one. Only a new number in an otherwise intact history is clearly a rename.
+   * Makes such files pending, and returns the obstacle.
+   */
+  #undoUnclearRenames(renamed: readonly number[]): string | null {
+    const isIntact = this.#missing().length === 0 && !this.#applied.some((_, at) => this.#isEdited(at));
+    const titleOf = (name: string): string => name.replace(/^v?[\d._-]+/i, '');
+    const unclear = renamed.filter((at) => {
+      const [step, former] = [this.#fileOf(at) as Step, this.#lastNameOf(at)];
+      // Without a journal, the caller holds back every step that has moved.
+      if (this.#applied[at]?.sql === undefined || step.name === null || former === null) return false;
+      return (
+        !(isIntact && titleOf(former) === titleOf(step.name)) && this.#hasMovedBack(at) && !isBlank(step)
+      );
+    });
+    let obstacle: string | null = null;
+    for (const at of unclear) {
+      const { name } = this.#fileOf(at) as Step;
+      this.#unmatched.add(this.matches[at] as number);
+      this.matches[at] = undefined;
+      obstacle ??=
+        `migration ${name} has the text of the applied ${this.labelOf(at)}, which this member lacks, but follows later steps, ` +
+        `so no migration is applied. If it was renamed, restore its name. If it is new, ${howToConfirm(name)}`;
+    }
+    return obstacle;
+  }
+
+  /** Whether the file of an applied step now follows a step that used to follow it, in the journal and in the folder. */
+  #hasMovedBack(at: number): boolean {
+    const [former, current] = [numberOf(this.#lastNameOf(at)), numberOf(this.#fileOf(at)?.name)];
+    const position = this.matches[at] as number;
+    const isLast = this.matches.every((match = -1, other) => match <= position || !this.#exact.has(other));
+    return this.matches.some((match, later) => {
+      const number = numberOf(this.#lastNameOf(later));
+      if (
+        later <= at ||
+        this.#applied[later]?.isRetired ||
+        (number ?? Number.POSITIVE_INFINITY) < (former ?? 0)
+      )
+        return false;
+      // The place of a file that is gone is unknown.
+      return match === undefined ? isLast && (current === undefined || current !== former) : match < position;
+    });
+  }
+
   /** After `2.sql` has become `3.sql` to make room, the new `2.sql` looks edited, and `3.sql` looks pending. */
   #whyRenumbered(edited: readonly number[]): string | null {
     const suspects = [...edited.map((at) => this.matches[at] as number), ...this.pending];
@@ -164,7 +218,7 @@ export class Comparison {
       if (isRetired)
         return (
           `migration ${this.#stepLabel(holder)} has the text of ${this.labelOf(at)}, which ran before the journal began, ` +
-          'so no migration is applied. Remove the file, or add a comment to it if it should run again'
+          `so no migration is applied. Remove the file. If it should run again, ${howToConfirm(this.#stepLabel(holder))}`
         );
       if (this.#fileOf(at)?.hash !== hash) return this.#describeRenumbering(holder, at);
     }
@@ -174,7 +228,10 @@ export class Comparison {
   #describeRenumbering(step: number, applied: number): string {
     return (
       `migration ${this.#stepLabel(step)} has the text that was applied as ${this.labelOf(applied)}, and one of these names ` +
-      'now stands for another text, so no migration is applied. Restore the names of the applied files, and give a new file a new name'
+      'now stands for another text, so no migration is applied. Restore the names of the applied files, and give a new file a new name' +
+      (this.pending.includes(step)
+        ? `. If this one is new, ${howToConfirm(this.#steps[step]?.name ?? null)}`
+        : '')
     );
   }
 
@@ -198,14 +255,16 @@ export class Comparison {
     if (missing.length === 0 || this.pending.length === 0) return null;
     const successor = this.#successorOf(missing);
     for (const at of this.pending) {
-      const statements = new Set(statementKeysOf(this.#steps[at]?.body));
+      const { name, body } = this.#steps[at] as Step;
+      if (isConfirmed(name, body)) continue;
+      const statements = new Set(statementKeysOf(body));
       const repeated = missing.filter((gone) => isRepeatedIn(statements, this.#applied[gone]?.sql));
       if (repeated.length === 0 && at > successor) continue;
       const gone = repeated.length > 0 ? repeated : missing;
       return (
         `migration ${this.#stepLabel(at)} may repeat the applied ${this.#listOf(gone)}, which this member lacks, so no ` +
         `migration is applied. If it is a squash or an edited copy, name it ${this.labelOf(gone.at(-1) as number)}. If it is ` +
-        'new, put the applied files back'
+        `new, put the applied files back, or ${howToConfirm(name)}`
       );
     }
     return null;
@@ -240,10 +299,6 @@ export class Comparison {
 function numberOf(name: string | null | undefined): number | undefined {
   const digits = /^v?(\d{4}-\d\d-\d\d(?:-\d{6})?|\d+)/i.exec(name ?? '')?.[1];
   return digits === undefined ? undefined : Number(digits.replaceAll('-', ''));
-}
-
-function isBlank({ body }: Step): boolean {
-  return typeof body === 'string' && !hasStatements(body);
 }
 
 /** Comments, spacing, quoting and case do not count. */

@@ -1,6 +1,7 @@
 // Works out what an activation would do, from a member's steps and those that its database has had.
 import type { MigrationPlan, PlannedStep } from '../../node/base/migrations.ts';
 import { type AppliedStep, Comparison } from './comparison.ts';
+import { doubtAboutStep } from './doubtful-steps.ts';
 import type { JournalChange, NewRow } from './journal.ts';
 import {
   functionPositions,
@@ -26,6 +27,8 @@ export interface Outlook {
   /** The changes that an activation writes to the journal besides its steps. */
   readonly updates: JournalChange;
   readonly warnings: readonly string[];
+  /** Whether the member offers no later version. A doubt is no reason, because a new member must replay such a step. */
+  readonly limitsOffer?: boolean;
 }
 
 const NO_UPDATES: JournalChange = { steps: [], aliases: [] };
@@ -58,7 +61,7 @@ export function journalOutlook(journal: readonly AppliedStep[], steps: readonly 
     // An import knows only how many steps have run, so the members must agree on which these are.
     adopted: aliases.flatMap(([at]) => (journal[at]?.identities.length === 0 ? planned(at) : [])),
     hasUpdates: aliases.length > 0,
-    obstacle: comparison.obstacle ?? refusalAmong(pending),
+    obstacle: comparison.obstacle ?? refusalAmong(pending) ?? doubtAmong(pending, steps),
   };
   return { plan, comparison, pending, updates: { steps: [], aliases }, warnings: comparison.warnings };
 }
@@ -115,6 +118,7 @@ export function positionalOutlook(
   const comparison = new Comparison(applied, steps);
   const pending = steps.map((step, at) => ({ ...step, at })).slice(applied.length);
   const misreading = commandFormat === 1 ? whyMisread(pending, list, settings) : null;
+  const flaw = whyShifted(comparison, steps, settings) ?? refusalAmong(pending) ?? misreading;
   const plan = {
     commandFormat,
     applied: applied.length,
@@ -126,13 +130,16 @@ export function positionalOutlook(
     })),
     adopted: [],
     hasUpdates: false,
-    obstacle: whyShifted(comparison, steps, settings) ?? refusalAmong(pending) ?? misreading,
+    obstacle: flaw ?? doubtAmong(pending, steps),
   };
   const names = new Set(steps.map(({ name }) => name));
   const skipped = list.current
     .filter(({ name }) => !names.has(name))
     .map(({ name }) => `migration ${name} is not run, ${explainReading(settings)}`);
-  return { plan, comparison, pending, updates: NO_UPDATES, warnings: [...comparison.warnings, ...skipped] };
+  // A member runs its initial steps before it knows whether its cluster is new, so they cannot be held back.
+  const initial = applied.slice(0, versionMin).flatMap((_, at) => doubtAboutStep(list.current, at) ?? []);
+  const warnings = [...comparison.warnings, ...skipped, ...initial];
+  return { plan, comparison, pending, updates: NO_UPDATES, warnings, limitsOffer: flaw !== null };
 }
 
 export function rowOf(step: PlacedStep, origin: NewRow['origin'], list: readonly Step[]): NewRow {
@@ -143,6 +150,11 @@ export function rowOf(step: PlacedStep, origin: NewRow['origin'], list: readonly
 export function refusalAmong(pending: readonly PlacedStep[]): string | null {
   const step = pending.find(({ refusal }) => refusal !== null);
   return step === undefined ? null : `migration ${labelOf(step, step.at)} ${step.refusal}`;
+}
+
+function doubtAmong(pending: readonly PlacedStep[], steps: readonly Step[]): string | null {
+  const doubt = pending.map(({ at }) => doubtAboutStep(steps, at)).find((one) => one !== null);
+  return doubt === undefined ? null : `${doubt}. Until then, no migration is applied`;
 }
 
 function whyShifted(

@@ -7,6 +7,7 @@ import {
   isIgnored,
   kindOf,
   misspellingIn,
+  pragmaOf,
   whyNotInCommand,
   whyNotUnderSecondRules,
 } from '../rules/statement-rules.ts';
@@ -128,11 +129,17 @@ export function stepFailed(
   cause: unknown,
 ): StateMachineFailed {
   const subject = step.name === null ? `step ${step.at + 1} of \`migrations\`` : `migration ${step.name}`;
-  const why = (statement && misspellingIn(statement)) ?? messageOf(cause);
+  const why = (statement && (misspellingIn(statement) ?? whyCounter(statement))) ?? messageOf(cause);
   return new StateMachineFailed(
     statement === null
       ? `${subject} fails: ${why}`
       : `${subject} fails at "${excerptOf(statement.text)}": ${why} (line ${lineAt(String(step.body), statement.start)})`,
     { reason: 'migrate-failed', cause },
   );
+}
+
+function whyCounter({ tokens }: ParsedStatement): string | null {
+  return pragmaOf(tokens)?.name === 'user_version'
+    ? 'PRAGMA user_version is not allowed, because Kontiki counts the migrations in it: delete this line'
+    : null;
 }

@@ -1,7 +1,8 @@
 import { sha256 } from '../../platform/digest.ts';
+import { withoutConfirmation } from '../files/doubtful-sql.ts';
 import { upwardPartOf } from '../files/sql-file.ts';
 import type { SqlMigration } from '../options.ts';
-import { statementsOf } from '../rules/sql-text.ts';
+import { hasStatements, statementsOf } from '../rules/sql-text.ts';
 import { withoutOuterTransaction } from './outer-transaction.ts';
 
 /** The fields that identify a step. */
@@ -37,6 +38,16 @@ export function stepOf(name: string | null, body: SqlMigration, refusal: string 
 
 export function identityOf({ name, hash, sourceHash }: StepIdentity): StepIdentity {
   return { name, hash, ...(sourceHash !== undefined && { sourceHash }) };
+}
+
+export function isBlank({ body }: Step): boolean {
+  return typeof body === 'string' && !hasStatements(body);
+}
+
+/** A confirmation is no edit, because a new database may need it for a step that others have applied without one. */
+export function isEdited(step: Step, ran: StepIdentity): boolean {
+  if (step.hash === ran.hash) return false;
+  return typeof step.body !== 'string' || stepOf(null, withoutConfirmation(step.body)).hash !== ran.hash;
 }
 
 /** Returns the positions of the steps that are functions. */

@@ -94,8 +94,10 @@ export class Survey {
       : [steps.original.length, steps.current.length];
     const offered = [...accepted];
     // Leaders of 0.3.0 compare no fingerprints, but they respect the highest version that a member offers.
-    for (const { plan } of journal === null && !isDeferred(this.#facts) ? [this.active, this.expected] : [])
-      if (plan.obstacle !== null) offered[plan.commandFormat - 1] = plan.applied;
+    for (const { plan, limitsOffer } of journal === null && !isDeferred(this.#facts)
+      ? [this.active, this.expected]
+      : [])
+      if (limitsOffer) offered[plan.commandFormat - 1] = plan.applied;
     return {
       plan: this.active.plan,
       next: this.next?.plan ?? null,

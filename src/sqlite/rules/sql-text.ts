@@ -105,7 +105,8 @@ export function excerptOf(sql: string): string {
 
 const EXCERPT_LENGTH_MAX = 200;
 
-function* piecesOf(text: string): Generator<{ source: string; at: number; isSpace: boolean }> {
+/** Yields the tokens, and the spaces and comments between them. */
+export function* piecesOf(text: string): Generator<{ source: string; at: number; isSpace: boolean }> {
   for (let at = 0; at < text.length; ) {
     TOKEN.lastIndex = at;
     const { 0: match, groups = {} } = TOKEN.exec(text) as RegExpExecArray;

@@ -1,0 +1,76 @@
+// Finds SQL that would run, but probably not as its author means it. Reading it differently would change the hashes of
+// applied migrations, and would be a guess. So it is held back until the author has corrected or confirmed it.
+import { hasStatements, lineAt, piecesOf } from '../rules/sql-text.ts';
+import { insideStatements } from './sql-file.ts';
+
+const CONFIRMATION = /^\uFEFF?[ \t]*-- kontiki: run (.+) as written[ \t]*(?:\r?\n|$)/gm;
+const UNNAMED = 'this step';
+
+/** The confirmation has the file's name, so that it does not carry over to a copy. */
+export function isConfirmed(name: string | null, sql: unknown): boolean {
+  return (
+    typeof sql === 'string' &&
+    [...sql.matchAll(CONFIRMATION)].some(([, named]) => named === (name ?? UNNAMED))
+  );
+}
+
+export function withoutConfirmation(sql: string): string {
+  return sql.replace(CONFIRMATION, '');
+}
+
+export function howToConfirm(name: string | null): string {
+  return `begin it with the line "-- kontiki: run ${name ?? UNNAMED} as written"`;
+}
+
+/** Returns why a text must not run yet, worded to follow its name, or null. */
+export function doubtAboutSql(name: string | null, sql: string): string | null {
+  const doubt = undoSectionIn(sql) ?? strayCharacterIn(sql);
+  return doubt === null || isConfirmed(name, sql)
+    ? null
+    : `${doubt}. If it is right as it is, ${howToConfirm(name)}`;
+}
+
+const UNDO = 'downs?|downgrade|roll ?back|undo|revert|reverse';
+const FILLER =
+  'migrate|migrations?|script|section|sql|steps?|statements?|changes?|begin|start|goose|to|the|this|for|of|below';
+const MAY_HAVE_UNDO = new RegExp(`${UNDO}|drop below`, 'i');
+/** Matches the words of a heading. A sentence that merely mentions a rollback is not one. */
+const UNDO_HEADING = new RegExp(
+  `^((${FILLER}) )*(${UNDO})( (${FILLER}|${UNDO}))*$|^create above drop below$`,
+  'i',
+);
+
+function undoSectionIn(sql: string): string | null {
+  if (!MAY_HAVE_UNDO.test(sql)) return null;
+  const headings: { readonly at: number }[] = [];
+  for (const { source, at } of piecesOf(sql)) {
+    if (!/^(--|\/\*)/.test(source)) continue;
+    const words =
+      source
+        .slice(0, 500)
+        .replace(/\(.*\)/, '')
+        .match(/\p{L}+/gu) ?? [];
+    if (UNDO_HEADING.test(words.join(' ')) && sql.slice(sql.lastIndexOf('\n', at) + 1, at).trim() === '')
+      headings.push({ at });
+  }
+  const inner = insideStatements(sql, headings);
+  const heading = headings.find((one) => !inner.has(one) && hasStatements(sql.slice(0, one.at)));
+  if (heading === undefined || !hasStatements(sql.slice(heading.at))) return null;
+  return `seems to undo itself from line ${lineAt(sql, heading.at)} on, and that section would run too: delete it`;
+}
+
+/** Web pages and word processors put these in place of spaces and quotes. SQLite takes them for letters. */
+const STRAY_CHARACTER =
+  /[\u0085\u00a0\u00ad\u2000-\u200b\u200e\u200f\u2028-\u202f\u205f\u2060\u3000\ufeff‘’“”]/;
+
+function strayCharacterIn(sql: string): string | null {
+  if (!STRAY_CHARACTER.test(sql)) return null;
+  for (const { source, at, isSpace } of piecesOf(sql)) {
+    const character = isSpace || /^['"`[]/.test(source) ? undefined : STRAY_CHARACTER.exec(source)?.[0];
+    if (character === undefined) continue;
+    const code = character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
+    const kind = /\p{P}/u.test(character) ? 'a typographic quote' : 'a non-breaking or invisible space';
+    return `has ${kind} (U+${code}) in line ${lineAt(sql, at)}, which SQLite takes for part of a name: use plain ones`;
+  }
+  return null;
+}

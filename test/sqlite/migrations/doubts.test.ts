@@ -1,0 +1,104 @@
+import { expect, it } from 'vitest';
+import { journalOutlook } from '../../../src/sqlite/migrations/plans.ts';
+import { Deployments, FIRST, type Folder, step, stepsIn } from './deployments.ts';
+
+const BASE = { '1.sql': FIRST };
+const withUndo = (heading: string) => `${step('b')}${heading}\nDELETE FROM runs;`;
+const confirmed = (name: string, text: string) => `-- kontiki: run ${name} as written\r\n${text}`;
+
+function outlookOf(folder: Folder, applied: Folder = {}) {
+  const journal = stepsIn(applied).current.map((one) => ({ identities: [one], sql: one.body as string }));
+  const { plan, warnings } = journalOutlook(journal, stepsIn(folder).current);
+  return { obstacle: plan.obstacle, pending: plan.pending.length, warnings };
+}
+
+it.each([
+  ...[
+    '-- Rollback',
+    '/* Down */',
+    '-- !Downs',
+    '-- //@UNDO',
+    '---- create above / drop below ----',
+    '-- == ROLLBACK SCRIPT (if needed) ==',
+  ].map((heading) => ['3.sql', withUndo(heading), 'undo itself from line 2']),
+  ['3.sql', 'CREATE TABLE t (\n\u00a0\u00a0name TEXT)', '(U+00A0) in line 2'],
+  ['3.sql', 'CREATE TABLE t (state DEFAULT ‘new’)', 'a typographic quote'],
+  ...['2_b copy.sql', '2_b - Copy (2).sql', '2_b 2.sql', 'Copy of 2_b.sql'].map((name) => [
+    name,
+    step('edited'),
+    'same step as 2_b.sql',
+  ]),
+  ['2_other.sql', step('a'), 'same step as 2_b.sql'],
+])('%s with %j is held back until it is confirmed, unless it has been applied', (name, text, message) => {
+  const before = { '2_b.sql': step('a') };
+  const [doubtful, clear] = [text, confirmed(name, text)].map((one) => ({ ...before, [name]: one }));
+  expect(outlookOf(doubtful, before).obstacle).toContain(message);
+  expect(outlookOf(clear, before)).toEqual({ obstacle: null, pending: 1, warnings: [] });
+  for (const folder of [doubtful, clear])
+    expect(outlookOf(folder, doubtful)).toEqual({ obstacle: null, pending: 0, warnings: [] });
+});
+
+it.each([
+  withUndo('-- Undo the import of March'),
+  withUndo('--rollback DELETE FROM runs'),
+  '-- Rollback\nDELETE FROM runs',
+  `${step('b')}-- Rollback:\n-- DELETE FROM runs`,
+  'CREATE TABLE votes (up,\n/* down */\n"a\u00a0b") -- it’s\u00a0fine',
+  step('\n-- Rollback\n\u00a0'),
+])('%j causes no doubt', (text) => {
+  expect(outlookOf({ '2.sql': text }).obstacle).toBe(null);
+});
+
+it('a confirmation does not carry over to a copy', () => {
+  const text = confirmed('2.sql', step('a'));
+  expect(outlookOf({ '2.sql': text, '2 copy.sql': text }).obstacle).toContain('delete the copy');
+});
+
+const HISTORY = { ...BASE, '2_add.sql': step('add'), '3_drop.sql': step('drop') };
+
+it.each([
+  [{ ...BASE, '4_add.sql': step('add') }, true],
+  [{ '3_drop.sql': step('drop'), '4_add.sql': step('add') }, true],
+  [{ ...BASE, '3_drop.sql': step('drop'), '4_add.sql': step('add') }, false],
+  [{ '20_a.sql': step('add'), '30_b.sql': step('drop') }, false],
+])('whether %j may have a new step with an old text is %s', (folder, isHeld) => {
+  expect(outlookOf(folder, HISTORY).obstacle).toEqual(
+    isHeld ? expect.stringContaining('If it was renamed') : null,
+  );
+});
+
+it('after a squash, a new file with an old text waits for its confirmation, and then runs once', () =>
+  Deployments.play(async (cluster) => {
+    cluster.ids = ['n1'];
+    await cluster.deploy(HISTORY);
+    await cluster.deploy({ '3_drop.sql': FIRST.replace('step', 'step ANY') });
+    const deploy = (text: string) =>
+      cluster.deploy({ '3_drop.sql': FIRST.replace('step', 'step ANY'), '4.sql': text });
+    await deploy(step('add'));
+    expect(cluster.messages.at(-1)).toContain('"-- kontiki: run 4.sql as written"');
+    expect(await cluster.runs()).toEqual(['add', 'drop']);
+    await deploy(confirmed('4.sql', step('add')));
+    await deploy(confirmed('4.sql', step('add')));
+    expect(await cluster.runs()).toEqual(['add', 'drop', 'add']);
+  }));
+
+it('without a journal, a new member replays a doubtful step that was applied, and a pending one waits', () =>
+  Deployments.play(async (cluster) => {
+    const steps = [FIRST, `${step('a')}-- Undo\n${step('b')}`];
+    cluster.isEarlierRelease = true;
+    await cluster.deploy(steps);
+    cluster.isEarlierRelease = false;
+    await cluster.wipe('n1');
+    await cluster.deploy([...steps, withUndo('-- Rollback')]);
+    expect(cluster.status.obstacle).toContain('migration 3 seems to undo itself');
+    expect(await cluster.runs()).toEqual(['a', 'b']);
+    await cluster.deploy([FIRST, confirmed('this step', steps[1]), step('c')]);
+    expect(await cluster.runs()).toEqual(['a', 'b', 'c']);
+  }));
+
+it('the refusal of PRAGMA user_version says to delete the line', () =>
+  Deployments.play(async (cluster) => {
+    cluster.ids = ['n1'];
+    await cluster.deploy([`${FIRST};\nPRAGMA user_version = 1`]);
+    expect(cluster.messages[0]).toContain('delete this line (line 2)');
+  }));
