@@ -1,5 +1,5 @@
 import { SERVICE_MEMBER } from '../../../src/raft/membership/configuration.ts';
-import { restoreService, type ServiceRestoreOptions } from '../../../src/service/backup/restore-service.ts';
+import { type RestoredService, restoreService } from '../../../src/service/backup/restore-service.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { restoreBackup } from '../../../src/storage/index.ts';
 import { openBackup, readLayout } from '../../../src/storage/offline/backup-file.ts';
@@ -12,6 +12,7 @@ import { printableJson } from '../cluster/output.ts';
 import type { restore } from './commands.ts';
 import { formatNewCluster } from './new-cluster.ts';
 import { offlineCommand } from './offline-command.ts';
+import { formatMigrations, restoredMigrations } from './restored-migrations.ts';
 import { formatNewService, newMembersOf, tokenFloorOf } from './service.ts';
 
 /** `kontiki restore`: creates a new cluster from a backup. */
@@ -32,9 +33,17 @@ export async function restoreCommand(
   if (!isBackend || problems.length > 0) return refuse(env, 'restore', problems, 'created');
   const settings = { backend, shards: Number(shards) } as const;
   return offlineCommand('restore', env, async (signal) => {
+    const backups = [backup, ...args.others];
+    const print = async (result: object, text: string): Promise<void> => {
+      const migrations = await restoredMigrations({ backups, out, signal }, env);
+      env.print(
+        args.json ? `${printableJson({ ...result, migrations })}\n` : text + formatMigrations(migrations),
+      );
+    };
     if (isService) {
-      const options = { backups: [backup, ...args.others], out, members, tokenFloor, ...settings, signal };
-      env.print(await restoreWhole({ ...options, platform: nodeStoragePlatform() }, args.json === true));
+      const options = { backups, out, members, tokenFloor, ...settings, signal };
+      const service = await restoreService({ ...options, platform: nodeStoragePlatform() });
+      await print(service, `${originOf(service)}\n${formatNewService(service, options)}`);
       return exitCode.ok;
     }
     const cluster = await restoreBackup({ backup, out, members, ...settings, signal });
@@ -42,7 +51,7 @@ export async function restoreCommand(
     const text =
       `Restored the state after entry ${index} (term ${term}) of cluster ${clusterId}, ${formatCounted(size, 'byte')}.\n` +
       formatNewCluster(cluster, { out, ...settings });
-    env.print(args.json ? `${printableJson(cluster)}\n` : text);
+    await print(cluster, text);
     if (cluster.backup.configuration.voters.some(({ metadata }) => metadata?.[SERVICE_MEMBER]))
       env.printError(
         'This is one group of a service. For directories that start() opens, restore the backups of all its groups together, with --service.\n',
@@ -62,16 +71,8 @@ async function mayBeOfService(path: string): Promise<boolean> {
   }
 }
 
-/** Restores a service, and returns the command's output. */
-async function restoreWhole(
-  options: ServiceRestoreOptions & { readonly backend: string; readonly shards: number },
-  isJson: boolean,
-): Promise<string> {
-  const service = await restoreService(options);
-  if (isJson) return `${printableJson(service)}\n`;
-  const origin =
-    service.takenAt === null
-      ? 'Restored backups of single groups. Any other group starts empty, and a job may be recorded as done without its writes.'
-      : `Restored the backup of ${new Date(service.takenAt).toISOString()}.`;
-  return `${origin}\n${formatNewService(service, options)}`;
+function originOf(service: RestoredService): string {
+  return service.takenAt === null
+    ? 'Restored backups of single groups. Any other group starts empty, and a job may be recorded as done without its writes.'
+    : `Restored the backup of ${new Date(service.takenAt).toISOString()}.`;
 }

@@ -1,8 +1,7 @@
 // Converts between plain SQLite files and Kontiki's snapshots. Both directions block the thread, so run them in a tool.
 
 import { basename, dirname } from 'node:path';
-import { ChunkReader } from '../../common/chunk-reader.ts';
-import { readSnapshotHead, withSnapshotHead } from '../../node/state/tables/snapshot-head.ts';
+import { withSnapshotHead } from '../../node/state/tables/snapshot-head.ts';
 import { sha256 } from '../../platform/digest.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { copyUnchanged } from '../../platform/files/node-file-probes.ts';
@@ -16,8 +15,8 @@ import { type NewCluster, writeNewCluster } from '../../storage/offline/new-clus
 import { type NewMember, refuseBadMembers } from '../../storage/offline/new-members.ts';
 import { buildStaged } from '../../storage/offline/staging.ts';
 import { type Connect, type DriverConnection, prepare, quoteName } from '../driver.ts';
+import { doubtAboutSql } from '../files/doubtful-sql.ts';
 import { FORMATS } from '../files/library-state.ts';
-import { decodeSnapshot } from '../files/snapshot-format.ts';
 import { parseSqlFile } from '../files/sql-file.ts';
 import { APPLICATION_ID, WalDatabase } from '../files/wal-database.ts';
 import { writeJournal } from '../migrations/journal.ts';
@@ -25,6 +24,7 @@ import { OpenState } from '../open-state.ts';
 import { ROWID_MAX } from '../rules/determinism.ts';
 import { excerptOf, lineAt, statementsOf } from '../rules/sql-text.ts';
 import { ROLLBACK_MARK, whyNotUnderSecondRules, withoutRollback } from '../rules/statement-rules.ts';
+import { unpackDatabase } from './backup-database.ts';
 import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
 
 interface FileOptions {
@@ -76,6 +76,8 @@ export async function importWith(write: typeof writeNewCluster, options: ImportO
     const refuse = (cause: unknown): never => {
       throw new RecoveryRefused('unreadable', `${file} cannot be imported: ${messageOf(cause)}`, { cause });
     };
+    const doubt = script && doubtAboutSql(basename(file), script);
+    if (doubt) refuse(new Error(`it ${doubt}`));
     try {
       // SQLite accepts an empty file, and keeps its permissions.
       await (await disk.open(path, { create: true })).close();
@@ -161,17 +163,11 @@ export async function exportDatabase({ backup, out, driver, signal }: ExportOpti
       const found = groups.find(({ header }) => service === null || header.group === 'sql');
       if (found === undefined)
         throw new RecoveryRefused('unreadable', `${backup} is the backup of a service without SQL`);
-      const { header, content } = found;
-      const reader = new ChunkReader(content());
-      await readSnapshotHead(reader, header.size);
-      const files = { database: await create(path), wal: await create(`${path}-wal`) };
-      await decodeSnapshot(reader.rest(), files)
-        .catch((cause: unknown) => {
-          throw new RecoveryRefused('unreadable', `${backup} cannot be exported: ${messageOf(cause)}`, {
-            cause,
-          });
-        })
-        .finally(() => Promise.all([files.database.close(), files.wal.close()]));
+      await unpackDatabase(found, disk, path).catch((cause: unknown) => {
+        throw new RecoveryRefused('unreadable', `${backup} cannot be exported: ${messageOf(cause)}`, {
+          cause,
+        });
+      });
     });
     await (await create(plain)).close();
     withConnection(connect, path, (copy) => {

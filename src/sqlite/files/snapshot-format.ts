@@ -12,7 +12,7 @@ export interface SnapshotPart {
 }
 
 const FORMAT = 1;
-const TAG = `ksqlite${FORMAT}`;
+export const SNAPSHOT_TAG = `ksqlite${FORMAT}`;
 const HEADER_BYTES = 24;
 const CHUNK_BYTES = 256 * 1024;
 
@@ -23,7 +23,7 @@ export async function* encodeSnapshot(
   pageBytes: number,
 ): AsyncGenerator<Uint8Array> {
   const header = Buffer.alloc(HEADER_BYTES);
-  header.write(TAG, 'latin1');
+  header.write(SNAPSHOT_TAG, 'latin1');
   header.writeBigUInt64BE(BigInt(database.length), 8);
   yield header;
   const latest = await latestPagesOf(wal, pageBytes);
@@ -81,7 +81,7 @@ export async function decodeSnapshot(
       chunk.subarray(Math.max(0, from - start), Math.max(0, to - start));
     if (start < HEADER_BYTES) header.set(between(0, HEADER_BYTES), start);
     if (offset < HEADER_BYTES) continue;
-    checkTag(header.toString('latin1', 0, TAG.length));
+    checkTag(header.toString('latin1', 0, SNAPSHOT_TAG.length));
     await files.database.append(between(HEADER_BYTES, HEADER_BYTES + lengthAt(8)));
     await files.wal.append(between(HEADER_BYTES + lengthAt(8), offset));
   }
@@ -91,7 +91,7 @@ export async function decodeSnapshot(
 }
 
 function checkTag(tag: string): void {
-  if (tag === TAG) return;
+  if (tag === SNAPSHOT_TAG) return;
   const found = /^ksqlite(\d)$/.exec(tag)?.[1];
   if (found === undefined) throw new Error('the snapshot was not written by kontiki/sqlite');
   throw unsupportedFormat('the SQLite snapshot', { found, supported: FORMAT });

@@ -1,7 +1,8 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftNode } from 'kontiki';
-import { importDatabase, sqlDatabase } from 'kontiki/sqlite';
+import { importDatabase, readMigrations, sqlDatabase } from 'kontiki/sqlite';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 import { expect, it, onTestFinished } from 'vitest';
@@ -54,6 +55,11 @@ it('imports a file, runs SQL and exports a plain file from the command line', as
   expect(await run('sql', '--file', script)).toMatchObject({
     code: 1,
     err: expect.stringContaining('UNIQUE'),
+  });
+  writeFileSync(script, 'SELECT 1;\n-- Rollback\nDELETE FROM notes');
+  expect(await run('sql', '--file', script)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('undo itself'),
   });
   expect(await run('sql', 'BEGIN; DELETE FROM notes; ROLLBACK')).toMatchObject({ code: 0 });
   writeFileSync(`${exported}-wal`, 'left by an earlier database');
@@ -112,6 +118,7 @@ it.each([
   ],
   ['CREATE VIEW pages AS SELECT rootpage FROM sqlite_master', 'drop or change "pages"'],
   ["CREATE VIRTUAL TABLE f USING fts5 (a, content = '', contentless_delete = 1)", 'contentless_delete'],
+  ['CREATE TABLE a (\u00a0b)', 'U+00A0'],
   ['CREATE TABLE a (b); PRAGMA user_version = 3', 'user_version counts 3 migrations'],
   ['CREATE TABLE __drizzle_migrations AS VALUES (1), (2)', 'counts 2 migrations'],
   ['SQLite format 3\0 and nothing else', 'not a database'],
@@ -121,4 +128,18 @@ it.each([
   writeFileSync(file, content);
   await expect(importDatabase({ file, out, members: membersOf(['n1']), driver })).rejects.toThrow(message);
   expect(readdirSync(folder)).toEqual(['in']);
+});
+
+it('a restore lists the migrations of the backup', async () => {
+  const folder = temporaryFolder();
+  const [backup, out] = [join(folder, 'backup'), join(folder, 'out')];
+  writeFileSync(join(folder, '1_notes.sql'), SCHEMA);
+  const { first, client } = await sqlCluster({ migrations: readMigrations(folder) });
+  await client().execute('DELETE FROM notes');
+  await writeFile(backup, await first.backup());
+  expect(await kontiki('restore', backup, '--out', out, '--member', 'n1=127.0.0.1:1')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/has had 1 migration.\n +1_notes.sql\n.*remove or correct it/s),
+  });
+  expect(readdirSync(out)).toEqual(['n1']);
 });

@@ -1,0 +1,63 @@
+import { type BackupMigrations, migrationsInBackup } from '../../../src/sqlite/database/backup-database.ts';
+import { DEFAULT_DRIVER, loadDriver } from '../../../src/sqlite/database/driver-module.ts';
+import type { Connect } from '../../../src/sqlite/driver.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
+import { withBackupGroups } from '../../../src/storage/offline/backup-file.ts';
+import { formatCounted } from '../../../src/tooling/quantities.ts';
+import { type CliEnvironment, messageOf } from '../../environment.ts';
+import { table } from '../cluster/output.ts';
+
+type GroupMigrations = BackupMigrations & { readonly group: string };
+
+/** Reads the migrations of each SQLite group in the backups. The restore has succeeded, so a failure is only noted. */
+export async function restoredMigrations(
+  {
+    backups,
+    out,
+    signal,
+  }: { readonly backups: readonly string[]; readonly out: string; readonly signal: AbortSignal },
+  env: CliEnvironment,
+): Promise<GroupMigrations[]> {
+  const { disk } = nodeStoragePlatform();
+  // No member's id has a tilde.
+  const settings = { disk, scratch: `${out}/migrations~`, load: anyDriver };
+  const found: GroupMigrations[] = [];
+  for (const path of backups) {
+    await withBackupGroups(disk, path, signal, async ({ groups }) => {
+      for (const backup of groups) {
+        const migrations = await migrationsInBackup(backup, settings);
+        if (migrations !== null) found.push({ group: backup.header.group, ...migrations });
+      }
+    }).catch((error: unknown) =>
+      env.printError(`The migrations in ${path} cannot be listed: ${messageOf(error)}\n`),
+    );
+  }
+  return found;
+}
+
+export function formatMigrations(groups: readonly GroupMigrations[]): string {
+  if (groups.length === 0) return '';
+  const lines = groups.flatMap(({ group, version, names, whyUnknown }) =>
+    names === null
+      ? `Group ${group} is at version ${version}, which counts its migrations. Their names are unknown: ${whyUnknown}.`
+      : [
+          `Group ${group} has had ${formatCounted(names.length, 'migration')}.`,
+          ...table(names.map((name) => ['', name])),
+        ],
+  );
+  return (
+    `\n${lines.join('\n')}\nAny other migration is pending again, and a service runs it as soon as it starts. If one of them made this\n` +
+    'restore necessary, remove or correct it on every member before the start.\n'
+  );
+}
+
+function anyDriver(): Connect {
+  for (const name of [DEFAULT_DRIVER, 'better-sqlite3', '@photostructure/sqlite']) {
+    try {
+      return loadDriver(name);
+    } catch {
+      // The next one may be installed.
+    }
+  }
+  throw new Error('no SQLite driver is installed in this folder');
+}
