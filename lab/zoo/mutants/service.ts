@@ -19,7 +19,7 @@ export const serviceMutants: readonly Mutant[] = [
     source: 'docs/reference/migrations.md: an applied text under a new name',
     testOnly: true,
     file: COMPARISON,
-    edits: [{ find: 'this.#matchBy(({ hash }) => hash);', plant: '' }],
+    edits: [{ find: 'this.#matchBy(({ hash }) => hash)', plant: '[]' }],
   },
   {
     name: 'service-does-not-apply-migrations',

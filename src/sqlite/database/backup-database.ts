@@ -3,6 +3,7 @@ import { ChunkReader } from '../../common/chunk-reader.ts';
 import { readSnapshotHead } from '../../node/state/tables/snapshot-head.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
+import { StorageRefused } from '../../storage/errors.ts';
 import type { VerifiedBackup } from '../../storage/offline/backup-file.ts';
 import { removeFolder } from '../../storage/offline/folder-tree.ts';
 import { type Connect, prepare } from '../driver.ts';
@@ -41,7 +42,12 @@ export async function migrationsInBackup(
   { disk, scratch, load }: { readonly disk: Disk; readonly scratch: string; load(): Connect },
 ): Promise<BackupMigrations | null> {
   const reader = new ChunkReader(backup.content());
-  const version = (await readSnapshotHead(reader, backup.header.size)).versions?.stateMachine ?? 1;
+  // A snapshot that no node has written has no head.
+  const head = await readSnapshotHead(reader, backup.header.size).catch((error: unknown) =>
+    error instanceof StorageRefused ? null : Promise.reject(error),
+  );
+  if (head === null) return null;
+  const version = head.versions?.stateMachine ?? 1;
   if ((await reader.take(SNAPSHOT_TAG.length))?.toString('latin1') !== SNAPSHOT_TAG) return null;
   await disk.makeDirectory(scratch);
   try {
