@@ -65,6 +65,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     this.#settings = settings;
     this.#dispatcher = dispatcher;
     progressOf.set(this, dispatcher.cluster.progress);
+    routeOf.set(this, () => dispatcher.cluster.routeToLeader);
     this.#session = new ManagedSession(dispatcher, codecs.result, timeoutMs, onEnded);
     this.#subscriptions = new RemoteSubscriptions(dispatcher);
     this.#readContext = {
@@ -233,3 +234,6 @@ export const stoppedBy = new WeakMap<object, unknown>();
 
 /** The highest index that each client has seen. A service shares it with the reads that bypass the client. */
 export const progressOf = new WeakMap<object, ClusterView['progress']>();
+
+/** The member to which each client sends its commands: the leader, unless only another member answers. */
+export const routeOf = new WeakMap<object, () => ClusterView['routeToLeader']>();

@@ -115,7 +115,16 @@ export class ClusterView {
     const { leader } = this;
     if (leader === null) return null;
     const knowsLeader = (link: ReplicaLink): boolean => link.topology?.leader?.id === leader.id;
-    return this.leaderLink ?? [...this.#links.values()].find(knowsLeader) ?? null;
+    return this.#preferred(knowsLeader)[0] ?? null;
+  }
+
+  /** Returns the suitable links, the leader's first. Silent links are included only if there is no other. */
+  #preferred(isSuitable: (link: ReplicaLink) => boolean): ReplicaLink[] {
+    const { leaderLink } = this;
+    const others = [...this.#links.values()].filter((link) => link !== leaderLink && isSuitable(link));
+    const links = leaderLink === null ? others : [leaderLink, ...others];
+    const answering = links.filter((link) => !link.isSilent);
+    return answering.length > 0 ? answering : links;
   }
 
   /**
@@ -126,9 +135,8 @@ export class ClusterView {
   linkForLocalRead(skipped: number): ReplicaLink | null {
     if (this.#obstacle !== null) return null;
     const { leaderLink } = this;
-    if (skipped === 0 && leaderLink !== null) return leaderLink;
-    const others = [...this.#links.values()].filter((link) => link.topology !== null && link !== leaderLink);
-    const links = leaderLink === null ? others : [leaderLink, ...others];
+    if (skipped === 0 && leaderLink?.isSilent === false) return leaderLink;
+    const links = this.#preferred((link) => link.topology !== null);
     return links[skipped % links.length] ?? null;
   }
 

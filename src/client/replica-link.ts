@@ -44,7 +44,7 @@ export interface LinkOwner {
    * read, so that a `local` read never sees an earlier state than a call that finished before it.
    */
   seenIndex: Index;
-  /** Called when the replica reports its view of the leader and members, or the connection closes. */
+  /** Called when the replica reports its view of the leader and members, or the connection falls silent, recovers or closes. */
   onTopologyUpdate(): void;
   /** Called with the id of the replica that has accepted the connection. */
   onWelcome?(id: NodeId): void;
@@ -83,6 +83,8 @@ export class ReplicaLink {
   readonly id: NodeId;
   /** Set by the owner once it has accepted the connected replica as one of the client's cluster. */
   isAdmitted = false;
+  /** Whether the replica has stopped answering, although the connection is still open. */
+  isSilent = false;
   /** The latest notice from the connected replica. */
   notice: Notice = NO_NOTICE;
   readonly #settings: LinkSettings;
@@ -141,6 +143,10 @@ export class ReplicaLink {
   /** True until the first connection attempt has failed or the replica has sent a report. */
   get isUnheard(): boolean {
     return this.#report === null && !this.#hasFailed;
+  }
+
+  get address(): string {
+    return this.#address;
   }
 
   get hasJustAnswered(): boolean {
@@ -283,6 +289,10 @@ export class ReplicaLink {
         refused: (reason) => {
           refusal = reason;
         },
+        silent: (isSilent) => {
+          this.isSilent = isSilent;
+          this.#owner.onTopologyUpdate();
+        },
         absent: () => {
           isAbsent = true;
         },
@@ -327,6 +337,7 @@ export class ReplicaLink {
     this.#welcome = null;
     this.#report = null;
     this.isAdmitted = false;
+    this.isSilent = false;
     this.#hasFailed = true;
     this.#disconnectReason = reason;
     this.#history.onFailed(this.#address, reason, this.#refusalOf(refusal));

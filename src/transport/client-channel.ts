@@ -97,6 +97,11 @@ export interface DialOwner extends ChannelOwner {
    * A connection that times out, or is closed without an answer, does not count: the replica may be blocked.
    */
   absent?(): void;
+  /**
+   * Called with true when the replica has stopped answering on a connection that is still open, and with false when
+   * it answers again. The client prefers other replicas meanwhile.
+   */
+  silent?(isSilent: boolean): void;
   /** Called when the replica has accepted the client. The client must not send anything before this call. */
   opened(welcome: ClientWelcome): void;
 }

@@ -1,6 +1,7 @@
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import type { CallKind, CallsSpec } from '../../scenario/feature-specs.ts';
+import { hasExternalClients } from '../../workload/external-clients.ts';
 import type { GroupDriver } from '../../world/simulated/checked-group.ts';
 import { abortChange, stepDown, transfer, updateMember } from './admin-calls.ts';
 import { Caller, type CallerOptions } from './caller.ts';
@@ -12,6 +13,7 @@ import { RemoteAdmin } from './remote-admin.ts';
 import { localRead, pipeline, wait } from './request-calls.ts';
 import { useSession, visit } from './session-calls.ts';
 import { setUp } from './setup-calls.ts';
+import { type ClientNetwork, checkSilentLeader } from './silent-leader.ts';
 import { backup, snapshot } from './snapshot-calls.ts';
 import { StateHistory } from './state-history.ts';
 import { misuse } from './wrong-calls.ts';
@@ -85,6 +87,12 @@ export class ApiCalls implements GroupDriver {
   /** Starts the calls that must not wait for a timer. They have ended once `whyNotIdle` is null. */
   startPromptCalls(): void {
     this.#run(checkPromptService(this.#caller));
+  }
+
+  /** Like `startPromptCalls`, for a client that cannot reach the leader. */
+  startCutOffCalls(network: ClientNetwork): void {
+    if (hasExternalClients(this.#caller.options.scenario.workload))
+      this.#run(checkSilentLeader(this.#caller, network));
   }
 
   observe(world: WorldObservation): void {

@@ -8,6 +8,7 @@ export const callProperties = {
   'admin-right': 'A caller without the admin right gets nothing but a refusal.',
   'serves-own-callers': 'A healthy member that can reach a stable leader serves the calls made on it.',
   'serves-promptly': 'Without faults or delays, no call waits for a heartbeat, a timeout or a retry.',
+  'avoids-silent-leader': 'A client that loses only its link to the leader is served through a follower.',
 } as const;
 
 export type CallProperty = keyof typeof callProperties;

@@ -17,6 +17,9 @@ export const callsFeature: Feature = {
     'lab/features/calls/caller.js': {
       'a call reaches a replica or a client': "this.examines('requests-end');",
     },
+    'lab/features/calls/silent-leader.js': {
+      'a client loses only its link to the leader': "caller.examines('avoids-silent-leader');",
+    },
     'src/node/requests/proposal-queue.js': {
       'proposals that wait and that fail are refused together': [
         'const noLeader = error',
@@ -76,6 +79,8 @@ export const callsFeature: Feature = {
       async checkService() {
         const restoreDelays = removeDelays(cluster);
         first?.startPromptCalls();
+        await runUntil(Number.POSITIVE_INFINITY, () => !first?.whyNotIdle);
+        first?.startCutOffCalls(cluster);
         await runUntil(Number.POSITIVE_INFINITY, () => !first?.whyNotIdle);
         restoreDelays();
       },

@@ -136,7 +136,7 @@ const allow =
   };
 
 /** Makes a call and adds it to the history, whose checkers expect to know every command in the log. */
-async function recorded(caller: Caller, call: KvCall, make: () => Promise<KvResult>): Promise<void> {
+export async function recorded(caller: Caller, call: KvCall, make: () => Promise<KvResult>): Promise<void> {
   const answer = make();
   await caller.record(call, () =>
     answer.then(

@@ -24,6 +24,13 @@ export const callMutants: readonly Mutant[] = [
     edits: [{ find: 'handleReadIndexResponse(context, from, message);', plant: ';' }],
   },
   {
+    name: 'client-stays-with-a-silent-leader',
+    description: 'A client keeps sending to a leader that does not answer it, although the followers do.',
+    source: 'Kontiki 0.4.0',
+    file: 'src/client/replica-link.js',
+    edits: [{ find: 'this.isSilent = isSilent;', plant: '' }],
+  },
+  {
     name: 'staleness-is-not-bounded',
     description: 'A local read ignores its `maxStalenessMs` once the replica has any proof of freshness.',
     source: 'a common mistake',

@@ -24,6 +24,8 @@ export class Exchange {
   isSent = false;
   /** Whether the server has ended the call with a result or an error. */
   isAnswered = false;
+  /** Whether the attempt fails when the server falls silent. The server's first answer clears this. */
+  failsIfSilent = false;
   readonly request: CallRequest;
   readonly #link: AdminLink;
   readonly #answers: AdminAnswer[] = [];
@@ -66,6 +68,7 @@ export class Exchange {
   onAnswer(answer: AdminAnswer): void {
     if (this.#answers.length > DATA_WINDOW) throw new MalformedFrame('the server ignores flow control');
     this.#answers.push(answer);
+    this.failsIfSilent = false;
     if (answer.kind !== 'data') {
       this.isAnswered = true;
       this.#link.release(this);
@@ -105,6 +108,11 @@ export class AdminLink {
         },
         refused: (reason) => {
           refusal = reason;
+        },
+        silent: (isSilent) => {
+          for (const exchange of [...this.#exchanges.values()])
+            if (isSilent && exchange.failsIfSilent)
+              exchange.fail(connectionError(null, 'the server does not answer'));
         },
         closed: (why) => {
           this.#isOpen = false;

@@ -212,7 +212,7 @@ export class Admin implements AsyncDisposable {
   /** Compares all members at one log index. Without a leader, pass a `member` to get that member's verdict. */
   async checkConsistency(options: AdminMemberOptions = {}): Promise<ConsistencyCheck> {
     assertOptions(options, memberOptions);
-    const plan = { operation: 'checkConsistency', on: options.member, changes: false };
+    const plan = { operation: 'checkConsistency', on: options.member, acceptsFollower: true, changes: false };
     return resultOf(this.#caller.call(plan, options));
   }
 
@@ -225,7 +225,13 @@ export class Admin implements AsyncDisposable {
   async *backup(options: AdminBackupOptions = {}): AsyncGenerator<Uint8Array> {
     assertOptions(options, { ...memberOptions, consistency: unchecked });
     const { member: on, consistency } = options;
-    const plan = { operation: 'backup', on, changes: false, arguments: () => ({ consistency }) };
+    const plan = {
+      operation: 'backup',
+      on,
+      acceptsFollower: true,
+      changes: false,
+      arguments: () => ({ consistency }),
+    };
     try {
       yield* this.#caller.call(plan, options) as AsyncGenerator<Uint8Array>;
     } catch (cause) {

@@ -32,9 +32,11 @@ export interface CallPlan {
   readonly operation: string;
   /**
    * Where the call runs: on the leader (the default), on a member with this id, or on the server at this address,
-   * which need not have the group.
+   * which need not have the group. A function chooses the server of each attempt, and is asked again if that one is silent.
    */
-  readonly on?: NodeId | DialledReplica | undefined;
+  readonly on?: NodeId | DialledReplica | (() => Promise<DialledReplica>) | undefined;
+  /** Whether a follower may stand in for a leader that does not answer. */
+  readonly acceptsFollower?: boolean;
   /** Whether the call changes the cluster, so that a lost answer leaves its outcome unknown. */
   readonly changes: boolean;
   /** Whether the deadline moves back by one timeout when the server reports that open-ended work has begun. */
@@ -145,8 +147,12 @@ export class GroupCaller {
     try {
       for (let failures = 0; scope.failure === null; failures += 1) {
         if (failures > 0) await scope.sleep(backoffMs(backoff, failures - 1, settings.random));
+        const on = typeof plan.on === 'function' ? await plan.on() : plan.on;
+        if (scope.failure !== null) break;
         const route =
-          typeof plan.on === 'object' ? { ...plan.on, status: null } : await this.#route(plan.on, scope);
+          typeof on === 'object'
+            ? { ...on, status: null }
+            : await this.#route(on, scope, plan.acceptsFollower);
         if (typeof route === 'string') {
           if (scope.failure === null || why === '') why = route;
           continue;
@@ -164,6 +170,7 @@ export class GroupCaller {
           { ...request, clusterId: status?.clusterId },
           scope,
         );
+        exchange.failsIfSilent = typeof plan.on === 'function';
         const attempt = { hasBytes: false, doublesTimeout: plan.doublesTimeout === true };
         try {
           return yield* relay(exchange, scope, attempt);
@@ -224,12 +231,26 @@ export class GroupCaller {
     if (scope.failure === null) this.#clusterId ??= [...(targets[0]?.clusters.keys() ?? [])][0] ?? null;
   }
 
+  /** Returns a ready follower of a leader that has neither answered nor refused this client. */
+  #standIn(survey: Survey): Answered | undefined {
+    const answers = survey.answersOf(this.#clusterOf(survey));
+    const leader = answers[0]?.status.leader?.id;
+    const hasReplied = survey.replies.some(
+      ({ id, status, error }) => status?.id === leader || (id === leader && error instanceof AdminRefused),
+    );
+    return hasReplied ? undefined : answers.find(({ status }) => status.notReady === null);
+  }
+
   /**
    * Finds the leader, or the member with this id. Returns why it was not found if a later attempt may succeed.
    *
    * @throws AdminRefused
    */
-  async #route(member: NodeId | undefined, scope: CallScope): Promise<Answered | string> {
+  async #route(
+    member: NodeId | undefined,
+    scope: CallScope,
+    acceptsFollower = false,
+  ): Promise<Answered | string> {
     const find = (survey: Survey): Answered | undefined => {
       const answers = survey.answersOf(this.#clusterOf(survey));
       const id = member ?? answers[0]?.status.leader?.id;
@@ -242,9 +263,11 @@ export class GroupCaller {
       this.survey(scope, (one) => find(one) !== undefined && isAgreed(one)),
       this.#chooseCluster(scope),
     ]);
+    const choose = (): Answered | undefined =>
+      find(survey) ?? (acceptsFollower && member === undefined ? this.#standIn(survey) : undefined);
     // The endpoints may have come up between the two questions.
-    if (find(survey) !== undefined) await this.#chooseCluster(scope);
-    const found = find(survey);
+    if (choose() !== undefined) await this.#chooseCluster(scope);
+    const found = choose();
     if (scope.failure !== null) return survey.problems.join('; ');
     if (found !== undefined) {
       this.#clusterId ??= found.status.clusterId;

@@ -162,6 +162,7 @@ class PooledChannel implements DialledChannel {
       opened: (welcome) => owner.opened(welcome),
       receive: (message) => owner.receive(message),
       refused: (refusal) => owner.refused?.(refusal),
+      silent: (isSilent) => owner.silent?.(isSilent),
       absent: () => owner.absent?.(),
       closed: (reason) => {
         noteTimeouts(connection.timeoutsInARow);
@@ -181,6 +182,7 @@ class PooledChannel implements DialledChannel {
       },
       receive: (message) => owner.receive(message),
       refused: (refusal) => owner.refused?.(refusal),
+      silent: (isSilent) => owner.silent?.(isSilent),
       closed: (reason) => {
         noteTimeouts(connection.timeoutsInARow);
         if (outdated.get(key) === this) outdated.delete(key);

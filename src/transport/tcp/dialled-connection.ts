@@ -23,9 +23,11 @@ import { type ChannelRecord, encodeRecords, recordFrameBytesMax, recordKinds } f
 import { newCounters } from '../counters.ts';
 import { MalformedFrame } from '../errors.ts';
 import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
+import { keepAliveFrame } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
 import { type Activity, KeepAlive, Receipts } from './keep-alive.ts';
 import { type Net, openSocket } from './open-socket.ts';
+import { SilenceWatch } from './silence-watch.ts';
 import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
 import { CertificateRefused, isPlaintextPeer, type TlsLinks } from './tls/tls.ts';
 import type { LoadedTls } from './tls/tls-options.ts';
@@ -67,6 +69,7 @@ abstract class DialledConnection {
   protected readonly socket: FramedSocket;
   readonly #clock: Clock;
   readonly #keepAlive: KeepAlive;
+  readonly #silence: SilenceWatch;
   readonly #timer: Timer;
 
   constructor(
@@ -94,10 +97,16 @@ abstract class DialledConnection {
       onClosed: (reason) => {
         this.#timer.stop();
         this.#keepAlive.stop();
+        this.#silence.stop();
         this.onClosed(explain(reason));
       },
     });
     this.#keepAlive = new KeepAlive(this.socket, settings, activity);
+    this.#silence = new SilenceWatch(clock, {
+      ping: () => this.socket.write(keepAliveFrame),
+      onChange: (isSilent) => this.onSilent(isSilent),
+    });
+    this.#keepAlive.onPing = () => this.#silence.noteSent(0);
     // Node accepts one connection per event-loop turn, so at a busy replica a reconnect storm can wait in the
     // kernel's queue for longer than the timeout. If every client then gave up and queued again, the replica would
     // accept only abandoned connections for ever. So each timeout doubles the wait for an established connection.
@@ -119,15 +128,23 @@ abstract class DialledConnection {
   protected abstract onBody(body: Uint8Array): void;
   protected abstract onRefused(refusal: ClientRefusal): void;
   protected abstract onClosed(reason: string): void;
+  protected abstract onSilent(isSilent: boolean): void;
   protected onDrain(): void {}
   protected onAbsent(): void {}
 
   /** Any received byte shows that the replica is alive, even if its reply to a ping is behind a large frame. */
   protected onBytes(): void {
     this.#keepAlive.noteReceived();
+    this.#silence.noteReceived();
+  }
+
+  protected write(frame: Uint8Array): void {
+    this.#silence.noteSent(frame.length);
+    this.socket.write(frame);
   }
 
   protected close(reason: string): void {
+    this.#silence.stop();
     if (this.isWelcomed) this.socket.destroySoon(reason, this.#clock);
     else this.socket.destroy(reason);
   }
@@ -165,7 +182,7 @@ export class SharedConnection extends DialledConnection {
   readonly #multiplexer = new Multiplexer({
     side: 'client',
     isCongested: () => !this.isWelcomed || this.socket.isCongested,
-    write: (frame) => this.socket.write(frame),
+    write: (frame) => this.write(frame),
     onRecord: (record) => this.#onRecord(record),
     onChannelClosed: (channel) => this.#onChannelClosed(channel),
   });
@@ -213,6 +230,10 @@ export class SharedConnection extends DialledConnection {
     for (const owner of this.#owners.values()) owner.refused?.(refusal);
   }
 
+  protected onSilent(isSilent: boolean): void {
+    for (const owner of this.#owners.values()) isolate(() => owner.silent?.(isSilent));
+  }
+
   protected override onAbsent(): void {
     for (const owner of this.#owners.values()) owner.absent?.();
   }
@@ -255,7 +276,7 @@ export class SoleConnection extends DialledConnection {
     this.#owner = owner;
     this.channel = new SoleChannel(owner, {
       queuedBytes: () => this.socket.queuedBytes,
-      write: (frame) => this.socket.write(frame),
+      write: (frame) => this.write(frame),
       close: (reason) => this.close(reason),
     });
   }
@@ -271,6 +292,10 @@ export class SoleConnection extends DialledConnection {
 
   protected onRefused(refusal: ClientRefusal): void {
     this.#owner.refused?.(refusal);
+  }
+
+  protected onSilent(isSilent: boolean): void {
+    this.#owner.silent?.(isSilent);
   }
 
   protected onClosed(reason: string): void {

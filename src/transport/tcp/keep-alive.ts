@@ -20,6 +20,7 @@ export interface Activity {
  * for minutes.
  */
 export class KeepAlive {
+  onPing = (): void => {};
   readonly #socket: WatchedSocket;
   readonly #settings: { readonly clock: Clock; readonly keepAliveMs: number };
   readonly #activity: Activity;
@@ -102,6 +103,7 @@ export class KeepAlive {
       this.#pings += 1;
       this.#unanswered += 1;
       socket.write(keepAliveFrame);
+      this.onPing();
     }
     this.#sends = this.#activity.sends;
     this.#flushedBytes = socket.flushedBytes;

@@ -97,6 +97,12 @@ it.each<[mutant: string, checker: string, message: RegExp, Parts]>([
     /stopped: Cannot/,
     { step: '{at: 500ms, state-machine: {on: all, throw: 1}}' },
   ],
+  [
+    'client-stays-with-a-silent-leader',
+    'avoids-silent-leader',
+    /no follower served it/,
+    { duration: '1s', workload: 'outside: all, calls: {kinds: [wait]}' },
+  ],
   ['bootstrap-blames-the-first-member', 'names-the-cause', /had to say/, setUp],
   ['client-waits-for-a-replaced-cluster', 'names-the-cause', /cluster is replaced got timed-out/, setUp],
   [

@@ -11,6 +11,7 @@ import type {
   DialOwner,
 } from '../../../../src/transport/client-channel.ts';
 import { type Activity, KeepAlive } from '../../../../src/transport/tcp/keep-alive.ts';
+import { SilenceWatch } from '../../../../src/transport/tcp/silence-watch.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import type { SimulatedRandom } from '../engine/random.ts';
 import type { Endpoint, SimulatedNetwork } from './network.ts';
@@ -56,6 +57,7 @@ class SimulatedConnection implements DialledChannel {
   readonly #down: SimulatedStream;
   readonly #channel: ClientChannel;
   readonly #keepAlive: KeepAlive;
+  readonly #silence: SilenceWatch;
   readonly #timer: TimerHandle;
   /**
    * The replica's server that this client connection reached. Null until the client's first data arrives at
@@ -82,6 +84,11 @@ class SimulatedConnection implements DialledChannel {
       { clock, keepAliveMs: dialTiming.keepAliveMs },
       use,
     );
+    this.#silence = new SilenceWatch(clock, {
+      ping: () => this.#sendKeepAlive(NOTHING),
+      onChange: (isSilent) => call.owner.silent?.(isSilent),
+    });
+    this.#keepAlive.onPing = () => this.#silence.noteSent(0);
     const { handshakeTimeoutMs } = dialTiming;
     this.#timer = clock.setTimer(handshakeTimeoutMs, () =>
       this.close(`no answer within ${handshakeTimeoutMs} ms`),
@@ -102,6 +109,7 @@ class SimulatedConnection implements DialledChannel {
 
   send(message: Uint8Array): void {
     this.#keepAlive.noteSent();
+    this.#silence.noteSent(message.length);
     this.#channel.send(message);
   }
 
@@ -122,7 +130,7 @@ class SimulatedConnection implements DialledChannel {
         owner.opened(welcome);
       },
       receive: (message) => {
-        this.#keepAlive.noteReceived();
+        this.#noteReceived();
         if (random.chance(breaksPerMille)) this.close('the connection broke');
         else owner.receive(message);
       },
@@ -130,13 +138,19 @@ class SimulatedConnection implements DialledChannel {
       closed: (reason) => {
         clock.clearTimer(this.#timer);
         this.#keepAlive.stop();
+        this.#silence.stop();
         owner.closed(reason);
       },
     };
   }
 
+  #noteReceived(): void {
+    this.#keepAlive.noteReceived();
+    this.#silence.noteReceived();
+  }
+
   #sendKeepAlive(frame: Uint8Array): void {
-    const onReply = (): void => this.#atClient(() => this.#keepAlive.noteReceived());
+    const onReply = (): void => this.#atClient(() => this.#noteReceived());
     this.#up.send(frame, () => this.#atReplica(() => this.#down.send(frame, onReply)));
   }
 

@@ -1,0 +1,71 @@
+import { expect, it } from 'vitest';
+import { routeOf } from '../../src/client/client.ts';
+import { connect, connectAdmin } from '../../src/client/index.ts';
+import { Coordinator } from '../../src/coordination/index.ts';
+import type { Dial } from '../../src/transport/client-channel.ts';
+import { SilenceWatch } from '../../src/transport/tcp/silence-watch.ts';
+import { Cluster } from '../coordination/cluster.ts';
+import { ManualClock } from '../node/manual-clock.ts';
+import { bytesOf } from '../support/chunks.ts';
+import { linksBetween } from '../support/cluster.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
+
+it('a client that loses only its link to the leader keeps its lease, and returns to the leader afterwards', async () => {
+  const cluster = await Cluster.ready();
+  const { leader, members, world } = cluster;
+  const platform = cluster.clientPlatform('outside');
+  const client = connect<unknown, unknown, unknown, unknown>({ members, group: leader.group, platform });
+  const { leases } = new Coordinator(client, { platform });
+  const lease = await cluster.settle(leases.grant({ ttlMs: 5000 }));
+  const heal = world.network.cut(linksBetween(['outside'], [leader.id]));
+  await cluster.sleep(12_000);
+  expect(lease.signal.aborted).toBe(false);
+  expect(cluster.leader).toBe(leader);
+  heal();
+  await cluster.until(() => routeOf.get(client)?.()?.id === leader.id);
+});
+
+it('a follower takes the backup and the check of an operator who cannot reach the leader', () =>
+  VirtualCluster.play(async (cluster) => {
+    const { leader } = await cluster.bootstrap(['a', 'b', 'c'], { serveAdmin: { insecure: true } });
+    await leader.propose(424_242);
+    const platform = cluster.clientPlatform;
+    const dial: Dial = (to, hello, owner) =>
+      to.id === leader.id ? { send() {}, close() {}, queuedBytes: 0 } : platform.dial(to, hello, owner);
+    const admin = connectAdmin({ members: cluster.members, platform: { ...platform, dial } });
+    expect(String(await bytesOf(admin.backup()))).toContain('424242');
+    expect(await admin.checkConsistency()).toMatchObject({ verdict: 'agreed' });
+    await expect(bytesOf(admin.backup({ member: leader.id }))).rejects.toThrow('cannot be used');
+    await Promise.all([admin.close(), cluster.close()]);
+  }));
+
+it.each<[string, number | null, { bytes?: number; answersPings?: boolean; hasRecovered?: boolean }]>([
+  ['an unanswered request', 1500, {}],
+  ['a slow request to a replica that answers pings', null, { answersPings: true }],
+  ['a large request', 4000, { bytes: 1_000_000 }],
+  ['a request on a connection that has just recovered', 4000, { hasRecovered: true }],
+])(
+  'the time after which %s counts as silence is %s',
+  (_, expectedMs, { bytes = 100, answersPings, hasRecovered }) => {
+    const clock = new ManualClock();
+    let isSilent = false;
+    const watch = new SilenceWatch(clock, {
+      ping: () => answersPings && watch.noteReceived(),
+      onChange: (value) => {
+        isSilent = value;
+      },
+    });
+    const silentAfterMs = (): number | null => {
+      watch.noteReceived();
+      watch.noteSent(bytes);
+      for (let ms = 0; ms < 10_000; ms += 50) {
+        if (isSilent) return ms;
+        clock.advance(50);
+      }
+      return null;
+    };
+    if (hasRecovered) silentAfterMs();
+    expect(silentAfterMs()).toBe(expectedMs);
+    expect(clock.timersSet).toBe(0);
+  },
+);
