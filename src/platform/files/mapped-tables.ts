@@ -1,12 +1,12 @@
-import { open, readdir } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nullWhenMissing } from '../disk.ts';
+import { corruption } from './leveldb/verify-tables.ts';
 
 /**
  * Matches one live table in LevelDB's `leveldb.sstables` property: its number, size, first key and last key.
  */
 const SSTABLE_LINE = /^ (\d+):(\d+)\['(.*)' @ \d+ : \d+ \.\. '(.*)' @ \d+ : \d+\]$/gm;
-const TABLE_NAME = /^\d+\.(?:ldb|sst)$/;
 const READ_CHUNK_BYTES = 1024 * 1024;
 /**
  * How long a LevelDB table file that was just read is assumed to stay in the page cache. While it is cached,
@@ -41,16 +41,6 @@ export class MappedTables {
   }
 
   /**
-   * Reads every table in the directory. Call it before opening the database.
-   *
-   * @throws The I/O error if a table cannot be read.
-   */
-  async readAll(): Promise<void> {
-    const names = await readdir(this.#directory).catch(nullWhenMissing);
-    for (const name of names ?? []) if (TABLE_NAME.test(name)) await readThrough(join(this.#directory, name));
-  }
-
-  /**
    * Reads every table that may contain keys between `from` and `to`, inclusive.
    *
    * @throws The I/O error if a table cannot be read, or LEVEL_CORRUPTION if a table is shorter than LevelDB
@@ -63,10 +53,8 @@ export class MappedTables {
       if (table.isRead || table.last < first || last < table.first) continue;
       const { path, size } = table;
       const length = await readThrough(path);
-      if (length !== null && length < size) {
-        const message = `Corruption: ${path} has ${length} bytes, but LevelDB wrote ${size}`;
-        throw Object.assign(new Error(message), { code: 'LEVEL_CORRUPTION' });
-      }
+      if (length !== null && length < size)
+        throw corruption(`${path} has ${length} bytes, but LevelDB wrote ${size}`);
       table.isRead = true;
     }
   }

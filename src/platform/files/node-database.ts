@@ -1,5 +1,6 @@
 import type { Database, OpenDatabase } from '../database.ts';
 import { loadLevel } from './level-module.ts';
+import { verifyTables } from './leveldb/verify-tables.ts';
 import { MappedTables } from './mapped-tables.ts';
 
 interface Range {
@@ -16,6 +17,7 @@ type ExtensibleLevel = new (
   directory: string,
   options: object,
 ) => Database & {
+  readonly location: string;
   _open(options: object): Promise<void>;
   _get(key: Uint8Array, options: object): Promise<Uint8Array | undefined>;
   _getMany(keys: readonly Uint8Array[], options: object): Promise<(Uint8Array | undefined)[]>;
@@ -37,7 +39,8 @@ function prereading(Level: ExtensibleLevel): DatabaseClass {
     }
 
     override async _open(options: object): Promise<void> {
-      await this.#tables.readAll();
+      // The log's blocks have checksums of their own, so a damaged value costs one block and not the whole database.
+      await verifyTables(this.location, 'key-order');
       return super._open(options);
     }
 
