@@ -1,7 +1,12 @@
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
+import { cgroupMemoryLimit } from './node-cgroup.ts';
 
 const MIB = 2 ** 20;
+/** A container can be resized while it runs, but the kernel can be slow to produce a cgroup's statistics. */
+const CONTAINER_READ_EVERY_MS = 30_000;
+
+let container = { limit: 0, readAt: Number.NEGATIVE_INFINITY };
 
 /** Returns how many bytes of long-lived objects this thread may have, and how many it has, including garbage. */
 export function oldGeneration(): { readonly limit: number; readonly used: number } {
@@ -11,11 +16,17 @@ export function oldGeneration(): { readonly limit: number; readonly used: number
   const limits = [
     getHeapStatistics().heap_size_limit,
     Number(flag ?? resourceLimits.maxOldGenerationSizeMb) * MIB,
-    process.constrainedMemory(),
+    containerLimit(),
   ];
   const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith('new_'));
   return {
     limit: Math.min(...limits.filter((limit) => limit > 0)),
     used: spaces.reduce((sum, space) => sum + space.space_used_size, 0),
   };
+}
+
+function containerLimit(): number {
+  if (performance.now() - container.readAt >= CONTAINER_READ_EVERY_MS)
+    container = { limit: cgroupMemoryLimit() ?? process.constrainedMemory(), readAt: performance.now() };
+  return container.limit;
 }

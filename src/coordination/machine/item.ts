@@ -1,3 +1,4 @@
+import { sortKey } from '../key-order.ts';
 import type { Row, Stored } from '../protocol.ts';
 import { sizeOf } from './checks.ts';
 import { hashRow } from './row-hash.ts';
@@ -15,13 +16,27 @@ export interface Item {
   readonly lease: number;
   /** The size of the key and the value. */
   readonly bytes: number;
+  /** The memory that they take. Unlike `bytes`, it must never decide the result of a command. */
+  readonly memoryBytes: number;
   readonly hash: number;
 }
 
 export function itemOf(row: Row): Item {
   const [key, value, createRevision, modRevision, version, lease] = row;
-  const bytes = sizeOf(key) + sizeOf(value);
-  return { key, value, createRevision, modRevision, version, lease, bytes, hash: hashRow(row) };
+  const keyBytes = sizeOf(key);
+  const valueBytes = sizeOf(value);
+  const bytes = keyBytes + valueBytes;
+  const keyCopies = keyBytes === key.length || sortKey(key) === key ? 1 : 2;
+  const memoryBytes = keyCopies * memorySizeOf(key, keyBytes) + memorySizeOf(value, valueBytes);
+  return { key, value, createRevision, modRevision, version, lease, bytes, memoryBytes, hash: hashRow(row) };
+}
+
+const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
+
+/** One character beyond Latin-1 makes V8 use two bytes for every character of the string. */
+function memorySizeOf(stored: Stored, bytes: number): number {
+  const isWide = typeof stored === 'string' && bytes > stored.length && BEYOND_LATIN_1.test(stored);
+  return isWide ? Math.max(bytes, 2 * stored.length) : bytes;
 }
 
 /** Returns a row for a snapshot, which only encodes it. */

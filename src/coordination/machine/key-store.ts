@@ -37,6 +37,7 @@ export class KeyStore {
   /** The revision that the latest jump led to, or 0. Earlier revisions may have had other contents elsewhere. */
   jumpedTo = 0;
   bytes = 0;
+  memoryBytes = 0;
   /** The sum of the items' hashes. */
   hash = 0;
   readonly #tree = sortedMap<Item>();
@@ -227,6 +228,7 @@ export class KeyStore {
     const bytesBefore = before?.bytes ?? 0;
     const bytesAfter = after?.bytes ?? 0;
     this.bytes += bytesAfter - bytesBefore;
+    this.memoryBytes += (after?.memoryBytes ?? 0) - (before?.memoryBytes ?? 0);
     this.hash = (this.hash + (after?.hash ?? 0) - (before?.hash ?? 0)) | 0;
     this.#reattach(key, before?.lease ?? 0, after?.lease ?? 0);
     return bytesBefore + bytesAfter;

@@ -16,13 +16,16 @@ const FULL_SHARE = 0.92;
 export function memoryOf(state: () => State, historyBytes: number): MemoryHooks {
   const size = (): number => {
     const { keys, leases, locks } = state();
-    return keys.bytes + ROW_BYTES * (keys.size + leases.size + locks.size);
+    return keys.memoryBytes + ROW_BYTES * (keys.size + leases.size + locks.size);
   };
   return {
     size,
     capacity() {
       const { limit, used } = oldGeneration();
-      const share = Math.max(0, STORE_SHARE * (limit - BASE_BYTES - Math.min(historyBytes, limit / 4)));
+      // The history is limited in bytes of UTF-8, and is taken to hold text like that of the store.
+      const { bytes, memoryBytes } = state().keys;
+      const history = bytes === 0 ? historyBytes : (historyBytes * memoryBytes) / bytes;
+      const share = Math.max(0, STORE_SHARE * (limit - BASE_BYTES - Math.min(history, limit / 4)));
       // Something else on this thread may have filled the heap.
       return used > FULL_SHARE * limit ? Math.min(share, size()) : share;
     },
