@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { fileStorage, memoryStorage } from '../../../src/storage/index.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { until } from '../../support/waiting.ts';
@@ -42,7 +42,9 @@ it('the first initial member can create the cluster with the same directory once
   await right.ready();
 });
 
-it('a storage keeps the log of one group while a node uses it for another group', async () => {
+it('a storage keeps the log of one group while a node uses it for another group, which warns', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
   const alone = { storage: fileStorage({ directory }), bootstrap: { members: members.slice(0, 1) } };
   const totals = [];
   for (const group of ['counters', 'others', 'counters']) {
@@ -52,6 +54,9 @@ it('a storage keeps the log of one group while a node uses it for another group'
     await node.close();
   }
   expect(totals).toEqual([7, 7, 14]);
+  expect(warn.mock.calls).toMatchObject([
+    [expect.stringMatching(/group others empty.* data of counters\./), { code: 'KONTIKI_OTHER_GROUP' }],
+  ]);
 });
 
 it.each([
