@@ -34,6 +34,8 @@ export class AppliedVersions {
   readonly stamps = new StampTable();
   /** True until this replica has applied a command, or has taken over a state that may contain one. */
   isNew = true;
+  /** The version of the cluster's first command, or 1 if this replica has not applied that command itself. */
+  firstCommandVersion = 1;
   /** The migration that has last failed its trial on this replica. */
   failedTrial = { version: 0, message: '' };
   /** Present if the versions count migrations. */
@@ -136,6 +138,7 @@ export class AppliedVersions {
    * its `meta`, and would then differ from the replicas of earlier releases.
    */
   metaOf({ index, term }: Position): ApplyMeta {
+    if (this.isNew) this.firstCommandVersion = this.#active.stateMachine;
     this.isNew = false;
     const meta: { -readonly [Field in keyof ApplyMeta]: ApplyMeta[Field] } = this.#isDeclared
       ? { index, term, version: this.#active.stateMachine }

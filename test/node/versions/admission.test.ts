@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
 import { gate } from '../../support/waiting.ts';
+import { Counter } from './counter.ts';
 import { Deployment } from './deployment.ts';
 
 const oneToTwo = { min: 1, max: 2 };
@@ -194,4 +195,39 @@ it('a new cluster that starts at version 2 replaces a member that was wiped befo
     expect(cluster.active).toEqual([2, 2, 2]);
     await cluster.close();
   });
+});
+
+describe('a server that has dropped a version whose commands are still in the log', () => {
+  const onlyTwo = { min: 2, max: 2 };
+
+  it.each(['added', 'readmitted'])('is %s with a snapshot', (how) =>
+    Deployment.test(oneToTwo, async (cluster) => {
+      const { leader } = cluster;
+      await leader.propose(1);
+      await leader.activateVersion(2);
+      const id = how === 'added' ? 'd' : cluster.follower.id;
+      cluster.storages.delete(id);
+      const server = await cluster.deploy(id, onlyTwo);
+      await (how === 'added' ? leader.changeMembership(addD) : cluster.settle());
+      expect(await server.read('')).toBe(10);
+      expect(cluster.machines.get(id)?.calls).toEqual(['restore in 2']);
+    })(),
+  );
+
+  it.each([
+    ['is refused without snapshots', 1, expect.stringContaining('lower its versions.min')],
+    ['needs no snapshots if that version had no command', 0, 'added'],
+  ])('%s', (_, oldCommands, outcome) =>
+    Deployment.play(async (cluster) => {
+      const counter = (versions) => ({
+        stateMachine: Object.assign(new Counter(versions), { snapshot: undefined, restore: undefined }),
+      });
+      const { leader } = await cluster.bootstrap(['a'], counter(oneToTwo));
+      if (oldCommands > 0) await leader.propose(1);
+      await leader.activateVersion(2);
+      await leader.propose(1);
+      await cluster.start('d', counter(onlyTwo));
+      expect(await leader.changeMembership(addD).then(() => 'added', String)).toEqual(outcome);
+    }),
+  );
 });

@@ -7,21 +7,19 @@ import type { RaftState } from '../../../raft/state.ts';
 import { initialVersions, TIME_FORMAT } from '../../../storage/library-format.ts';
 import type { BootActions } from '../../base/boot.ts';
 import { type BootService, Change } from '../../base/service.ts';
-import type { AppliedVersions } from '../../state/applied-versions.ts';
 import { whyUnsupported } from '../../state/support.ts';
 import type { Negotiation, PeerReport } from '../negotiation/negotiation.ts';
+import { OldEntries, type OldEntriesParts } from './old-entries.ts';
 import { supportInFormat } from './reported-support.ts';
 import type { VersionAgreement } from './version-agreement.ts';
 
 /** Why a server cannot be added now. */
 export type AdmissionObstacle =
   /** The leader has not applied the first entry of its term, so it does not know the active versions. */
-  { readonly kind: 'own-term' } | { readonly kind: 'unreported' | 'unsupported'; readonly why: string };
+  | { readonly kind: 'own-term' }
+  | { readonly kind: 'unreported' | 'compacting' | 'unsupported'; readonly why: string };
 
-export interface VersionAdmissionParts {
-  readonly versions: AppliedVersions;
-  readonly membership: { reconsider(): void };
-}
+export type VersionAdmissionParts = OldEntriesParts;
 
 /** The queries for one membership change. */
 interface Inquiry {
@@ -48,6 +46,7 @@ export class VersionAdmission implements BootService {
   readonly #agreement: VersionAgreement;
   readonly #parts: VersionAdmissionParts;
   readonly #actions: BootActions;
+  readonly #oldEntries: OldEntries;
   readonly #inquiries = new WeakMap<object, Inquiry>();
   /** The latest round in which a change has waited for a report. */
   #awaitedRound = 0;
@@ -70,6 +69,7 @@ export class VersionAdmission implements BootService {
     this.#agreement = agreement;
     this.#parts = parts;
     this.#actions = actions;
+    this.#oldEntries = new OldEntries(state, clock, parts, actions.input);
     negotiation.onReport(() => parts.membership.reconsider());
   }
 
@@ -154,6 +154,17 @@ export class VersionAdmission implements BootService {
     const support = supportInFormat(report.features, required.commandFormat);
     const countsMigrations = this.#parts.versions.migrations !== undefined;
     const why = whyUnsupported(support, next) && whyUnsupported(support, required, countsMigrations);
-    return why === null ? null : { kind: 'unsupported', why: `${server.id} ${why}` };
+    return why === null
+      ? this.#obstacleInLog(server, support?.stateMachine.min)
+      : { kind: 'unsupported', why: `${server.id} ${why}` };
+  }
+
+  #obstacleInLog({ id }: MemberId, min = 1): AdmissionObstacle | null {
+    const progress = this.#oldEntries.dropBelow(min);
+    if (progress === 'done') return null;
+    const why = `${id} cannot apply the log's commands from before version ${min}`;
+    return progress === 'pending'
+      ? { kind: 'compacting', why: `${why}, and the snapshot that replaces them is not ready` }
+      : { kind: 'unsupported', why: `${why}; lower its versions.min, or give the state machine snapshots` };
   }
 }
