@@ -391,9 +391,10 @@ export class Retired extends ErrorWithReason<'replaced' | 'rolled-back' | 'quara
     );
   }
 
-  static wentBack({ id, incarnation }: MemberId): Retired {
+  static wentBack({ id, incarnation }: MemberId, quarantine?: Quarantine): Retired {
+    const fate = quarantine === undefined ? 'emptied' : `quarantined in ${quarantine.directory}`;
     return new Retired(
-      `incarnation ${incarnation} of ${id} was copied or rolled back, so its storage was emptied; ` +
+      `incarnation ${incarnation} of ${id} was copied or rolled back, so its storage was ${fate}; ` +
         'restart the process with a fresh state machine, and it will ask to join as a new member',
       { reason: 'rolled-back' },
     );

@@ -2,13 +2,16 @@ import { histogramDelta } from '../metrics/histogram.ts';
 import type { ClusterId } from '../raft/identity.ts';
 import type {
   LogStorage,
+  Quarantine,
   SnapshotStorage,
   StorageIdentity,
   StorageInstance,
   StorageStats,
 } from '../storage/contract.ts';
 import { StorageFailed } from '../storage/errors.ts';
+import type { LocalFiles } from '../storage/local-files.ts';
 import { DEFAULT_GROUP, type LogRecord } from '../storage/log-records.ts';
+import { placeOfLog } from './shared-files.ts';
 import type { SharedInstance } from './shared-instance.ts';
 
 export interface GroupInstanceActions {
@@ -26,7 +29,9 @@ export class GroupInstance implements StorageInstance {
   readonly failed = new Promise<StorageFailed>((resolve) => {
     this.#resolveFailed = resolve;
   });
+  readonly localFiles: LocalFiles | undefined;
   readonly #shared: SharedInstance;
+  readonly #quarantine: Quarantine | undefined;
   readonly #log: LogStorage;
   readonly #actions: GroupInstanceActions;
   #record: LogRecord;
@@ -41,6 +46,12 @@ export class GroupInstance implements StorageInstance {
   #closing: Promise<void> | null = null;
 
   constructor(shared: SharedInstance, record: LogRecord, log: LogStorage, actions: GroupInstanceActions) {
+    const { group, putAside } = record;
+    this.localFiles = shared.files?.viewOf(group);
+    this.#quarantine =
+      putAside === undefined
+        ? shared.pendingQuarantine
+        : { directory: placeOfLog(putAside.log), why: putAside.why };
     this.#shared = shared;
     this.#record = record;
     this.#log = log;
@@ -54,13 +65,9 @@ export class GroupInstance implements StorageInstance {
 
   get identity(): StorageIdentity {
     const { id, incarnation: storageIncarnation } = this.#shared.storage.identity;
-    const { incarnation, clusterId, putAside } = this.#record;
+    const { incarnation, clusterId } = this.#record;
     const identity = { id, incarnation: incarnation ?? storageIncarnation, boot: this.#boot, clusterId };
-    if (putAside === undefined) return identity;
-    return {
-      ...identity,
-      putAside: { directory: `the log ${putAside.log} of the same storage`, why: putAside.why },
-    };
+    return this.#quarantine === undefined ? identity : { ...identity, putAside: this.#quarantine };
   }
 
   async adoptCluster(clusterId: ClusterId): Promise<void> {
@@ -110,6 +117,7 @@ export class GroupInstance implements StorageInstance {
 
   async #close(): Promise<void> {
     this.#actions.closed();
+    if (this.localFiles !== undefined) this.#shared.files?.release(this.localFiles);
     this.#stopWatchingLog();
     this.#shared.failureListeners.delete(this.#resolveFailed);
     if (this.#shared.failure === null) await this.#shared.storage.closeLog?.(this.#record.log);

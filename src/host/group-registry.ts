@@ -327,5 +327,6 @@ function damaged(report: string): StorageRefused {
     'damaged',
     `${report}. It is therefore unknown which groups the storage holds and what this replica's identity is in each. If every group has a leader elsewhere, ` +
       'move the directory aside so that each recovers from its other members.',
+    { lostPromises: { what: report, configurations: [] } },
   );
 }

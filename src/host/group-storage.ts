@@ -3,7 +3,7 @@ import { type GroupId, incarnationIn } from '../raft/identity.ts';
 import { emptyConfiguration, members } from '../raft/membership/configuration.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import type { LogStorage, Storage, StorageInstance, StorageOpenRequest } from '../storage/contract.ts';
-import { QUARANTINES_MAX, StorageFailed, StorageRefused } from '../storage/errors.ts';
+import { QUARANTINES_ADVICE, QUARANTINES_MAX, StorageFailed, StorageRefused } from '../storage/errors.ts';
 import { DEFAULT_GROUP, type LogRecord, newLogName } from '../storage/log-records.ts';
 import { GroupInstance } from './group-instance.ts';
 import type { SharedInstance } from './shared-instance.ts';
@@ -52,29 +52,12 @@ export class GroupStorage implements Storage {
         instance.fail(new StorageFailed(`the log of group ${this.#group} must be reopened`));
         return await this.open(request);
       }
-      const mustWipe = request.forget === (known.incarnation ?? storage.identity.incarnation);
-      const before: LogRecord = { ...known, use: 'gone' };
-      if (mustWipe) {
-        const seeds = this.#members.length > 0 && { seeds: this.#members };
-        const created = await this.#newIncarnation(instance, { clusterId: null, before, ...seeds });
-        this.#shared.clear(instance, [before]);
-        return await this.#openLog(instance, created, { ...request, isNew: true });
-      }
-      return await this.#openLog(instance, known, request).catch(async (error: unknown) => {
-        if (request.putAside !== true || !(error instanceof StorageRefused)) throw error;
-        const { lostPromises } = error;
-        if (lostPromises === null) throw error;
-        refuseTooManyQuarantines(this.#group, instance, error);
-        // The replica lost its record of votes and acknowledgements, so it starts over as a new server. Keep
-        // its cluster id, because it may rejoin only the cluster that it belonged to.
-        const { log, clusterId } = known;
-        const fields: NewIncarnation = {
-          clusterId,
-          putAside: { log, why: lostPromises.what },
-          before: { ...known, use: 'aside' },
-        };
-        const created = await this.#newIncarnation(instance, fields);
-        return this.#openLog(instance, created, { ...request, isNew: true });
+      if (request.forget === (known.incarnation ?? storage.identity.incarnation))
+        return await this.#startAfresh(instance, known, request, request.quarantineReason);
+      return await this.#openLog(instance, known, request).catch((error: unknown) => {
+        const lost = request.putAside === true && error instanceof StorageRefused ? error.lostPromises : null;
+        if (lost === null) throw error;
+        return this.#startAfresh(instance, known, request, lost.what);
       });
     } catch (error) {
       // The error may concern only this group, as an unreadable snapshot does. The other groups must then not
@@ -113,6 +96,28 @@ export class GroupStorage implements Storage {
     this.#isNew = true;
     const isPlain = isFree && !needsOwnName && registry.claimName(group);
     return isPlain ? plain : this.#newIncarnation(instance, { clusterId: null });
+  }
+
+  /**
+   * Starts the replica over as a new server. With a reason, its log is quarantined, and it keeps its cluster id, because
+   * it may rejoin only the cluster that it belonged to. Without one, the log is deleted.
+   */
+  async #startAfresh(
+    instance: SharedInstance,
+    known: LogRecord,
+    request: StorageOpenRequest,
+    why: string | undefined,
+  ): Promise<StorageInstance> {
+    if (why !== undefined) refuseTooManyQuarantines(this.#group, instance, why);
+    const { log, clusterId } = known;
+    const before: LogRecord = { ...known, use: why === undefined ? 'gone' : 'aside' };
+    const created = await this.#newIncarnation(instance, {
+      before,
+      ...(why === undefined ? { clusterId: null } : { clusterId, putAside: { log, why } }),
+      ...(this.#members.length > 0 && { seeds: this.#members }),
+    });
+    if (why === undefined) this.#shared.clear(instance, [before]);
+    return this.#openLog(instance, created, { ...request, isNew: true });
   }
 
   async #newIncarnation(instance: SharedInstance, { before, ...fields }: NewIncarnation): Promise<LogRecord> {
@@ -161,14 +166,13 @@ export class GroupStorage implements Storage {
   }
 }
 
-function refuseTooManyQuarantines(group: GroupId, { registry }: SharedInstance, cause: StorageRefused): void {
+function refuseTooManyQuarantines(group: GroupId, { registry }: SharedInstance, why: string): void {
   const { length } = registry.quarantinedOf(group);
   if (length < QUARANTINES_MAX) return;
   throw new StorageRefused(
     'damaged',
-    `${cause.message} The storage already keeps ${length} quarantined logs of group ${group}, so this one was left ` +
-      'unchanged. Check the disk. If the other members have the data, delete the logs with `host.remove`, and open the group again.',
-    { cause },
+    `the log of group ${group} must be quarantined (${why}). The storage already keeps ${length} quarantined logs of that ` +
+      `group, so this one was left unchanged. Check the disk. ${QUARANTINES_ADVICE}`,
   );
 }
 

@@ -52,6 +52,12 @@ export interface RaftHostOptions {
   readonly doors?: { readonly clock: Clock; readonly random: Random } | undefined;
 }
 
+/**
+ * The key of an internal option: the members that every group of the host has, as in a service. The host can then recover
+ * all of its data from them, so it quarantines a storage that it cannot open.
+ */
+export const MEMBERS_OF_ALL_GROUPS = Symbol('members of all groups');
+
 /** Options for `host.open`: those of a `RaftNode`, except for the ones that the host supplies. */
 export type GroupOptions<Command, Result, Query, Answer> = Omit<
   RaftNodeOptions<Command, Result, Query, Answer>,

@@ -1,4 +1,4 @@
-import { InvalidOptions } from '../common/errors.ts';
+import { Closed, InvalidOptions } from '../common/errors.ts';
 import { replicaProblemOf } from '../common/group-health.ts';
 import {
   type CopyDeletion,
@@ -68,15 +68,7 @@ export class PlacedGroups {
    */
   async openAll(): Promise<void> {
     if (this.#options.groups === undefined) return;
-    const instance = await this.#host.storage();
-    const startups = new Map<GroupId, Startup>();
-    for (const { group, clusterId } of instance.copies()) {
-      const startup = clusterId === null ? this.#startupOfEmpty(group, instance) : {};
-      if (startup !== null) startups.set(group, startup);
-    }
-    for (const [group, members] of this.#initial)
-      if (this.isInitial(group) && !instance.registry.wasRemoved(group))
-        startups.set(group, { bootstrap: { members } });
+    const startups = this.#startupsIn(await this.#host.storage());
     const opening = settleInSlices(this.#host.clock, [...startups], ([group, startup]) =>
       this.#openStored(group, startup).catch((error: unknown) => {
         if (error instanceof InvalidOptions)
@@ -85,6 +77,33 @@ export class PlacedGroups {
       }),
     );
     for (const result of await opening) if (result.status === 'rejected') throw result.reason;
+  }
+
+  /** Opens a group that has stopped, as a restart of the host would. A failure is reported like one at the start. */
+  async reopen(group: GroupId): Promise<void> {
+    try {
+      const startup = this.#startupsIn(await this.#host.storage()).get(group);
+      if (startup !== undefined && !this.#host.nodes.has(group)) await this.#openStored(group, startup);
+    } catch (error) {
+      if (!(error instanceof Closed)) this.#host.reportFailure(group, error);
+    }
+  }
+
+  #startupsIn(instance: SharedInstance): Map<GroupId, Startup> {
+    const startups = new Map<GroupId, Startup>();
+    for (const { group, clusterId } of instance.copies()) {
+      const { putAside, seeds = [] } = instance.registry.find(group) ?? {};
+      // The successor of a quarantined log has a cluster id before it has been readmitted.
+      const startup =
+        clusterId === null
+          ? this.#startupOfEmpty(group, instance)
+          : ((putAside && this.#asJoiner(seeds)) ?? {});
+      if (startup !== null) startups.set(group, startup);
+    }
+    for (const [group, members] of this.#initial)
+      if (this.isInitial(group) && !instance.registry.wasRemoved(group))
+        startups.set(group, { bootstrap: { members } });
+    return startups;
   }
 
   /** Lists the open and the stored copies. Quiescent groups are not woken. */

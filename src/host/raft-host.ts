@@ -12,6 +12,7 @@ import type { RaftNodeOptions } from '../node/options.ts';
 import { RaftNode } from '../node/raft-node.ts';
 import { AdminService } from '../node/serving/admin/admin-service.ts';
 import { EventReporter } from '../node/status/event-reporter.ts';
+import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { nodeRandom } from '../platform/node-random.ts';
 import { settleInSlices } from '../platform/slices.ts';
@@ -25,6 +26,7 @@ import {
   assertValidGroup,
   assertValidHostOptions,
   type GroupOptions,
+  MEMBERS_OF_ALL_GROUPS,
   type RaftHostOptions,
 } from './host-options.ts';
 import { PlacedGroups } from './placed-groups.ts';
@@ -48,6 +50,16 @@ export interface RaftHostEvents {
 
 /** A `RaftNode` that runs on a `RaftHost`, whatever its command and query types. */
 export type HostedNode = RaftNode<never, unknown, never, unknown>;
+
+/** What the member of a service needs of its host beyond the public API. */
+export interface HostControl {
+  readonly groups: Pick<PlacedGroups, 'reopen'>;
+  readonly storage: Pick<SharedStorage, 'holdsLastCopy'>;
+  readonly clock: Clock;
+}
+
+/** It is not public, so the class assigns it. */
+export let controlOf: (host: RaftHost) => HostControl;
 
 /**
  * Runs many replicated state machines in one process. Each group has its own log, leader and members, and its
@@ -86,6 +98,10 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   /** False if a node gave up waiting for the storage or transport while the host was closing. */
   #isResponsive = true;
   #closing: Promise<void> | null = null;
+
+  static {
+    controlOf = (host) => ({ groups: host.#placed, storage: host.#storage, clock: host.#platform.clock });
+  }
 
   /**
    * Opens the storage and starts listening. With the `groups` option, it also opens the groups that are placed
@@ -129,8 +145,12 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     });
     this.#platform = { clock: sharedTurns(clock), random };
     this.#endpoint = new SharedEndpoint(options.id, options.transport, clock);
-    this.#storage = new SharedStorage(options.storage, options.id, clock, (identity) =>
-      this.#endpoint.setIdentity(identity),
+    this.#storage = new SharedStorage(
+      options.storage,
+      options.id,
+      clock,
+      (identity) => this.#endpoint.setIdentity(identity),
+      Reflect.get(options, MEMBERS_OF_ALL_GROUPS),
     );
     this.#placed = new PlacedGroups(options, {
       clock,

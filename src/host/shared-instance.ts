@@ -1,9 +1,11 @@
 import type { CopyStatus } from '../common/placement.ts';
 import type { GroupId } from '../raft/identity.ts';
-import type { StorageIdentity, StorageInstance } from '../storage/contract.ts';
+import type { Quarantine, StorageIdentity, StorageInstance } from '../storage/contract.ts';
 import type { StorageFailed } from '../storage/errors.ts';
+import { localFilesOf } from '../storage/local-files.ts';
 import { DEFAULT_GROUP, type LogRecord } from '../storage/log-records.ts';
 import type { GroupRegistry } from './group-registry.ts';
+import { SharedFiles } from './shared-files.ts';
 
 /**
  * A storage that several groups share, from the time it is opened until it is closed or fails. Reopening it
@@ -12,6 +14,7 @@ import type { GroupRegistry } from './group-registry.ts';
 export class SharedInstance {
   readonly storage: StorageInstance;
   readonly registry: GroupRegistry;
+  readonly files: SharedFiles | undefined;
   /** The names of the logs that have been opened, and not deleted, since the storage was last opened. */
   readonly opened = new Set<GroupId>();
   /** The logs that could not be deleted, each with the error. */
@@ -24,6 +27,8 @@ export class SharedInstance {
   constructor(storage: StorageInstance, registry: GroupRegistry) {
     this.storage = storage;
     this.registry = registry;
+    const files = localFilesOf(storage);
+    this.files = files && new SharedFiles(files, registry);
     for (const { failed } of [storage, registry]) failed.then((failure) => this.fail(failure));
   }
 
@@ -43,6 +48,16 @@ export class SharedInstance {
       this.registry.isTaken(DEFAULT_GROUP) &&
       this.registry.find(DEFAULT_GROUP)?.clusterId !== identity.clusterId;
     return defaultGroupChanged ? { ...identity, clusterId: null } : identity;
+  }
+
+  /**
+   * The quarantine of the whole storage, until one of its groups has been readmitted. It is unknown which groups the storage
+   * held, so none may take part in a bootstrap meanwhile. Otherwise hosts that all lose their storages would come back empty.
+   */
+  get pendingQuarantine(): Quarantine | undefined {
+    const { putAside } = this.storage.identity;
+    const hasJoined = (group: GroupId): boolean => (this.registry.find(group)?.clusterId ?? null) !== null;
+    return putAside === undefined || this.registry.groups.some(hasJoined) ? undefined : putAside;
   }
 
   /**

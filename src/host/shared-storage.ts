@@ -1,9 +1,11 @@
+import { namesOthers, openStorage } from '../node/storage/lost-storage.ts';
 import type { Clock } from '../platform/clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { emptyConfiguration } from '../raft/membership/configuration.ts';
-import type { Storage, StorageIdentity, StorageSpace } from '../storage/contract.ts';
-import { StorageFailed } from '../storage/errors.ts';
+import type { BootstrapMember } from '../raft/message.ts';
+import type { Storage, StorageIdentity, StorageOpenRequest, StorageSpace } from '../storage/contract.ts';
+import { StorageFailed, StorageRefused } from '../storage/errors.ts';
 import { DEFAULT_GROUP, type LogRecord } from '../storage/log-records.ts';
 import { GroupRegistry } from './group-registry.ts';
 import { SharedInstance } from './shared-instance.ts';
@@ -15,6 +17,7 @@ import { SharedInstance } from './shared-instance.ts';
 export class SharedStorage {
   readonly #storage: Storage;
   readonly #id: NodeId;
+  readonly #members: readonly BootstrapMember[];
   readonly #clock: Clock;
   readonly #onIdentity: (identity: StorageIdentity) => void;
   readonly #listeners = new Set<(space: StorageSpace) => void>();
@@ -24,8 +27,18 @@ export class SharedStorage {
   #clearing: Promise<void> = Promise.resolve();
   #isClosed = false;
 
-  /** @param onIdentity - Called with the storage's identity after each open and whenever it changes. */
-  constructor(storage: Storage, id: NodeId, clock: Clock, onIdentity: (identity: StorageIdentity) => void) {
+  /**
+   * @param onIdentity - Called with the storage's identity after each open and whenever it changes.
+   * @param members - See `MEMBERS_OF_ALL_GROUPS`.
+   */
+  constructor(
+    storage: Storage,
+    id: NodeId,
+    clock: Clock,
+    onIdentity: (identity: StorageIdentity) => void,
+    members: readonly BootstrapMember[] = [],
+  ) {
+    this.#members = members;
     this.#clock = clock;
     this.#storage = storage;
     this.#id = id;
@@ -39,7 +52,7 @@ export class SharedStorage {
    * @throws StorageRefused, and any other error that the storage throws.
    */
   async open(): Promise<SharedInstance> {
-    if (this.#instance !== null && this.#instance.failure === null) return this.#instance;
+    if (this.#instance?.failure === null || this.#instance?.files?.isHeld === true) return this.#instance;
     this.#opening ??= this.#openNext().finally(() => {
       this.#opening = null;
     });
@@ -57,6 +70,13 @@ export class SharedStorage {
 
   removeSpaceListener(listener: (space: StorageSpace) => void): void {
     this.#listeners.delete(listener);
+  }
+
+  /** Checks whether the storage's files were deleted, so that its open groups may hold the last copies of their data. */
+  async holdsLastCopy(): Promise<boolean> {
+    const files = this.#instance?.files;
+    await files?.findLoss();
+    return files?.isHeld === true;
   }
 
   identityChanged({ identity }: SharedInstance): void {
@@ -94,6 +114,14 @@ export class SharedStorage {
       `group ${group} is removed, but some of its data is left: ${messageOf(cause)}. To delete it, remove the group again.`,
       { cause },
     );
+  }
+
+  /** @throws the disk's error if some of the log's data is left. */
+  async removeQuarantined(log: GroupId): Promise<void> {
+    const instance = await this.open();
+    const record = instance.registry.recordOf(log);
+    if (record?.use === 'aside') await this.#retire(instance, [record]);
+    for (const [left, error] of instance.undeleted) if (left.log === log) throw error;
   }
 
   /**
@@ -154,18 +182,28 @@ export class SharedStorage {
     await this.clear(instance, retired);
   }
 
-  async #openNext(): Promise<SharedInstance> {
+  /**
+   * A storage without its identity, its votes or its registry is quarantined as a whole if the other members can restore
+   * every group. That is safe on all of them at once (docs/internals/decisions/0012, and `pendingQuarantine`).
+   */
+  async #openNext(fresh?: Pick<StorageOpenRequest, 'forget' | 'quarantineReason'>): Promise<SharedInstance> {
     await this.#instance?.storage.close().catch(() => {});
     this.#instance = null;
     if (this.#isClosed) throw new StorageFailed('the host is closed');
-    const storage = await this.#storage.open({
+    const request: StorageOpenRequest = {
+      ...fresh,
       id: this.#id,
       isShared: true,
       onSpace: (space) => {
         this.#space = space;
         for (const listener of this.#listeners) listener(space);
       },
-    });
+    };
+    const rejoin = { id: this.#id, bootstrap: this.#members, join: null };
+    const hasPeers = namesOthers(rejoin);
+    const storage = await (hasPeers
+      ? openStorage(this.#storage, request, rejoin)
+      : this.#storage.open(request));
     try {
       const instance = new SharedInstance(storage, await GroupRegistry.open(storage, this.#clock));
       await instance.followDefaultGroup();
@@ -182,7 +220,9 @@ export class SharedStorage {
       return instance;
     } catch (error) {
       await storage.close().catch(() => {});
-      throw error;
+      const lost = error instanceof StorageRefused ? error.lostPromises : null;
+      if (lost === null || !hasPeers || fresh !== undefined) throw error;
+      return this.#openNext({ forget: storage.identity.incarnation, quarantineReason: lost.what });
     }
   }
 }

@@ -41,6 +41,7 @@ export class LevelStore implements Persistence {
   readonly database: CheckedDatabase;
   /** Absent if the adapter knows of no place in which to keep the state. */
   readonly quarantine?: () => Promise<string>;
+  readonly quarantined?: NonNullable<Removal['listKept']>;
   readonly #destroy: Removal['destroy'];
   /** The queries that a commit must wait for, because the database has no explicit snapshots. */
   readonly #queries = new Set<Promise<unknown>>();
@@ -49,7 +50,8 @@ export class LevelStore implements Persistence {
   #syncs: Promise<unknown> = Promise.resolve();
   #hasFailedWrite = false;
 
-  constructor(database: CheckedDatabase, { destroy, keep }: Removal) {
+  constructor(database: CheckedDatabase, { destroy, keep, listKept }: Removal) {
+    if (listKept !== undefined) this.quarantined = listKept;
     this.database = database;
     this.#destroy = destroy;
     if (keep === null) return;

@@ -1,6 +1,8 @@
 import { basename, dirname, join, resolve } from 'node:path';
 import {
   QUARANTINED_MAX,
+  type QuarantinedCopy,
+  quarantinedFolders,
   quarantineFiles,
   tooManyQuarantined,
 } from '../node/state/persistence/quarantine.ts';
@@ -15,6 +17,8 @@ export interface Removal {
   readonly destroy: (() => Promise<void>) | null;
   /** Moves or copies the state to where discarding it does not reach, and returns that place. Null if none is known. */
   readonly keep: (() => Promise<string>) | null;
+  /** Lists the folders that `keep` has created. Absent for a database without files of its own. */
+  readonly listKept?: () => Promise<QuarantinedCopy[]>;
 }
 
 /** LevelDB's files, in the order in which they are moved. It refuses to open while `CURRENT` names a missing manifest. */
@@ -39,6 +43,7 @@ export function removalOf(database: CheckedDatabase, destroy: (() => Promise<voi
       : { parent: dirname(directory), prefix: `${basename(directory)}-quarantined-` };
   return {
     destroy: destroy ?? (() => destroyAt.call(level.constructor, location)),
+    listKept: () => quarantinedFolders(nodeDisk(), place.parent, place.prefix),
     async keep() {
       await level.close();
       const disk = nodeDisk();

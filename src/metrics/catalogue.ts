@@ -32,6 +32,17 @@ export const metricCatalogue = {
     unit: 'yes=1',
     help: 'Whether the storage is open and the replica is running; 0 while the storage is being reopened and after the replica stops.',
   },
+  raft_directory_lost: {
+    kind: 'gauge',
+    unit: 'yes=1',
+    help: 'Whether the data directory was deleted while the replica ran. Its process may then hold the last copy.',
+  },
+  raft_quarantined_copies: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'Number of storages, logs and states that the replica keeps in quarantine. A whole storage counts in each of its groups.',
+  },
+  raft_quarantined_bytes: { kind: 'gauge', unit: 'bytes', help: 'The size of the quarantined copies.' },
   raft_is_leader: { kind: 'gauge', unit: 'yes=1', help: 'Whether this replica is the leader.' },
   raft_leader_known: {
     kind: 'gauge',

@@ -151,7 +151,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       );
     }
     this.taker = new SnapshotTaker(
-      stateMachine.snapshot === undefined ? null : () => this.#snapshotOf(stateMachine),
+      stateMachine.snapshot === undefined ? null : () => this.#snapshotToStore(stateMachine),
       options.snapshots ?? (persistence === undefined ? snapshotPolicy() : scalingSnapshotPolicy()),
       // A state machine that lacks the active version could not restore a snapshot of it.
       () => ({
@@ -169,17 +169,21 @@ export class NodeParts<Command, Result, Query, Answer> {
     this.writer?.attach({
       emit,
       requestTimeoutMs: limits.timeoutMs,
+      hasLostDirectory: () => this.replica.lost !== null,
       upcoming: () => this.applier.upcoming(),
       announceCommit: () => this.replica.input((_now, core) => core.announceCommit()),
       lackingFunctions: () => this.replica.running?.functions?.lacking() ?? new Map(),
     });
   }
 
-  /** Starts a snapshot of the session table and the state machine. */
-  #snapshotOf(
-    stateMachine: StateMachine<Command, Result, Query, Answer>,
-  ): ReturnType<typeof withSnapshotHead> {
+  #snapshotToStore(stateMachine: StateMachine<Command, Result, Query, Answer>): AsyncIterable<Uint8Array> {
     this.consistency.onSnapshotBegun();
+    const whole = this.snapshotOf(stateMachine);
+    return this.applier.persistent?.syncAfter(whole, (error) => this.lifecycle.stop(error)) ?? whole;
+  }
+
+  /** Starts a snapshot of the session table and the state machine. */
+  snapshotOf(stateMachine: StateMachine<Command, Result, Query, Answer>): AsyncIterable<Uint8Array> {
     const chunks = stateMachine.snapshot?.();
     // The types do not allow the user's `snapshot()` to return a promise, but untyped code may do so anyway.
     // An async `snapshot()` can read the state at any time before it settles, so applying is paused until
@@ -188,7 +192,6 @@ export class NodeParts<Command, Result, Query, Answer> {
     const slices = Slices.inBackground(this.clock);
     const head = slices.complete(this.applier.library.freeze());
     if (isPromiseLike(head)) this.applier.holdUntil(head);
-    const whole = inSlices(withSnapshotHead(head, chunks), slices);
-    return this.applier.persistent?.syncAfter(whole, (error) => this.lifecycle.stop(error)) ?? whole;
+    return inSlices(withSnapshotHead(head, chunks), slices);
   }
 }

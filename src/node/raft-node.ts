@@ -31,6 +31,7 @@ import { ServingNode } from './serving/clients/serving-node.ts';
 import type { Leadership, WhileLeaderOptions } from './serving/leader-tasks.ts';
 import { subscribeLocally } from './serving/subscriptions/local-subscription.ts';
 import { streamBackup } from './state/snapshots/backup.ts';
+import { streamUnstoredBackup } from './state/snapshots/unstored-backup.ts';
 import { validateVersion } from './state/support.ts';
 import { EventReporter } from './status/event-reporter.ts';
 import { countEvent, metricsOf, newCounters } from './status/metrics.ts';
@@ -324,6 +325,8 @@ export class RaftNode<Command, Result, Query, Answer>
    */
   async snapshot(): Promise<SnapshotMeta | null> {
     this.#parts.replica.refuseWhenStopped();
+    const { lost } = this.#parts.replica;
+    if (lost !== null) throw new BackupFailed(lost.report, { reason: 'snapshot-failed' });
     return this.#parts.taker.take();
   }
 
@@ -350,7 +353,16 @@ export class RaftNode<Command, Result, Query, Answer>
    * @throws Closed, or any error that the state machine's snapshot iterator threw.
    */
   backup(): AsyncGenerator<Uint8Array> {
-    const takesSnapshots = this.#options.stateMachine.snapshot !== undefined;
+    const { stateMachine } = this.#options;
+    const { replica, applier, consistency } = this.#parts;
+    const takesSnapshots = stateMachine.snapshot !== undefined;
+    if (
+      takesSnapshots &&
+      replica.lost !== null &&
+      replica.stopped === undefined &&
+      consistency.isolation === null
+    )
+      return streamUnstoredBackup(replica.lost.ended, applier, () => this.#parts.snapshotOf(stateMachine));
     const takeSnapshot = async (): Promise<SnapshotMeta | null> => {
       const { isolation } = this.#parts.consistency;
       if (isolation !== null) throw new BackupFailed(isolation, { reason: 'isolated' });
@@ -430,7 +442,10 @@ export class RaftNode<Command, Result, Query, Answer>
     this.#clients?.updateTopology(this.#parts.replica.running?.state ?? null);
     this.#parts.leaderTasks.update();
     this.#parts.subscriptions.update();
-    if (name === 'consistency-changed') this.#clients?.refuseAll(this.#parts.consistency.isolation);
+    const { replica, consistency } = this.#parts;
+    if (name === 'consistency-changed' || name === 'directory-lost')
+      this.#clients?.refuseAll(replica.lost?.report ?? consistency.isolation);
+    if (name === 'state-rebuilt' || name === 'damage-repaired') void replica.running?.quarantines.refresh();
     if (name === 'stopped') this.#admin?.detach(this.group);
     countEvent(this.#counters, name, event);
     if (channels.event.hasSubscribers) {

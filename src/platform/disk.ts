@@ -19,6 +19,8 @@ export interface Disk {
    * If absent, nothing is preallocated.
    */
   readonly zerosAheadBytes?: number;
+  /** How often a running replica checks that no other program has deleted its files. If absent, it never does. */
+  readonly checkIntervalMs?: number | undefined;
   /**
    * Opens a file for reading and writing. `create` creates the file if it is missing, and `exclusive` rejects
    * with EEXIST if it exists. `readOnly`, which cannot be combined with those, also opens a file without

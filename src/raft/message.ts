@@ -304,7 +304,10 @@ export interface JoinAnswer {
    * any other run of the same member.
    */
   readonly boot: number;
-  /** The leader to ask instead, or to expect heartbeats from. Null if the responder knows no leader. */
+  /**
+   * The leader to ask instead, or to expect heartbeats from. Null if the responder knows no leader. With `retired`, it may
+   * name the requester's successor instead. Earlier releases ignore that, because it has the requester's own id.
+   */
   readonly leader: { readonly id: NodeId; readonly address: string } | null;
 }
 

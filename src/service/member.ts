@@ -5,7 +5,8 @@ import { isMainThread, type MessagePort } from 'node:worker_threads';
 import type { Logger } from 'pino';
 import { ADMIN_CHANNEL } from '../common/admin/protocol.ts';
 import { coordination } from '../coordination/index.ts';
-import type { AnyGroupOptions } from '../host/host-options.ts';
+import { type AnyGroupOptions, MEMBERS_OF_ALL_GROUPS } from '../host/host-options.ts';
+import { controlOf } from '../host/raft-host.ts';
 import { type EventMessage, InvalidOptions, RaftHost, Removed } from '../index.ts';
 import { stoppedReplicasOf } from '../metrics/stopped-replicas.ts';
 import { channels } from '../node/base/channels.ts';
@@ -26,6 +27,7 @@ import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import { type MemberModule, type ServiceGroup, suppliedOptions } from './options.ts';
 import type { MemberPlatform, Port } from './platform.ts';
 import type { MemberSettings } from './settings.ts';
+import { StoppedGroups } from './stopped-groups.ts';
 
 const WAS_REMOVED =
   'an operator has removed this member. Stop it. To add it again, first restart it with an empty directory';
@@ -61,8 +63,7 @@ export class Member {
   readonly #added = new Set<string>();
   /** The groups whose stored cluster had only this member at the start, although the endpoints list others. */
   readonly #alone = new Set<string>();
-  /** The groups that have stopped under `onGroupFailure: 'isolate'`. */
-  readonly #isolated = new Set<string>();
+  #stopped: StoppedGroups | null = null;
   #host: RaftHost | null = null;
 
   constructor(port: Port, settings: MemberSettings, module: MemberModule, platform: MemberPlatform) {
@@ -96,6 +97,7 @@ export class Member {
     } catch (error) {
       this.#post({ kind: 'failed', error });
     }
+    this.#stopped?.close();
     await this.#host?.close();
     unsubscribe();
     stopLogging?.();
@@ -137,6 +139,7 @@ export class Member {
       storage: this.#platform.fileStorage({ ...this.#settings.storage, directory: join(directory, 'raft') }),
       transport: this.#withLocalClients(transport, isServed),
       serveAdmin: { insecure: isServed && (tls === undefined || insecure) },
+      ...{ [MEMBERS_OF_ALL_GROUPS]: members },
       initialGroups: this.#groups.map((name) => ({ name, members })),
       groups: async (name) => {
         const group = this.#groups.find((one) => one === name);
@@ -146,11 +149,14 @@ export class Member {
         return options === undefined ? null : { ...options, address, metadata, serveClients: true };
       },
     });
+    const isolates = this.#settings.onGroupFailure === 'isolate';
+    const stopped = new StoppedGroups(controlOf(host), isolates, (message) => this.#post(message));
     this.#host = host;
+    this.#stopped = stopped;
     for (const name of ['admin-call', 'admin-refused'] as const)
       host.on(name, (event: object) => this.#post({ kind: 'event', group: null, name, event }));
     for (const { group } of stoppedReplicasOf(host.nodes.values()))
-      if (!this.#isolate(group)) throw this.#errors.get(group);
+      if (!stopped.contain(group, this.#errors.get(group))) throw this.#errors.get(group);
     if (host.nodes.get('default')?.clusterId === null) this.#added.clear();
     for (const [group, node] of host.nodes) {
       const { voters } = node.status().configuration;
@@ -164,7 +170,9 @@ export class Member {
         await sql.ready({ timeoutMs });
         await sql.activateVersion(sql.status().versions.supported.stateMachine.max, { timeoutMs });
       } catch (error) {
-        if (host.nodes.has('sql') || !this.#isolate('sql')) throw error;
+        if (host.nodes.has('sql') || !isolates) throw error;
+        await sql.close();
+        stopped.contain('sql', this.#errors.get('sql'));
       }
     }
     return { address, groups: this.#groups, hasCodecs: this.#module.codecs !== undefined };
@@ -222,6 +230,8 @@ export class Member {
     const nodes = this.#host?.nodes ?? new Map<string, never>();
     if (question === 'metrics') return [...nodes].map(([group, node]) => [group, node.metrics()] as const);
     return this.#groups.flatMap((group) => {
+      // A lasting failure of an isolated group must not keep the application from starting.
+      if (question === 'obstacles' && this.#stopped?.isReopened(group)) return [];
       const problem = this.#whyNotReady(group);
       return problem === null ? [] : `group ${group}: ${problem}`;
     });
@@ -230,9 +240,8 @@ export class Member {
   #whyNotReady(group: string): string | null {
     const status = this.#host?.nodes.get(group)?.status();
     // A command that stops one replica stops them all, so a failed probe would take every instance out of service.
-    if (this.#isolated.has(group)) return null;
-    if (status === undefined)
-      return this.#errors.get(group) instanceof Removed ? WAS_REMOVED : 'this member has no replica of it';
+    if (this.#stopped?.isIsolated(group)) return null;
+    if (status === undefined) return whyNoReplica(this.#errors.get(group));
     const admit = (...ids: string[]): string => `\`kontiki member add ${ids.join(' ')} --service\``;
     if (this.#isAlone(group)) {
       const others = (this.#settings.members ?? []).map(({ id }) => id).filter((id) => id !== status.id);
@@ -255,25 +264,16 @@ export class Member {
   readonly #onEvent = ({ id, group, name, event }: EventMessage): void => {
     if (id !== this.#settings.id) return;
     this.#post({ kind: 'event', group, name, event: packErrors(event) });
-    if (name === 'joining' || name === 'state-orphaned') this.#added.delete(group);
+    if (['joining', 'state-orphaned', 'storage-put-aside'].includes(name)) this.#added.delete(group);
     if (name !== 'stopped') return;
     const { error } = event as { error: unknown };
     this.#errors.set(group, error);
     // The host knows whether this is a failure of one of its own replicas, once it has seen the event too.
     queueMicrotask(() => {
       const isOwn = stoppedReplicasOf(this.#host?.nodes.values() ?? []).some((one) => one.group === group);
-      if (isOwn && !this.#isolate(group)) this.#post({ kind: 'failed', error, group });
+      if (isOwn) void this.#stopped?.onStopped(group, error);
     });
   };
-
-  /** Returns false if the whole member must fail. `default` runs none of the user's code, so a restart is its remedy. */
-  #isolate(group: string): boolean {
-    if (this.#settings.onGroupFailure !== 'isolate' || group === 'default') return false;
-    if (!this.#isolated.has(group))
-      this.#post({ kind: 'isolated', group: group as ServiceGroup, error: this.#errors.get(group) });
-    this.#isolated.add(group);
-    return true;
-  }
 
   /** Returns as much of a pino logger as a host uses. */
   #logger(bindings: object): Logger {
@@ -300,6 +300,11 @@ function stepsOf(migrations: string | readonly string[] | undefined): readonly s
     if (error instanceof InvalidOptions) throw error;
     throw new InvalidOptions([`sql.migrations: cannot read the folder: ${messageOf(error)}`]);
   }
+}
+
+function whyNoReplica(error: unknown): string {
+  if (error instanceof Removed) return WAS_REMOVED;
+  return error ? `its replica has stopped: ${messageOf(error)}` : 'this member has no replica of it';
 }
 
 /** A bootstrap list cannot have port 0, so the port is chosen before the transport listens on it. */

@@ -9,6 +9,8 @@ import type { Port } from './platform.ts';
 export interface Answers {
   /** Why the member is not ready, for each group that is not. */
   readonly problems: readonly string[];
+  /** The problems for which `start` waits. */
+  readonly obstacles: readonly string[];
   readonly metrics: readonly (readonly [group: string, metrics: Metrics])[];
 }
 

@@ -20,6 +20,7 @@ import { messageOf } from '../platform/thrown-value.ts';
 import { sleep } from '../platform/timer.ts';
 import { SqlClient } from '../sqlite/database/client/client.ts';
 import { directAccess } from '../sqlite/database/client/direct-reads.ts';
+import type { Dial } from '../transport/client-channel.ts';
 import { InstanceBackups } from './backup/instance-backups.ts';
 import { type MemberFailed, unpackErrors } from './errors.ts';
 import { MemberThread } from './member-thread.ts';
@@ -32,7 +33,7 @@ import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import type { MachineTypes, MemberModule, ServiceGroup, ServiceOptions } from './options.ts';
 import type { ServicePlatform } from './platform.ts';
 import { realClock } from './real-time.ts';
-import { type AnyClient, RemoteMembers } from './remote-members.ts';
+import { type AnyClient, type AnyClientSettings, RemoteMembers } from './remote-members.ts';
 import { type MemberSettings, memberSettings } from './settings.ts';
 import { createTemporaryDirectory } from './temporary-directory.ts';
 
@@ -108,6 +109,7 @@ export class Service<Value = unknown, Module = unknown>
   readonly leases: Coordinator['leases'];
   readonly elections: Coordinator['elections'];
   readonly jobs: Coordinator['jobs'];
+  readonly #settings: MemberSettings;
   readonly #options: ServiceOptions;
   readonly #logger: NonNullable<ServiceOptions['logger']>;
   readonly #platform: ServicePlatform;
@@ -173,6 +175,7 @@ export class Service<Value = unknown, Module = unknown>
     this.#platform = platform;
     this.#clock = platform.clock;
     this.id = settings.id;
+    this.#settings = settings;
     this.#options = options;
     this.#logger = options.logger ?? defaultLogger();
     this.#member =
@@ -244,6 +247,7 @@ export class Service<Value = unknown, Module = unknown>
     const settings = this.#member.clientSettings({ requestTimeoutMs }, this.id);
     this.#backups ??= new InstanceBackups(settings, {
       groups: [...this.#clients.keys()],
+      allMembers: () => this.#reachAllMembers(settings),
       warn: (message) => log(this.#logger, 'warn', {}, message),
       // Any member can take a backup, and a leader is one that is known to be up.
       memberFor: async (group, limits) => {
@@ -360,6 +364,7 @@ export class Service<Value = unknown, Module = unknown>
     while (this.#closing === null) {
       const { ok, reason } = await this.readiness();
       if (ok) return;
+      if (this.#options.onGroupFailure === 'isolate' && (await this.#ask('obstacles'))?.length === 0) return;
       if (this.#clock.now() - warnedAt >= WARNING_INTERVAL_MS) {
         warnedAt = this.#clock.now();
         this.#logger.warn(`${this.id} is waiting to become ready: ${reason}`);
@@ -374,6 +379,18 @@ export class Service<Value = unknown, Module = unknown>
     const replicas = answer && [...this.#clients.keys()].map((group) => [group, running.get(group)] as const);
     const certificates = this.#member instanceof RemoteMembers ? this.#member.certificates() : [];
     return { problem: ok ? null : reason, replicas, certificates, coordinator: this.coordinator.metrics() };
+  }
+
+  /** A member calls the others only if its directory is lost, because one of them may then have later writes. */
+  async #reachAllMembers(own: AnyClientSettings): Promise<AnyClientSettings | null> {
+    const settings = this.#settings;
+    if (settings.role === 'client' || settings.members === null) return own;
+    if (!(await this.#ask('metrics'))?.some(([, metrics]) => metrics.raft_directory_lost === 1)) return null;
+    const module = await loadModule(settings, this.#options);
+    const instance = { settings, module, clients: this.#clients, logger: this.#logger };
+    const remote = new RemoteMembers(this.#platform, instance).clientSettings({});
+    const dial: Dial = (to, request, owner) => (to.id === this.id ? own : remote).dial(to, request, owner);
+    return { ...own, members: remote.members, dial };
   }
 
   #connect(group: ServiceGroup, codecs: object = {}): AnyClient {

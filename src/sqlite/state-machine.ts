@@ -139,6 +139,7 @@ export class Sqlite<Command, Result, Query, Answer>
         sync: () => this.#inTurn(() => this.#state.database.sync()),
         discard: () => this.#inTurn(() => this.#createEmpty()),
         quarantine: () => this.#inTurn(() => this.#quarantine()),
+        quarantined: () => this.#directory.quarantined(),
         close: () => this.#close(),
       },
       ...(timers && {

@@ -33,6 +33,11 @@ export interface StorageOpenRequest {
    */
   readonly forget?: Incarnation;
   /**
+   * Turns the wipe that `forget` requests into a quarantine, and gives its reason. The new identity then has `putAside`, and
+   * keeps the cluster id. A storage that cannot keep its old data ignores this option.
+   */
+  readonly quarantineReason?: string;
+  /**
    * Receives the storage's free space: after opening, and then each time the storage measures it, until it is
    * closed. A storage with unlimited or unknown capacity never calls this.
    */
@@ -153,15 +158,12 @@ export interface StorageIdentity {
 
 /**
  * Describes a quarantined storage: one that was moved away because its identity, vote or compaction point was
- * lost.
+ * lost, or because it was rolled back or replaced.
  */
 export interface Quarantine {
   /** The directory that keeps all the quarantined data. */
   readonly directory: string;
-  /**
-   * A description, for an operator, of what the quarantined storage had lost: its identity, vote or
-   * compaction point.
-   */
+  /** Tells an operator why the storage could not be used. */
   readonly why: string;
 }
 

@@ -136,6 +136,9 @@ export class SnapshotMismatch extends Error {
 /** How many quarantined copies a replica keeps. If it is damaged again after that, it refuses to start. */
 export const QUARANTINES_MAX = 10;
 
+export const QUARANTINES_ADVICE =
+  "`kontiki quarantine DIRECTORY` lists a stopped member's quarantined copies, and `--delete NAME` removes one.";
+
 for (const type of [
   StorageRefused,
   RecoveryRefused,

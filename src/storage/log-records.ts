@@ -29,7 +29,7 @@ export interface LogRecord {
   readonly log: GroupId;
   readonly group: GroupId;
   /**
-   * The state of the log. `live`: in use. `aside`: quarantined after its vote or compaction point was lost,
+   * The state of the log. `live`: in use. `aside`: quarantined after a loss, a rollback or a replacement,
    * with all data kept. `gone`: no longer needed. `cleared`: no longer needed, and never opened again by any
    * release. Its data is deleted, or is being deleted.
    */
@@ -47,7 +47,7 @@ export interface LogRecord {
   readonly putAside?: { readonly log: GroupId; readonly why: string };
   /** Present if the group's earlier logs were only ever wiped or quarantined, so the host has never removed the group. */
   readonly wasNeverRemoved?: true;
-  /** Present if this log replaced a wiped one that had a configuration: the members that can readmit the replica. */
+  /** Present if this log replaced one that had a configuration: the members that can readmit the replica. */
   readonly seeds?: readonly BootstrapMember[];
   /** Present only in the record that says whether the host has been drained (host/drain-marks.ts). */
   readonly isDrained?: boolean;

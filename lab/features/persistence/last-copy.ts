@@ -14,8 +14,9 @@ export interface StateCopies {
 }
 
 /**
- * Checks that Kontiki leaves a copy of every acknowledged write when it discards a stored state, restores a snapshot
- * over it, or wipes a storage. A copy is a log, a snapshot or a stored state on any machine, even a damaged or
+ * Checks that Kontiki leaves a copy of every acknowledged write when it discards a stored state or restores a snapshot
+ * over it, and that it wipes no storage that holds such a write. A copy is a log,
+ * a snapshot or a stored state on any machine, even a damaged or
  * quarantined one. A directory that a fault has taken away is no copy. A write counts as acknowledged once a replica
  * has applied it. The checker also requires that no member of a new cluster has a stored state.
  *
@@ -86,7 +87,8 @@ export class LastCopy extends ShadowStateChecker implements Checker {
       return null;
     }
     const write = this.#writes.findLast(({ index, term }) => before.holds(index, term));
-    return this.#checkRemoval(write, `${machine} wiped its storage`, before);
+    if (write === undefined || write.index <= this.#replacement.index) return null;
+    return `${machine} wiped its storage, which held the acknowledged entry ${write.index}, instead of quarantining it`;
   }
 
   #checkBootstrap(machine: NodeId, entry: Entry | undefined): string | null {
@@ -101,14 +103,14 @@ export class LastCopy extends ShadowStateChecker implements Checker {
   }
 
   /** Only the last write of a removed copy is checked, because a copy of that write has the earlier ones too. */
-  #checkRemoval(write: LogPosition | undefined, removal: string, removed?: ShadowState): string | null {
+  #checkRemoval(write: LogPosition | undefined, removal: string): string | null {
     if (write === undefined || write.index <= this.#replacement.index) return null;
     this.hasExamined = true;
     const { index, term } = write;
     const storages = [...this.#machineIds.map((id) => this.shadows.of(id)), ...this.#quarantinedStorages];
     const states = this.#machineIds.flatMap((id) => this.#statesOf(id) ?? []);
     const exists = (storage: ShadowState | null): storage is ShadowState =>
-      storage !== null && storage !== removed && !this.#replacement.machines.includes(storage.machine);
+      storage !== null && !this.#replacement.machines.includes(storage.machine);
     const hasCopy =
       this.#returned.size > 0 ||
       storages.filter(exists).some((storage) => storage.holds(index, term)) ||

@@ -214,6 +214,7 @@ export class LevelKv implements StateMachine<KvCommand, KvResult, KvQuery, KvRes
       },
       sync: () => inner.sync(),
       discard,
+      quarantined: undefined,
       quarantine:
         keep &&
         (async () => {

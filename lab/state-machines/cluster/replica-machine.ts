@@ -184,6 +184,8 @@ export class ReplicaMachine {
         }),
       discard: () => run('discard', () => given.discard()),
       quarantine: quarantine && (() => run('quarantine', () => quarantine.call(given))),
+      // The list serves only the status, and its real I/O would not repeat with the seed.
+      quarantined: undefined,
       close: () => run('close', () => this.created.close()),
     });
   }

@@ -41,7 +41,14 @@ export const recoveryMutants: readonly Mutant[] = [
     description: 'A hosted group that has lost its compaction point refuses to open, instead of rejoining.',
     source: 'docs/reference/groups.md',
     file: 'src/host/group-storage.js',
-    edits: [{ find: 'request.putAside !== true || ', plant: 'true || ' }],
+    edits: [{ find: 'request.putAside === true && ', plant: 'false && ' }],
+  },
+  {
+    name: 'rolled-back-storage-is-wiped',
+    description: 'A replica that learns of its rollback deletes its log instead of quarantining it.',
+    source: 'Kontiki 0.4.0',
+    file: 'src/node/cluster/cluster-startup.js',
+    edits: [{ find: "coordinator === null ? 'it was copied or rolled back' : null", plant: 'null' }],
   },
   {
     name: 'verify-calls-a-torn-write-damage',

@@ -7,6 +7,7 @@ import type { JoinOutcome, RepairRefusal } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { LogHole, StorageSpace } from '../../storage/contract.ts';
 import type { ActiveVersions, Versions } from '../../storage/library-format.ts';
+import type { QuarantinedCopy } from '../../storage/local-files.ts';
 import type { CertificateStatus } from '../../transport/contract.ts';
 import type { LeaderAddress } from '../errors.ts';
 import type { BootstrapWaiting } from './bootstrap.ts';
@@ -77,6 +78,10 @@ export interface NodeStatus {
    * The reasons why bootstrap is blocked. Present only while the replica is waiting to bootstrap a cluster.
    */
   readonly bootstrap?: BootstrapWaiting;
+  /** Present once the storage's files were deleted. `state` then stays `reopening`, and a restart may lose the last copy. */
+  readonly directoryLost?: true;
+  /** The storages, logs and states that the replica keeps in quarantine. Absent if there are none. */
+  readonly quarantined?: readonly QuarantinedCopy[];
   /** The `zone` of the replica's `RaftHost`. Absent if it has declared none. */
   readonly zone?: string;
   /** The TLS certificates that the transport uses for new connections. Absent without TLS. */

@@ -56,11 +56,12 @@ export interface BootActions {
   schedule(service: BootService): void;
   storageFailed(error: unknown): void;
   /**
-   * Wipes the storage and restarts the replica as a new server with a new incarnation. Called when a peer has
-   * seen a higher boot number (count of storage openings) for this member, which means that its disk was
-   * copied or rolled back.
+   * Restarts the replica as a new server with a new incarnation, which must ask to join.
+   *
+   * @param quarantineReason - Why the stored data cannot be used. It is null only if the log is empty, and the storage
+   *   is then wiped.
    */
-  wipeAndReopen(): void;
+  startAfresh(quarantineReason: string | null): void;
   /** Reopens the storage, and replaces the state machine's state with the latest stored snapshot. */
   restoreAndReopen(): void;
   stop(error: unknown): void;

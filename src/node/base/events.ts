@@ -108,6 +108,8 @@ export interface RaftNodeEvents {
    * no voter is fit to take over, so it remains the leader.
    */
   'no-transfer-target': [CoreEventPayload<'no-transfer-target'>];
+  /** The storage's files were deleted. The replica serves only backups, until an intact majority has its data. */
+  'directory-lost': [event: { readonly directory: string; readonly report: string }];
   /** A write, sync or read failed; the storage is being reopened. */
   'storage-failed': [{ readonly error: unknown }];
   /** An attempt to reopen the storage failed. The next attempt follows after `retryInMs`. */

@@ -1,5 +1,6 @@
 import type { ClusterId } from '../../raft/identity.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
+import type { QuarantinedCopy } from '../../storage/local-files.ts';
 
 /** Identifies the last log entry that a persistent state reflects. */
 export interface StatePosition {
@@ -65,9 +66,11 @@ export interface Persistence {
   discard(): void | Promise<void>;
   /**
    * Like `discard`, but keeps the old files, and returns where they are. It is called instead of `discard` if the
-   * state may be the only copy of its data, because it is damaged or belongs to another cluster.
+   * state may be the only copy of its data, because it is damaged, belongs to another cluster, or its log is quarantined.
    */
   quarantine?(): string | Promise<string>;
+  /** Lists the states that `quarantine` has kept and that still exist, for the status and metrics. It may be called at any time. */
+  quarantined?(): Promise<readonly QuarantinedCopy[]>;
   /**
    * Releases the state, and drops the changes that were not committed. It is called once, however the node ends,
    * and also if `open` failed.

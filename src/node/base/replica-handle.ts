@@ -34,6 +34,7 @@ export interface ReplicaHandle {
 export interface WaitingBoot {
   readonly state: RaftState;
   readonly startup: {
+    readonly retirement?: { readonly report: string | null };
     readonly diagnostics: { whyNotAdmitted(): string; whySilent(ids: readonly NodeId[]): string[] };
   };
   readonly agreement?: { readonly whyProposalsAreHeld: string | null };

@@ -31,6 +31,8 @@ export interface WriterHooks {
 export interface WriterHost {
   readonly emit: Emit;
   readonly requestTimeoutMs: number;
+  /** Whether the log's files were deleted, so that the state machine may hold the last copy and must stay open. */
+  hasLostDirectory(): boolean;
   /** During `apply`, yields the commands that probably follow at once. A session may yet find one to be a duplicate. */
   upcoming(): Iterable<PlacedCommand>;
   /** Makes a leader tell its followers at once what is committed, because a caller on one of them may be waiting. */

@@ -1,4 +1,4 @@
-import { Removed, Retired } from '../../common/errors.ts';
+import { Removed } from '../../common/errors.ts';
 import type { BootstrapWaiting } from '../../common/status/bootstrap.ts';
 import type { Random } from '../../platform/random.ts';
 import { isRaftMessage } from '../../raft/admission.ts';
@@ -6,7 +6,7 @@ import { envelopeOf } from '../../raft/context.ts';
 import { type ClusterId, type NodeId, sameMember } from '../../raft/identity.ts';
 import { logIsEmpty } from '../../raft/membership/bootstrap.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
-import { members, SERVICE_MEMBER } from '../../raft/membership/configuration.ts';
+import { members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { BootstrapQuery, Envelope, JoinAnswer, JoinRequest, Message } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
@@ -23,11 +23,15 @@ import { Contacts } from './contacts.ts';
 import { Joining } from './joining.ts';
 import { MetadataAnnouncer } from './metadata-announcer.ts';
 import { addressOfSender, NoticeSender } from './notices.ts';
+import { Retirement } from './retirement.ts';
 import { type DiagnosticsSettings, StartupDiagnostics } from './startup-diagnostics.ts';
 
 export interface ClusterStartupSettings extends DiagnosticsSettings {
   readonly metadata: Metadata;
-  readonly transport: Pick<Transport, 'setIdentity' | 'callers' | 'callsAgainWithinMs' | 'whyUnreachable'>;
+  readonly transport: Pick<
+    Transport,
+    'setIdentity' | 'callers' | 'callsAgainWithinMs' | 'whyUnreachable' | 'foundBy'
+  >;
   readonly raft: RaftOptions;
   readonly random: Random;
   /**
@@ -46,6 +50,7 @@ export interface ClusterStartupSettings extends DiagnosticsSettings {
 export class ClusterStartup implements BootService {
   readonly watches = Change.cluster | Change.deadline;
   readonly diagnostics: StartupDiagnostics;
+  readonly retirement: Retirement;
   /** The peers that this replica must reach besides the configured members. A change replaces the array. */
   hints: readonly Peer[] = [];
   readonly #boot: Boot;
@@ -64,6 +69,7 @@ export class ClusterStartup implements BootService {
     this.#boot = boot;
     this.#settings = settings;
     this.#actions = actions;
+    this.retirement = new Retirement(boot.self, settings, actions);
     this.#joining = new Joining(
       boot.core.state,
       {
@@ -78,11 +84,11 @@ export class ClusterStartup implements BootService {
           this.diagnostics.peers.onJoinAnswer(from, answer);
           actions.emit('joining', { from, answer, leader });
         },
-        retired: () => this.#onRetired(),
+        retired: (successorAddress) => void this.retirement.onRetired(successorAddress),
         bootRolledBack: (coordinator) => {
           const { clusterId } = boot.core.state;
           if (coordinator !== null && clusterId !== null) settings.releasedBy.set(clusterId, coordinator);
-          actions.wipeAndReopen();
+          actions.startAfresh(coordinator === null ? 'it was copied or rolled back' : null);
         },
         removed: () => {
           actions.stopAfterDrain(new Removed());
@@ -215,17 +221,6 @@ export class ClusterStartup implements BootService {
     return answer === 'boot-went-back' && leader === null && this.#isReplacement() && this.#logIsEmpty();
   }
 
-  /**
-   * A replaced server usually stops for good: it may be an old machine that runs beside its successor, and with a new
-   * incarnation it would take the membership back whenever that successor is down. Each id of a service has one endpoint,
-   * so its member is the successor itself, on an old copy of its volume. Nothing is lost by the wipe, because only a leader
-   * with a quorum gives this answer, and only once the replacement is committed.
-   */
-  #onRetired(): void {
-    if (this.#settings.metadata[SERVICE_MEMBER] === 'true') this.#actions.wipeAndReopen();
-    else this.#actions.stop(Retired.replaced(this.#boot.self));
-  }
-
   #onQuery(envelope: Envelope, query: BootstrapQuery): void {
     const { id, incarnation } = envelope.from;
     const address = addressOfSender(id, query);
@@ -307,7 +302,7 @@ export class ClusterStartup implements BootService {
       // This replica stored the id of a cluster that another node created, and that cluster may still exist.
       // To avoid reusing the id, wipe the storage and bootstrap as a new incarnation, which has no cluster
       // id.
-      this.#actions.wipeAndReopen();
+      this.#actions.startAfresh(null);
       return;
     }
     const { core, instance } = this.#boot;

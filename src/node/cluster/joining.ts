@@ -35,10 +35,10 @@ export interface JoiningActions {
    * Called when the answer to a join request says that the cluster has permanently retired this replica's
    * incarnation, which can never rejoin.
    */
-  retired(): void;
+  retired(successorAddress: string | null): void;
   /**
    * Called when the answer to a join request shows that this replica's disk was copied or rolled back. The
-   * storage must be wiped, and the replica must take a new incarnation.
+   * storage must be given up, and the replica must take a new incarnation.
    *
    * @param coordinator - The sender if it has no cluster, and so releases this replica from an abandoned one.
    */
@@ -138,14 +138,14 @@ export class Joining {
     // the id of a cluster that never started (see `BootstrapCoordinator`). Obey it only if the log is empty.
     const coordinator = envelope.clusterId === null ? envelope.from.id : null;
     if (message.answer === 'boot-went-back' && coordinator !== null && !hasEmptyLog(this.#state)) return;
-    this.#actions.answered(envelope.from.id, message);
-    const { leader } = message;
+    const { leader, successor } = contactsIn(message, self.id);
+    this.#actions.answered(envelope.from.id, { ...message, leader });
     const isNewLeader = leader?.id !== this.#leader?.id || leader?.address !== this.#leader?.address;
     if (leader !== null && leader.id !== self.id && isNewLeader) {
       this.#leader = leader;
       if (this.#hints !== NO_HINTS) this.#setHints();
     }
-    if (message.answer === 'retired') this.#actions.retired();
+    if (message.answer === 'retired') this.#actions.retired(successor?.address ?? null);
     else if (message.answer === 'boot-went-back') this.#actions.bootRolledBack(coordinator);
     else if (message.answer === 'waiting-for-operator' && wasRemoved(this.#state) && !this.#wasJustAdded())
       this.#actions.removed();
@@ -245,6 +245,15 @@ export class Joining {
       .map(({ id, address }) => ({ id, incarnation: null, address }));
     this.#actions.hintsChanged();
   }
+}
+
+/** See `JoinAnswer.leader`. */
+function contactsIn(
+  { answer, leader }: JoinAnswer,
+  ownId: string,
+): Record<'leader' | 'successor', JoinAnswer['leader']> {
+  const isSuccessor = answer === 'retired' && leader?.id === ownId;
+  return isSuccessor ? { leader: null, successor: leader } : { leader, successor: null };
 }
 
 function leaderIsListed(state: RaftState): boolean {

@@ -53,7 +53,8 @@ export function whyNotAnswered({ stall, log }: RaftState, index: Index): string 
 export function whyNoLeader(running: WaitingBoot | null): string {
   if (running === null) return 'the storage is being reopened';
   const { state } = running;
-  const { diagnostics } = running.startup;
+  const { diagnostics, retirement } = running.startup;
+  if (retirement?.report) return retirement.report;
   const listed = members(currentConfiguration(state));
   if (listed.length === 0) return diagnostics.whyNotAdmitted();
   const { missing, reachable } = quorumOf(state);

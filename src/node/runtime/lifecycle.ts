@@ -1,14 +1,16 @@
-import { Closed, InvalidOptions } from '../../common/errors.ts';
+import { BackupFailed, Closed, InvalidOptions, Retired } from '../../common/errors.ts';
+import { onAbort } from '../../platform/on-abort.ts';
 import { asError } from '../../platform/thrown-value.ts';
-import type { Incarnation } from '../../raft/identity.ts';
 import { StorageRefused } from '../../storage/errors.ts';
+import { type DirectoryLoss, localFilesOf } from '../../storage/local-files.ts';
 import { REGISTRY } from '../../storage/log-records.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { unsettledAfter } from '../base/unsettled.ts';
 import { startupProblems } from '../cluster/address-checks.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
+import { LostDirectory } from '../storage/lost-directory.ts';
 import { StorageReopening } from '../storage/storage-reopening.ts';
-import { openBoot } from './open-boot.ts';
+import { type FreshStart, openBoot } from './open-boot.ts';
 import { quiescentReplica } from './quiescent-replica.ts';
 import type { Replica, ReplicaParts, ReplicaSettings } from './replica.ts';
 import { RunningBoot } from './running-boot.ts';
@@ -105,7 +107,7 @@ export class Lifecycle {
       wake: () => this.#replica.wake(),
       schedule: (service) => this.#replica.running?.services.schedule(service),
       storageFailed: (error) => this.#onStorageFailed(boot, error),
-      wipeAndReopen: () => this.#wipeAndReopen(boot),
+      startAfresh: (why) => this.#startAfresh(boot, why),
       restoreAndReopen: () => this.#restoreAndReopen(boot),
       stop: (error) => this.stop(error),
       stopAfterDrain: (cause) => {
@@ -124,12 +126,8 @@ export class Lifecycle {
     this.#reopen(boot, null);
   }
 
-  /**
-   * Wipes the storage and reopens it as a new incarnation, which must ask to join like any new server. Called
-   * when a peer has seen a higher boot number (count of storage openings) for this member than the storage
-   * now has. That means that the disk was copied or rolled back, so its votes and entries cannot be trusted.
-   */
-  #wipeAndReopen(boot: Boot): void {
+  /** See `BootActions.startAfresh`. */
+  #startAfresh(boot: Boot, quarantineReason: string | null): void {
     if (boot !== this.#replica.boot || this.#replica.stopped !== undefined) return;
     const refusal = refusalToWipe(boot);
     if (refusal !== null) {
@@ -137,7 +135,10 @@ export class Lifecycle {
       return;
     }
     this.#endBoot(boot);
-    this.#reopen(boot, boot.self.incarnation);
+    this.#reopen(boot, {
+      forget: boot.self.incarnation,
+      ...(quarantineReason !== null && { quarantineReason }),
+    });
   }
 
   #restoreAndReopen(boot: Boot): void {
@@ -156,18 +157,21 @@ export class Lifecycle {
     this.#replica.detach();
   }
 
-  #reopen(ended: Boot, forget: Incarnation | null): void {
-    this.#reopening = this.#openAgain(ended, forget).catch((failure: unknown) => this.stop(failure));
+  #reopen(ended: Boot, fresh: FreshStart | null): void {
+    this.#reopening = this.#openAgain(ended, fresh).catch((failure: unknown) => this.stop(failure));
   }
 
-  async #openAgain(ended: Boot, forget: Incarnation | null): Promise<void> {
+  async #openAgain(ended: Boot, fresh: FreshStart | null): Promise<void> {
+    // Any failure may be the first sign of a deleted directory, in which opening would create an empty storage.
+    const loss = await localFilesOf(ended.instance)?.findLoss();
+    if (loss) return this.#keepLastCopy(ended, loss).finally(() => ended.instance.close().catch(() => {}));
     const { storage, transport } = this.#settings;
     const { applier } = this.#parts;
     const clusterId = ended.instance.identity.clusterId ?? ended.appliedCluster ?? null;
     await ended.instance.close().catch(() => {});
     await applier.idle();
     const boot = await this.#reopener.open(() =>
-      openBoot(storage, this.#settings, applier, forget, clusterId),
+      openBoot(storage, this.#settings, applier, fresh, clusterId),
     );
     if (boot === null) return;
     if (this.#replica.stopped !== undefined) {
@@ -177,6 +181,25 @@ export class Lifecycle {
     transport.setIdentity({ ...boot.self, clusterId: boot.instance.identity.clusterId });
     this.#begin(boot);
     this.#parts.emit('storage-reopened', { boot: boot.self.boot });
+  }
+
+  /** @throws Retired once the replica may start afresh, for which it needs a fresh state machine. */
+  async #keepLastCopy(ended: Boot, loss: DirectoryLoss): Promise<void> {
+    const { signal } = this.#reopener;
+    if (signal.aborted) return;
+    const { clock, transport } = this.#settings;
+    const lost = new LostDirectory(ended, loss);
+    this.#replica.lost = lost;
+    this.#parts.taker.stop(new BackupFailed(lost.report, { reason: 'snapshot-failed' }));
+    this.#parts.emit('directory-lost', { directory: loss.directory, report: lost.report });
+    await lost.waitForMajority(clock, (envelope) => transport.send(envelope), signal);
+    if (signal.aborted) return;
+    await Promise.race([loss.abandon(), new Promise((resolve) => onAbort(signal, resolve))]);
+    throw new Retired(
+      `${ended.self.id} has lost its data directory ${loss.directory} (${loss.what}), and the other members have its data; ` +
+        'restart the process with a fresh state machine, and it will ask to join as a new member',
+      { reason: 'quarantined' },
+    );
   }
 
   // ---- shutdown

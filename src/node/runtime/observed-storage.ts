@@ -16,6 +16,7 @@ import type {
   WriteRequest,
 } from '../../storage/contract.ts';
 import type { StorageFailed } from '../../storage/errors.ts';
+import { type LocalFiles, localFilesOf } from '../../storage/local-files.ts';
 import { channels } from '../base/channels.ts';
 import type { Instruments } from '../base/instruments.ts';
 
@@ -81,6 +82,10 @@ class ObservedInstance implements StorageInstance {
 
   get groups(): readonly GroupId[] | undefined {
     return this.#instance.groups;
+  }
+
+  get localFiles(): LocalFiles | undefined {
+    return localFilesOf(this.#instance);
   }
 
   get failed(): Promise<StorageFailed> {

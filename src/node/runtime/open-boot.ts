@@ -37,6 +37,12 @@ export interface BootSettings extends RejoinSettings {
   readonly onSpace?: (space: StorageSpace) => void;
 }
 
+/** Gives up an incarnation that the cluster no longer accepts. See `StorageOpenRequest`. */
+export interface FreshStart {
+  readonly forget: Incarnation;
+  readonly quarantineReason?: string;
+}
+
 type BootApplier = Pick<Applier<unknown, unknown>, 'appliedIndex' | 'isTorn' | 'restore' | 'replayTo'> &
   Partial<Pick<Applier<unknown, unknown>, 'persistent' | 'resumeAt'>>;
 
@@ -52,8 +58,7 @@ type BootApplier = Pick<Applier<unknown, unknown>, 'appliedIndex' | 'isTorn' | '
  *
  * If this function throws, the storage is left closed.
  *
- * @param forget - An incarnation that the cluster no longer accepts as a member, or null. That incarnation's
- *   data is wiped from the storage, and the replica continues as a new server.
+ * @param fresh - If given, the replica continues as a new server.
  * @param formerCluster - The cluster that the replica was in before its storage failed, or null at the first opening.
  * @throws Retired if the state machine, which cannot be wiped, still holds state from a wiped or quarantined
  *   incarnation.
@@ -63,7 +68,7 @@ export async function openBoot(
   storage: Storage,
   settings: BootSettings,
   applier: BootApplier,
-  forget: Incarnation | null,
+  fresh: FreshStart | null,
   formerCluster: ClusterId | null = null,
 ): Promise<Boot> {
   const { id, onSpace } = settings;
@@ -75,13 +80,13 @@ export async function openBoot(
   const request = {
     id,
     ...(persistent === null ? {} : { coveredIndex }),
-    ...(forget === null ? {} : { forget }),
+    ...fresh,
     ...(onSpace === undefined ? {} : { onSpace }),
   };
   const instance = await openStorage(storage, request, settings);
   try {
-    if (forget !== null && (applier.appliedIndex > 0 || applier.isTorn)) {
-      throw Retired.wentBack({ id: settings.id, incarnation: forget });
+    if (fresh !== null && (applier.appliedIndex > 0 || applier.isTorn)) {
+      throw Retired.wentBack({ id, incarnation: fresh.forget }, instance.identity.putAside);
     }
     const appliedCluster = applier.appliedIndex > 0 || applier.isTorn ? formerCluster : null;
     refuseOtherCluster(instance.identity, appliedCluster);

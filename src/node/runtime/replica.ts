@@ -26,6 +26,7 @@ import { mayBeProposed, proposalRefusal } from '../requests/proposal-refusal.ts'
 import type { ReadQueue } from '../requests/read-queue.ts';
 import { whyNotAnswered } from '../requests/why-no-leader.ts';
 import type { DiskSpace } from '../storage/disk-space.ts';
+import type { LostDirectory } from '../storage/lost-directory.ts';
 import type { StallLimits } from '../storage/stall-watch.ts';
 import type { BootSettings } from './open-boot.ts';
 import type { RunningBoot, RunningBootParts } from './running-boot.ts';
@@ -77,6 +78,8 @@ export class Replica implements ReplicaHandle {
   notifyActivity: (() => void) | null = null;
   /** The open storage and its Raft core. Null while the storage is being reopened, and after stopping. */
   boot: Boot | null = null;
+  /** Set once the storage's files were deleted. No further boot follows. */
+  lost: LostDirectory | null = null;
   readonly #settings: ReplicaSettings;
   readonly #parts: ReplicaParts;
   readonly #timer: WakeTimer;
@@ -264,6 +267,7 @@ export class Replica implements ReplicaHandle {
 
   receive(envelope: Envelope): void {
     const running = this.#running;
+    if (running === null) this.lost?.receive(envelope);
     if (running === null || this.stopped !== undefined) return;
     this.#settings.observer?.({ kind: 'received', envelope });
     try {

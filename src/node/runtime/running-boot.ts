@@ -21,6 +21,7 @@ import { TimeKeeper } from '../requests/time-keeper.ts';
 import type { SessionStamps } from '../sessions/session-stamps.ts';
 import type { TimedState } from '../state/time/timed-state.ts';
 import { LogRepair } from '../storage/log-repair.ts';
+import { QuarantineList } from '../storage/quarantine-list.ts';
 import type { StallLimits } from '../storage/stall-watch.ts';
 import { EffectRunner, type EffectRunnerParts } from './effect-runner.ts';
 import { Services } from './services.ts';
@@ -58,6 +59,7 @@ export class RunningBoot {
   readonly reserves: LogReserves;
   readonly startup: ClusterStartup;
   readonly repair: LogRepair;
+  readonly quarantines: QuarantineList;
   readonly forwarding: Forwarding;
   readonly effects: EffectRunner;
   readonly services: Services;
@@ -83,6 +85,7 @@ export class RunningBoot {
     this.time = new TimeKeeper(state, clock, timed, agreement, actions, stampKeeper);
     this.startup = new ClusterStartup(boot, settings, actions);
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
+    this.quarantines = new QuarantineList(boot, persistent, clock);
     this.reserves = new LogReserves(this.time);
     this.trials =
       writer &&
@@ -121,6 +124,7 @@ export class RunningBoot {
       this.trials,
       timed.isDeclared ? this.time : null,
       parts.disk,
+      this.quarantines,
       state.options.checkQuorum ? null : parts.leaderTasks,
       stamps,
       parts.reads,

@@ -127,6 +127,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
     logError(logger, 'error', { err: error, retryInMs }, 'failed to reopen the storage; retrying'),
   );
   node.on('storage-reopened', (event) => logger.info(event, 'the storage is open again'));
+  node.on('directory-lost', ({ report, ...event }) => logger.error(event, report));
   node.on('disk-nearly-full', (event) => logger.error(event, event.report));
   node.on('disk-has-space', (event) =>
     logger.info(event, `${event.directory} has enough space again: ${event.freeBytes} bytes are free`),
@@ -134,7 +135,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
   node.on('storage-put-aside', (event) =>
     logger.error(
       event,
-      `the disk lost this replica's durable state (${event.why}); the replica will ask to rejoin as a new server. ` +
+      `this replica cannot use its durable state (${event.why}); the replica will ask to rejoin as a new server. ` +
         `Its old files are quarantined in ${event.directory}`,
     ),
   );

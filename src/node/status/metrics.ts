@@ -77,6 +77,7 @@ export function metricsOf(
   const { timed } = parts;
   const storage = parts.storage.stats();
   const disk = parts.disk.last;
+  const quarantined = replica.running?.quarantines.copies ?? [];
   const consistency = parts.consistency.status;
   const transport = parts.settings.transport.stats();
   const { latencies, requests } = instruments;
@@ -87,6 +88,9 @@ export function metricsOf(
   const now = state.clockOffsetMs + instruments.clock.now();
   return {
     raft_running: bit(running),
+    raft_directory_lost: bit(replica.lost !== null),
+    raft_quarantined_copies: quarantined.length,
+    raft_quarantined_bytes: quarantined.reduce((sum, { bytes }) => sum + bytes, 0),
     raft_is_leader: bit(running && state.role === 'leader'),
     raft_leader_known: bit(running && state.leader !== null),
     raft_term: state.hardState.term,

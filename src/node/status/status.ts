@@ -28,6 +28,7 @@ export function statusOf({
   const state = running?.state ?? null;
   const bootstrap = running?.startup.waiting ?? null;
   const { environment } = versions;
+  const quarantined = running?.quarantines.copies ?? [];
   const { certificates } = settings.transport.stats();
   return {
     id: settings.id,
@@ -65,6 +66,8 @@ export function statusOf({
       stalenessMs,
       consistency.isolation ?? applier.unfinishedReplay ?? versions.whyWaiting,
     ),
+    ...(replica.lost !== null && { directoryLost: true }),
+    ...(quarantined.length > 0 && { quarantined }),
     ...(environment === undefined ? {} : { environment }),
     ...(timed.isDeclared ? { timers: timed.status } : {}),
     ...(bootstrap === null ? {} : { bootstrap }),
@@ -113,12 +116,12 @@ function snapshotOf({ snapshot }: RaftState): NodeStatus['snapshot'] {
  * replica is closed, and has every command that was acknowledged to a caller.
  */
 function whyNotReady(
-  { running, stopped }: Replica,
+  { running, stopped, lost }: Replica,
   stalenessMs: number | null,
   whyUnreadable: string | null,
 ): string | null {
   if (stopped !== undefined) return 'the replica has stopped';
-  if (running === null) return 'the storage is being reopened';
+  if (running === null) return lost?.report ?? 'the storage is being reopened';
   const { state } = running;
   if (state.leader === null) return `no leader is known: ${whyNoLeader(running)}`;
   const configuration = currentConfiguration(state);

@@ -35,6 +35,8 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
     );
   } else if (name === 'state-orphaned') {
     warn('waits to be readmitted', event.report);
+  } else if (name === 'directory-lost') {
+    warn('has stopped serving', event.report);
   } else if (name === 'state-rebuilt') {
     warn('rebuilds its state machine', describeRebuild(event));
   } else if (name === 'timer-refused' && !hasLogger && !hasWarnedOfTimer) {

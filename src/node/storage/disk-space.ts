@@ -82,7 +82,7 @@ function describeShortage({ directory, freeBytes, reserveBytes, enoughBytes }: S
     `the disk of ${directory} is nearly full: ${freeBytes} bytes are free, and ${reserveBytes} are kept in reserve. ` +
     'This replica accepts no entries, and acts as leader only if no other replica can, until ' +
     `${enoughBytes} are free; no data is lost. Delete unneeded files there, enlarge the disk, or take snapshots ` +
-    'more often'
+    'more often. `kontiki quarantine` lists and deletes the quarantined copies of a stopped replica'
   );
 }
 

@@ -52,6 +52,11 @@ export class StorageReopening {
     return null;
   }
 
+  /** Aborts when the replica stops. */
+  get signal(): AbortSignal {
+    return this.#stopped.signal;
+  }
+
   stop(): void {
     this.#stopped.abort();
   }

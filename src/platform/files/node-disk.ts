@@ -45,6 +45,8 @@ export function nodeDisk(): Disk {
 function systemDisk(): Disk {
   return {
     zerosAheadBytes: randomZerosAheadBytes(),
+    // Windows keeps open files from being lost, and a check would delay the replacement of the file that it reads.
+    checkIntervalMs: isWindows ? undefined : 1000,
     async open(path, { create = false, exclusive = false, readOnly = false } = {}) {
       const flags = (readOnly ? O_RDONLY : O_RDWR) | (create ? O_CREAT : 0) | (exclusive ? O_EXCL : 0);
       const fd = await open(path, flags, 0o640);

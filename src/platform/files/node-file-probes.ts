@@ -16,6 +16,15 @@ export function fileSizeOf(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
 }
 
+/** Returns a number that changes when a local file is replaced by another, or null if the file cannot be found. */
+export function fileIdOf(path: string): bigint | null {
+  try {
+    return statSync(path, { bigint: true }).ino;
+  } catch {
+    return null;
+  }
+}
+
 /** Returns the names in a local directory, or none if it cannot be read. */
 export function fileNamesIn(directory: string): string[] {
   try {

@@ -2,13 +2,13 @@ import type { Context } from '../context.ts';
 import { emit, send } from '../context.ts';
 import type { ReplicaId } from '../identity.ts';
 import { sameMember } from '../identity.ts';
-import type { Envelope, JoinOutcome, JoinRequest } from '../message.ts';
+import type { Envelope, JoinAnswer, JoinOutcome, JoinRequest } from '../message.ts';
 import { knownBoot } from '../replication/boots.ts';
 import { isInContact, isSilent } from '../replication/presence.ts';
 import type { RaftState } from '../state.ts';
 import { proposeMembership, removeLearner } from './active-change.ts';
 import type { Member } from './configuration.ts';
-import { isJoint, isMember, isRetired, membersWithId, REPLACES } from './configuration.ts';
+import { isJoint, isMember, isRetired, membersWithId, REPLACES, SERVICE_MEMBER } from './configuration.ts';
 import { canLeadAlone, currentConfiguration, leaderContact } from './membership.ts';
 import { moveMember } from './moved-member.ts';
 import { recordNewcomer } from './newcomer-list.ts';
@@ -35,7 +35,20 @@ export function handleJoinRequest(
   const isOtherCluster = envelope.clusterId !== null && envelope.clusterId !== state.clusterId;
   const answer = isOtherCluster ? 'other-cluster' : decideJoin(context, from, request, heldAs);
   recordJoinRequest(context, from, request, answer);
-  send(context, from, { kind: 'JoinAnswer', answer, boot: from.boot, leader: leaderContact(state) });
+  const mayRejoin = answer === 'retired' && request.metadata[SERVICE_MEMBER] === 'true';
+  const leader = (mayRejoin ? silentSuccessorOf(state, from) : null) ?? leaderContact(state);
+  send(context, from, { kind: 'JoinAnswer', answer, boot: from.boot, leader });
+}
+
+/**
+ * Returns the member that has replaced a retired server, which may then test whether it runs at that address itself
+ * (node/cluster/retirement.ts). The configuration is committed, or the answer would not be `retired`.
+ */
+function silentSuccessorOf(state: RaftState, { id }: ReplicaId): JoinAnswer['leader'] {
+  const successors = membersWithId(currentConfiguration(state), id);
+  const address = successors[0]?.address;
+  const isCertain = successors.every((one) => one.address === address && isSilent(state, one));
+  return address !== undefined && isCertain ? { id, address } : null;
 }
 
 /**

@@ -5,7 +5,7 @@ import type { AcceptClient, ClientIdentity } from '../../transport/client-channe
 export const BACKUP_CHANNEL = 'kontiki.backup';
 
 /**
- * Lets a caller without the admin right list the groups and back them up, because a job may run on any instance, and no
+ * Lets a caller without the admin right see the groups' statuses and back them up, because a job may run on any instance, and no
  * instance should hold the admin's key. The transport has authenticated the caller as a client, which can read every key and
  * every table anyway. An application's own state machine may hold more than its queries reveal, so it has to allow this.
  *
@@ -44,7 +44,7 @@ function whyRefused(
   { operation, group }: { readonly operation: string; readonly group: string },
   allowsMachine: boolean,
 ): string | null {
-  if (operation === 'hosts.list') return null;
+  if (operation === 'hosts.list' || operation === 'status') return null;
   if (operation !== 'backup') return `${operation} needs an admin certificate`;
   if (group === 'default' || group === 'sql' || allowsMachine) return null;
   return "a backup reveals the whole state of the service's own state machine. To allow that to every client, add `export const allowClientBackups = true` to the members' module";

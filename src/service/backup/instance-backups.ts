@@ -5,6 +5,7 @@ import {
   isUnreachable,
   resultOf,
 } from '../../client/admin/admin-servers.ts';
+import { clusterStatusOf } from '../../client/admin/cluster-status.ts';
 import { GroupCaller } from '../../client/admin/group-caller.ts';
 import { AdminRefused } from '../../common/admin/errors.ts';
 import { BackupFailed, InvalidOptions } from '../../common/errors.ts';
@@ -19,6 +20,7 @@ import type { Dial, DialledReplica } from '../../transport/client-channel.ts';
 import { isUrl } from '../options.ts';
 import { BACKUP_CHANNEL } from './backup-channel.ts';
 import { streamServiceBackup } from './backup-stream.ts';
+import { chooseLastCopy, LAST_COPY_SURVEY_MS } from './last-copy.ts';
 
 type Save = (chunks: AsyncIterable<Uint8Array>) => Promise<unknown>;
 
@@ -27,6 +29,8 @@ interface BackupSource {
   readonly groups: readonly GroupId[];
   /** Returns the member that takes the backup of a group. */
   memberFor(group: GroupId, options: RequestOptions): Promise<DialledReplica>;
+  /** Returns the settings that reach all members, or null if this instance knows that its own directory is intact. */
+  allMembers(): Promise<AdminSettings | null>;
   readonly warn: (message: string) => void;
 }
 
@@ -36,9 +40,7 @@ export class InstanceBackups {
   readonly #source: BackupSource;
 
   constructor(settings: AdminSettings, source: BackupSource) {
-    const dial: Dial = (to, request, owner) =>
-      settings.dial(to, { ...request, group: BACKUP_CHANNEL }, owner);
-    this.#caller = new GroupCaller(new AdminServers({ ...settings, dial }), 'default', null);
+    this.#caller = new GroupCaller(backupServers(settings), 'default', null);
     this.#source = source;
   }
 
@@ -71,29 +73,69 @@ export class InstanceBackups {
   }
 
   async #listGroups(options: RequestOptions): Promise<ServiceBackupHeader['groups']> {
-    const on = await this.#source.memberFor('default', options);
     const clusters = new Map<GroupId, string | null>(this.#source.groups.map((group) => [group, null]));
-    await resultOf(this.#caller.call({ operation: 'hosts.list', on, changes: false }, options), (page) => {
+    await resultOf(this.#call('hosts.list', 'default', options), (page) => {
       for (const { group, clusterId } of page as CopyStatus[]) clusters.set(group, clusterId);
     });
     return Array.from(clusters, ([group, clusterId]) => {
       if (clusterId !== null) return { group, clusterId };
       throw new BackupFailed(
-        `${on.id} has no data of the group ${group} yet; \`kontiki status --service\` shows why`,
+        `the member has no data of the group ${group} yet; \`kontiki status --service\` shows why`,
         { reason: 'nothing-applied' },
       );
     });
   }
 
   async *#backupOf(group: GroupId, options: RequestOptions): AsyncGenerator<Uint8Array> {
-    const on = await this.#source.memberFor(group, options);
-    const caller = new GroupCaller(this.#caller.servers, group, this.#caller);
     try {
-      yield* caller.call({ operation: 'backup', on, changes: false }, options) as AsyncGenerator<Uint8Array>;
+      yield* this.#call('backup', group, options) as AsyncGenerator<Uint8Array>;
     } catch (error) {
       explain(error);
     }
   }
+
+  async *#call(operation: string, group: GroupId, options: RequestOptions): AsyncGenerator<unknown> {
+    let hasBegun = false;
+    try {
+      const on = await this.#source.memberFor(group, options);
+      const caller = new GroupCaller(this.#caller.servers, group, this.#caller);
+      for await (const value of caller.call({ operation, on, changes: false }, options)) {
+        hasBegun = true;
+        yield value;
+      }
+    } catch (error) {
+      const isFinal = hasBegun || options.signal?.aborted === true || error instanceof AdminRefused;
+      if (isFinal || !(yield* this.#callLastCopy(operation, group, options))) throw error;
+    }
+  }
+
+  /** Returns false if no member has lost its directory. */
+  async *#callLastCopy(
+    operation: string,
+    group: GroupId,
+    options: RequestOptions,
+  ): AsyncGenerator<unknown, boolean> {
+    const settings = await this.#source.allMembers();
+    if (settings === null) return false;
+    const caller = new GroupCaller(backupServers(settings), group, this.#caller);
+    try {
+      const scope = caller.open({ ...options, timeoutMs: LAST_COPY_SURVEY_MS });
+      const survey = await caller.survey(scope).finally(() => scope.end());
+      const copy = chooseLastCopy(clusterStatusOf(survey, null), group);
+      if (copy === null) return false;
+      if (operation === 'backup') this.#source.warn(copy.warning);
+      const given = operation === 'backup' ? { consistency: 'local' } : {};
+      yield* caller.call({ operation, on: copy.member, changes: false, arguments: () => given }, options);
+      return true;
+    } finally {
+      caller.servers.close();
+    }
+  }
+}
+
+function backupServers(settings: AdminSettings): AdminServers {
+  const dial: Dial = (to, request, owner) => settings.dial(to, { ...request, group: BACKUP_CHANNEL }, owner);
+  return new AdminServers({ ...settings, dial });
 }
 
 function saveTo(to: string | URL | Save, signal: AbortSignal | undefined, warn: BackupSource['warn']): Save {

@@ -15,7 +15,7 @@ import { type NewService, refuseOtherGroups, writeNewService } from './new-servi
 import { type FloorOptions, withTokenFloor } from './token-floor.ts';
 
 export interface ServiceRecoverOptions
-  extends Pick<RecoverOptions, 'survivors' | 'out' | 'members' | 'confirm'>,
+  extends Pick<RecoverOptions, 'survivors' | 'out' | 'members' | 'quarantined' | 'confirm'>,
     Omit<FloorOptions, 'takenAt'> {
   /** The commands that become no-ops. The group may be left out if the service has only one besides `default`. */
   readonly omit?: readonly { readonly group: GroupId | undefined; readonly index: Index }[];
@@ -61,7 +61,7 @@ async function planGroups(
   scratch: string,
 ): Promise<[RecoveryPlan, ...RecoveryPlan[]]> {
   const { survivors, members, platform, signal } = options;
-  const context = { platform, scratch, signal };
+  const context = { platform, scratch, signal, quarantined: options.quarantined };
   const held = new Map<string, ReadonlyMap<GroupId, boolean> | null>();
   for (const directory of survivors) held.set(directory, await joinedGroupsIn(directory, context));
   const names = new Set([...held.values()].flatMap((groups) => [...(groups?.keys() ?? [])]));

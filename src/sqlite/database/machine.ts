@@ -80,6 +80,7 @@ function hooksOf(state: ReplicaState): StateMachineHooks {
       sync: () => stream.commit().then(() => link.insist('sync')),
       discard: async () => void (await state.empty('discard')),
       quarantine: async () => String(await state.empty('quarantine')),
+      quarantined: () => state.quarantined(),
       close: () => state.close(),
     },
   };

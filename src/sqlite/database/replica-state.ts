@@ -9,11 +9,13 @@ import { spawnProcess } from '../../platform/node-processes.ts';
 import { type Spawn, spawnInThread, type WorkLimits } from '../../platform/processes.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { Index } from '../../raft/log/entry.ts';
+import type { QuarantinedCopy } from '../../storage/local-files.ts';
 import type { Connect } from '../driver.ts';
 import { StateDirectory } from '../files/state-directory.ts';
 import { stepsOf } from '../migrations/folder.ts';
 import { restoredState, type SqlitePlatform } from '../state-machine.ts';
 import { decide, decodeCommand, type Work } from './commands.ts';
+import { DatabaseWatch } from './database-watch.ts';
 import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
 import { queryLimits, type SqlDatabaseOptions, writeLimits } from './options.ts';
 import type { Ticket } from './protocol.ts';
@@ -62,6 +64,7 @@ export class ReplicaState {
   readonly #options: SqlDatabaseOptions;
   readonly #directory: StateDirectory;
   readonly #closeTimer: Timer;
+  readonly #watch: DatabaseWatch;
   #snapshots = 0;
   #phase: 'new' | 'damaged' | 'open' | 'closed' = 'new';
 
@@ -79,6 +82,9 @@ export class ReplicaState {
     this.#options = options;
     this.#directory = new StateDirectory(disk, directory);
     this.#closeTimer = new Timer(clock);
+    this.#watch = new DatabaseWatch(this.#directory.currentPath, clock, disk.checkIntervalMs, (why) =>
+      this.#onFileLost(why),
+    );
     // A writer that is never opened describes the state before the opening.
     this.status = new Writer(settings, {
       clock,
@@ -93,6 +99,7 @@ export class ReplicaState {
       path: this.#directory.currentPath,
       processesMax,
       limits: queryLimits(options),
+      whyUnopenable: () => this.#watch.findLoss(),
       clock,
       spawn,
     });
@@ -102,6 +109,7 @@ export class ReplicaState {
       spawn: (program, owner) => (this.#hasProcess ? spawn : inThread)(program, owner),
       onDied: (cause) => {
         this.stream.onWriterDied();
+        this.#watch.pauseUntil(() => this.link.insist('functions'));
         this.host?.emit('writer-restarted', { cause });
       },
       onFailed: (error) => this.stopReplica?.(error),
@@ -217,6 +225,10 @@ export class ReplicaState {
     return this.#replace(0, () => this.link.insist('empty', how));
   }
 
+  quarantined(): Promise<QuarantinedCopy[]> {
+    return this.#directory.quarantined();
+  }
+
   interrupt(): void {
     if (this.#hasProcess) this.#closeTimer.start(CLOSE_GRACE_MS, () => void this.link.end(closed()));
   }
@@ -224,6 +236,7 @@ export class ReplicaState {
   async close(): Promise<void> {
     const hasWriter = this.#phase !== 'new';
     this.#phase = 'closed';
+    this.#watch.stop();
     this.stream.close(closed());
     await Promise.all([this.pool.stop(), this.functions.saved]);
     if (hasWriter) await this.link.ask('close').catch(() => {});
@@ -246,7 +259,15 @@ export class ReplicaState {
     if (!(this.lock.isHeldByTransaction && this.awaitedTickets.has(next))) this.host?.announceCommit();
   }
 
+  /** The log can rebuild the database. If the log is gone too, only the writer's descriptors still reach the data. */
+  #onFileLost(why: string): void {
+    if (this.host?.hasLostDirectory() === true) return;
+    this.#directory.markDamaged(why);
+    this.link.fail(new Error(why));
+  }
+
   async #replace(index: Index, replace: () => Promise<unknown>): Promise<unknown> {
+    this.#watch.stop();
     await this.pool.stop();
     try {
       this.stream.settle();
@@ -267,6 +288,7 @@ export class ReplicaState {
     this.lock = new WriteLock(this.status.lock);
     this.trials.small.clear();
     if (this.#phase === 'damaged') this.#phase = 'open';
+    if (this.#phase === 'open' && this.host !== null) this.#watch.start();
   }
 
   /** While the queue of the lock is empty, every write runs, and none changes the queue. */

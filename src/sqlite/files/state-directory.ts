@@ -1,8 +1,14 @@
 import { dirname, join } from 'node:path';
 import { quarantineFiles } from '../../node/state/persistence/quarantine.ts';
 import { type DirectoryLock, type Disk, nullWhenMissing } from '../../platform/disk.ts';
-import { createMarkerFile, fileSizeOf } from '../../platform/files/node-file-probes.ts';
+import { createMarkerFile, fileNamesIn, fileSizeOf } from '../../platform/files/node-file-probes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
+import {
+  isQuarantineName,
+  quarantinedFolders,
+  STATE_QUARANTINE,
+} from '../../storage/disk/quarantined-folders.ts';
+import type { QuarantinedCopy } from '../../storage/local-files.ts';
 import { decodeSnapshot } from './snapshot-format.ts';
 import { APPLICATION_ID, foreignDatabase } from './wal-database.ts';
 
@@ -103,7 +109,12 @@ export class StateDirectory {
     const directory = this.#directory;
     const present = await this.#disk.list(directory);
     const names = [CURRENT, ...companionsOf(CURRENT), DAMAGED].filter((name) => present.includes(name));
-    return quarantineFiles(this.#disk, { directory, names, parent: directory, prefix: 'quarantined-' });
+    return quarantineFiles(this.#disk, { directory, names, parent: directory, prefix: STATE_QUARANTINE });
+  }
+
+  async quarantined(): Promise<QuarantinedCopy[]> {
+    const hasAny = fileNamesIn(this.#directory).some((name) => isQuarantineName(name, STATE_QUARANTINE));
+    return hasAny ? quarantinedFolders(this.#disk, this.#directory, STATE_QUARANTINE) : [];
   }
 
   /** A crash can leave a staged database without its header, but never with that of another program. */

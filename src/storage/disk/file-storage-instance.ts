@@ -15,7 +15,9 @@ import type {
   StorageStats,
 } from '../contract.ts';
 import { StorageFailed } from '../errors.ts';
+import type { LocalFiles } from '../local-files.ts';
 import { refuseBadName } from '../names.ts';
+import { DirectoryWatch } from './directory-watch.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 import type { GroupLog } from './log/group-log.ts';
 import { Scrub } from './log/scrub.ts';
@@ -27,6 +29,7 @@ import { HardStateFiles } from './metadata/hard-state-file.ts';
 import { type IdentityRecord, seedOf, writeIdentity } from './metadata/identity-file.ts';
 import { WatermarkFile } from './metadata/watermark-file.ts';
 import { removeSnapshotFolder } from './own-files.ts';
+import { bytesIn, isQuarantineName, quarantinedFolders, STORAGE_QUARANTINE } from './quarantined-folders.ts';
 import { FoundLogs } from './recovery/found-logs.ts';
 import { reopenGroupLog } from './recovery/open-log.ts';
 import { type OpenedShard, openShard, shardName } from './recovery/open-shard.ts';
@@ -47,6 +50,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   #marks: WatermarkFile | null = null;
   #open: OpenFiles | null = null;
   #space: SpaceWatch | null = null;
+  #watch: DirectoryWatch | null = null;
+  #mayHaveQuarantines = false;
   readonly #shards: OpenedShard[] = [];
   /** The logs that are open, being opened or being deleted. */
   readonly #opened = new Set<GroupId>();
@@ -97,6 +102,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       // Unreadable blocks are quarantined at the first write, when it would be too late to refuse the storage.
       const [unreadable] = instance.#shards.flatMap(({ found }) => found.unreadable ?? []);
       if (unreadable !== undefined) refuseTooManyQuarantines(settings.directory, names, unreadable);
+      instance.#mayHaveQuarantines =
+        unreadable !== undefined || names.some((name) => isQuarantineName(name, STORAGE_QUARANTINE));
       await hardStates.settle();
       await marks.freeUnusedSlots();
       for (const { shard } of instance.#shards) await shard.backend.settle();
@@ -208,11 +215,34 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     blocksGone.then(erase);
   }
 
-  /** Starts reporting free disk space to the callback. Call it at most once. */
-  watchSpace(onSpace: (space: StorageSpace) => void): void {
-    if (this.#settings.reserveBytes === 0) return;
-    this.#space = new SpaceWatch(this.#settings, onSpace);
+  /** Starts reporting free disk space to the callback, and checking that the files exist. Call it at most once. */
+  watchDisk(onSpace: (space: StorageSpace) => void): void {
+    const settings = this.#settings;
+    const { checkIntervalMs } = settings.platform.disk;
+    if (settings.reserveBytes !== 0) this.#space = new SpaceWatch(settings, onSpace);
+    if (checkIntervalMs === undefined) return;
+    const storage = {
+      identity: () => this.#identity,
+      backends: this.#shards.map(({ shard }) => shard.backend),
+      onLost: (what: string) => this.fail(what, undefined),
+    };
+    this.#watch = new DirectoryWatch(settings, storage, checkIntervalMs);
   }
+
+  readonly localFiles: LocalFiles = {
+    findLoss: async () => this.#watch?.findLoss() ?? null,
+    quarantined: async () => {
+      const { platform, directory } = this.#settings;
+      return this.#mayHaveQuarantines ? quarantinedFolders(platform.disk, directory, STORAGE_QUARANTINE) : [];
+    },
+    bytesOfLog: async (log) => {
+      let bytes = await bytesIn(this.#settings.platform.disk, this.#snapshotFolder(log));
+      for (const { header } of this.#files().logs.shardOf(log).found.intactOf(log))
+        bytes += header.bodyLength;
+      for (const { block } of this.logOf(log)?.blocks.held() ?? []) bytes += block.header.bodyLength;
+      return bytes;
+    },
+  };
 
   snapshots(group: GroupId): SnapshotStorage {
     refuseBadName('group', group);
@@ -414,7 +444,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   async #close(): Promise<void> {
     // Stop the timers before anything that waits for the disk, so that a hung disk leaves none running.
     this.#space?.stop();
-    await this.#scrub.stop();
+    await Promise.all([this.#scrub.stop(), this.#watch?.stop()]);
     for (const { shard } of this.#shards) await shard.idle();
     await this.#open?.eraser.idle();
     this.fail('the storage is closed', undefined);

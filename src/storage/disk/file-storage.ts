@@ -1,6 +1,5 @@
 import { dirname, resolve } from 'node:path';
 import type { DirectoryLock } from '../../platform/disk.ts';
-import type { NodeId } from '../../raft/identity.ts';
 import { platformKey, validateOptions } from '../../raft/option-validation.ts';
 import type { Storage, StorageOpenRequest } from '../contract.ts';
 import { StorageRefused } from '../errors.ts';
@@ -14,6 +13,7 @@ import {
   FORMAT_VERSION,
   type FoundIdentity,
   type IdentityRecord,
+  newIdentity,
   readIdentity,
 } from './metadata/identity-file.ts';
 import { finishQuarantine, quarantineStorage } from './recovery/quarantine.ts';
@@ -101,7 +101,7 @@ export async function openDirectory(
         const identity = await quarantineStorage(settings, fresh, lostPromises.what);
         return FileStorageInstance.open(settings, identity, { isNew: true, lock });
       });
-      if (request.onSpace !== undefined) instance.watchSpace(request.onSpace);
+      if (request.onSpace !== undefined) instance.watchDisk(request.onSpace);
       return instance;
     } catch (error) {
       await lock.release().catch(() => {});
@@ -130,6 +130,11 @@ async function openFound(
   }
   const before = found.kind === 'found' ? found.identity : null;
   const known = before?.incarnation === request.forget ? null : before;
+  if (before !== null && known === null && request.quarantineReason !== undefined) {
+    const fresh = { ...newIdentity(settings, request.id), clusterId: before.clusterId };
+    const successor = await quarantineStorage(settings, fresh, request.quarantineReason);
+    return FileStorageInstance.open(settings, successor, { isNew: true, lock });
+  }
   const identity = known ?? newIdentity(settings, request.id, before?.putAside);
   if (before === null) return FileStorageInstance.open(settings, identity, { isNew: true, lock });
   if (identity.boot > 0) return FileStorageInstance.open(settings, identity, { isNew: false, lock });
@@ -137,22 +142,6 @@ async function openFound(
   if (!isQuarantinePending) await wipeStorage(settings, identity);
   const cleared = isQuarantinePending ? await finishQuarantine(settings, identity) : identity;
   return FileStorageInstance.open(settings, cleared, { isNew: true, lock });
-}
-
-/**
- * Creates the identity record of a new or emptied storage, with a new incarnation id.
- *
- * @param putAside - The record of an earlier quarantine of damaged data, which every later identity in the
- *   directory keeps.
- */
-function newIdentity(
-  { platform, shards, backend }: FileStorageSettings,
-  id: NodeId,
-  putAside?: IdentityRecord['putAside'],
-): IdentityRecord {
-  const incarnation = Buffer.from(platform.random.bytes(8)).toString('hex');
-  const fresh = { format: FORMAT_VERSION, id, incarnation, boot: 0, clusterId: null, shards, backend };
-  return putAside === undefined ? fresh : { ...fresh, putAside };
 }
 
 /**

@@ -1,7 +1,7 @@
 import { messageOf } from '../../platform/thrown-value.ts';
 import { nodeVersionsWithZstd, type Work } from '../../platform/work.ts';
 import type { GroupId } from '../../raft/identity.ts';
-import { type LostPromises, StorageFailed, StorageRefused } from '../errors.ts';
+import { type LostPromises, QUARANTINES_ADVICE, StorageFailed, StorageRefused } from '../errors.ts';
 import type { ScannedBlock } from './backends/backend.ts';
 
 const NOT_WRITABLE: ReadonlySet<string> = new Set([
@@ -43,9 +43,10 @@ export function asRefusal(directory: string, error: unknown): unknown {
     );
   }
   if (code !== undefined && NOT_WRITABLE.has(code)) {
+    const advice = code === 'ENOSPC' || code === 'EDQUOT' ? ` ${QUARANTINES_ADVICE}` : '';
     return new StorageRefused(
       'not-writable',
-      `${directory} cannot be read and written (${why}). Check permissions, mount options, free space and the disk.`,
+      `${directory} cannot be read and written (${why}). Check permissions, mount options, free space and the disk.${advice}`,
       { cause: error },
     );
   }

@@ -32,6 +32,11 @@ export interface RecoverOptions {
    */
   readonly group?: string | undefined;
   /**
+   * The names of a host's quarantined logs, as `kontiki quarantine` lists them. A survivor that has one of them offers
+   * it in place of its group's current log. A quarantined folder is given in `survivors` instead.
+   */
+  readonly quarantined?: readonly string[] | undefined;
+  /**
    * The log indexes of commands that the new cluster must not apply, such as one that never ends. They and their
    * retries are replaced by no-ops.
    */
@@ -77,12 +82,12 @@ export interface Recovery {
  * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
  */
 export async function recoverCluster(options: RecoverOptions): Promise<Recovery> {
-  const { survivors, members, group, omit = [], confirm, signal } = options;
+  const { survivors, members, group, quarantined, omit = [], confirm, signal } = options;
   const platform = options[platformKey(options)] ?? nodeStoragePlatform();
   return buildFromSurvivors<Recovery>(options, platform, async ({ result: folder, scratch }) => {
     const { account, withState } = await planRecovery(
       { survivors, members, omit },
-      { platform, scratch, signal, group },
+      { platform, scratch, signal, group, quarantined },
     );
     if (confirm !== account.phrase) return { value: { account, cluster: null }, publish: false };
     const { backend, shards } = account.chosen.identity;

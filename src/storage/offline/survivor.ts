@@ -70,6 +70,8 @@ export interface CopyOptions {
   readonly signal: AbortSignal | undefined;
   /** The group to open, or undefined if the directory should hold only one. */
   readonly group: GroupId | undefined;
+  /** The quarantined logs to read in place of their groups' current ones, in each directory that has them. */
+  readonly quarantined?: readonly GroupId[] | undefined;
 }
 
 /**
@@ -113,7 +115,7 @@ export async function withCopy<T>(
 ): Promise<T> {
   const { scratch } = options;
   return withOpenedCopy(directory, identity, options, async (instance) => {
-    const { group, log: name, record } = await wantedGroup(directory, instance, options.group);
+    const { group, log: name, record } = await wantedGroup(directory, instance, options);
     const log = await instance.openLog(name);
     const { damage, hardState } = log.recovered;
     if (damage !== null) throw damagedLogError(scratch, damage.report);
@@ -143,7 +145,7 @@ export async function joinedGroupsIn(
   if (found.kind !== 'found') return null;
   return withOpenedCopy(directory, found.identity, options, async (instance) => {
     const logs = instance.groups;
-    const records = logs.includes(REGISTRY) ? (await openRegistry(instance)).records : new LogRecords();
+    const records = await recordsOf(instance, options);
     // A group whose log is missing or was removed must not be left out without a word.
     const groups = new Map(
       records.all.filter(({ clusterId }) => clusterId !== null).map(({ group }) => [group, false]),
@@ -159,6 +161,22 @@ export async function joinedGroupsIn(
     if (error instanceof StorageRefused || isDamage(error)) return null;
     throw error;
   });
+}
+
+/** Returns the registry's records, with the requested quarantined logs in the places of their successors. */
+async function recordsOf(
+  instance: FileStorageInstance,
+  { quarantined = [] }: Pick<CopyOptions, 'quarantined'>,
+): Promise<LogRecords> {
+  const records = instance.groups.includes(REGISTRY)
+    ? (await openRegistry(instance)).records
+    : new LogRecords();
+  for (const record of records.all.filter(({ log, use }) => use === 'aside' && quarantined.includes(log))) {
+    const successor = records.find(record.group);
+    if (successor !== null) records.apply([{ ...successor, use: 'gone' }]);
+    records.apply([{ ...record, use: 'live' }]);
+  }
+  return records;
 }
 
 async function withOpenedCopy<T>(
@@ -254,10 +272,11 @@ function isDamage(error: unknown): error is Error {
 async function wantedGroup(
   directory: string,
   instance: FileStorageInstance,
-  wanted: GroupId | undefined,
+  options: CopyOptions,
 ): Promise<{ readonly group: GroupId; readonly log: GroupId; readonly record: LogRecord | null }> {
+  const { group: wanted } = options;
   const logs = instance.groups;
-  const records = logs.includes(REGISTRY) ? (await openRegistry(instance)).records : new LogRecords();
+  const records = await recordsOf(instance, options);
   const groups = liveGroups(logs, records);
   const names = [...groups.keys()];
   const group = wanted ?? names[0];

@@ -31,12 +31,13 @@ it.each(seeds)(
     world.cluster.crash('n2', { power: false });
     world.cluster.restart('n2');
     await world.until('n2 is back', () => world.cluster.machine('n2').node !== null);
-    expect(world.status('n2')).toMatchObject({ clusterId: null, lastIndex: 0 });
+    expect(world.status('n2')).toMatchObject({ clusterId: before.clusterId, lastIndex: 0 });
     expect(world.status('n2').incarnation).not.toBe(before.incarnation);
     await world.until(
       'n2 is a member again',
       () => world.listedIncarnation('n2') === world.status('n2').incarnation,
     );
+    expect(world.status('n2').quarantined).toMatchObject([{ place: '/data/damaged-1' }]);
     expect(world.leaderStatus().configuration.retired).toContainEqual({
       id: 'n2',
       incarnation: before.incarnation,

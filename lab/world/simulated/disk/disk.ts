@@ -23,6 +23,9 @@ export class SimulatedDisk {
   /** Called on every rename, so that simulated databases can move with their directory. */
   onRename: (from: string, to: string) => void = () => {};
 
+  /** See `Disk.checkIntervalMs`. Only a run that deletes the files of a running process needs it. */
+  checkIntervalMs: number | undefined;
+
   constructor(device: SimulatedDevice) {
     this.#device = device;
     device.registerUsage(() => this.size);
@@ -45,6 +48,7 @@ export class SimulatedDisk {
         },
       });
     return {
+      checkIntervalMs: this.checkIntervalMs,
       open: (given, options = {}) => {
         const path = normalizePath(given);
         return device.submit(process, {
@@ -138,6 +142,11 @@ export class SimulatedDisk {
   wipe(): void {
     this.#requireDead();
     this.#tree.clear();
+  }
+
+  /** Deletes a folder or a file as another program would. Files that are open can still be read and written. */
+  removeFolder(path: string): void {
+    this.#tree.removeDurably(normalizePath(path));
   }
 
   /** Returns a point-in-time copy of all files, as a program would read them. */

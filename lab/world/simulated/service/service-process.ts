@@ -7,6 +7,7 @@ import type { MemberModule, ServiceGroup, ServiceOptions } from '../../../../src
 import type { MemberPlatform, ServicePlatform } from '../../../../src/service/platform.ts';
 import { type Service, startOn } from '../../../../src/service/service.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
+import type { Transport } from '../../../../src/transport/contract.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import type { Hardware } from '../hardware.ts';
 import { simulatedDial } from '../network/dial.ts';
@@ -141,7 +142,10 @@ export class ServiceProcess {
       fileStorage: (options) =>
         fileStorage({ ...options, directory: SERVICE_DIRECTORY, platform: hardware.platformFor(worker) }),
       sqlDatabase: (options) => sqlFiles.open(worker, options),
-      transport: () => simulatedTransport(network, worker, id, serviceAddress(id)),
+      transport: () =>
+        Object.assign(simulatedTransport(network, worker, id, serviceAddress(id)), {
+          foundBy: async (address: string) => (address === serviceAddress(id) ? 'others' : 'nobody'),
+        } satisfies Partial<Transport>),
       subscribe(listener) {
         // All simulated threads share the real thread's channel.
         const onMessage = (message: unknown): void => {

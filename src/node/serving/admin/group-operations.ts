@@ -88,6 +88,7 @@ function catchUp({ parts }: AdminTarget, call: AdminCall): Promise<number> {
   const { isolation } = parts.consistency;
   if (isolation !== null) throw new BackupFailed(isolation, { reason: 'isolated' });
   parts.replica.refuseWhenStopped();
+  if (parts.replica.lost !== null) throw new BackupFailed(parts.replica.lost.report, { reason: 'isolated' });
   const request = new AwaitedRequest<number>(
     parts.clock,
     call.limits,

@@ -8,6 +8,7 @@ import type { Entry, Index, Position } from '../../../raft/log/entry.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { RecoveredLog, StorageInstance } from '../../../storage/contract.ts';
 import { initialVersions } from '../../../storage/library-format.ts';
+import type { QuarantinedCopy } from '../../../storage/local-files.ts';
 import type { Emit } from '../../base/events.ts';
 import type { Persistence, StateOrphaned, StatePosition, StateRebuilt } from '../../base/persistence.ts';
 import { type BootService, Change } from '../../base/service.ts';
@@ -45,7 +46,8 @@ const CALLS_END_WITHIN_MS = 5_000;
  *
  * **Why no last copy is deleted.** A state beside an empty storage is *orphaned*: the whole cluster may have lost its
  * storages, so it stays as it is until a leader sends this replica committed entries. It is discarded only if it
- * is of that leader's cluster, and the leader has committed its position. Every other state is quarantined.
+ * is of that leader's cluster, the leader has committed its position, and its log is not in quarantine. Every other
+ * state is quarantined.
  *
  * A caller may get a result before its commit: the entry is in the Raft log, and is applied again after a crash.
  * Safety does not depend on `sync` either. It keeps the state from falling behind the snapshot, which would cost
@@ -187,9 +189,14 @@ export class PersistentState {
     if (cause === null) return;
     this.#orphaned = null;
     const { position } = cause;
-    const isOwn = position !== null && position.cluster === this.#storage?.identity.clusterId;
+    const { clusterId, putAside } = this.#storage?.identity ?? {};
+    const isOwn = position !== null && position.cluster === clusterId && putAside === undefined;
     await this.#replace(cause, isOwn && position.index <= this.#leaderCommit);
     this.isUncommitted = false;
+  }
+
+  async quarantined(): Promise<readonly QuarantinedCopy[]> {
+    return this.#hooks.quarantined?.() ?? [];
   }
 
   /** Returns the reason why the stored state was replaced, but only once. */

@@ -1,6 +1,10 @@
 import { join } from 'node:path';
 import { StateMachineFailed } from '../../../common/errors.ts';
 import type { Disk } from '../../../platform/disk.ts';
+import { QUARANTINES_ADVICE } from '../../../storage/errors.ts';
+
+export { quarantinedFolders } from '../../../storage/disk/quarantined-folders.ts';
+export type { QuarantinedCopy } from '../../../storage/local-files.ts';
 
 /** The most quarantined states that an adapter keeps. Each is as large as the state, and none is ever deleted. */
 export const QUARANTINED_MAX = 3;
@@ -38,7 +42,7 @@ export async function quarantineFiles(disk: Disk, request: QuarantineRequest): P
 export function tooManyQuarantined(places: readonly string[]): StateMachineFailed {
   return new StateMachineFailed(
     `the stored state must be quarantined, but ${places.length} earlier ones are still kept: ${places.join(', ')}. ` +
-      'The state was left unchanged. Delete those that you do not need, or move them elsewhere, and restart the replica.',
+      `The state was left unchanged. Delete those that you do not need, or move them elsewhere, and restart the replica. ${QUARANTINES_ADVICE}`,
     { reason: 'quarantine-full' },
   );
 }

@@ -14,6 +14,8 @@ export interface PoolSettings {
   readonly limits: WorkLimits;
   readonly clock: Clock;
   readonly spawn: Spawn;
+  /** Returns why a new process would not find the database that the writer has open, or null. */
+  readonly whyUnopenable?: () => string | null;
 }
 
 /** One read, or a group of reads that their client expects to be quick. */
@@ -203,6 +205,11 @@ export class QueryPool {
     const { driver, path, limits, processesMax, spawn } = this.#settings;
     this.#saturatedReviews = 0;
     if (this.#processes.length > processesMax) return;
+    const obstacle = this.#settings.whyUnopenable?.();
+    if (obstacle) {
+      this.#failWaiting(refusal('INTERRUPT', obstacle));
+      return;
+    }
     const exit = new Promise<void>((resolve) => {
       const child = spawn(
         { module: QUERY_MODULE, directory: dirname(path) },

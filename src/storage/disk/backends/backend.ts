@@ -67,6 +67,8 @@ export interface Backend {
    * before any append.
    */
   settle(): Promise<void>;
+  /** Returns the name of a file in use that another program has deleted, or null if there is none. */
+  findMissingFile(): Promise<string | null>;
   /**
    * Appends the blocks, and resolves with their locations, in the same order, once they are durable.
    * `whileSyncing` is called after the disk I/O has started, so work done in it overlaps with the wait.

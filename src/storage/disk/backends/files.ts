@@ -1,5 +1,5 @@
 import { bufferOf } from '../../../platform/buffer-of.ts';
-import type { Disk, DiskFile } from '../../../platform/disk.ts';
+import { type Disk, type DiskFile, nullWhenMissing } from '../../../platform/disk.ts';
 import { isOutOfSpaceError } from '../../../platform/files/free-space.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import { bodyIsIntact, type SealedBlock } from '../format/block.ts';
@@ -165,6 +165,12 @@ export class FilesBackend implements Backend {
     this.#indexes.removeOrphans();
     for (const name of this.#reverified) this.#indexes.clearSuspect(name);
     for (const segment of this.#segments.slice(0, -1)) await this.#finishSegment(segment);
+  }
+
+  async findMissingFile(): Promise<string | null> {
+    const segments = [...this.#segments];
+    const names = new Set(await this.#disk.list(this.#directory).catch(nullWhenMissing));
+    return segments.find(({ name, isDropped }) => !isDropped && !names.has(name))?.name ?? null;
   }
 
   /** Moves the unreadable segment files to `folder`. Readable segments stay in place. */

@@ -2,7 +2,7 @@ import { basename, dirname } from 'node:path';
 import type { AbstractBatchOptions } from 'abstract-level';
 import { bufferOf } from '../../../platform/buffer-of.ts';
 import type { Database, OpenDatabase } from '../../../platform/database.ts';
-import type { Disk } from '../../../platform/disk.ts';
+import { type Disk, nullWhenMissing } from '../../../platform/disk.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import { bodyIsIntact, type SealedBlock } from '../format/block.ts';
 import { type BlockHeader, parseHeader } from '../format/block-header.ts';
@@ -18,6 +18,12 @@ import { retryOnIoError, unreadableShard } from './unreadable.ts';
  */
 const synced: Readonly<AbstractBatchOptions<Uint8Array, Uint8Array> & { sync: boolean }> = Object.freeze({
   sync: true,
+});
+/** LevelDB does not say which tables it uses, but it always has a file of each of these kinds. */
+const ESSENTIAL_FILES = Object.entries({
+  CURRENT: /^CURRENT$/,
+  'MANIFEST-*': /^MANIFEST-\d+$/,
+  '*.log': /^\d+\.log$/,
 });
 const NUMBER_BYTES = 8;
 const ERASE_BATCH_SIZE = 1000;
@@ -82,6 +88,13 @@ export class LevelBackend implements Backend {
    * and rewrites the recovered data itself.
    */
   async settle(): Promise<void> {}
+
+  async findMissingFile(): Promise<string | null> {
+    // A database of another kind, such as one in memory, has no such files.
+    if (!('location' in this.#database)) return null;
+    const names = (await this.#disk.list(this.#directory).catch(nullWhenMissing)) ?? [];
+    return ESSENTIAL_FILES.find(([, pattern]) => !names.some((name) => pattern.test(name)))?.[0] ?? null;
+  }
 
   async append(blocks: readonly SealedBlock[], whileSyncing?: () => void): Promise<BlockLocation[]> {
     const locations: BlockLocation[] = [];

@@ -54,9 +54,11 @@ export function unreadableShard(why: string): Scan {
 export function quarantineBeforeWrite(found: Backend | null, replace: () => Promise<Backend>): Backend {
   let replacing: Promise<Backend> | null = null;
   let current = found;
+  let isReplaced = false;
   const replaced = (): Promise<Backend> => {
     replacing ??= replace().then((backend) => {
       current = backend;
+      isReplaced = true;
       return backend;
     });
     return replacing;
@@ -65,6 +67,7 @@ export function quarantineBeforeWrite(found: Backend | null, replace: () => Prom
     copiesBlocks: false,
     scan: async () => unreadableShard('the shard has already been scanned'),
     settle: async () => current?.settle(),
+    findMissingFile: async () => (isReplaced ? (await replaced()).findMissingFile() : null),
     append: async (blocks, meanwhile) => (await replaced()).append(blocks, meanwhile),
     read: async (location) => (current ?? (await replaced())).read(location),
     readTogether: async (locations) => (current ?? (await replaced())).readTogether(locations),

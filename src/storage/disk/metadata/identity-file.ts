@@ -1,6 +1,7 @@
 import { crc32 } from '../../../platform/checksum.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import type { ClusterId, Incarnation, NodeId } from '../../../raft/identity.ts';
+import type { FileStorageSettings } from '../file-storage-settings.ts';
 import { readRecordFile, replaceRecordFile } from '../format/record.ts';
 
 /** The on-disk format version. In version 1, cluster configurations had no `id` and no `retired` list. */
@@ -47,6 +48,22 @@ export interface IdentityRecord {
  */
 export function seedOf(incarnation: Incarnation): number {
   return crc32(Buffer.from(incarnation, 'latin1'));
+}
+
+/**
+ * Creates the identity record of a new or emptied storage, with a new incarnation id.
+ *
+ * @param putAside - The record of an earlier quarantine of damaged data, which every later identity in the
+ *   directory keeps.
+ */
+export function newIdentity(
+  { platform, shards, backend }: FileStorageSettings,
+  id: NodeId,
+  putAside?: IdentityRecord['putAside'],
+): IdentityRecord {
+  const incarnation = Buffer.from(platform.random.bytes(8)).toString('hex');
+  const fresh = { format: FORMAT_VERSION, id, incarnation, boot: 0, clusterId: null, shards, backend };
+  return putAside === undefined ? fresh : { ...fresh, putAside };
 }
 
 export type FoundIdentity =

@@ -1,13 +1,13 @@
 import type { Disk } from '../../../platform/disk.ts';
-import { QUARANTINES_MAX, StorageRefused } from '../../errors.ts';
+import { QUARANTINES_ADVICE, QUARANTINES_MAX, StorageRefused } from '../../errors.ts';
 import type { FileStorageSettings } from '../file-storage-settings.ts';
 import { readWholeFile } from '../format/record.ts';
 import { type IdentityRecord, writeIdentity } from '../metadata/identity-file.ts';
+import { isQuarantineName, STORAGE_QUARANTINE } from '../quarantined-folders.ts';
 
 /** Matches all files and folders of a storage except its identity file, including temporary names. */
 const PARTS = /^(hard-state-[12]|mark|floor-[^~]+~?|shard-\d+|snapshots-.+)$/;
 const IDENTITY = 'identity';
-const FOLDER = /^damaged-\d+$/;
 
 /**
  * Quarantines a storage whose identity, vote or compaction point is lost, leaving the directory as if newly
@@ -51,6 +51,11 @@ export async function finishQuarantine(
   const { putAside: quarantine } = identity;
   if (quarantine === undefined || quarantine.isMoved) return identity;
   const to = `${directory}/${quarantine.folder}`;
+  // The quarantine of a deleted directory begins without its folder.
+  if (!(await disk.list(directory)).includes(quarantine.folder)) {
+    await disk.makeDirectory(to);
+    await disk.syncDirectory(directory);
+  }
   const moved = await disk.list(to);
   for (const name of await disk.list(directory)) {
     if (!PARTS.test(name)) continue;
@@ -73,12 +78,12 @@ export async function finishQuarantine(
  * @param why - Describes the new damage.
  */
 export function refuseTooManyQuarantines(directory: string, names: readonly string[], why: string): void {
-  const { length } = names.filter((name) => FOLDER.test(name));
+  const { length } = names.filter((name) => isQuarantineName(name, STORAGE_QUARANTINE));
   if (length < QUARANTINES_MAX) return;
   throw new StorageRefused(
     'damaged',
     `${directory}: ${why}. The directory already has ${length} folders damaged-<number> with quarantined data, so it ` +
-      'was left unchanged. Check the disk, move those folders elsewhere or delete them, and start the replica again.',
+      `was left unchanged. Check the disk. ${QUARANTINES_ADVICE} Then start the replica again.`,
   );
 }
 
@@ -89,7 +94,7 @@ export function refuseTooManyQuarantines(directory: string, names: readonly stri
 export async function freeQuarantineFolder(disk: Disk, directory: string): Promise<string> {
   const names = await disk.list(directory);
   for (let number = 1; ; number += 1) {
-    const folder = `damaged-${number}`;
+    const folder = STORAGE_QUARANTINE + number;
     if (!names.includes(folder)) return folder;
     const inside = await disk.list(`${directory}/${folder}`);
     if (inside.length === 0) return folder;

@@ -1,0 +1,102 @@
+import { Retired, StateDamaged, StateMachineFailed } from '../common/errors.ts';
+import type { HostControl } from '../host/raft-host.ts';
+import { backoffMs } from '../platform/backoff.ts';
+import { codeOf, messageOf } from '../platform/thrown-value.ts';
+import { Timer } from '../platform/timer.ts';
+import { classifyError } from '../sqlite/driver.ts';
+import { StorageFailed, StorageRefused } from '../storage/errors.ts';
+import type { FromMember } from './messages.ts';
+import type { ServiceGroup } from './options.ts';
+
+const REOPEN_DELAYS = { fromMs: 500, toMs: 30_000 };
+/** The backoff starts over for a group that has not failed for this long. */
+const STABLE_MS = 4 * REOPEN_DELAYS.toMs;
+const HELD_CHECK_MS = 1000;
+
+interface Failure {
+  readonly at: number;
+  readonly count: number;
+}
+
+/** Decides what a member does when the replica of one of its groups stops: fail, go on without it, or reopen it. */
+export class StoppedGroups {
+  readonly #host: HostControl;
+  readonly #isolates: boolean;
+  readonly #post: (message: FromMember) => void;
+  readonly #isolated = new Set<string>();
+  readonly #failures = new Map<string, Failure>();
+  readonly #timers = new Map<string, Timer>();
+  #isClosed = false;
+
+  constructor(host: HostControl, isolates: boolean, post: (message: FromMember) => void) {
+    this.#host = host;
+    this.#isolates = isolates;
+    this.#post = post;
+  }
+
+  /** Whether the group stays stopped until the member restarts. */
+  isIsolated(group: string): boolean {
+    return this.#isolated.has(group);
+  }
+
+  /** Whether the member has ever had to reopen the group. */
+  isReopened(group: string): boolean {
+    return this.#failures.has(group);
+  }
+
+  /** The end of the process would take the other groups' last copies with it, so the decision waits for those. */
+  async onStopped(group: string, error: unknown): Promise<void> {
+    if (await this.#host.storage.holdsLastCopy())
+      this.#after(HELD_CHECK_MS, group, () => this.onStopped(group, error));
+    else if (!this.contain(group, error)) this.#post({ kind: 'failed', error, group });
+  }
+
+  /** Returns false if the whole member must fail. `default` runs none of the user's code, so a restart is its remedy. */
+  contain(group: string, error: unknown): boolean {
+    if (!this.#isolates || group === 'default') return false;
+    if (isStorageFailure(error)) this.#reopenLater(group, error);
+    else if (!this.#isolated.has(group)) {
+      this.#isolated.add(group);
+      this.#post({ kind: 'isolated', group: group as ServiceGroup, error });
+    }
+    return true;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const timer of this.#timers.values()) timer.stop();
+  }
+
+  #reopenLater(group: string, error: unknown): void {
+    const at = this.#host.clock.now();
+    const last = this.#failures.get(group);
+    const count = last !== undefined && at - last.at < STABLE_MS ? last.count + 1 : 0;
+    const delayMs = backoffMs(REOPEN_DELAYS, count);
+    this.#failures.set(group, { at, count });
+    const text = `the storage of group ${group} has failed, and its replica is reopened in ${delayMs} ms: ${messageOf(error)}`;
+    this.#post({ kind: 'log', level: 'error', fields: { group }, text });
+    this.#after(delayMs, group, () => this.#host.groups.reopen(group));
+  }
+
+  #after(delayMs: number, group: string, action: () => unknown): void {
+    if (this.#isClosed) return;
+    const timer = this.#timers.get(group) ?? new Timer(this.#host.clock);
+    this.#timers.set(group, timer);
+    timer.start(delayMs, action);
+  }
+}
+
+const STORAGE_REASONS = ['persistence-failed', 'snapshot-lost', 'state-mismatch', 'quarantine-full'];
+const STORAGE_CODES = /^(EIO|ENOSPC|EDQUOT|EROFS|LEVEL_IO_ERROR|LEVEL_CORRUPTION)$/;
+const CAUSES_MAX = 8;
+
+/** Whether an error comes from this member's own files. Any other may come from a command that stops every member. */
+export function isStorageFailure(error: unknown, depth = 0): boolean {
+  if ([StorageRefused, StorageFailed, StateDamaged, Retired].some((type) => error instanceof type))
+    return true;
+  if (error instanceof StateMachineFailed && STORAGE_REASONS.includes(error.reason)) return true;
+  const code = codeOf(error) ?? '';
+  if (STORAGE_CODES.test(code) || (code.includes('SQLITE_') && classifyError(error) !== 'statement'))
+    return true;
+  return depth < CAUSES_MAX && error instanceof Error && isStorageFailure(error.cause, depth + 1);
+}

@@ -1,0 +1,120 @@
+import { dirname } from 'node:path';
+import { nullWhenMissing } from '../../platform/disk.ts';
+import { Timer } from '../../platform/timer.ts';
+import type { DirectoryLoss } from '../local-files.ts';
+import type { Backend } from './backends/backend.ts';
+import type { FileStorageSettings } from './file-storage-settings.ts';
+import { type IdentityRecord, newIdentity, readIdentity, writeIdentity } from './metadata/identity-file.ts';
+import { shardName } from './recovery/open-shard.ts';
+import { freeQuarantineFolder } from './recovery/quarantine.ts';
+
+interface WatchedStorage {
+  identity(): IdentityRecord;
+  readonly backends: readonly Backend[];
+  onLost(what: string): void;
+}
+
+/**
+ * Notices that another program has deleted, moved or replaced the files of an open storage. Writes and syncs of a
+ * deleted file still succeed, so the replica would otherwise acknowledge entries that no restart finds.
+ */
+export class DirectoryWatch {
+  readonly #settings: FileStorageSettings;
+  readonly #storage: WatchedStorage;
+  readonly #timer: Timer;
+  #loss: DirectoryLoss | null = null;
+  #checking: Promise<DirectoryLoss | null> | null = null;
+  #marking: Promise<void> | null = null;
+  #abandoning: Promise<void> | null = null;
+  #isStopped = false;
+
+  constructor(settings: FileStorageSettings, storage: WatchedStorage, intervalMs: number) {
+    this.#settings = settings;
+    this.#storage = storage;
+    this.#timer = new Timer(settings.platform.clock);
+    this.#schedule(intervalMs);
+  }
+
+  /** See `LocalFiles.findLoss`. */
+  async findLoss(): Promise<DirectoryLoss | null> {
+    if (this.#loss !== null || this.#isStopped) return this.#loss;
+    this.#checking ??= this.#check().finally(() => {
+      this.#checking = null;
+    });
+    return this.#checking;
+  }
+
+  /** No file is in use once the promise resolves. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#timer.stop();
+    await Promise.allSettled([this.#checking, this.#marking, this.#abandoning]);
+  }
+
+  #schedule(intervalMs: number): void {
+    this.#timer.start(intervalMs, async () => {
+      if ((await this.findLoss()) === null && !this.#isStopped) this.#schedule(intervalMs);
+    });
+  }
+
+  async #check(): Promise<DirectoryLoss | null> {
+    // An I/O error proves no loss. A listing can miss a file that is being replaced, so a finding is confirmed.
+    const find = (): Promise<string | null> => this.#findMissing().catch(() => null);
+    const what = (await find()) && (await find());
+    if (what === null || this.#isStopped) return null;
+    const mark = (): Promise<void> => {
+      this.#marking ??= this.#beginQuarantine(what, false).catch(() => {});
+      return this.#marking;
+    };
+    const abandon = (): Promise<void> => {
+      this.#abandoning ??= mark().then(() => this.#beginQuarantine(what, true));
+      return this.#abandoning;
+    };
+    this.#loss = { directory: this.#settings.directory, what, mark, abandon };
+    this.#storage.onLost(what);
+    return this.#loss;
+  }
+
+  async #findMissing(): Promise<string | null> {
+    const { directory, platform } = this.#settings;
+    const own = this.#storage.identity();
+    const names = await platform.disk.list(directory).catch(nullWhenMissing);
+    if (names === null) return 'the directory was deleted or moved';
+    const found = await readIdentity(platform.disk, directory);
+    if (found.kind === 'none') return 'the identity file was deleted';
+    // A corrupt identity file is ordinary damage, which the next opening handles.
+    const { incarnation, boot } = found.kind === 'found' ? found.identity : own;
+    if (incarnation !== own.incarnation || boot < own.boot) return 'the directory was replaced by another';
+    if (!names.some((name) => /^hard-state-[12]$/.test(name))) return 'both hard-state files were deleted';
+    for (const [number, backend] of this.#storage.backends.entries()) {
+      const name = await backend.findMissingFile();
+      if (name !== null) return `${shardName(number)}/${name} was deleted`;
+    }
+    return null;
+  }
+
+  /**
+   * Takes the first step of `quarantineStorage`, and leaves the rest to the next opening. The old identity comes from
+   * memory, so that `kontiki recover` can read whatever is left. A directory with another identity stays unchanged,
+   * because an operator has put it there.
+   */
+  async #beginQuarantine(what: string, replacesOwnIdentity: boolean): Promise<void> {
+    if (this.#isStopped) return;
+    const { directory, platform } = this.#settings;
+    const { disk } = platform;
+    const own = this.#storage.identity();
+    const found = await readIdentity(disk, directory);
+    if (found.kind === 'found' && !(replacesOwnIdentity && found.identity.incarnation === own.incarnation))
+      return;
+    await disk.makeDirectory(directory);
+    await disk.syncDirectory(dirname(directory));
+    const folder = await freeQuarantineFolder(disk, directory);
+    if ((await disk.list(directory)).includes(shardName(0))) {
+      await disk.makeDirectory(`${directory}/${folder}`);
+      await writeIdentity(disk, `${directory}/${folder}`, own);
+    }
+    const putAside = { folder, why: `${what} while the replica was running`, isMoved: false };
+    const successor = { ...newIdentity(this.#settings, own.id, putAside), clusterId: own.clusterId };
+    await writeIdentity(disk, directory, successor);
+  }
+}

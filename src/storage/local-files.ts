@@ -1,0 +1,34 @@
+// What a storage in a local directory offers beyond the contract. It is not public: only `fileStorage` has it.
+import type { GroupId } from '../raft/identity.ts';
+import type { StorageInstance } from './contract.ts';
+
+export interface LocalFiles {
+  /** Checks whether the storage's files still exist. A loss is permanent, and fails the storage. Never rejects. */
+  findLoss(): Promise<DirectoryLoss | null>;
+  /** Lists the data that the storage has quarantined. */
+  quarantined(): Promise<readonly QuarantinedCopy[]>;
+  /** Returns the size of a log that is not in use, with its snapshots. */
+  bytesOfLog(log: GroupId): Promise<number>;
+}
+
+/** The files of an open storage were deleted, moved or replaced. */
+export interface DirectoryLoss {
+  readonly directory: string;
+  /** Names a file that is gone. */
+  readonly what: string;
+  /** If the directory could pass for a new one, marks it as lost, so that a restart bootstraps no cluster. Never rejects. */
+  mark(): Promise<void>;
+  /** Makes the next opening quarantine whatever is left. Resolves once no replica of the storage may be a last copy. */
+  abandon(): Promise<void>;
+}
+
+/** Data that Kontiki no longer uses, and keeps until an operator deletes it. */
+export interface QuarantinedCopy {
+  /** A folder, or a log in a host's storage. */
+  readonly place: string;
+  readonly bytes: number;
+}
+
+export function localFilesOf(instance: StorageInstance): LocalFiles | undefined {
+  return (instance as { readonly localFiles?: LocalFiles }).localFiles;
+}
