@@ -21,7 +21,15 @@ import { certs } from './operate/certificates/commands.ts';
 import * as cluster from './operate/cluster/commands.ts';
 import * as coordination from './operate/coordination/commands.ts';
 import * as hosts from './operate/hosts/commands.ts';
-import { adopt, checkReport, inspect, recover, restore, verify } from './operate/offline/commands.ts';
+import {
+  adopt,
+  checkReport,
+  inspect,
+  quarantine,
+  recover,
+  restore,
+  verify,
+} from './operate/offline/commands.ts';
 import { sql, sqlExport, sqlImport } from './operate/sql/commands.ts';
 
 /** The code that runs a command. `simulate` runs one scenario in the simulator. */
@@ -145,6 +153,7 @@ export function defineProgram(
   add(checkReport, async () => (await import('./operate/offline/check-report.ts')).checkReportCommand);
   add(restore, async () => (await import('./operate/offline/restore.ts')).restoreCommand);
   add(recover, async () => (await import('./operate/offline/recover.ts')).recoverCommand);
+  add(quarantine, async () => (await import('./operate/offline/quarantine.ts')).quarantineCommand);
   add(adopt, async () => (await import('./operate/offline/adopt.ts')).adoptCommand);
   add(sqlImport, async () => (await import('./operate/sql/sql.ts')).sqlImportCommand);
   program.commandsGroup('Fault injection:');

@@ -45,6 +45,25 @@ groups:
           summary: Replica {{ $labels.replica }} of group {{ $labels.group }} saw many leader changes.
           description: Look for a stalled event loop, a slow disk or packet loss, or raise the election timeout.
 
+      - alert: KontikiDirectoryLost
+        expr: max without (group) (raft_directory_lost) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: The data directory of replica {{ $labels.replica }} was deleted while it was running.
+          description: Its process may hold the last copy. Keep it running, and run `kontiki status`.
+
+      - alert: KontikiQuarantinedCopies
+        expr: max without (group) (raft_quarantined_copies) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Replica {{ $labels.replica }} keeps quarantined copies of its data.
+          description: >-
+            They take disk space, and too many block a start. `kontiki status` lists them, and `kontiki quarantine`
+            deletes them.
+
       - alert: KontikiLogIncomplete
         expr: raft_log_incomplete == 1
         for: 5m

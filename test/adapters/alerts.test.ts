@@ -86,6 +86,24 @@ const causes: Record<string, (cluster: Monitored) => unknown> = {
       await world.advance(5000);
     }
   },
+  async KontikiDirectoryLost({ world, kill, start }) {
+    const { disk } = world.machine('c');
+    disk.checkIntervalMs = 1000;
+    for (const id of 'bc') kill(id);
+    await start('c');
+    disk.removeFolder('/data');
+  },
+  async KontikiQuarantinedCopies({ world, write, kill, start }) {
+    const copy = world.machine('c').copyDisk();
+    await write('later');
+    await world.advance(1000);
+    kill('c');
+    world.machine('c').replaceDisk(copy);
+    await start('c');
+    await world.advance(5000);
+    kill('c');
+    await start('c');
+  },
   async KontikiLogIncomplete({ world, write, kill, start }) {
     for (const command of ['damaged', 'later', 'last']) await write(command);
     await world.advance(10_000);

@@ -21,6 +21,13 @@ const cases: Case[] = [
     [3, 5],
   ],
   ['KontikiFrequentElections', { raft_leader_changes: '0x15 1+1x9' }, [24], [18]],
+  [
+    'KontikiDirectoryLost',
+    { 'raft_directory_lost{group="a"}': '0 1', 'raft_directory_lost{group="b"}': '0 1' },
+    [1],
+    [0],
+  ],
+  ['KontikiQuarantinedCopies', { raft_quarantined_copies: '2x12' }, [10], [9]],
   ['KontikiLogIncomplete', { raft_log_incomplete: '1x9' }, [5], [4]],
   [
     'KontikiDiskNearlyFull',

@@ -150,7 +150,7 @@ describe('the command line', () => {
   });
 
   it.for([
-    ['kontiki qu', 'qu'],
+    ['kontiki qx', 'qx'],
     ['kontiki ve', 'verify'],
     ['kontiki member pro', 'promote'],
     ['kontiki member add n4 --lea', '--learner'],

@@ -4,6 +4,7 @@ import { membersWithId } from '../../../src/raft/membership/configuration.ts';
 import { isLoopback, parseAddress } from '../../../src/transport/address.ts';
 import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
+import { describeLostDirectories, describeQuarantined } from './copy-findings.ts';
 import { describeProgress, formatBytes } from './formats.ts';
 import { describeLostQuorum } from './lost-quorum.ts';
 import { describeDifferences, migrationWarnings, pendingMigrations } from './migration-findings.ts';
@@ -124,7 +125,8 @@ function outageOf({ reference, leader }: ClusterView, members: readonly MemberVi
       'An election takes a few seconds. If this lasts, check the network between the members.',
     );
   }
-  const { message, advice } = describeLostQuorum(reference.configuration, health);
+  const { message, advice } =
+    describeLostDirectories(members) ?? describeLostQuorum(reference.configuration, health);
   return outage('no-quorum', message, advice);
 }
 
@@ -192,6 +194,13 @@ function readinessProblemOf(
       'Check --endpoints. After a restore, stop the servers of the former cluster.',
     );
   }
+  if (status.directoryLost) {
+    const advice =
+      'Keep it running. It stops for a restart once the other members have confirmed that they have its data.';
+    return leader === null
+      ? null
+      : problem('directory-lost', `The data directory of ${id} was deleted.`, advice);
+  }
   const kind = replicaProblemOf(status);
   switch (kind) {
     case null:
@@ -232,7 +241,11 @@ function readinessProblemOf(
 }
 
 function notesOf(view: ClusterView, reference: NodeStatus, members: readonly MemberView[]): Finding[] {
-  const notes: Finding[] = [];
+  const notes = members.flatMap((member) =>
+    describeQuarantined(member).map(({ message, advice }) =>
+      finding('quarantined', member.id, message, advice),
+    ),
+  );
   const { change, configuration, newcomers, versions } = reference;
   if (change !== null) {
     const message = `A membership change is in progress: ${describeProgress(change.progress)}.`;

@@ -1,5 +1,6 @@
-import { TransferFailed } from '../../../src/client/index.ts';
+import { type Admin, TransferFailed } from '../../../src/client/index.ts';
 import { streamServiceBackup } from '../../../src/service/backup/backup-stream.ts';
+import { chooseLastCopy, LAST_COPY_SURVEY_MS } from '../../../src/service/backup/last-copy.ts';
 import { VERSION_MAX } from '../../../src/storage/library-format.ts';
 import { formatCount } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
@@ -56,11 +57,21 @@ export function backupCommand(args: ArgumentsOf<typeof backup>, env: CliEnvironm
     async (admin, context) => {
       const { output, signal, clock, service, isWhole } = context;
       const options = { member, consistency: local ? 'local' : 'linearizable', signal } as const;
+      async function* backupOf(of: Admin, group: string): AsyncGenerator<Uint8Array> {
+        // The backup itself reports why the members cannot be asked.
+        const status =
+          member === undefined
+            ? await of.status({ signal, timeoutMs: LAST_COPY_SURVEY_MS }).catch(() => null)
+            : null;
+        const copy = status && chooseLastCopy(status, group);
+        if (copy !== null) output.note(`Warning: ${copy.warning}.`);
+        yield* of.backup(copy === null ? options : { member: copy.member.id, consistency: 'local', signal });
+      }
       const saved = await withBackupFile({ path, overwrite }, context, (save) => {
         output.step('taking a snapshot');
-        if (service === null || !isWhole) return save(admin.backup(options));
+        if (service === null || !isWhole) return save(backupOf(admin, context.connection.group ?? 'default'));
         const header = { takenAt: clock.wall(), groups: service.groups };
-        return save(streamServiceBackup(header, (group) => admin.group(group).backup(options)));
+        return save(streamServiceBackup(header, (group) => backupOf(admin.group(group), group)));
       });
       if (isWhole && local)
         output.note(

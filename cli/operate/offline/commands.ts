@@ -148,6 +148,10 @@ export const recover = {
     '<directories...>': 'data directories of stopped replicas; only read, apart from taking their lock',
     ...newCluster,
     '--group <name>': 'the group to recover, if the directories hold several',
+    '--quarantined <name>': {
+      help: 'read this quarantined storage or log, as `kontiki quarantine` lists it, in place of the current one; repeat for each',
+      repeats: true,
+    },
     '--omit <index>': {
       help: 'replace the command at this log index, and its retries, with no-ops; repeat for each command (for a service, also GROUP:INDEX)',
       repeats: true,
@@ -177,6 +181,32 @@ Exit codes (nothing is created unless the code is 0):
   2    refused
   3    disk error
   4    not confirmed
+  130  interrupted`,
+} as const satisfies CommandDefinition;
+
+export const quarantine = {
+  name: 'quarantine',
+  description: 'List or delete the quarantined copies of a stopped member.',
+  usage: '<dir> [--delete <name>...] [--force] [--json]',
+  parameters: {
+    '<directory>': 'the directory of a service member, of a storage, or of a state machine',
+    '--delete <name>': { help: 'permanently delete the copy with this name; repeat for each', repeats: true },
+    '--force': 'delete even if the member has not rejoined its cluster yet',
+    '--json': 'print the result as JSON',
+  },
+  help: `
+A member keeps the data that it cannot use, because it is damaged, rolled back
+or replaced, and fetches a good copy from the others. It never deletes such a
+quarantined copy, and refuses to start once it would have too many. Delete them
+when the cluster is healthy. \`kontiki recover --quarantined\` reads one.
+
+  kontiki quarantine /var/lib/shop
+  kontiki quarantine /var/lib/shop --delete raft/damaged-1 --delete sql/quarantined-1
+
+Exit codes:
+  0    done
+  2    refused
+  3    disk error
   130  interrupted`,
 } as const satisfies CommandDefinition;
 

@@ -1,6 +1,7 @@
+import { join, normalize } from 'node:path';
 import { recoverService, type ServiceRecoverOptions } from '../../../src/service/backup/recover-service.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
-import { recoverCluster } from '../../../src/storage/index.ts';
+import { RecoveryRefused, recoverCluster } from '../../../src/storage/index.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
@@ -9,6 +10,7 @@ import { printableJson } from '../cluster/output.ts';
 import type { recover } from './commands.ts';
 import { formatNewCluster } from './new-cluster.ts';
 import { offlineCommand } from './offline-command.ts';
+import { type ListedCopy, quarantinesIn, unknownCopy } from './quarantined-copies.ts';
 import { formatRecoveryReport } from './recovery-report.ts';
 import { formatNewService, isStorage, newMembersOf, storageOf, tokenFloorOf } from './service.ts';
 
@@ -37,12 +39,15 @@ export async function recoverCommand(
   });
   if (problems.length > 0) return refuse(env, 'recover', problems, 'created');
   return offlineCommand('recover', env, async (signal) => {
+    const sources = args.quarantined
+      ? await withQuarantined(directories, args.quarantined.map(normalize), signal)
+      : { survivors };
     if (isService) {
-      const options = { survivors, out, members, signal, omit, confirm, tokenFloor };
+      const options = { ...sources, out, members, signal, omit, confirm, tokenFloor };
       return recoverWhole({ ...options, platform: nodeStoragePlatform() }, args.json === true, env);
     }
     const { account, cluster } = await recoverCluster({
-      survivors,
+      ...sources,
       out,
       members,
       signal,
@@ -65,6 +70,30 @@ export async function recoverCommand(
     env.print(`\n${formatNewCluster(cluster, { out, backend, shards })}`);
     return exitCode.ok;
   });
+}
+
+/** Returns the survivors, with the named copies in place of the current data in each directory that has them. */
+async function withQuarantined(
+  directories: readonly string[],
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<Pick<ServiceRecoverOptions, 'survivors' | 'quarantined'>> {
+  const survivors: string[] = [];
+  const all: ListedCopy[] = [];
+  for (const directory of directories) {
+    const copies = (await quarantinesIn(directory, signal)).copies.filter(({ kind }) => kind !== 'state');
+    const named = copies.filter(({ name }) => names.includes(name));
+    const folder = named.find(({ kind }) => kind === 'storage');
+    if (named.length > (folder ? 1 : new Set(named.map(({ group }) => group)).size))
+      throw new RecoveryRefused(
+        'wrong-options',
+        `--quarantined: name one storage of ${directory}, or one log of each group`,
+      );
+    survivors.push(folder === undefined ? storageOf(directory) : join(directory, folder.name));
+    all.push(...copies);
+  }
+  for (const name of names) if (!all.some((one) => one.name === name)) throw unknownCopy(name, all);
+  return { survivors, quarantined: names };
 }
 
 const GROUPS_MAY_DIFFER = `The groups may end at different moments
