@@ -162,6 +162,7 @@ export function losesServer(fault: Settings): boolean {
   return (
     'wipe' in fault ||
     'old-volume' in fault ||
+    'delete-directory' in fault ||
     losesData ||
     has(fault.crash, 'moves') ||
     isGroupFault(fault, 'remove', 'leave', 'demote')

@@ -9,6 +9,7 @@ export function whyEndsByItself(fault: Fault): string | null {
   if (['drill', 'restore'].includes(fault.kind)) return `a ${fault.kind} takes its data at once`;
   if (['upgrade', 'consistency', 'deploy'].includes(fault.kind)) return 'a later step must undo this one';
   if (fault.kind === 'writer') return 'a writer is restarted at once';
+  if (fault.kind === 'delete-directory') return 'deleted files do not come back';
   if (fault.kind === 'hand-over') return 'a leadership transfer ends by itself';
   if (fault.kind === 'state-machine' && fault.how === 'throws')
     return 'this fault ends by itself after the number of commands in `throw`';
@@ -31,6 +32,7 @@ export type FeatureFault = Extract<
       | 'deploy'
       | 'writer'
       | 'restore'
+      | 'delete-directory'
       | 'old-volume';
   }
 >;
@@ -41,6 +43,7 @@ export function describeFeatureFault(fault: FeatureFault): string {
   if (fault.kind === 'drill') return `drill ${fault.action}:`;
   if (fault.kind === 'writer') return `writer: ${fault.action} on`;
   if (fault.kind === 'restore') return `restore: ${fault.source} on`;
+  if (fault.kind === 'delete-directory') return 'deleted directory:';
   if (fault.kind === 'old-volume') return 'old volume:';
   if (fault.kind === 'deploy') return `deploy: migrations [${fault.migrations.join(', ')}] on`;
   return `${fault.action}:${fault.kind === 'upgrade' ? ` version ${fault.version}` : ''} on`;

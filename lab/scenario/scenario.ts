@@ -332,7 +332,9 @@ export type Fault =
   | { readonly kind: 'old-volume'; readonly on: Selector; readonly again: boolean }
   | ({ readonly kind: 'deploy'; readonly on: Selector; readonly losesDatabase: boolean } & ServiceRelease)
   /** Takes data from the service, from which it is restored at the end. */
-  | { readonly kind: 'restore'; readonly on: Selector; readonly source: 'backup' | 'survivor' }
+  | { readonly kind: 'restore'; readonly on: Selector; readonly source: 'backup' | 'survivor' | 'memory' }
+  /** Deletes the storage of a service's running member. */
+  | { readonly kind: 'delete-directory'; readonly on: Selector }
   /** Kills the SQL writers of the selected instances, at once or at the time limit of their next trial. */
   | { readonly kind: 'writer'; readonly on: Selector; readonly action: 'kill' | 'fail-trial' }
   /** Restarts the selected replicas with other code, or asks them to activate a version. */

@@ -1,7 +1,7 @@
 import type { Feature } from '../contract.ts';
 import { generateService } from './generate.ts';
 import { Services } from './services.ts';
-import { deploy, findConflicts, restore, service, writer } from './settings.ts';
+import { deleteDirectory, deploy, findConflicts, restore, service, writer } from './settings.ts';
 import { findSqlDriver } from './sql-driver.ts';
 
 /** `workload.service` and `deploy` steps: real services with SQL and jobs. See docs/internals/service-scenarios.md. */
@@ -9,7 +9,12 @@ export const serviceFeature: Feature = {
   name: 'service',
   settings: {
     workload: { service },
-    timeline: { deploy: deploy.optional(), writer: writer.optional(), restore: restore.optional() },
+    timeline: {
+      deploy: deploy.optional(),
+      writer: writer.optional(),
+      restore: restore.optional(),
+      'delete-directory': deleteDirectory.optional(),
+    },
   },
   findConflicts,
   // A service has two more groups, so it takes over a whole scenario and keeps the rest of it small.

@@ -47,6 +47,7 @@ export function generateService(random: SimulatedRandom): ScenarioDocument {
       ...generateDeploys(random),
       ...generateWriterFaults(random),
       ...generateRestores(random.stream('restores')),
+      ...generateDeletions(random.stream('deletions'), loss.length === 0 ? victim : null),
     ],
     expect: { 'recovery-within': '30s' },
   };
@@ -107,6 +108,15 @@ function generateWriterFaults(random: SimulatedRandom): StepDocument[] {
     at: random.integer(1000, DURATION_MS),
     fault: { writer: { on: pick(random, ['all', 'all', 'n1']), do: pick(random, ['kill', 'fail-trial']) } },
   }));
+}
+
+/** @param victim - Null if a machine loses data already. */
+function generateDeletions(random: SimulatedRandom, victim: string | null): StepDocument[] {
+  const at = random.integer(2000, DURATION_MS);
+  return [
+    ...(victim !== null && random.chance(500) ? [{ at, fault: { 'delete-directory': { on: victim } } }] : []),
+    ...(random.chance(250) ? [{ at, fault: { restore: { on: 'all', source: 'memory' } } }] : []),
+  ];
 }
 
 function generateRestores(random: SimulatedRandom): StepDocument[] {

@@ -21,11 +21,14 @@ const BACKUP = '/backup';
 
 /** Takes a backup while work goes on. Returns null if a fault prevents it. Call it on the application's thread. */
 export async function takeBackup(
-  { service, threads: { app }, signal }: Running,
+  running: Running,
   checker: RestoresWhole,
+  isWritable = true,
 ): Promise<RestoreSource | null> {
+  const { service, threads, signal } = running;
+  const { app } = threads;
   // The other workloads judge the errors of these calls.
-  const work = (): Promise<void> => checker.work(service).catch(() => {});
+  const work = (): Promise<void> => (isWritable ? checker.work(service).catch(() => {}) : Promise.resolve());
   await work();
   const [due, notBefore] = [[...checker.done], app.clock.wall()];
   const received: Uint8Array[] = [];
@@ -39,7 +42,8 @@ export async function takeBackup(
     await service.backup(save, { signal });
   } catch (error) {
     if (typeof Object(error).code !== 'string') throw error;
-    return null;
+    // The simulated connections break at random even after the faults, and the error says to start again.
+    return !isWritable && Object(error).reason === 'interrupted' ? takeBackup(running, checker, false) : null;
   }
   const disk = diskWithFile(BACKUP, Buffer.concat(received));
   return { disk, due, notBefore, create: (options) => restoreService({ ...options, backups: [BACKUP] }) };

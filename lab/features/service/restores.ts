@@ -1,4 +1,5 @@
 import { messageOf } from '../../../src/platform/thrown-value.ts';
+import { sleep } from '../../../src/platform/timer.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Service } from '../../../src/service/service.ts';
 import { effective, type FaultHandle, skipped } from '../../faults/active-fault.ts';
@@ -13,6 +14,7 @@ import {
 } from '../../world/simulated/service/service-process.ts';
 import { SqlFiles } from '../../world/simulated/service/sql-files.ts';
 import { folderOf, runTool } from '../drills/workbench.ts';
+import { LOSS_HANDLED_WITHIN_MS } from './data-losses.ts';
 import { type Running, ServiceInstance } from './instance.ts';
 import { type RestoreSource, survivorOn, takeBackup } from './restore-sources.ts';
 import { RestoresWhole } from './restores-whole.ts';
@@ -41,6 +43,7 @@ export class Restores {
   readonly #sources: RestoreSource[] = [];
   readonly #started: ServiceInstance[] = [];
   #client: ServiceInstance | null = null;
+  #wantsLastCopy = false;
 
   constructor(run: SimulatedRun, host: RestoreHost) {
     this.#run = run;
@@ -69,6 +72,42 @@ export class Restores {
     if (id === undefined) return skipped('no member was ready');
     this.#sources.push(survivorOn(this.#run.cluster.machine(id).copyDisk()));
     return effective();
+  }
+
+  planLastCopy(): FaultHandle {
+    this.#wantsLastCopy = true;
+    return effective();
+  }
+
+  /** Deletes the directories one after another while work goes on. The members must stay live, and give a complete backup. */
+  async takeLastCopy(instances: readonly Running[], deleteDirectory: (id: NodeId) => void): Promise<void> {
+    if (!this.#wantsLastCopy) return;
+    const { simulation, report } = this.#run;
+    const { checker } = this;
+    const random = simulation.random.stream('last copy');
+    const members = instances.filter(({ threads }) => threads.host !== null);
+    await this.#host.step('give a backup without its directories', async () => {
+      const { service, threads } = members.at(-1) as Running;
+      const workUntilFailure = (): Promise<void> =>
+        checker.work(service).then(
+          () => sleep(threads.app.clock, 50).then(workUntilFailure),
+          () => {},
+        );
+      void threads.app.run(workUntilFailure);
+      for (const member of members) {
+        deleteDirectory(member.service.id);
+        await simulation.sleep(random.integer(0, 900_000));
+      }
+      await simulation.sleep(LOSS_HANDLED_WITHIN_MS * 1000);
+      for (const member of members) {
+        if (member.signal.aborted) throw new Error(`${member.service.id} gave up what may be the last copy`);
+        if ((await member.service.readiness()).ok) throw new Error(`${member.service.id} is still ready`);
+      }
+      const taker = instances[random.integer(0, instances.length)] as Running;
+      const source = await taker.threads.app.run(() => takeBackup(taker, checker, false));
+      if (source === null) report(checker.name, `${taker.service.id} gave no backup of the last copy`);
+      else this.#sources.push(source);
+    });
   }
 
   /** Takes a token that none of the sources knows. Call it before the service closes. */
@@ -104,7 +143,8 @@ export class Restores {
       return source.create({ out: OUT, members, backend, shards, platform });
     });
     if (outcome?.status === 'fulfilled') return disk;
-    const mayHaveLostData = source.due === null && hasFault(scenario, 'disk', 'old-volume');
+    const mayHaveLostData =
+      source.due === null && hasFault(scenario, 'disk', 'old-volume', 'delete-directory');
     if (!mayHaveLostData || !['damaged', 'nothing-to-recover'].includes(outcome?.reason?.reason))
       report(this.checker.name, `the tool failed: ${messageOf(outcome?.reason ?? 'it did not end')}`);
     return null;

@@ -23,7 +23,7 @@ import type {
   SimulatedServiceOptions,
 } from '../../world/simulated/service/service-process.ts';
 import { SqlFiles } from '../../world/simulated/service/sql-files.ts';
-import { DataLosses } from './data-losses.ts';
+import { DataLosses, LOSS_HANDLED_WITHIN_MS } from './data-losses.ts';
 import { type Running, ServiceInstance } from './instance.ts';
 import { JobWorkload } from './job-workload.ts';
 import { MigrationsOnce } from './migrations-once.ts';
@@ -133,6 +133,7 @@ export class Services implements Extension {
   inject(fault: FeatureFault, { on }: Targets): FaultHandle | undefined {
     if (fault.kind === 'writer') return this.#injectIntoWriters(fault.action, on);
     if (fault.kind === 'restore') return this.#takeForRestore(fault.source, on);
+    if (fault.kind === 'delete-directory') return this.#deleteDirectories(on);
     if (fault.kind !== 'deploy') return undefined;
     for (const number of fault.migrations) this.#allMigrations.add(number);
     const instances = this.#instances.filter(({ runsOn }) => on.includes(runsOn));
@@ -145,6 +146,10 @@ export class Services implements Extension {
     const migrations = [...this.#allMigrations];
     const hasSql = this.#driver !== null;
     this.#sql.stop();
+    if (this.#losses.hasDeleted)
+      await this.#step('notice a deleted directory', () =>
+        this.#run.simulation.sleep(LOSS_HANDLED_WITHIN_MS * 1000),
+      );
     await this.#step('finish its deploys', () => this.#deploys);
     await this.#step('answer all SQL calls', () => this.#until(() => this.#sql.isIdle));
     await this.#awaitReadiness();
@@ -160,6 +165,7 @@ export class Services implements Extension {
       await this.#step('run its job', () => this.#until(() => this.#jobs.hasFinishedSince(nowMs)));
     await this.#step('agree on its state', () => this.#checkConsistency());
     await this.#restores.takeLastToken(() => this.#running[0] as Running);
+    await this.#restores.takeLastCopy(this.#running, (id) => this.#losses.deleteDirectory(id));
     await this.#step('close', () => this.#close());
     await this.#restores.restoreAll();
     this.#recovers.hasExamined = !this.#run.isOver();
@@ -170,8 +176,15 @@ export class Services implements Extension {
     this.#restores.dispose();
   }
 
+  #deleteDirectories(on: readonly NodeId[]): FaultHandle {
+    const ready = on.filter((id) => this.#instanceOn(id)?.running);
+    for (const id of ready) this.#losses.deleteDirectory(id);
+    return ready.length > 0 ? effective() : skipped('no member was ready');
+  }
+
   /** A client instance takes the backup if the machines have one. */
-  #takeForRestore(source: 'backup' | 'survivor', on: readonly NodeId[]): FaultHandle {
+  #takeForRestore(source: 'backup' | 'survivor' | 'memory', on: readonly NodeId[]): FaultHandle {
+    if (source === 'memory') return this.#restores.planLastCopy();
     const ready = this.#instances.filter(({ runsOn, running }) => on.includes(runsOn) && running !== null);
     if (source === 'backup') return this.#restores.backUp(ready.at(-1)?.running ?? undefined);
     return this.#restores.keepSurvivor(ready.find(({ host }) => host !== null)?.id);

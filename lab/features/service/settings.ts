@@ -50,16 +50,22 @@ export const writer = section({
 
 export const restore = section({
   on: selector.describe('The machines, of which one with a ready instance supplies the data.'),
-  source: keyword(['backup', 'survivor'])
+  source: keyword(['backup', 'survivor', 'memory'])
     .default('backup')
     .describe(
-      "`backup` calls `cluster.backup`. `survivor` copies a member's directory, for `kontiki recover`.",
+      "`backup` calls `cluster.backup`. `survivor` copies a member's directory, for `kontiki recover`. `memory` waits until the faults have ended, deletes the directories of all running members, and then takes a backup.",
     ),
 })
   .transform((step): Fault => ({ kind: 'restore', ...step }))
   .describe(
     'Takes data from `workload.service`, from which the whole service is restored after the faults. This step takes no `for`.',
   );
+
+export const deleteDirectory = section({
+  on: selector.describe('The members whose directories are deleted, if they are ready.'),
+})
+  .transform(({ on }): Fault => ({ kind: 'delete-directory', on }))
+  .describe('Deletes the logs and snapshots of `workload.service` while it runs. This step takes no `for`.');
 
 /** These settings bypass the links of the service, or observe all nodes and files of a process. */
 const excludedSettings = [
@@ -74,10 +80,12 @@ export function findConflicts({ written, timeline }: PartialScenario): Contradic
   const pathsOf = (isMeant: (fault: Fault) => boolean): Contradiction['path'][] =>
     timeline.filter(({ step }) => isMeant(step.fault)).map(({ faultPath }) => faultPath);
   if (written.workload.service === undefined)
-    return pathsOf(({ kind }) => ['deploy', 'writer', 'restore'].includes(kind)).map((path) => ({
-      path,
-      expected: 'this only with `workload.service`',
-    }));
+    return pathsOf(({ kind }) => ['deploy', 'writer', 'restore', 'delete-directory'].includes(kind)).map(
+      (path) => ({
+        path,
+        expected: 'this only with `workload.service`',
+      }),
+    );
   return [
     ...excludedSettings.filter(([part, key]) => written[part][key] !== undefined),
     ...pathsOf((fault) => excludedFaults.includes(fault.kind)),

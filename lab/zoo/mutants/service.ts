@@ -36,12 +36,37 @@ export const serviceMutants: readonly Mutant[] = [
     testOnly: true,
     file: 'src/host/placed-groups.js',
     edits: [
-      { find: 'this.#startupOfEmpty(group, instance)', plant: 'null' },
+      { find: 'if (startup !== null)', plant: 'if (startup !== null && putAside === undefined)' },
       {
         find: '!instance.registry.wasRemoved(group)',
         plant: "(instance.registry.recordOf(group)?.use ?? 'live') === 'live'",
       },
     ],
+  },
+  {
+    name: 'deleted-directory-goes-unnoticed',
+    description:
+      'A member whose directory was deleted stays ready, and acknowledges writes that no restart finds.',
+    source: 'Kontiki 0.4.0; etcd#13521',
+    testOnly: true,
+    file: 'src/storage/disk/directory-watch.js',
+    edits: [{ find: 'if (what === null || this.#isStopped)', plant: 'if (true)' }],
+  },
+  {
+    name: 'last-copy-starts-afresh',
+    description: 'A member whose directory was deleted restarts, although no intact majority has its data.',
+    source: 'docs/reference/damage.md: a deleted directory',
+    testOnly: true,
+    file: 'src/node/storage/lost-directory.js',
+    edits: [{ find: '!isQuorum(configuration, hasVouched)', plant: 'this.#round < ROUNDS' }],
+  },
+  {
+    name: 'backup-takes-the-oldest-last-copy',
+    description: 'After the loss of all directories, a backup comes from the member that stopped first.',
+    source: 'docs/reference/damage.md: a deleted directory',
+    testOnly: true,
+    file: 'src/service/backup/last-copy.js',
+    edits: [{ find: 'usable.toSorted((a, b)', plant: 'usable.toSorted((b, a)' }],
   },
   {
     name: 'client-instance-reads-locally',
