@@ -15,6 +15,7 @@ const prefixes = {
   sqlite: ['sqlite-'],
   sql: ['sql-'],
   service: ['service'],
+  damage: ['damage/'],
   hosts: ['host-growth', 'placement-'],
 };
 const allFiles = [...vitest, '--config', 'vitest.campaigns.config.ts'];
@@ -45,6 +46,10 @@ const campaigns = new Map<string, Campaign>(
     sqlite: { description: 'SQLite replicas that are killed under load', steps: [filesOf('sqlite')] },
     sql: { description: 'the SQL database under faults, and beside libSQL', steps: [filesOf('sql')] },
     service: { description: 'the service under faults', steps: [filesOf('service')] },
+    damage: {
+      description: "each kind of a service's files deleted, truncated and corrupted",
+      steps: [filesOf('damage')],
+    },
     hosts: { description: 'groups that move between hosts under load and faults', steps: [filesOf('hosts')] },
     etcd: {
       description: 'coordination beside a real etcd',

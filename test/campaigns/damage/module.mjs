@@ -1,0 +1,3 @@
+import { snapshotPolicy } from 'kontiki';
+
+export const node = () => ({ snapshots: snapshotPolicy({ entries: 5000, keepEntries: 10 }) });
