@@ -26,9 +26,10 @@ export interface SqliteOptions<Command, Result, Query, Answer>
   readonly connect: Connect;
   /**
    * The steps that build the schema. The first creates version 1 of the state machine, and step n runs when the
-   * cluster activates version n. Add new steps at the end. Default: one step that does nothing.
+   * cluster activates version n. Add new steps at the end. It can also be the path or URL of a folder, which is read
+   * as by `readMigrations`. Default: one step that does nothing.
    */
-  readonly migrations?: readonly SqlMigration[] | undefined;
+  readonly migrations?: string | URL | readonly SqlMigration[] | undefined;
   /** The oldest version that `apply` and `query` support, at which a new cluster starts. Default: 1. */
   readonly versionMin?: number | undefined;
   /** If true, a new cluster starts with all the migrations that every member has. Default: false. */
@@ -62,9 +63,12 @@ export const sqliteOptions: OptionTable<SqliteOptions<never, unknown, never, unk
   query: required(aFunction),
   timers: expecting('an object with fire()', (timers) => typeof Object(timers).fire === 'function'),
   clusterChanged: aFunction,
-  migrations: expecting('one or more SQL strings or functions in an array', areMigrations),
+  migrations: expecting(
+    'one or more SQL strings or functions in an array, or a folder',
+    (value) => isFolder(value) || areMigrations(value),
+  ),
   versionMin: (name, version, { migrations = [''] }) =>
-    areMigrations(migrations) ? anInteger(1, migrations.length)(name, version, null) : [],
+    anInteger(1, areMigrations(migrations) ? migrations.length : undefined)(name, version, null),
   rules: anInteger(1, 2),
   startAtLatest: expecting('true or false', (value) => typeof value === 'boolean'),
   // The node validates these hooks.
@@ -73,7 +77,12 @@ export const sqliteOptions: OptionTable<SqliteOptions<never, unknown, never, unk
   querySignal: unchecked,
 };
 
-function areMigrations(steps: unknown): boolean {
+/** Jest has a URL class of its own, so `instanceof` is not enough. */
+export function isFolder(value: unknown): value is string | URL {
+  return isText(value) || isText(Object(value).href);
+}
+
+function areMigrations(steps: unknown): steps is readonly SqlMigration[] {
   const isStep = (step: unknown): boolean => typeof step === 'string' || typeof step === 'function';
   return Array.isArray(steps) && steps.length > 0 && steps.every(isStep);
 }

@@ -26,11 +26,11 @@ import { FORMATS, LibraryState } from './files/library-state.ts';
 import { hasRows, logicalDigest } from './files/logical-digest.ts';
 import { StateDirectory } from './files/state-directory.ts';
 import { WalDatabase } from './files/wal-database.ts';
-import { stepsOf } from './migrations/folder.ts';
+import { listOf, stepsOf } from './migrations/folder.ts';
 import { Migrator } from './migrations/migrator.ts';
 import { RememberedSteps } from './migrations/remembered-steps.ts';
 import { OpenState, type Speculation } from './open-state.ts';
-import { type SqliteOptions, sqliteOptions } from './options.ts';
+import { isFolder, type SqliteOptions, sqliteOptions } from './options.ts';
 
 /** A persistent state machine whose state is an SQLite database. The node opens and closes it. */
 export interface SqliteStateMachine<Command, Result, Query, Answer>
@@ -49,6 +49,9 @@ export function sqliteStateMachine<Command, Result, Query, Answer>(
   options: SqliteOptions<Command, Result, Query, Answer>,
 ): SqliteStateMachine<Command, Result, Query, Answer> {
   assertOptions(options, sqliteOptions);
+  // `versionMin` can be checked only against the steps.
+  if (isFolder(options.migrations))
+    return sqliteStateMachine({ ...options, migrations: listOf(stepsOf(options.migrations)) });
   return new Sqlite(options);
 }
 

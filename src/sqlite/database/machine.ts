@@ -8,11 +8,14 @@ import {
   type StateMachineHooks,
 } from '../../node/base/state-machine.ts';
 import { type WriterHooks, writerHooks } from '../../node/base/writer.ts';
+import { nodeClock } from '../../platform/node-clock.ts';
 import type { SqliteStateMachine } from '../state-machine.ts';
+import { warnOfLimitations } from './limitations.ts';
 import { databaseOptions, type SqlDatabaseOptions } from './options.ts';
 import type { SqlCommand, SqlQuery } from './protocol.ts';
 import { Queries } from './queries/queries.ts';
 import { type DatabasePlatform, ReplicaState } from './replica-state.ts';
+import { stopAtLostFunction } from './writer/lost-functions.ts';
 import { isSubstitute } from './writer/write-trials.ts';
 
 export type { DatabasePlatform, SqlDatabaseOptions };
@@ -33,15 +36,23 @@ export function sqlDatabaseOn(platform: DatabasePlatform, options: SqlDatabaseOp
   assertOptions(options, databaseOptions);
   const state = new ReplicaState(options, platform);
   const queries = new Queries(state);
+  const startedAt = (platform.clock ?? nodeClock()).wall();
   return {
     [hooks]: {
       ...hooksOf(state),
-      ...{ [migrationHooks]: migrationHooksOf(state), [writerHooks]: writerHooksOf(state) },
+      ...{ [migrationHooks]: migrationHooksOf(state), [writerHooks]: writerHooksOf(state, options) },
     },
     get sqliteVersion() {
       return state.status.sqliteVersion;
     },
-    apply: (command: SqlCommand, meta: ApplyMeta) => state.apply(command, meta),
+    apply(command: SqlCommand, meta: ApplyMeta) {
+      const outcome = state.apply(command, meta);
+      const wasTried = state.host !== null && state.status.view.plan.commandFormat > 1;
+      // A command whose outcome is known at once has at most small statements, whose functions all exist.
+      if (!wasTried || !(outcome instanceof Promise)) return outcome;
+      const precedesStart = Number(meta.stamp?.time) < startedAt;
+      return stopAtLostFunction(outcome, { lost: state.functions.lost, precedesStart });
+    },
     query: (query: SqlQuery, context?: QueryContext) => queries.answer(query, context),
     snapshot: () => state.snapshot(),
     restore: (chunks: AsyncIterable<Uint8Array>, meta?: RestoreMeta) => state.restore(chunks, meta),
@@ -102,11 +113,12 @@ function migrationHooksOf(state: ReplicaState): MigrationHooks {
   };
 }
 
-function writerHooksOf(state: ReplicaState): WriterHooks {
+function writerHooksOf(state: ReplicaState, options: SqlDatabaseOptions): WriterHooks {
   const { trials, functions, link } = state;
   return {
     attach(host) {
       state.host = host;
+      warnOfLimitations(options);
     },
     progress: () => link.progress,
     interrupt: () => state.interrupt(),

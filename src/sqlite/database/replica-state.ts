@@ -247,7 +247,7 @@ export class ReplicaState {
   /** A function cannot be sent to a process, and a test harness that drives the state machine may simulate time. */
   get #hasProcess(): boolean {
     return (
-      this.host !== null && this.#options.migrations?.some((step) => typeof step === 'function') !== true
+      this.host !== null && ![this.#options.migrations].flat().some((step) => typeof step === 'function')
     );
   }
 

@@ -2,8 +2,10 @@ import { join, resolve } from 'node:path';
 import { InvalidOptions } from '../../common/errors.ts';
 import { sharedByCopies } from '../../platform/copies.ts';
 import { listFolder, readFileBytes } from '../../platform/files/node-file-probes.ts';
+import { pathOf } from '../../platform/files/path-of.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
 import { parseSqlFile } from '../files/sql-file.ts';
-import type { SqlMigration } from '../options.ts';
+import { isFolder, type SqlMigration } from '../options.ts';
 import { layoutOf, originalNames, whyTemplate } from './folder-layout.ts';
 import { areReadAlike, type Step, type StepList, stepOf, unnamedSteps } from './steps.ts';
 
@@ -27,6 +29,16 @@ export function readMigrations(folder: string): string[] {
   if (areReadAlike(steps)) irregularFolders.delete(resolve(folder));
   else irregularFolders.set(resolve(folder), steps);
   return listOf(steps) as string[];
+}
+
+/** Like `readMigrations`, for a folder that is the value of an option. @throws InvalidOptions */
+function readFolderOption(folder: string | URL): string[] {
+  try {
+    return readMigrations(pathOf(folder));
+  } catch (error) {
+    if (error instanceof InvalidOptions) throw error;
+    throw new InvalidOptions([`migrations: cannot read the folder: ${messageOf(error)}`]);
+  }
 }
 
 /** Reads a folder whose files have these relative paths. */
@@ -55,7 +67,8 @@ export function listOf(steps: StepList): SqlMigration[] {
 }
 
 /** Returns the steps of the option `migrations`, with what is known about their files. */
-export function stepsOf(list: readonly SqlMigration[] | undefined): StepList {
+export function stepsOf(list: string | URL | readonly SqlMigration[] | undefined): StepList {
+  if (isFolder(list)) return stepsOf(readFolderOption(list));
   if (list === undefined) return { current: [], original: [stepOf(null, '')], warnings: [] };
   for (const folder of [folderOfList.get(list) ?? [], ...[...irregularFolders.values()].reverse()].flat()) {
     const start = list.findIndex((_, from) =>

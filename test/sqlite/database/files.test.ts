@@ -1,8 +1,9 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { RaftNode } from 'kontiki';
-import { importDatabase, readMigrations, sqlDatabase } from 'kontiki/sqlite';
+import { importDatabase, sqlDatabase, sqliteStateMachine } from 'kontiki/sqlite';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 import { expect, it, onTestFinished } from 'vitest';
@@ -130,11 +131,15 @@ it.each([
   expect(readdirSync(folder)).toEqual(['in']);
 });
 
-it('a restore lists the migrations of the backup', async () => {
+it('takes a folder of migrations, whose names a restore lists', async () => {
   const folder = temporaryFolder();
   const [backup, out] = [join(folder, 'backup'), join(folder, 'out')];
   writeFileSync(join(folder, '1_notes.sql'), SCHEMA);
-  const { first, client } = await sqlCluster({ migrations: readMigrations(folder) });
+  const own = { directory: out, connect: connectSqlite, migrations: folder, apply() {}, query() {} };
+  expect(() => sqliteStateMachine(own)).not.toThrow();
+  expect(() => sqliteStateMachine({ ...own, versionMin: 2 })).toThrow('versionMin');
+  expect(() => sqliteStateMachine({ ...own, migrations: SCHEMA })).toThrow('cannot read the folder');
+  const { first, client } = await sqlCluster({ migrations: pathToFileURL(folder) });
   await client().execute('DELETE FROM notes');
   await writeFile(backup, await first.backup());
   expect(await kontiki('restore', backup, '--out', out, '--member', 'n1=127.0.0.1:1')).toMatchObject({

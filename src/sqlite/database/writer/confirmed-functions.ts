@@ -8,6 +8,8 @@ import type { FunctionNames } from './bytecode.ts';
 export class ConfirmedFunctions {
   all: readonly string[] = [];
   unconfirmed: readonly string[] = [];
+  /** The confirmed functions that the driver no longer defines. The file marks them with a minus sign. */
+  lost: readonly string[] = [];
   /** Resolves when the file is written. If that fails, the functions are merely confirmed again after a restart. */
   saved: Promise<void> = Promise.resolve();
   readonly #disk: Disk;
@@ -26,6 +28,9 @@ export class ConfirmedFunctions {
     this.all = all;
     this.#own = own;
     this.unconfirmed = own.filter((name) => !confirmed.includes(name));
+    this.lost = confirmed
+      .map((line) => line.replace(/^-/, ''))
+      .filter((name) => name !== '' && !own.includes(name));
     if (stored !== this.#text) this.confirm([]);
   }
 
@@ -35,6 +40,7 @@ export class ConfirmedFunctions {
   }
 
   get #text(): string {
-    return this.#own.filter((name) => !this.unconfirmed.includes(name)).join('\n');
+    const confirmed = this.#own.filter((name) => !this.unconfirmed.includes(name));
+    return [...confirmed, ...this.lost.map((name) => `-${name}`)].join('\n');
   }
 }

@@ -1,0 +1,84 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { WriteTrials } from '../../../src/sqlite/database/writer/write-trials.ts';
+import { Deployments, FIRST } from '../migrations/deployments.ts';
+import { driverWith } from './drivers.ts';
+
+const { play } = Deployments;
+const CALL = 'INSERT INTO runs VALUES (slug(2))';
+const PLAIN = 'INSERT INTO runs VALUES (1)';
+
+it.each([
+  ['has lost a function', {}],
+  ['has changed its arguments', { slug: '(a, b) => a' }],
+  ['is new', {}],
+  ['has a slow clock', {}],
+])(
+  'a member that %s stops at a call that it cannot apply, and resumes with the function',
+  (kind, functions) =>
+    play(async (cluster) => {
+      const complete = { driver: driverWith({ slug: '(a) => a' }) };
+      cluster.options = complete;
+      await cluster.deploy([FIRST]);
+      await cluster.lead('n1');
+      await (kind === 'is new' ? cluster.wipe('n3') : cluster.nodes.get('n3').close());
+      const db = cluster.client();
+      const statements = [PLAIN, PLAIN, CALL];
+      await (kind === 'is new'
+        ? db.batch(statements)
+        : Promise.all(statements.map((sql) => db.execute(sql))));
+      cluster.options = { driver: driverWith(functions) };
+      for (const _restart of [1, 2]) {
+        if (kind === 'has a slow clock') vi.spyOn(cluster.thread.clock, 'wall').mockReturnValueOnce(0);
+        const error = await cluster.deploy([FIRST], ['n3']).catch((thrown) => thrown);
+        expect(`${error?.message} ${error?.cause?.message}`).toMatch(/lacks an SQL function.*slug/);
+      }
+      cluster.options = complete;
+      await cluster.deploy([FIRST], ['n3']);
+      expect(await cluster.runs()).toEqual([1, 1, 2]);
+    }),
+);
+
+it.each([false, true])(
+  'a typo stops no member that replays it, whether its leader ran 0.3.0: %s',
+  (isEarlier) =>
+    play(async (cluster) => {
+      cluster.isEarlierRelease = isEarlier;
+      await cluster.deploy([FIRST]);
+      await expect(cluster.client().execute(CALL)).rejects.toThrow('no such function');
+      cluster.isEarlierRelease = false;
+      await cluster.wipe('n1');
+      await cluster.deploy([FIRST]);
+      expect(await cluster.runs()).toEqual([]);
+    }),
+);
+
+it('a typo that its trial has missed does not stop the cluster', () =>
+  play(async (cluster) => {
+    await cluster.deploy([FIRST]);
+    const trial = vi
+      .spyOn(WriteTrials.prototype, 'try')
+      .mockResolvedValueOnce({ hasPassed: true, usesSeed: false });
+    onTestFinished(() => trial.mockRestore());
+    await expect(cluster.client().execute(CALL)).rejects.toThrow('no such function');
+    expect(trial).toHaveBeenCalledOnce();
+    expect(await cluster.runs()).toEqual([]);
+  }));
+
+it.each([
+  ['linux', [FIRST], []],
+  ['linux', [FIRST, () => {}], ['migration 2 is a function']],
+  ['win32', [FIRST], ['cannot install a snapshot']],
+] as const)('on %s with the steps %j, the start warns of %j', (platform, steps, warnings) =>
+  play(async (cluster) => {
+    Object.assign(cluster, { ids: ['n1'], options: { driver: '@photostructure/sqlite' } });
+    // The driver must load its native code for the real platform.
+    await cluster.deploy([FIRST]);
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    vi.spyOn(process, 'platform', 'get').mockReturnValue(platform);
+    onTestFinished(() => void vi.restoreAllMocks());
+    await cluster.deploy([...steps]);
+    expect(warn.mock.calls.map(([text]) => text)).toEqual(
+      warnings.map((text) => expect.stringContaining(text)),
+    );
+  }),
+);
