@@ -39,7 +39,7 @@ export async function eraseShard(backend: Backend, folder: string): Promise<void
     if (!isDamagedDatabase(error)) throw error;
     throw new StorageRefused(
       'damaged',
-      `${folder}: the database cannot be opened, so it cannot be wiped. Keep a copy, then empty the directory.`,
+      `${folder}: the database cannot be opened, so it cannot be wiped. Move the directory aside.`,
       { cause: error },
     );
   }
