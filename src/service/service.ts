@@ -5,7 +5,7 @@ import type {
   MetricsSource,
   ServiceMetricsSource,
 } from '../adapters/metrics-source.ts';
-import { Client, progressOf, stoppedBy } from '../client/client.ts';
+import { Client, progressOf, routeOf, stoppedBy } from '../client/client.ts';
 import { Closed, InvalidOptions } from '../common/errors.ts';
 import { log } from '../common/plain-logger.ts';
 import type { RequestOptions } from '../common/requests/request.ts';
@@ -253,9 +253,11 @@ export class Service<Value = unknown, Module = unknown>
       memberFor: async (group, limits) => {
         const client =
           this.#clients.get(group as ServiceGroup) ?? (this.#clients.get('default') as AnyClient);
-        return this.#member instanceof RemoteMembers
-          ? client.waitForLeader(limits)
-          : { id: this.id, address: this.address };
+        if (!(this.#member instanceof RemoteMembers)) return { id: this.id, address: this.address };
+        const leader = await client.waitForLeader(limits);
+        // The route leads to a follower if the leader does not answer this instance.
+        const { id, address } = routeOf.get(client)?.() ?? leader;
+        return { id, address };
       },
     });
     return this.#backups.take(to, options);

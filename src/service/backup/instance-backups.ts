@@ -97,7 +97,7 @@ export class InstanceBackups {
   async *#call(operation: string, group: GroupId, options: RequestOptions): AsyncGenerator<unknown> {
     let hasBegun = false;
     try {
-      const on = await this.#source.memberFor(group, options);
+      const on = (): Promise<DialledReplica> => this.#source.memberFor(group, options);
       const caller = new GroupCaller(this.#caller.servers, group, this.#caller);
       for await (const value of caller.call({ operation, on, changes: false }, options)) {
         hasBegun = true;
