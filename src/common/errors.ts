@@ -386,7 +386,7 @@ export class Retired extends ErrorWithReason<'replaced' | 'rolled-back' | 'quara
   static replaced({ id, incarnation }: MemberId): Retired {
     return new Retired(
       `incarnation ${incarnation} of ${id} was replaced and cannot rejoin; ` +
-        'empty its directory and restart it to join as a new member, or decommission it',
+        'move its directory aside and restart it to join as a new member, or decommission it',
       { reason: 'replaced' },
     );
   }

@@ -96,7 +96,7 @@ function describeLoneSurvivor(state: RaftState): string {
   const others = quorumOf(state).missing.map(({ id }) => id);
   return (
     `the storage of ${self.id} belongs to cluster ${clusterId}, but that cluster's data is missing on ${others.join(', ')}. ` +
-    `If the storage is left over from another cluster, stop ${self.id}, empty it, and then restart ${[...others, self.id].join(', ')}. ` +
-    'If the other replicas lost their disks, keep it: `kontiki recover` creates a new cluster from it'
+    'It may be the last copy, so keep it: `kontiki recover` creates a new cluster from it. ' +
+    `Only if that cluster is unwanted, stop ${self.id}, move its directory aside, and then restart ${[...others, self.id].join(', ')}`
   );
 }

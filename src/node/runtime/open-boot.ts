@@ -192,7 +192,7 @@ function refuseGap(
     'damaged',
     `replica ${id}, group ${group}: the log begins after entry ${floorIndex}, but ` +
       (snapshot === null ? 'there is no intact snapshot' : `the latest snapshot ends at ${snapshot.index}`) +
-      '. Keep a copy, then empty the directory; the replica will recover its data from the other replicas.',
+      '. If the other members have a leader, move the directory aside so that the replica recovers from them.',
   );
 }
 
@@ -222,7 +222,7 @@ function refuseBeyondRepair(
     'damaged',
     `${damage.report}. According to the readable part of the log this replica is the only voter, so no other replica has the ` +
       'missing entries. The log was left as it is. Keep a copy, then restore the directory from an intact copy, create a new ' +
-      'cluster from a backup, or, if the cluster now has other voters, empty the directory so that the replica recovers from them.',
+      'cluster from a backup, or, if the cluster now has other voters, move the directory aside so that the replica recovers from them.',
   );
 }
 

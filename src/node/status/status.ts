@@ -4,6 +4,7 @@ import { progressOfChange } from '../../raft/membership/active-change.ts';
 import { emptyConfiguration, isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import { isFreshnessSuspended } from '../../raft/quiescence.ts';
+import { currentWithinMs, isKeepingUp } from '../../raft/reads/keeping-up.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { latestConfiguration, leaderOf } from '../base/leader.ts';
 import { noQuorum, quorumOf } from '../requests/quorum-status.ts';
@@ -137,8 +138,7 @@ function whyNotReady(
   // bound. It still counts as ready, because the other replicas confirmed moments ago that there are no new
   // entries.
   if (isFreshnessSuspended(state)) return null;
-  const stalenessMaxMs = 2 * state.options.electionTimeoutMaxMs;
-  if (stalenessMs !== null && stalenessMs <= stalenessMaxMs) return null;
+  if (stalenessMs !== null && (stalenessMs <= currentWithinMs(state) || isKeepingUp(state))) return null;
   if (state.stall.diskNearlyFull)
     return 'the disk is nearly full, so the replica accepts no entries and may be missing some';
   if (stalenessMs === null)

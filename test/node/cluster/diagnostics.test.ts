@@ -198,7 +198,9 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
     servers.wipe('n1', 'n2');
     await servers.startEach(ids);
     expect(await servers.why('n1')).toMatch(/known to n3 .* then restart this replica and n2$/);
-    expect(await servers.why('n3')).toMatch(/stop n3, empty it, and then restart n1, n2, n3\./);
+    expect(await servers.why('n3')).toMatch(
+      /last copy, so keep it.*stop n3, move its directory aside, and then restart n1, n2, n3/,
+    );
     await servers.stop('n3');
     servers.wipe('n3');
     await servers.startEach(ids);
