@@ -12,7 +12,9 @@ const newCluster = {
   },
   '--service': 'create directories that start() opens; implied by the backup or directory of a service',
   '--token-floor <n>':
-    "a service's fencing tokens continue above this (default: the microseconds since 1970)",
+    'fencing tokens continue above this number; date, the default for a service, is the microseconds since 1970',
+  '--wait-for-leases':
+    'first wait until the leases of the former cluster, which must be stopped, have expired',
   '--json': 'print the result as JSON',
 } as const;
 

@@ -1,18 +1,19 @@
 import { join, normalize } from 'node:path';
 import { recoverService, type ServiceRecoverOptions } from '../../../src/service/backup/recover-service.ts';
-import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
-import { RecoveryRefused, recoverCluster } from '../../../src/storage/index.ts';
+import { RecoveryRefused } from '../../../src/storage/errors.ts';
+import { recoverPrepared } from '../../../src/storage/offline/recover-cluster.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { invalidOption } from '../../option-values.ts';
 import { printableJson } from '../cluster/output.ts';
 import type { recover } from './commands.ts';
+import { floorOptionsOf, lockOptionProblems, prepareGroup } from './lock-options.ts';
 import { formatNewCluster } from './new-cluster.ts';
 import { offlineCommand } from './offline-command.ts';
 import { type ListedCopy, quarantinesIn, unknownCopy } from './quarantined-copies.ts';
 import { formatRecoveryReport } from './recovery-report.ts';
-import { formatNewService, isStorage, newMembersOf, storageOf, tokenFloorOf } from './service.ts';
+import { formatNewService, isStorage, newMembersOf, storageOf } from './service.ts';
 
 /**
  * `kontiki recover`: reports which data may be lost and, once the operator confirms, creates a new cluster
@@ -30,7 +31,7 @@ export async function recoverCommand(
   const isService = args.service ?? (group === undefined && (hasServiceLayout || isMistyped));
   const problems = isService && group !== undefined ? ['expected --service or --group, found both'] : [];
   const members = newMembersOf(args.member, isService, env, problems);
-  const tokenFloor = tokenFloorOf(args.tokenFloor, isService, problems);
+  problems.push(...lockOptionProblems(args));
   const omit = (args.omit ?? []).map((text) => {
     const [, name, index] = /^(?:(\w+):)?(\d+)$/.exec(text) ?? [];
     if (index === undefined || (name !== undefined && !isService))
@@ -43,10 +44,10 @@ export async function recoverCommand(
       ? await withQuarantined(directories, args.quarantined.map(normalize), signal)
       : { survivors };
     if (isService) {
-      const options = { ...sources, out, members, signal, omit, confirm, tokenFloor };
-      return recoverWhole({ ...options, platform: nodeStoragePlatform() }, args.json === true, env);
+      const options = { ...sources, out, members, signal, omit, confirm };
+      return recoverWhole({ ...options, ...floorOptionsOf(args, env, signal) }, args.json === true, env);
     }
-    const { account, cluster } = await recoverCluster({
+    const options = {
       ...sources,
       out,
       members,
@@ -54,7 +55,8 @@ export async function recoverCommand(
       group,
       omit: omit.map(({ index }) => index),
       confirm,
-    });
+    };
+    const { account, cluster } = await recoverPrepared(options, prepareGroup(args, env, signal));
     const report = formatRecoveryReport(account);
     if (args.json) {
       const { phrase, isQuorum, last, omitted } = account;

@@ -1,8 +1,8 @@
 import { SERVICE_MEMBER } from '../../../src/raft/membership/configuration.ts';
 import { type RestoredService, restoreService } from '../../../src/service/backup/restore-service.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
-import { restoreBackup } from '../../../src/storage/index.ts';
 import { openBackup, readLayout } from '../../../src/storage/offline/backup-file.ts';
+import { restorePrepared } from '../../../src/storage/offline/restore-backup.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, refuse } from '../../environment.ts';
@@ -10,10 +10,11 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { invalidOption } from '../../option-values.ts';
 import { printableJson } from '../cluster/output.ts';
 import type { restore } from './commands.ts';
+import { floorOptionsOf, lockOptionProblems, prepareGroup } from './lock-options.ts';
 import { formatNewCluster } from './new-cluster.ts';
 import { offlineCommand } from './offline-command.ts';
 import { formatMigrations, restoredMigrations } from './restored-migrations.ts';
-import { formatNewService, newMembersOf, tokenFloorOf } from './service.ts';
+import { formatNewService, newMembersOf } from './service.ts';
 
 /** `kontiki restore`: creates a new cluster from a backup. */
 export async function restoreCommand(
@@ -24,7 +25,7 @@ export async function restoreCommand(
   const problems: string[] = [];
   const isService = args.service === true || (await mayBeOfService(backup));
   const members = newMembersOf(args.member, isService, env, problems);
-  const tokenFloor = tokenFloorOf(args.tokenFloor, isService, problems);
+  problems.push(...lockOptionProblems(args));
   if (args.others.length > 0 && !args.service)
     problems.push('too many arguments: several backups need --service');
   const isBackend = backend === 'files' || backend === 'level';
@@ -41,12 +42,15 @@ export async function restoreCommand(
       );
     };
     if (isService) {
-      const options = { backups, out, members, tokenFloor, ...settings, signal };
-      const service = await restoreService({ ...options, platform: nodeStoragePlatform() });
+      const options = { backups, out, members, ...settings, signal };
+      const service = await restoreService({ ...options, ...floorOptionsOf(args, env, signal) });
       await print(service, `${originOf(service)}\n${formatNewService(service, options)}`);
       return exitCode.ok;
     }
-    const cluster = await restoreBackup({ backup, out, members, ...settings, signal });
+    const cluster = await restorePrepared(
+      { backup, out, members, ...settings, signal },
+      prepareGroup(args, env, signal),
+    );
     const { clusterId, index, term, size } = cluster.backup;
     const text =
       `Restored the state after entry ${index} (term ${term}) of cluster ${clusterId}, ${formatCounted(size, 'byte')}.\n` +

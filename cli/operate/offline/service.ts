@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { SettingsReader } from '../../../src/service/inputs/reader.ts';
 import type { NewCluster, NewMember } from '../../../src/storage/index.ts';
 import type { CliEnvironment } from '../../environment.ts';
-import { invalidOption } from '../../option-values.ts';
 import { table } from '../cluster/output.ts';
 import { parseMembers } from './new-cluster.ts';
 
@@ -30,18 +29,6 @@ export function newMembersOf(
     ...reader.misspellings,
   );
   return [];
-}
-
-export function tokenFloorOf(
-  text: string | undefined,
-  isService: boolean,
-  problems: string[],
-): number | undefined {
-  if (text === undefined) return undefined;
-  if (!isService) problems.push('--token-floor: it applies only to a whole service');
-  else if (!/^\d{1,16}$/.test(text) || Number(text) >= 2 ** 52)
-    problems.push(invalidOption('--token-floor', text, 'a whole number below 2^52'));
-  return Number(text);
 }
 
 /** Formats the members of a newly created service, with instructions for starting them. */

@@ -1,5 +1,6 @@
 import { CoordinationMachine } from '../../coordination/machine/coordination-machine.ts';
 import { State } from '../../coordination/machine/state.ts';
+import type { CoordinationStatus } from '../../coordination/protocol.ts';
 import { RaftNode } from '../../node/raft-node.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { Index } from '../../raft/log/entry.ts';
@@ -16,6 +17,8 @@ export interface Replayed {
   readonly lastToken: number;
   readonly revision: number;
   readonly restoreJump: number;
+  /** The longest time to live of any lease, or 0 if there is none. */
+  readonly ttlMaxMs: number;
   /** Whether the log may hold time records. */
   readonly isTimed: boolean;
 }
@@ -51,23 +54,31 @@ export async function replayCoordination(
     signal?.throwIfAborted();
     throw new RecoveryRefused(
       'unreadable',
-      `the group default does not hold the keys and locks of a service: ${messageOf(cause)}`,
+      `the group ${state.group} does not hold the keys and locks of a service: ${messageOf(cause)}`,
       { cause },
     );
   };
-  const node = await RaftNode.open({ id: ID, storage, transport, stateMachine, platform }).catch(refuse);
+  const node = await RaftNode.open({
+    id: ID,
+    group: state.group,
+    storage,
+    transport,
+    stateMachine,
+    platform,
+  }).catch(refuse);
   try {
     // The read waits until the log has been replayed, and fails if the replica stops.
     await node.read(['revision'], { consistency: 'local', timeoutMs: 2 ** 30, signal }).catch(refuse);
     const { appliedIndex, versions } = node.status();
     if (appliedIndex !== last.index)
       throw new Error(`the replay ended at entry ${appliedIndex} of ${last.index}`);
-    const { locks, keys, settings } = await countersOf(stateMachine);
+    const { locks, keys, leases, settings } = await countersOf(stateMachine);
     return {
       lastIndex: last.index,
       lastToken: locks.lastToken,
       revision: keys.revision,
       restoreJump: settings.restoreJump,
+      ttlMaxMs: leases.rows().reduce((longest, [, ttlMs]) => Math.max(longest, ttlMs), 0),
       isTimed: versions.active.format >= TIME_FORMAT,
     };
   } finally {
@@ -75,13 +86,16 @@ export async function replayCoordination(
   }
 }
 
-/** No query reveals the last token, but the first chunk of a snapshot holds all counters and settings. */
+/** No query reveals the last token, but a snapshot begins with all counters, settings and leases. */
 async function countersOf(machine: CoordinationMachine): Promise<State> {
-  async function* head(): AsyncGenerator<Uint8Array> {
-    const [first] = machine.snapshot();
-    if (first !== undefined) yield first;
-  }
+  const { leases } = machine.query(['status']) as CoordinationStatus;
   const state = new State({ historyEvents: 1, historyBytes: 1 });
+  async function* head(): AsyncGenerator<Uint8Array> {
+    for (const chunk of machine.snapshot()) {
+      yield chunk;
+      if (state.leases.size === leases) return;
+    }
+  }
   await state.load(head());
   return state;
 }

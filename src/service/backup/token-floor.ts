@@ -24,6 +24,8 @@ export interface FloorOptions {
   readonly signal?: AbortSignal | undefined;
   /** Replaces the floor that the date gives. */
   readonly tokenFloor?: number | undefined;
+  /** Delays the new cluster until the former one's leases have ended. It gets the longest time to live in the data. */
+  readonly waitForLeases?: ((ttlMaxMs: number) => Promise<void>) | undefined;
   /** The date of the backup, if it is known. */
   readonly takenAt?: number | undefined;
 }
@@ -51,6 +53,7 @@ export async function withTokenFloor(
       `the floor for fencing tokens is ${tokenFloor}, expected ${lastToken + 1} to ${highest}${source}`,
     );
   }
+  await options.waitForLeases?.(replayed.ttlMaxMs);
   async function* entries(bootstrap: ClusterBootstrap): AsyncGenerator<readonly Entry[]> {
     yield* state.entries(bootstrap);
     const records = [...jumpsBy(tokenFloor - lastToken), ...endLeases(replayed, bootstrap.clusterId)];

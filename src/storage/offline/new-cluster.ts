@@ -26,6 +26,9 @@ export interface InitialState {
   entries(bootstrap: ClusterBootstrap): AsyncIterable<readonly Entry[]>;
 }
 
+/** Checks or extends an initial state before it is written. */
+export type PrepareState = (state: InitialState) => Promise<InitialState>;
+
 export interface InitialSnapshot {
   readonly meta: Omit<SnapshotMeta, 'configuration'>;
   /** Yields the snapshot's content. It is called once for each member of the new cluster. */

@@ -6,7 +6,13 @@ import { platformKey } from '../../raft/option-validation.ts';
 import type { FoundIdentity, IdentityRecord } from '../disk/metadata/identity-file.ts';
 import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { type InitialState, initialStateOf, type NewCluster, writeNewCluster } from './new-cluster.ts';
+import {
+  type InitialState,
+  initialStateOf,
+  type NewCluster,
+  type PrepareState,
+  writeNewCluster,
+} from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
 import { omittedCommands } from './omitted-commands.ts';
 import { buildRecoveryReport, type RecoveryAccount } from './recovery-report.ts';
@@ -82,6 +88,10 @@ export interface Recovery {
  * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
  */
 export async function recoverCluster(options: RecoverOptions): Promise<Recovery> {
+  return recoverPrepared(options, async (state) => state);
+}
+
+export async function recoverPrepared(options: RecoverOptions, prepare: PrepareState): Promise<Recovery> {
   const { survivors, members, group, quarantined, omit = [], confirm, signal } = options;
   const platform = options[platformKey(options)] ?? nodeStoragePlatform();
   return buildFromSurvivors<Recovery>(options, platform, async ({ result: folder, scratch }) => {
@@ -91,8 +101,8 @@ export async function recoverCluster(options: RecoverOptions): Promise<Recovery>
     );
     if (confirm !== account.phrase) return { value: { account, cluster: null }, publish: false };
     const { backend, shards } = account.chosen.identity;
-    const cluster = await withState((state) =>
-      writeNewCluster(state, { folder, members, backend, shards, platform }),
+    const cluster = await withState(async (state) =>
+      writeNewCluster(await prepare(state), { folder, members, backend, shards, platform }),
     );
     signal?.throwIfAborted();
     return { value: { account, cluster }, publish: true };

@@ -3,7 +3,7 @@ import type { BackupHeader } from '../backup-format.ts';
 import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
 import { type VerifiedBackup, withBackup } from './backup-file.ts';
-import { type InitialState, type NewCluster, writeNewCluster } from './new-cluster.ts';
+import { type InitialState, type NewCluster, type PrepareState, writeNewCluster } from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
 import { buildStaged } from './staging.ts';
 
@@ -50,13 +50,20 @@ export interface RestoredCluster extends NewCluster {
  * @throws the signal's abort reason, StorageRefused, StorageFailed, or a disk error. Nothing is left behind.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredCluster> {
+  return restorePrepared(options, async (state) => state);
+}
+
+export async function restorePrepared(
+  options: RestoreOptions,
+  prepare: PrepareState,
+): Promise<RestoredCluster> {
   const { backup: path, out, members, backend = 'files', shards = 1, signal } = options;
   const platform = options[platformKey(options)] ?? nodeStoragePlatform();
   refuseBadMembers(members);
   refuseBadShards(shards);
   return withBackup(platform.disk, path, signal, (backup) =>
     buildStaged(platform.disk, out, async ({ result: folder }) => {
-      const cluster = await writeNewCluster(restoredState(backup), {
+      const cluster = await writeNewCluster(await prepare(restoredState(backup)), {
         folder,
         members,
         backend,
