@@ -35,3 +35,23 @@ export function generateOldVolume(random: SimulatedRandom, on: string, duration:
   }));
   return [{ at, for: forMs, fault: { 'old-volume': { on } } }, ...restarts];
 }
+
+/**
+ * Rolls `on` back to a lower boot number just as a restart makes `peer` forget the higher one. When `peer` later fails, the
+ * remaining members of three need each other's votes.
+ */
+export function generateForgottenBoot(
+  random: SimulatedRandom,
+  on: string,
+  peer: string,
+  duration: number,
+): StepDocument[] {
+  const stepMs = duration * 50;
+  return [
+    { at: 0, for: 4 * stepMs, fault: { 'old-volume': { on } } },
+    { at: stepMs, for: 1, fault: { crash: on } },
+    { at: 2 * stepMs, for: 1, fault: { crash: on } },
+    { at: 4 * stepMs, for: random.integer(1, 100), fault: { crash: peer } },
+    { at: 11 * stepMs, for: 9 * stepMs, fault: { crash: peer } },
+  ];
+}

@@ -16,7 +16,7 @@ import { becomeFollower, setLeader } from './election/roles.ts';
 import { onDiskHasSpace, onDiskNearlyFull, onStalled, onUnstalled, setIsolated } from './election/stall.ts';
 import { onStallTimeout } from './election/stalled-leader.ts';
 import type { Stalled } from './event.ts';
-import type { ClusterId, MemberId, NodeId, RequestId } from './identity.ts';
+import type { ClusterId, MemberId, NodeId, ReplicaId, RequestId } from './identity.ts';
 import { issueApply, onApplied, onRestored } from './log/applying.ts';
 import { compact, snapshotTaken } from './log/compaction.ts';
 import type { Entry, Index, Term } from './log/entry.ts';
@@ -41,6 +41,7 @@ import { stalenessMs } from './reads/freshness.ts';
 import { advanceReads } from './reads/read-index.ts';
 import { cancelRead, requestRead } from './reads/waiting-reads.ts';
 import { receive } from './receive.ts';
+import { recordReportedBoot } from './replication/boots.ts';
 import { abandonRepair, advanceRecovery, onRepaired } from './replication/damage.ts';
 import { sendHeartbeats } from './replication/heartbeats.ts';
 import { progressOf, recordAwaited } from './replication/progress.ts';
@@ -435,6 +436,11 @@ export class Raft {
   /** Reports that the process of `peer` seems to be gone. A false report is safe; see election/failover.ts. */
   peerLost(now: number, peer: NodeId): void {
     if (this.#begin(now)) onPeerLost(this.#context, peer);
+  }
+
+  /** Reports that another member has seen this boot of `replica`. */
+  bootReported(now: number, replica: ReplicaId): void {
+    if (this.#begin(now)) recordReportedBoot(this.state, replica);
   }
 
   /** Runs the timers that are due. Before `deadline` it is a no-op. */

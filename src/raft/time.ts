@@ -122,7 +122,7 @@ function ageTimeProofs(state: RaftState, byMs: number): void {
  */
 function extendTimeouts(state: RaftState, byMs: number): void {
   const { timers, change } = state;
-  for (const known of state.boots) known.heardAt += byMs;
+  for (const known of state.boots) if (known.heardAt !== null) known.heardAt += byMs;
   if (state.leadingSince !== null) state.leadingSince += byMs;
   if (timers.quorum !== null) timers.quorum += byMs;
   if (timers.leadershipTransfer !== null) timers.leadershipTransfer += byMs;

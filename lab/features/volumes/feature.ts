@@ -1,6 +1,6 @@
 import { hasStep } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
-import { generateOldVolume } from '../../generators/generate-loss.ts';
+import { generateForgottenBoot, generateOldVolume } from '../../generators/generate-loss.ts';
 import { hasFault } from '../../scenario/fault-traits.ts';
 import type { Fault } from '../../scenario/scenario.ts';
 import { flag, section, selector } from '../../scenario/settings.ts';
@@ -8,6 +8,7 @@ import type { Feature } from '../contract.ts';
 import { OldVolumes } from './old-volumes.ts';
 
 const OLD_VOLUME_PER_MILLE = 50;
+const FORGOTTEN_BOOT_PER_MILLE = 400;
 
 const oldVolume = section({
   on: selector.describe('The machines whose disks are copied.'),
@@ -27,7 +28,14 @@ export const volumesFeature: Feature = {
   generate(random, document) {
     const { cluster, duration, timeline } = document;
     if (cluster.replicas < 3 || 'spares' in cluster || !random.chance(OLD_VOLUME_PER_MILLE)) return document;
-    const steps = generateOldVolume(random, pick(random, ['n1', 'n2', 'n3']), duration);
+    const on = pick(random, ['n1', 'n2', 'n3']);
+    // Other faults would excuse the lack of a leader, or make the third member forget too.
+    if (cluster.replicas === 3 && random.chance(FORGOTTEN_BOOT_PER_MILLE))
+      return {
+        ...document,
+        timeline: generateForgottenBoot(random, on, on === 'n2' ? 'n3' : 'n2', duration),
+      };
+    const steps = generateOldVolume(random, on, duration);
     return { ...document, timeline: [...steps, ...timeline] };
   },
   isUsed: (document) => hasStep(document, 'old-volume'),
@@ -36,6 +44,10 @@ export const volumesFeature: Feature = {
   situations: {
     'lab/features/volumes/old-volumes.js': {
       'a machine starts from an old copy': 'cluster.rollBack(id, disk);',
+    },
+    'src/raft/replication/boots.js': {
+      'a replica learns a boot number from a third member':
+        'raiseBoot(state, replica, known?.heardAt ?? null);',
     },
     'src/raft/replication/rollback-detection.js': {
       'a leader detects a rollback': 'export function sendRollbackNotice(',

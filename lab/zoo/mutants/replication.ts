@@ -174,4 +174,14 @@ export const replicationMutants: readonly Mutant[] = [
     file: 'src/raft/replication/heartbeats.js',
     edits: [{ find: 'detectRepeatedBoot(state, progress, from.boot, message);', plant: '' }],
   },
+  {
+    name: 'rollback-stays-with-a-follower',
+    description:
+      'Only a follower knows that a member was rolled back. It drops its votes, and no leader replaces it.',
+    source: 'Kontiki 0.4.0',
+    // The fuzzer needs `--focus old-volume` to find it within a campaign of the zoo.
+    testOnly: true,
+    file: 'src/raft/replication/boots.js',
+    edits: [{ find: 'raiseBoot(state, replica, known?.heardAt ?? null);', plant: '' }],
+  },
 ];

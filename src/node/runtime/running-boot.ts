@@ -9,6 +9,7 @@ import type { Consistency } from '../peers/consistency/consistency.ts';
 import { MemoryGuard } from '../peers/memory-guard.ts';
 import { Negotiation } from '../peers/negotiation/negotiation.ts';
 import { SharedFunctions } from '../peers/negotiation/shared-functions.ts';
+import { SharedBoots } from '../peers/shared-boots.ts';
 import { MigrationWarnings } from '../peers/versions/migration-warnings.ts';
 import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/version-admission.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/version-agreement.ts';
@@ -113,6 +114,7 @@ export class RunningBoot {
       agreement.notices,
       this.startup,
       negotiation,
+      new SharedBoots(state, clock, negotiation, actions.input),
       this.admission,
       this.forwarding,
       this.repair,

@@ -13,10 +13,7 @@ import type { KnownBoot } from './state.ts';
  */
 const KNOWN_MAX = 128;
 
-/**
- * Returns the highest boot number (restart count) seen from a member, or null if no message from it has been
- * seen.
- */
+/** Returns the highest known boot number (restart count) of a member, or null if none is known. */
 export function bootOf(state: RaftState, member: MemberId): number | null {
   return knownBoot(state, member)?.boot ?? null;
 }
@@ -37,23 +34,31 @@ export function knownBoot(state: RaftState, member: MemberId): KnownBoot | null 
 export function recordBoot(state: RaftState, from: ReplicaId, message: RaftMessage): void {
   if (message.kind === 'RequestPreVote' || message.kind === 'RequestVote') return;
   const known = knownBoot(state, from);
-  if (known !== null && known.boot === from.boot) {
-    known.heardAt = state.now;
-    return;
-  }
+  if (known !== null && known.boot === from.boot) known.heardAt = state.now;
+  else raiseBoot(state, from, state.now);
+}
+
+/**
+ * Records a boot number that another member has seen. The report is no sign that the replica is still alive.
+ *
+ * Every reported number goes back to a message that `recordBoot` accepted somewhere, so that boot really happened. It began
+ * after all lower boots of the same storage had ended. A report therefore only makes this replica drop delayed messages,
+ * which Raft tolerates (paper 5.1), and those of a copied or rolled-back storage, which must not count. A late or repeated
+ * report cannot harm an intact member: its current number is its highest, and a rollback notice names the boot that it is for.
+ */
+export function recordReportedBoot(state: RaftState, replica: ReplicaId): void {
+  const known = knownBoot(state, replica);
+  if (sameMember(replica, state.self) || replica.boot <= (known?.boot ?? 0)) return;
+  raiseBoot(state, replica, known?.heardAt ?? null);
+}
+
+function raiseBoot(state: RaftState, from: ReplicaId, heardAt: number | null): void {
+  const known = knownBoot(state, from);
+  const latest = { boot: from.boot, heardAt, sinceRound: state.lastRound };
   if (known === null) {
     evictNonMember(state);
-    state.boots.push({
-      member: { id: from.id, incarnation: from.incarnation },
-      boot: from.boot,
-      heardAt: state.now,
-      sinceRound: state.lastRound,
-    });
-  } else {
-    known.boot = from.boot;
-    known.heardAt = state.now;
-    known.sinceRound = state.lastRound;
-  }
+    state.boots.push({ member: { id: from.id, incarnation: from.incarnation }, ...latest });
+  } else Object.assign(known, latest);
   const progress = state.progress.find(({ member }) => sameMember(member, from));
   if (progress === undefined || progress.boot === from.boot) return;
   if (progress.boot === null) progress.boot = from.boot;

@@ -7,13 +7,13 @@ import type { SnapshotMeta } from '../log/snapshot.ts';
 /** The latest process run (boot) of one member that this replica has received a message from. */
 export interface KnownBoot {
   readonly member: MemberId;
-  /** The highest boot number (restart count) seen from the member. */
+  /** The highest boot number (restart count) seen from the member, or reported by another one. */
   boot: number;
   /**
-   * The time of the last message from the member's latest process run, on the core's clock. It is moved
+   * The time of the member's last accepted message on the core's clock, or null if there was none. It is moved
    * forward by any time that this process was paused, which must not count as the member's silence.
    */
-  heardAt: number;
+  heardAt: number | null;
   /**
    * On a leader, the latest heartbeat round at the time the member's current boot number (restart count) was
    * first seen. A response to a later round with a lower boot number reveals a copied or rolled-back data

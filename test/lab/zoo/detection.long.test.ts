@@ -59,6 +59,16 @@ const scenarioCases: readonly ScenarioCase[] = [
     message: /had promised the leader of term \d+ not to vote/,
   },
   {
+    mutant: 'rollback-stays-with-a-follower',
+    scenario: readFileSync(
+      new URL('../../../scenarios/found/one-follower-knows-the-rollback.yaml', import.meta.url),
+      'utf8',
+    ),
+    seeds: 20,
+    checker: 'serves-while-it-can',
+    message: /nothing acknowledged/,
+  },
+  {
     mutant: 'failover-refusal-sticks',
     scenario: scenarios.busyLeaderKilled,
     seeds: 10,
