@@ -9,6 +9,8 @@ import { anchorKey, type KeySpan, seal, unseal, unusedKey } from './layout.ts';
 // biome-ignore lint/suspicious/noExplicitAny: the storage format differs between implementations and is never used.
 export type LevelDatabase<Key, Value> = AbstractLevel<any, Key, Value>;
 
+export type AnyLevel = LevelDatabase<unknown, unknown>;
+
 export type Row = readonly [key: Buffer, value: Buffer];
 /** A put, or a deletion if the value is null. */
 export type Change = readonly [key: Buffer, value: Uint8Array | null];
@@ -42,15 +44,26 @@ const COPY_ROWS = 256;
  * rebuilt after the next start.
  */
 export class CheckedDatabase {
-  readonly level: LevelDatabase<unknown, unknown>;
+  #level: AnyLevel | (() => Promise<AnyLevel>);
   #damage: StateDamaged | null = null;
 
-  constructor(level: LevelDatabase<unknown, unknown>) {
-    this.level = level;
+  /** @param level - The database, or a function that creates it at the first `open`. */
+  constructor(level: AnyLevel | (() => Promise<AnyLevel>)) {
+    this.#level = level;
+  }
+
+  get level(): AnyLevel {
+    if (typeof this.#level === 'function') throw new Error('the Level database has not been opened');
+    return this.#level;
+  }
+
+  async close(): Promise<void> {
+    if (typeof this.#level !== 'function') await this.#level.close();
   }
 
   async open(): Promise<void> {
     this.#damage = null;
+    if (typeof this.#level === 'function') this.#level = await this.#level();
     try {
       await this.level.open();
     } catch (error) {

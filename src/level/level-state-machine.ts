@@ -1,3 +1,5 @@
+import { resolve } from 'node:path';
+import type { AbstractDatabaseOptions } from 'abstract-level';
 import { InvalidOptions } from '../common/errors.ts';
 import {
   type ApplyMeta,
@@ -9,7 +11,8 @@ import {
 } from '../node/base/state-machine.ts';
 import type { Timer } from '../node/base/timed-hooks.ts';
 import { sha256 } from '../platform/digest.ts';
-import { CheckedDatabase, type LevelDatabase } from './checked-database.ts';
+import { type AnyLevel, CheckedDatabase, type LevelDatabase } from './checked-database.ts';
+import { createLevel, directoryOf, guardTables } from './level-files.ts';
 import { LevelStore } from './level-store.ts';
 import { removalOf } from './removal.ts';
 import { decodeSnapshot, encodeSnapshot } from './snapshot-format.ts';
@@ -42,18 +45,37 @@ export interface LevelStateMachineOptions<Key, Value, Command, Result, Query, An
   destroy?(): Promise<void>;
 }
 
+/** The alternative to `database`, with which the state machine creates a LevelDB database itself. */
+interface InDirectory<Key, Value>
+  extends Pick<AbstractDatabaseOptions<Key, Value>, 'keyEncoding' | 'valueEncoding'> {
+  /** A directory that nothing else uses. It is created if it is missing. */
+  readonly directory: string;
+  readonly database?: undefined;
+}
+
 /**
  * Creates a state machine that keeps its state in a Level database. Create one for each `RaftNode.open`.
  *
  * @throws InvalidOptions if an option is missing, or if the database's iterators do not read from snapshots.
  */
-export function levelStateMachine<Key, Value, Command, Result, Query, Answer>(
-  options: LevelStateMachineOptions<Key, Value, Command, Result, Query, Answer>,
+export function levelStateMachine<
+  Key = string,
+  Value = string,
+  Command = unknown,
+  Result = unknown,
+  Query = unknown,
+  Answer = unknown,
+>(
+  options:
+    | LevelStateMachineOptions<Key, Value, Command, Result, Query, Answer>
+    | (Omit<LevelStateMachineOptions<Key, Value, Command, Result, Query, Answer>, 'database'> &
+        InDirectory<Key, Value>),
 ): Required<StateMachine<Command, Result, Query, Answer>> {
   validate(options);
   const { versions, events, timedSince, timers } = options;
-  const database = new CheckedDatabase(options.database as LevelDatabase<unknown, unknown>);
-  const store = new LevelStore(database, removalOf(database, options.destroy?.bind(options)));
+  const [database, directory] =
+    options.database === undefined ? ownDatabase(options) : givenDatabase(options.database as AnyLevel);
+  const store = new LevelStore(database, removalOf(database, directory, options.destroy?.bind(options)));
   const change = <T>(work: (db: LevelTransaction<Key, Value>) => T | Promise<T>): Promise<T> =>
     new Transaction<Key, Value>(store).run(work);
   const snapshot = (): AsyncIterable<Uint8Array> =>
@@ -99,6 +121,16 @@ export function levelStateMachine<Key, Value, Command, Result, Query, Answer>(
   };
 }
 
+function ownDatabase<Key, Value>(options: InDirectory<Key, Value>): [CheckedDatabase, directory: string] {
+  const { keyEncoding, valueEncoding } = options;
+  const directory = resolve(options.directory);
+  return [new CheckedDatabase(() => createLevel(directory, { keyEncoding, valueEncoding })), directory];
+}
+
+function givenDatabase(level: AnyLevel): [CheckedDatabase, directory: string | null] {
+  return [new CheckedDatabase(guardTables(level)), directoryOf(level)];
+}
+
 async function digestOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
   const digest = sha256();
   for await (const chunk of chunks) digest.update(chunk);
@@ -106,7 +138,9 @@ async function digestOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
 }
 
 const OPTIONAL_FUNCTIONS = ['migrate', 'clusterChanged', 'destroy'];
+const DIRECTORY_OPTIONS = ['directory', 'keyEncoding', 'valueEncoding'];
 const OPTIONS = [
+  ...DIRECTORY_OPTIONS,
   'database',
   'apply',
   'query',
@@ -120,7 +154,6 @@ const OPTIONS = [
 /** The node cannot check the hooks, because it sees only their wrappers. An invalid one would stop every replica. */
 function validate(options: unknown): void {
   const given: Record<string, unknown> = Object(options);
-  const { supports } = Object(given.database) as Partial<LevelDatabase<unknown, unknown>>;
   const problems = ['apply', 'query', ...OPTIONAL_FUNCTIONS.filter((name) => given[name] !== undefined)]
     .filter((name) => typeof given[name] !== 'function')
     .map((name) => `${name} must be a function`);
@@ -129,9 +162,19 @@ function validate(options: unknown): void {
   for (const name of Object.keys(given))
     if (!OPTIONS.includes(name))
       problems.push(`${name}: no such option; valid options are ${OPTIONS.join(', ')}`);
-  if (supports?.implicitSnapshots !== true)
-    problems.push(
-      'database must be an abstract-level database, version 3 or later, with `supports.implicitSnapshots`',
-    );
+  problems.push(...databaseProblems(given));
   if (problems.length > 0) throw new InvalidOptions(problems);
+}
+
+function databaseProblems(given: Record<string, unknown>): string[] {
+  const { database, directory } = given;
+  if (database === undefined && directory !== undefined)
+    return typeof directory === 'string' && directory !== '' ? [] : ['directory must be a path'];
+  if (Object(database).supports?.implicitSnapshots !== true)
+    return [
+      'database must be an abstract-level database, version 3 or later, with `supports.implicitSnapshots`; or pass `directory` instead',
+    ];
+  return DIRECTORY_OPTIONS.filter((name) => given[name] !== undefined).map(
+    (name) => `${name} cannot be combined with database`,
+  );
 }

@@ -148,7 +148,7 @@ export class LevelStore implements Persistence {
 
   close(): Promise<void> {
     this.uncommitted.clear();
-    return this.database.level.close();
+    return this.database.close();
   }
 
   /** Runs `read` on the committed state, and hides later commits from it until it settles. */

@@ -1,4 +1,4 @@
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname } from 'node:path';
 import {
   QUARANTINED_MAX,
   type QuarantinedCopy,
@@ -7,7 +7,6 @@ import {
   tooManyQuarantined,
 } from '../node/state/persistence/quarantine.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
-import { createMarkerFile, fileNamesIn } from '../platform/files/node-file-probes.ts';
 import type { CheckedDatabase } from './checked-database.ts';
 import { ownKeys, quarantinedKeys } from './layout.ts';
 
@@ -24,44 +23,35 @@ export interface Removal {
 /** LevelDB's files, in the order in which they are moved. It refuses to open while `CURRENT` names a missing manifest. */
 const FILES = [/^MANIFEST-\d+$/, /^\d+\.(log|ldb|sst)$/, /^CURRENT$/];
 
-/** @param destroy - The user's function that deletes the files. */
-export function removalOf(database: CheckedDatabase, destroy: (() => Promise<void>) | undefined): Removal {
-  const { level } = database;
-  const { location } = level as { readonly location?: unknown };
-  // `classic-level` deletes a database with a static method that takes its location.
-  const { destroy: destroyAt } = level.constructor as { readonly destroy?: unknown };
-  if (typeof location !== 'string' || typeof destroyAt !== 'function')
+/**
+ * @param directory - Null if the database has no files of its own.
+ * @param destroy - The user's function that deletes the files.
+ */
+export function removalOf(
+  database: CheckedDatabase,
+  directory: string | null,
+  destroy: (() => Promise<void>) | undefined,
+): Removal {
+  if (directory === null)
     return destroy === undefined
       ? { destroy: null, keep: () => copyKeys(database) }
       : { destroy, keep: null };
-  const directory = resolve(location);
-  protectTables(directory);
   // LevelDB deletes only its own files, but the user's function may delete the whole directory.
   const place =
     destroy === undefined
       ? { parent: directory, prefix: 'quarantined-' }
       : { parent: dirname(directory), prefix: `${basename(directory)}-quarantined-` };
   return {
-    destroy: destroy ?? (() => destroyAt.call(level.constructor, location)),
+    destroy: destroy ?? (() => Object(database.level.constructor).destroy(directory)),
     listKept: () => quarantinedFolders(nodeDisk(), place.parent, place.prefix),
     async keep() {
-      await level.close();
+      await database.close();
       const disk = nodeDisk();
       const present = await disk.list(directory);
       const names = FILES.flatMap((pattern) => present.filter((name) => pattern.test(name)));
       return quarantineFiles(disk, { directory, names, ...place });
     },
   };
-}
-
-/**
- * LevelDB takes a directory without `CURRENT` for a new database, and deletes the tables in it. A `CURRENT` that names
- * no manifest makes it report damage instead. This must be synchronous, because a new `Level` opens by itself.
- */
-function protectTables(directory: string): void {
-  const names = fileNamesIn(directory);
-  if (!names.includes('CURRENT') && names.some((name) => /^\d+\.(ldb|sst)$/.test(name)))
-    createMarkerFile(join(directory, 'CURRENT'), 'MANIFEST-000000\n');
 }
 
 /** Copies the stored keys into a sublevel, for a database that has no files of its own. */

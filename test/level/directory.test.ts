@@ -1,0 +1,74 @@
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Level } from 'level';
+import { expect, expectTypeOf, it } from 'vitest';
+import { RaftNode } from '../../src/index.ts';
+import { type LevelReader, type LevelTransaction, levelStateMachine } from '../../src/level/index.ts';
+import { memoryStorage } from '../../src/storage/index.ts';
+import { memoryNetwork } from '../../src/transport/index.ts';
+import { temporaryFolder } from '../support/folders.ts';
+
+const functions = {
+  apply: (db: LevelTransaction<string, number[]>, key: string) => db.put(key, [1]),
+  query: (db: LevelReader<string, number[]>, key: string) => db.get(key),
+};
+const machines = {
+  directory: (directory: string) => levelStateMachine({ directory, valueEncoding: 'json', ...functions }),
+  database: (directory: string) =>
+    levelStateMachine({
+      database: new Level<string, number[]>(directory, { valueEncoding: 'json' }),
+      ...functions,
+    }),
+};
+const damages = {
+  'a flipped bit in a key'(table: string) {
+    const bytes = readFileSync(table);
+    bytes.write('P', bytes.indexOf('Quay'));
+    writeFileSync(table, bytes);
+  },
+  'a lost CURRENT': (table: string) => rmSync(join(table, '../CURRENT')),
+};
+
+it.each([
+  ['directory', 'a flipped bit in a key'],
+  ['database', 'a flipped bit in a key'],
+  ['directory', 'a lost CURRENT'],
+] as const)('a state in a %s is quarantined and rebuilt after %s', async (kind, damage) => {
+  const [directory, storage] = [join(temporaryFolder(), 'state'), memoryStorage()];
+  const open = async () => {
+    const stateMachine = machines[kind](directory);
+    // An application may do other work before it opens the node.
+    await sleep(10);
+    const [bootstrap, transport] = [{ members: [{ id: 'a', address: 'a' }] }, memoryNetwork().transport('a')];
+    const node = await RaftNode.open({ id: 'a', bootstrap, storage, transport, stateMachine });
+    await node.on('state-rebuilt', () => {}).ready();
+    return node;
+  };
+  const first = await open();
+  await first.propose('Quay');
+  await first.close();
+  await (await open()).close();
+  const hasKey = (name: string) =>
+    name.endsWith('.ldb') && readFileSync(join(directory, name)).includes('Quay');
+  const table = String(readdirSync(directory).find(hasKey));
+  damages[damage](join(directory, table));
+
+  await using second = await open();
+  expect(await second.read('Quay')).toEqual([1]);
+  expect(readdirSync(join(directory, 'quarantined-1'))).toContain(table);
+});
+
+it('a directory has strings by default, must be a path, and excludes a database', async () => {
+  const machine = levelStateMachine({
+    directory: 'unopened',
+    apply() {},
+    query: (db, key: string) => db.get(key),
+  });
+  expectTypeOf(machine.query).returns.exclude<Promise<unknown>>().toEqualTypeOf<string | undefined>();
+  expect(() => machines.directory('')).toThrow('directory must be a path');
+  await using database = new Level<string, number[]>(temporaryFolder());
+  expect(() => levelStateMachine({ ...functions, database, directory: 'a' } as never)).toThrow(
+    'cannot be combined',
+  );
+});
