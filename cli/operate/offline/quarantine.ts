@@ -18,15 +18,7 @@ type Arguments = ArgumentsOf<typeof quarantine>;
 export function quarantineCommand(args: Arguments, env: CliEnvironment): Promise<ExitCode> {
   return untilInterrupted(env, async (signal) => {
     try {
-      const found = await quarantinesIn(args.directory, signal);
-      const deleted = chosenIn(found, args);
-      for (const copy of deleted) {
-        signal.throwIfAborted();
-        await deleteCopy(args.directory, copy, found);
-        if (!args.json) env.print(`Deleted ${copy.name} (${formatBytes(copy.bytes)}).\n`);
-      }
-      const copies = found.copies.filter((one) => !deleted.includes(one));
-      env.print(`${args.json ? printableJson({ copies, deleted }) : formatCopies(args.directory, copies)}\n`);
+      await listAndDelete(args, env, signal);
       return exitCode.ok;
     } catch (error) {
       if (signal.aborted) throw error;
@@ -37,14 +29,33 @@ export function quarantineCommand(args: Arguments, env: CliEnvironment): Promise
   });
 }
 
+async function listAndDelete(args: Arguments, env: CliEnvironment, signal: AbortSignal): Promise<void> {
+  const found = await quarantinesIn(args.directory, signal);
+  if (found.whyUnread !== undefined)
+    env.printError(
+      `Warning: only folders are listed, because the storage cannot be read: ${found.whyUnread}\n`,
+    );
+  const deleted = chosenIn(found, args);
+  for (const copy of deleted) {
+    signal.throwIfAborted();
+    await deleteCopy(args.directory, copy, found);
+    if (!args.json) env.print(`Deleted ${copy.name} (${formatBytes(copy.bytes)}).\n`);
+  }
+  const copies = found.copies.filter((one) => !deleted.includes(one));
+  env.print(`${args.json ? printableJson({ copies, deleted }) : formatCopies(args.directory, copies)}\n`);
+}
+
 /** Folders come first in the result, because the deletion of a log needs some free space. */
-function chosenIn({ copies, isWaiting }: Quarantines, args: Arguments): ListedCopy[] {
+function chosenIn({ copies, identity, isWaiting }: Quarantines, args: Arguments): ListedCopy[] {
   const names = (args.delete ?? []).map((name) => normalize(name).replace(/[/\\]$/, ''));
   for (const name of names) if (!copies.some((one) => one.name === name)) throw unknownCopy(name, copies);
   if (names.length > 0 && isWaiting && !args.force)
     throw new RecoveryRefused(
       'wrong-options',
-      'This member has not rejoined its cluster, so a quarantined copy may be the last one. If `kontiki status` shows ' +
+      (identity === null
+        ? 'No storage here shows that the member has rejoined'
+        : 'This member has not rejoined') +
+        ' its cluster, so a quarantined copy may be the last one. If `kontiki status` shows ' +
         'that the other members have a leader, repeat the command with --force.',
     );
   return copies.filter(({ name }) => names.includes(name));

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
+import { fileNamesIn } from '../../../src/platform/files/node-file-probes.ts';
 import {
   quarantinedFolders,
   STATE_QUARANTINE,
@@ -15,7 +15,8 @@ import {
   type Inspection,
   inspectDirectory,
 } from '../../../src/storage/offline/inspection.ts';
-import { storageOf } from './service.ts';
+import { messageOf } from '../../environment.ts';
+import { isStorage, storageOf } from './service.ts';
 
 export interface ListedCopy {
   /** The path of a folder from the member's directory, or the name of a log. */
@@ -29,8 +30,10 @@ export interface ListedCopy {
 export interface Quarantines {
   readonly copies: readonly ListedCopy[];
   readonly identity: Inspection['identity'];
-  /** Whether a group has no entries yet, because the member has not been readmitted since its latest quarantine. */
+  /** False only if the storage shows that the member has been readmitted to all groups since its latest quarantine. */
   readonly isWaiting: boolean;
+  /** Why the storage could not be read, in which case its quarantined logs are unknown. */
+  readonly whyUnread?: string;
 }
 
 /**
@@ -40,22 +43,22 @@ export interface Quarantines {
  */
 export async function quarantinesIn(directory: string, signal: AbortSignal): Promise<Quarantines> {
   const storage = storageOf(directory);
-  const foldersIn = async (parent: string, kind: 'storage' | 'state'): Promise<ListedCopy[]> => {
-    const prefix = kind === 'storage' ? STORAGE_QUARANTINE : STATE_QUARANTINE;
-    const folders = await quarantinedFolders(nodeStoragePlatform().disk, parent, prefix).catch(() => []);
-    return folders.map(({ place, bytes }) => ({
-      name: relative(directory, place),
-      kind,
-      group: null,
-      bytes,
-    }));
-  };
-  const copies = await foldersIn(storage, 'storage');
-  for (const name of ['.', 'sql', 'machine'])
-    copies.push(...(await foldersIn(join(directory, name), 'state')));
-  const isStateOnly = copies.length > 0 && !existsSync(join(storage, 'identity'));
-  if (isStateOnly) return { copies, identity: null, isWaiting: false };
-  const { identity, groups } = await inspect(storage, signal);
+  const copies = await foldersIn(directory);
+  let inspection: Inspection;
+  try {
+    inspection = await inspect(storage, signal);
+  } catch (error) {
+    // An inspection needs temporary files, but on a full disk the folders must still be deletable.
+    const isInUse = error instanceof RecoveryRefused && error.reason === 'in-use';
+    if (copies.length === 0 || isInUse || signal.aborted) throw error;
+    return {
+      copies,
+      identity: null,
+      isWaiting: true,
+      ...(isStorage(storage) && { whyUnread: messageOf(error) }),
+    };
+  }
+  const { identity, groups } = inspection;
   const live = groups.filter(({ group, record }) => group !== REGISTRY && (record?.use ?? 'live') === 'live');
   const filled = live.filter((one) => bytesOf(one) > 0 && one.log?.to !== 0).map(groupOf);
   const aside = groups.filter(({ record }) => record?.use === 'aside');
@@ -72,6 +75,26 @@ export function unknownCopy(name: string, copies: readonly ListedCopy[]): Recove
     'wrong-options',
     `${JSON.stringify(name)} is not one of the quarantined copies; ${known}`,
   );
+}
+
+/** The Level adapter may keep a state beside its database, as `<database>-quarantined-<number>`. */
+const STATE_PREFIX = new RegExp(`^(.+-)?${STATE_QUARANTINE}`);
+
+async function foldersIn(directory: string): Promise<ListedCopy[]> {
+  const copies: ListedCopy[] = [];
+  const add = async (kind: ListedCopy['kind'], parent: string, prefix: string): Promise<void> => {
+    const folders = await quarantinedFolders(nodeStoragePlatform().disk, parent, prefix).catch(() => []);
+    for (const { place, bytes } of folders)
+      copies.push({ name: relative(directory, place), kind, group: null, bytes });
+  };
+  await add('storage', storageOf(directory), STORAGE_QUARANTINE);
+  const machine = join(directory, 'machine');
+  const nested = fileNamesIn(machine).map((name) => join(machine, name));
+  for (const parent of [directory, join(directory, 'sql'), machine, ...nested]) {
+    const prefixes = new Set(fileNamesIn(parent).flatMap((name) => STATE_PREFIX.exec(name)?.[0] ?? []));
+    for (const prefix of prefixes) await add('state', parent, prefix);
+  }
+  return copies;
 }
 
 async function inspect(storage: string, signal: AbortSignal): Promise<Inspection> {
