@@ -1,5 +1,6 @@
 import { Retired, StateDamaged, StateMachineFailed } from '../common/errors.ts';
 import type { HostControl } from '../host/raft-host.ts';
+import { isBugInCommit } from '../node/state/persistence/persistent-state.ts';
 import { backoffMs } from '../platform/backoff.ts';
 import { codeOf, messageOf } from '../platform/thrown-value.ts';
 import { Timer } from '../platform/timer.ts';
@@ -94,7 +95,8 @@ const CAUSES_MAX = 8;
 export function isStorageFailure(error: unknown, depth = 0): boolean {
   if ([StorageRefused, StorageFailed, StateDamaged, Retired].some((type) => error instanceof type))
     return true;
-  if (error instanceof StateMachineFailed && STORAGE_REASONS.includes(error.reason)) return true;
+  if (error instanceof StateMachineFailed && STORAGE_REASONS.includes(error.reason))
+    return !isBugInCommit(error);
   const code = codeOf(error) ?? '';
   if (STORAGE_CODES.test(code) || (code.includes('SQLITE_') && classifyError(error) !== 'statement'))
     return true;

@@ -365,9 +365,17 @@ export class PersistentState {
   }
 }
 
+/** Whether the hook `commit` has thrown a programming error, such as for a value that it cannot encode. */
+export function isBugInCommit({ message, cause }: StateMachineFailed): boolean {
+  const isBug = [TypeError, RangeError, ReferenceError].some((type) => cause instanceof type);
+  return isBug && message.startsWith(nameOfHook('commit'));
+}
+
+const nameOfHook = (name: keyof Persistence): string => `the state machine's persistence.${name}()`;
+
 function hookFailed(name: keyof Persistence, cause: unknown): StateMachineFailed {
   return new StateMachineFailed(
-    `the state machine's persistence.${name}() failed: ${messageOf(cause)}. This replica has stopped. Remove the ` +
+    `${nameOfHook(name)} failed: ${messageOf(cause)}. This replica has stopped. Remove the ` +
       'cause, such as a full disk, and restart it; it continues from its last commit.',
     { reason: 'persistence-failed', cause },
   );
