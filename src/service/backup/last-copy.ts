@@ -23,11 +23,19 @@ export function chooseLastCopy({ members }: ClusterStatus, group: GroupId): Last
   const usable = members.filter(
     ({ status }) => status?.clusterId === clusterId && status?.consistency.isolated === false,
   );
-  const [member] = usable.toSorted((a, b) => (b.status?.appliedIndex ?? 0) - (a.status?.appliedIndex ?? 0));
+  // An intact member wins a tie, because one without its directory may stop during the backup.
+  const [member] = usable.toSorted(
+    (a, b) =>
+      (b.status?.appliedIndex ?? 0) - (a.status?.appliedIndex ?? 0) ||
+      Number(lost.includes(a)) - Number(lost.includes(b)),
+  );
   if (member === undefined) return null;
   const others = members.filter((one) => !usable.includes(one)).map(({ id, address }) => id || address);
+  const caveat =
+    `. It could not be compared with ${others.join(', ')}, which may have later writes. ` +
+    'Before you stop any member, run `kontiki backup FILE` from a machine that reaches them all';
   const warning =
-    `the data directory is lost on ${lost.map(({ id }) => id).join(', ')}, so group ${group} is saved from ${member.id}, ` +
-    `which has applied the most entries${others.length === 0 ? '' : `. It could not be compared with ${others.join(', ')}, which may have later writes`}`;
+    `the data directory is lost on ${lost.map(({ id }) => id).join(', ')}, so group ${group} is saved from ${member.id}` +
+    (others.length === 0 ? ', which has applied the most entries' : caveat);
   return { member: { id: member.id, address: member.address }, warning };
 }
