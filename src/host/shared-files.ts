@@ -39,7 +39,12 @@ export class SharedFiles {
       ...this.#files,
       findLoss: async () => {
         const loss = await this.findLoss();
-        return loss && { ...loss, abandon: () => this.#releaseAndWait(view).then(loss.abandon) };
+        return (
+          loss && {
+            ...loss,
+            abandon: (wasMember) => this.#releaseAndWait(view).then(() => loss.abandon(wasMember)),
+          }
+        );
       },
       quarantined: () => this.#quarantinedOf(group),
     };

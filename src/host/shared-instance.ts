@@ -56,8 +56,13 @@ export class SharedInstance {
    */
   get pendingQuarantine(): Quarantine | undefined {
     const { putAside } = this.storage.identity;
-    const hasJoined = (group: GroupId): boolean => (this.registry.find(group)?.clusterId ?? null) !== null;
-    return putAside === undefined || this.registry.groups.some(hasJoined) ? undefined : putAside;
+    if (putAside === undefined) return undefined;
+    const { registry } = this;
+    const records = [
+      ...registry.groups.flatMap((group) => registry.find(group) ?? []),
+      ...registry.unusedLogs(),
+    ];
+    return records.some(({ clusterId }) => clusterId !== null) ? undefined : putAside;
   }
 
   /**

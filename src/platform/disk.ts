@@ -59,6 +59,8 @@ export interface Disk {
    * absent, all names are distinct.
    */
   nameFolding?(directory: string, name: string): Promise<NameFolding>;
+  /** Returns a number that differs between an open file and a copy that has taken its place, such as its inode. */
+  fileId?(path: string): Promise<bigint>;
   /**
    * Locks a directory exclusively until the lock is released or the process exits for any reason. Rejects
    * with code `ELOCKED` if another process, or this one, holds the lock.

@@ -18,8 +18,12 @@ export interface DirectoryLoss {
   readonly what: string;
   /** If the directory could pass for a new one, marks it as lost, so that a restart bootstraps no cluster. Never rejects. */
   mark(): Promise<void>;
-  /** Makes the next opening quarantine whatever is left. Resolves once no replica of the storage may be a last copy. */
-  abandon(): Promise<void>;
+  /**
+   * Makes the next opening quarantine whatever is left. Resolves once no replica of the storage may be a last copy.
+   *
+   * @param wasMember - If false, the replica needs no quarantine, which would keep it out of its cluster's bootstrap.
+   */
+  abandon(wasMember: boolean): Promise<void>;
 }
 
 /** Data that Kontiki no longer uses, and keeps until an operator deletes it. */

@@ -5,6 +5,14 @@ const members = [...'abc'].map((id) => ({ id, address: id }));
 
 /** Starts the groups `g` and `h` on three hosts. The snapshot of each is its last command, repeated `times` times. */
 async function hosts(times = 1) {
+  const cluster = stoppedHosts(times);
+  for (const id of 'abc') await cluster.start(id);
+  await cluster.ready();
+  await cluster.world.settle(cluster.nodes.ag.propose('precious'));
+  return cluster;
+}
+
+function stoppedHosts(times = 1) {
   const world = new SimulatedHosts();
   const nodes = {};
   const stopped = [];
@@ -30,9 +38,6 @@ async function hosts(times = 1) {
   };
   const ready = () =>
     world.until(() => Object.values(nodes).every((node) => node.status().notReady === null));
-  for (const id of 'abc') await start(id);
-  await ready();
-  await world.settle(nodes.ag.propose('precious'));
   const remove = (id, path = '') => world.machine(id).disk.removeFolder(`/data/${path}`);
   return { world, nodes, stopped, start, ready, remove };
 }
@@ -108,6 +113,58 @@ it.each([1, 9_000_000])(
     await world.settle(nodes.ag.close());
   },
 );
+
+it('a deletion that takes several seconds leaves no directory that could pass for a new one', async () => {
+  const { world, nodes, start, remove } = await hosts();
+  for (const path of ['shard-0', '']) {
+    for (const id of 'abc') remove(id, path);
+    await world.advance(4000);
+  }
+  for (const id of 'abc') await start(id);
+  await world.advance(15_000);
+  expect(nodes.ag.status().lastIndex).toBe(0);
+});
+
+it('a marked directory has the quarantine folder, without which 0.4.0 cannot open it', async () => {
+  const { world, remove } = await hosts();
+  remove('a');
+  await world.advance(2500);
+  expect(await world.settle(world.machine('a').platform().disk.list('/data'))).toContain('damaged-1');
+});
+
+it('a host that loses its directory before the first bootstrap still takes part in it', async () => {
+  const { world, stopped, start, ready, remove } = stoppedHosts();
+  await start('a');
+  remove('a');
+  await world.until(() => stopped.length === 2);
+  for (const id of 'abc') await start(id);
+  await ready();
+});
+
+it('a readmitted host can bootstrap a group after it has removed all others', async () => {
+  const { world, stopped, start, ready, remove } = await hosts();
+  remove('a');
+  await world.until(() => stopped.length === 2);
+  const host = await start('a');
+  await ready();
+  for (const group of 'gh') await world.settle(host.remove(group));
+  const options = { stateMachine: { apply() {}, query() {} }, bootstrap: { members: [members[0]] } };
+  const node = await world.settle(host.open('new', options));
+  await world.settle(node.ready());
+});
+
+it('the calls of a replica without a directory say why they fail', async () => {
+  const { world, nodes, remove } = await hosts();
+  for (const id of 'abc') remove(id);
+  await world.advance(1100);
+  const { ag } = nodes;
+  for (const call of [
+    () => ag.read(),
+    () => ag.waitForLeader(),
+    () => ag.propose('', { whenNoLeader: 'wait' }),
+  ])
+    await expect(world.settle(call())).rejects.toThrow('has lost its data directory');
+});
 
 it('hosts that have all lost their directories bootstrap no cluster, however often they restart', async () => {
   const { world, nodes, start, remove } = await hosts();

@@ -14,6 +14,7 @@ export interface ReplicaHandle {
   readonly running:
     | (WaitingBoot & { readonly memory?: { refusalOf(command: unknown): Error | null } | null })
     | null;
+  readonly lost?: { readonly report: string } | null;
   readonly lastState: RaftState | null;
   readonly stopped: Error | null | undefined;
   readonly leader: LeaderAddress | null;

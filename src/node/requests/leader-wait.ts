@@ -60,7 +60,7 @@ export class LeaderWait {
   }
 
   readonly #giveUp: GiveUp = (_inLog, why, interruption) =>
-    new ReadFailed(`no leader was known: ${why}; ${whyNoLeader(this.#replica.running)}`, interruption);
+    new ReadFailed(`no leader was known: ${why}; ${whyNoLeader(this.#replica)}`, interruption);
 
   readonly #checkLeader = (): void => {
     const { leader } = this.#replica;

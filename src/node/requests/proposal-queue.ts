@@ -84,7 +84,7 @@ export class ProposalQueue<Command, Result> {
     this.#pending = pending;
     this.#instruments = instruments;
     const giveUp: GiveUp = (inLog, why, interruption) => {
-      const reason = whyProposalsWait(replica.running);
+      const reason = whyProposalsWait(replica);
       return giveUpProposal(inLog, reason === null ? why : `${why}; ${reason}`, interruption);
     };
     this.#tally = { unsettled: 0, instruments, giveUp };

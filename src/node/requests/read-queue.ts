@@ -354,13 +354,13 @@ export class ReadQueue<Query, Answer> {
     if (read.recipient?.isBusy === true) return 'earlier answers are still being sent to this client';
     const { batch } = read;
     const appliedIndex = this.#applier.readableIndex;
-    if (batch !== null && batch.index === null) return whyReadsWait(this.#replica.running);
+    if (batch !== null && batch.index === null) return whyReadsWait(this.#replica);
     if (appliedIndex === null)
       return (
         this.#applier.unfinishedReplay ?? 'this replica is still applying a command or restoring a snapshot'
       );
     return batch === null
-      ? whyReadsWait(this.#replica.running)
+      ? whyReadsWait(this.#replica)
       : `this replica must first apply entries up to ${batch.index}, and has applied only up to ${appliedIndex}`;
   }
 

@@ -3,7 +3,7 @@ import type { Index } from '../../raft/log/entry.ts';
 import { isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { RaftState } from '../../raft/state.ts';
-import type { WaitingBoot } from '../base/replica-handle.ts';
+import type { ReplicaHandle } from '../base/replica-handle.ts';
 import { quorumOf } from './quorum-status.ts';
 
 /** A damaged replica does not campaign, so it cannot tell which members would respond. */
@@ -12,14 +12,14 @@ const DAMAGED =
   'Start every member that is down. If that elects no leader, stop them all, and give their directories and those of ' +
   'recently removed members to `kontiki recover`';
 
-/**
- * Explains why reads are not being granted, for error messages. `running` is null while the storage is being
- * reopened.
- */
-export function whyReadsWait(running: WaitingBoot | null): string {
-  if (running === null) return 'the storage is being reopened';
+type WaitingReplica = Pick<ReplicaHandle, 'running' | 'lost'>;
+
+/** Explains why reads are not being granted, for error messages. */
+export function whyReadsWait(replica: WaitingReplica): string {
+  const { running } = replica;
+  if (running === null) return whyNoLeader(replica);
   const { state } = running;
-  if (state.leader === null) return `no leader is known: ${whyNoLeader(running)}`;
+  if (state.leader === null) return `no leader is known: ${whyNoLeader(replica)}`;
   if (state.role !== 'leader') return `the leader, ${state.leader.id}, has not answered`;
   const missing = quorumOf(state).missing.map(({ id }) => id);
   if (missing.length > 0) return `this leader has no response from ${missing.join(', ')}`;
@@ -32,9 +32,10 @@ export function whyReadsWait(running: WaitingBoot | null): string {
  * Explains why proposals are not being committed. Returns null if a leader is known and a quorum is
  * reachable; the proposals are then waiting for something else, such as `apply`.
  */
-export function whyProposalsWait(running: WaitingBoot | null): string | null {
+export function whyProposalsWait(replica: WaitingReplica): string | null {
+  const { running } = replica;
   const isDecided = running !== null && running.state.leader !== null && quorumOf(running.state).reachable;
-  return isDecided ? (running.agreement?.whyProposalsAreHeld ?? null) : whyReadsWait(running);
+  return isDecided ? (running.agreement?.whyProposalsAreHeld ?? null) : whyReadsWait(replica);
 }
 
 /**
@@ -50,8 +51,8 @@ export function whyNotAnswered({ stall, log }: RaftState, index: Index): string 
  * Explains why this replica knows no leader, for error messages. `running` is null while the storage is being
  * reopened.
  */
-export function whyNoLeader(running: WaitingBoot | null): string {
-  if (running === null) return 'the storage is being reopened';
+export function whyNoLeader({ running, lost }: WaitingReplica): string {
+  if (running === null) return lost?.report ?? 'the storage is being reopened';
   const { state } = running;
   const { diagnostics, retirement } = running.startup;
   if (retirement?.report) return retirement.report;

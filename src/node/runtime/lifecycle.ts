@@ -194,9 +194,11 @@ export class Lifecycle {
     this.#parts.emit('directory-lost', { directory: loss.directory, report: lost.report });
     await lost.waitForMajority(clock, (envelope) => transport.send(envelope), signal);
     if (signal.aborted) return;
-    await Promise.race([loss.abandon(), new Promise((resolve) => onAbort(signal, resolve))]);
+    const { clusterId, putAside } = ended.instance.identity;
+    const wasMember = clusterId !== null || putAside !== undefined || Boolean(ended.orphan);
+    await Promise.race([loss.abandon(wasMember), new Promise((resolve) => onAbort(signal, resolve))]);
     throw new Retired(
-      `${ended.self.id} has lost its data directory ${loss.directory} (${loss.what}), and the other members have its data; ` +
+      `${ended.self.id} has lost its data directory ${loss.directory} (${loss.what}), and holds no data that the other members lack; ` +
         'restart the process with a fresh state machine, and it will ask to join as a new member',
       { reason: 'quarantined' },
     );

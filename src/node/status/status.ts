@@ -124,7 +124,7 @@ function whyNotReady(
   if (stopped !== undefined) return 'the replica has stopped';
   if (running === null) return lost?.report ?? 'the storage is being reopened';
   const { state } = running;
-  if (state.leader === null) return `no leader is known: ${whyNoLeader(running)}`;
+  if (state.leader === null) return `no leader is known: ${whyNoLeader({ running })}`;
   const configuration = currentConfiguration(state);
   const { self } = state;
   if (!isMember(configuration, self)) return 'the replica has not been admitted to the cluster yet';

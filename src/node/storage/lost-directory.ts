@@ -64,7 +64,7 @@ export class LostDirectory {
       for (const peer of peers) send(envelopeOf(core.state, peer, this.#request()));
       await sleep(clock, ROUND_MS, signal);
       if (signal.aborted) return;
-      // The first round gives the program that deletes the files time to finish.
+      // The first round gives the program that deletes the files time to finish. A slow one needs the later rounds.
       if (peers.length > 0) await this.#loss.mark();
     }
   }

@@ -57,6 +57,7 @@ function systemDisk(): Disk {
         throw error;
       }
     },
+    fileId: async (path) => (await fs.promises.stat(path, { bigint: true })).ino,
     async list(directory) {
       const names = await fs.promises.readdir(directory);
       return names.sort();

@@ -4,9 +4,13 @@ import { Timer } from '../../platform/timer.ts';
 import type { DirectoryLoss } from '../local-files.ts';
 import type { Backend } from './backends/backend.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
+import { hardStateNames } from './metadata/hard-state-file.ts';
 import { type IdentityRecord, newIdentity, readIdentity, writeIdentity } from './metadata/identity-file.ts';
 import { shardName } from './recovery/open-shard.ts';
 import { freeQuarantineFolder } from './recovery/quarantine.ts';
+
+/** The storage keeps these files open, and never replaces them. */
+const OPEN_FILES = [...hardStateNames, 'mark'];
 
 interface WatchedStorage {
   identity(): IdentityRecord;
@@ -22,6 +26,9 @@ export class DirectoryWatch {
   readonly #settings: FileStorageSettings;
   readonly #storage: WatchedStorage;
   readonly #timer: Timer;
+  readonly #openIds: Promise<(bigint | undefined)[]>;
+  /** A failed attempt to quarantine may leave a file in its folder, and must not make each later one create another. */
+  #folder: string | null = null;
   #loss: DirectoryLoss | null = null;
   #checking: Promise<DirectoryLoss | null> | null = null;
   #marking: Promise<void> | null = null;
@@ -32,6 +39,7 @@ export class DirectoryWatch {
     this.#settings = settings;
     this.#storage = storage;
     this.#timer = new Timer(settings.platform.clock);
+    this.#openIds = this.#fileIds();
     this.#schedule(intervalMs);
   }
 
@@ -63,10 +71,15 @@ export class DirectoryWatch {
     const what = (await find()) && (await find());
     if (what === null || this.#isStopped) return null;
     const mark = (): Promise<void> => {
-      this.#marking ??= this.#beginQuarantine(what, false).catch(() => {});
+      this.#marking ??= this.#beginQuarantine(what, false)
+        .catch(() => {})
+        .finally(() => {
+          this.#marking = null;
+        });
       return this.#marking;
     };
-    const abandon = (): Promise<void> => {
+    const abandon = async (wasMember: boolean): Promise<void> => {
+      if (!wasMember) return;
       this.#abandoning ??= mark().then(() => this.#beginQuarantine(what, true));
       return this.#abandoning;
     };
@@ -90,7 +103,16 @@ export class DirectoryWatch {
       const name = await backend.findMissingFile();
       if (name !== null) return `${shardName(number)}/${name} was deleted`;
     }
-    return null;
+    const [before, now] = await Promise.all([this.#openIds, this.#fileIds()]);
+    const replaced = OPEN_FILES.find((_, at) => before[at] && now[at] && before[at] !== now[at]);
+    return replaced === undefined ? null : `${replaced} was replaced by a copy`;
+  }
+
+  #fileIds(): Promise<(bigint | undefined)[]> {
+    const { directory, platform } = this.#settings;
+    return Promise.all(
+      OPEN_FILES.map((name) => platform.disk.fileId?.(`${directory}/${name}`).catch(() => undefined)),
+    );
   }
 
   /**
@@ -108,11 +130,11 @@ export class DirectoryWatch {
       return;
     await disk.makeDirectory(directory);
     await disk.syncDirectory(dirname(directory));
-    const folder = await freeQuarantineFolder(disk, directory);
-    if ((await disk.list(directory)).includes(shardName(0))) {
-      await disk.makeDirectory(`${directory}/${folder}`);
+    this.#folder ??= await freeQuarantineFolder(disk, directory);
+    const folder = this.#folder;
+    await disk.makeDirectory(`${directory}/${folder}`);
+    if ((await disk.list(directory)).includes(shardName(0)))
       await writeIdentity(disk, `${directory}/${folder}`, own);
-    }
     const putAside = { folder, why: `${what} while the replica was running`, isMoved: false };
     const successor = { ...newIdentity(this.#settings, own.id, putAside), clusterId: own.clusterId };
     await writeIdentity(disk, directory, successor);

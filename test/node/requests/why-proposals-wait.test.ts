@@ -45,7 +45,7 @@ it('a proposal that times out without a quorum names the missing replicas', asyn
 
 it("the reason why a leader's reads wait names the silent voters, and otherwise the step that is missing", () => {
   const n1 = new Single().lead();
-  const why = (): string => whyReadsWait({ state: n1.state } as WaitingBoot);
+  const why = (): string => whyReadsWait({ running: { state: n1.state } as WaitingBoot });
   const respond = (from: string, matchIndex: number): void => {
     const progress = { round: n1.state.lastRound, matchIndex, verifiedIndex: matchIndex };
     n1.receive(from, { kind: 'HeartbeatResponse', term: 2, ...progress, promiseMs: 500, stamp: 0 });

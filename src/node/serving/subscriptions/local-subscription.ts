@@ -52,7 +52,7 @@ export function subscribeLocally<Event>(
       stopListening();
       if (subscriber !== null) hub.remove(subscriber);
     },
-    whyUnserved: () => whyNoLeader(replica.running),
+    whyUnserved: () => whyNoLeader(replica),
   });
   if (!isOpen) return subscription;
 

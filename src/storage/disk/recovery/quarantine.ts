@@ -51,7 +51,7 @@ export async function finishQuarantine(
   const { putAside: quarantine } = identity;
   if (quarantine === undefined || quarantine.isMoved) return identity;
   const to = `${directory}/${quarantine.folder}`;
-  // The quarantine of a deleted directory begins without its folder.
+  // The program that deleted the files of a running replica may have deleted this folder too.
   if (!(await disk.list(directory)).includes(quarantine.folder)) {
     await disk.makeDirectory(to);
     await disk.syncDirectory(directory);
