@@ -1,6 +1,6 @@
 // Finds SQL that would run, but probably not as its author means it. Reading it differently would change the hashes of
 // applied migrations, and would be a guess. So it is held back until the author has corrected or confirmed it.
-import { hasStatements, lineAt, piecesOf } from '../rules/sql-text.ts';
+import { hasStatements, isWord, lineAt, piecesOf, statementsOf } from '../rules/sql-text.ts';
 import { insideStatements } from './sql-file.ts';
 
 const CONFIRMATION = /^\uFEFF?[ \t]*-- kontiki: run (.+) as written[ \t]*(?:\r?\n|$)/gm;
@@ -32,7 +32,7 @@ export function doubtAboutSql(name: string | null, sql: string): string | null {
 
 const UNDO = 'downs?|downgrade|roll ?back|undo|revert|reverse';
 const FILLER =
-  'migrate|migrations?|script|section|sql|steps?|statements?|changes?|begin|start|goose|to|the|this|for|of|below';
+  'migrate|migrations?|script|section|sql|steps?|instructions|commands?|plan|statements?|changes?|begin|start|goose|to|the|this|for|of|below';
 const MAY_HAVE_UNDO = new RegExp(`${UNDO}|drop below`, 'i');
 /** Matches the words of a heading. A sentence that merely mentions a rollback is not one. */
 const UNDO_HEADING = new RegExp(
@@ -44,27 +44,53 @@ function undoSectionIn(sql: string): string | null {
   if (!MAY_HAVE_UNDO.test(sql)) return null;
   const headings: { readonly at: number }[] = [];
   for (const { source, at } of piecesOf(sql)) {
-    if (!/^(--|\/\*)/.test(source)) continue;
-    const words =
-      source
-        .slice(0, 500)
-        .replace(/\(.*\)/, '')
-        .match(/\p{L}+/gu) ?? [];
-    if (UNDO_HEADING.test(words.join(' ')) && sql.slice(sql.lastIndexOf('\n', at) + 1, at).trim() === '')
+    if (isUndoHeading(source) && sql.slice(sql.lastIndexOf('\n', at) + 1, at).trim() === '')
       headings.push({ at });
   }
   const inner = insideStatements(sql, headings);
-  const heading = headings.find((one) => !inner.has(one) && hasStatements(sql.slice(0, one.at)));
-  if (heading === undefined || !hasStatements(sql.slice(heading.at))) return null;
+  const beginsSection = ({ at }: { readonly at: number }): boolean => {
+    const [next] = statementsOf(sql.slice(at));
+    // A comment above a ROLLBACK only describes that statement.
+    return next !== undefined && !isWord(next.tokens[0], 'rollback') && hasStatements(sql.slice(0, at));
+  };
+  const heading = headings.find((one) => !inner.has(one) && beginsSection(one));
+  if (heading === undefined || onlyAdds(sql)) return null;
   return `seems to undo itself from line ${lineAt(sql, heading.at)} on, and that section would run too: delete it`;
+}
+
+/** A remark may follow a heading, in brackets, after a colon or on further lines. A file's name does not count either. */
+function isUndoHeading(piece: string): boolean {
+  if (!/^(--|\/\*)/.test(piece)) return false;
+  const line = /\p{L}.*/u.exec(piece.slice(0, 500))?.[0].replace(/\(.*\)|\S*\d\S*/g, '') ?? '';
+  const [title = '', remark = ''] = line.split(/:| - /);
+  // Such a comment holds the statement that undoes the step, so what follows is not that statement.
+  if (/^\s*(DROP|DELETE|ALTER|UPDATE) |;\s*$/.test(remark)) return false;
+  return [line, title].some((text) => UNDO_HEADING.test(text.match(/\p{L}+/gu)?.join(' ') ?? ''));
+}
+
+/** Of a statement and its opposite, at least one removes or changes something. */
+function onlyAdds(sql: string): boolean {
+  for (const { tokens } of statementsOf(sql)) {
+    const has = (word: string): boolean => tokens.some((token) => isWord(token, word));
+    if (
+      !isWord(tokens[0], 'create') &&
+      !(isWord(tokens[0], 'alter') && has('add')) &&
+      ['drop', 'delete', 'update', 'replace', 'rename'].some(has)
+    )
+      return false;
+  }
+  return true;
 }
 
 /** Web pages and word processors put these in place of spaces and quotes. SQLite takes them for letters. */
 const STRAY_CHARACTER =
   /[\u0085\u00a0\u00ad\u2000-\u200b\u200e\u200f\u2028-\u202f\u205f\u2060\u3000\ufeff‘’“”]/;
 
+/** The output of `sqlite3 .dump` must keep the names of its database, however odd they are. */
+const DUMP = /^(\/\* WARNING: .*\s+)?PRAGMA foreign_keys=OFF;\r?\nBEGIN TRANSACTION;/;
+
 function strayCharacterIn(sql: string): string | null {
-  if (!STRAY_CHARACTER.test(sql)) return null;
+  if (DUMP.test(sql) || !STRAY_CHARACTER.test(sql)) return null;
   for (const { source, at, isSpace } of piecesOf(sql)) {
     const character = isSpace || /^['"`[]/.test(source) ? undefined : STRAY_CHARACTER.exec(source)?.[0];
     if (character === undefined) continue;

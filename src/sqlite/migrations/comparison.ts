@@ -1,6 +1,6 @@
-import { howToConfirm, isConfirmed } from '../files/doubtful-sql.ts';
+import { doubtAboutSql, howToConfirm, isConfirmed, withoutConfirmation } from '../files/doubtful-sql.ts';
 import { statementsOf, type Token } from '../rules/sql-text.ts';
-import { identityOf, isBlank, isEdited, labelOf, type Step, type StepIdentity } from './steps.ts';
+import { identityOf, isBlank, isEdited, labelOf, type Step, type StepIdentity, stepOf } from './steps.ts';
 
 /** A step that the database has had. */
 export interface AppliedStep {
@@ -50,6 +50,7 @@ export class Comparison {
       this.#whyRenumbered(edited) ??
       this.#whyTextReturned() ??
       this.#whyListChanged(replaced) ??
+      this.#whyConfirmedAgain() ??
       this.#whyReplaced();
     this.#replaced = new Set(replaced);
   }
@@ -152,18 +153,21 @@ export class Comparison {
   /**
    * A generator gives the same change the same text. So a file with the text of one that is gone may be new, if it follows
    * steps that can have undone that one. Only a new number in an otherwise intact history is clearly a rename.
+   * A squash leaves an edited file and missing ones, and the numbers of those may be used again.
    * Makes such files pending, and returns the obstacle.
    */
   #undoUnclearRenames(renamed: readonly number[]): string | null {
-    const isIntact = this.#missing().length === 0 && !this.#applied.some((_, at) => this.#isEdited(at));
+    const missing = new Set(this.#missing());
+    const hasEdits = this.#applied.some((_, at) => this.#isEdited(at));
+    const isIntact = missing.size === 0 && !hasEdits;
+    const mayBeSquashed = (at: number): boolean => hasEdits && (missing.has(at - 1) || missing.has(at + 1));
     const titleOf = (name: string): string => name.replace(/^v?[\d._-]+/i, '');
     const unclear = renamed.filter((at) => {
       const [step, former] = [this.#fileOf(at) as Step, this.#lastNameOf(at)];
       // Without a journal, the caller holds back every step that has moved.
       if (this.#applied[at]?.sql === undefined || step.name === null || former === null) return false;
-      return (
-        !(isIntact && titleOf(former) === titleOf(step.name)) && this.#hasMovedBack(at) && !isBlank(step)
-      );
+      if (isBlank(step) || (isIntact && titleOf(former) === titleOf(step.name))) return false;
+      return mayBeSquashed(at) || this.#hasMovedBack(at);
     });
     let obstacle: string | null = null;
     for (const at of unclear) {
@@ -171,7 +175,7 @@ export class Comparison {
       this.#unmatched.add(this.matches[at] as number);
       this.matches[at] = undefined;
       obstacle ??=
-        `migration ${name} has the text of the applied ${this.labelOf(at)}, which this member lacks, but follows later steps, ` +
+        `migration ${name} has the text of the applied ${this.labelOf(at)}, which this member lacks, but follows a squash or later steps, ` +
         `so no migration is applied. If it was renamed, restore its name. If it is new, ${howToConfirm(name)}`;
     }
     return obstacle;
@@ -247,6 +251,24 @@ export class Comparison {
       `migration ${changed + 1} is not the one that was applied at its position, so it is unclear which steps are new, and ` +
       'no migration is applied. Restore the applied steps in their order, and add new ones at the end of the list'
     );
+  }
+
+  /** A file that needs a confirmation needs another after a rename, so that line does not show that the file is new. */
+  #whyConfirmedAgain(): string | null {
+    const confirmed = this.pending
+      .flatMap((at) => this.#steps[at] ?? [])
+      .filter(({ name, body }) => isConfirmed(name, body));
+    for (const gone of confirmed.length > 0 ? this.#missing() : []) {
+      const sql = this.#applied[gone]?.sql ?? '';
+      const plain = withoutConfirmation(sql);
+      const step = confirmed.find((one) => !isEdited(one, stepOf(null, plain)));
+      if (step === undefined || (plain === sql && doubtAboutSql(null, sql) === null)) continue;
+      return (
+        `migration ${step.name} differs only in its confirmation from the applied ${this.labelOf(gone)}, which this member ` +
+        'lacks, so no migration is applied. If it was renamed, restore its name. If it is new, add any other comment to it'
+      );
+    }
+    return null;
   }
 
   /** A pending step may replace applied ones that are gone: it has their position, or all statements of one. */

@@ -20,6 +20,10 @@ it.each([
     '-- //@UNDO',
     '---- create above / drop below ----',
     '-- == ROLLBACK SCRIPT (if needed) ==',
+    '-- Rollback: remove the rows again',
+    '-- Down migration for 3_b.sql',
+    '/*\n * ROLLBACK\n * Run this by hand.\n */',
+    '-- Rollback instructions',
   ].map((heading) => ['3.sql', withUndo(heading), 'undo itself from line 2']),
   ['3.sql', 'CREATE TABLE t (\n\u00a0\u00a0name TEXT)', '(U+00A0) in line 2'],
   ['3.sql', 'CREATE TABLE t (state DEFAULT ‘new’)', 'a typographic quote'],
@@ -42,11 +46,32 @@ it.each([
   withUndo('-- Undo the import of March'),
   withUndo('--rollback DELETE FROM runs'),
   '-- Rollback\nDELETE FROM runs',
+  'PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE t (\u00a0name);\nCOMMIT;',
+  'SAVEPOINT a; DELETE FROM runs;\n-- Undo the changes\nROLLBACK TO a; RELEASE a',
+  'CREATE TABLE a (b);\n-- Rollback:\n-- DROP TABLE a;\nALTER TABLE a ADD c REFERENCES d ON DELETE CASCADE',
+  'CREATE TABLE edits (a);\n-- Undo\nCREATE TABLE undo_steps (a)',
+  withUndo('-- rollback: DROP TABLE a'),
   `${step('b')}-- Rollback:\n-- DELETE FROM runs`,
   'CREATE TABLE votes (up,\n/* down */\n"a\u00a0b") -- it’s\u00a0fine',
   step('\n-- Rollback\n\u00a0'),
 ])('%j causes no doubt', (text) => {
   expect(outlookOf({ '2.sql': text }).obstacle).toBe(null);
+});
+
+it('a confirmation with a blank line below it is no edit', () => {
+  const text = `-- migrate:up\n${withUndo('-- Undo')}\n-- migrate:down\n`;
+  const folder = { '2.sql': confirmed('2.sql', `\n${text}`) };
+  expect(outlookOf(folder).obstacle).toBe(null);
+  expect(outlookOf(folder, { '2.sql': text }).warnings).toEqual([]);
+});
+
+it('an applied step that is renamed does not run again because its confirmation has the new name', () => {
+  const folderWith = (name: string) => ({ [name]: confirmed(name, withUndo('-- Undo')) });
+  for (const applied of [folderWith('2_a.sql'), { '2_a.sql': withUndo('-- Undo') }]) {
+    expect(outlookOf(folderWith('2_b.sql'), applied).obstacle).toContain('restore its name');
+    const text = confirmed('2_b.sql', `-- Again\n${withUndo('-- Undo')}`);
+    expect(outlookOf({ '2_b.sql': text }, applied)).toMatchObject({ obstacle: null, pending: 1 });
+  }
 });
 
 it('a confirmation does not carry over to a copy', () => {
@@ -58,6 +83,10 @@ const HISTORY = { ...BASE, '2_add.sql': step('add'), '3_drop.sql': step('drop') 
 
 it.each([
   [{ ...BASE, '4_add.sql': step('add') }, true],
+  [{ '1.sql': step('squash'), '2_again.sql': step('add') }, true],
+  [{ '1.sql': step('squash'), '4_again.sql': step('drop') }, true],
+  [{ '2_add.sql': step('squash'), '3_renamed.sql': step('drop') }, false],
+  [{ ...BASE, '2_renamed.sql': step('add') }, false],
   [{ '3_drop.sql': step('drop'), '4_add.sql': step('add') }, true],
   [{ ...BASE, '3_drop.sql': step('drop'), '4_add.sql': step('add') }, false],
   [{ '20_a.sql': step('add'), '30_b.sql': step('drop') }, false],
@@ -84,7 +113,7 @@ it('after a squash, a new file with an old text waits for its confirmation, and 
 
 it('without a journal, a new member replays a doubtful step that was applied, and a pending one waits', () =>
   Deployments.play(async (cluster) => {
-    const steps = [FIRST, `${step('a')}-- Undo\n${step('b')}`];
+    const steps = [FIRST, `${step('a')}-- Undo\n${step('b')}DROP TABLE IF EXISTS gone`];
     cluster.isEarlierRelease = true;
     await cluster.deploy(steps);
     cluster.isEarlierRelease = false;
