@@ -40,6 +40,7 @@ it.each([
   ['0/5 * * * ? *', "write '0/5 * * * *'"],
   ['0 3 ? * MON *', "write '0 3 * * MON'"],
   ['0 25-2 * * *', 'expected a cron expression'],
+  ['0 0 9,17, * * *', 'expected a cron expression'],
   ['0 3 * * Month', 'expected a cron expression'],
 ])('%s is refused', (written, message) => {
   expect(() => readSchedule(written, 'UTC')).toThrow(message);

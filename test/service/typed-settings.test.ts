@@ -12,10 +12,10 @@ const DATA = join(HOME, 'data');
 const ENDPOINTS = 'a=one:7001,b=[fd00::2]:7001';
 const CLUSTER = { HOME, KONTIKI_ID: 'a', KONTIKI_ENDPOINTS: ENDPOINTS, KONTIKI_DIRECTORY: DATA };
 
-function read(variables: Record<string, string>) {
+function read(variables: Record<string, string>, options = {}) {
   const warnings: string[] = [];
   const logger = { info() {}, error() {}, warn: (_: object, text: string) => warnings.push(text) };
-  return { ...memberSettings({ logger: logger as never }, variables), warnings };
+  return { ...memberSettings({ ...options, logger: logger as never }, variables), warnings };
 }
 
 function withData(directory: string): string {
@@ -139,6 +139,10 @@ it.each([
     ...read({}),
     warnings: [expect.stringContaining(`did you mean KONTIKI_${meant}?`)],
   });
+});
+
+it('a variable that the application passes as an option is not called ignored', () => {
+  expect(read({ KONTIKI_DATA_DIR: DATA }, { directory: DATA }).warnings).toEqual([]);
 });
 
 it('the variables of Kubernetes and of the application cause no warning', () => {

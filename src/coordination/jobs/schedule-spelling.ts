@@ -70,7 +70,8 @@ function intervalIn(text: string): number | null {
 
 /** Keeps the white space between the fields, because instances compare their schedules as text. */
 function respelled(expression: string): string {
-  const joined = expression.replace(/\s*,\s*/g, ',').replace(/\s*[-–]\s*/g, '-');
+  // A stray comma must not join a field to the wildcard of the next one.
+  const joined = expression.replace(/\s*,\s*(?=\w)/g, ',').replace(/\s*[-–]\s*/g, '-');
   const count = joined.match(/\S+/g)?.length;
   if (count !== 5 && count !== 6) return joined;
   const fields = FIELDS.slice(-count);

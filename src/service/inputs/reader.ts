@@ -61,7 +61,7 @@ export class SettingsReader<Name extends string> {
       const literal = String(this.#given[name]);
       return { value: unquoted(literal) || literal.trim(), source: this.#prefix + name, literal };
     }
-    const source = `KONTIKI_${name.replace(/[A-Z]/g, '_$&').toUpperCase()}`;
+    const source = variableOf(name);
     const literal = this.variables[source]?.trim() ?? '';
     return { value: cleanValue(literal), source, literal };
   }
@@ -76,9 +76,13 @@ export class SettingsReader<Name extends string> {
 
   /** Describes the variables that seem to be meant for one that is not set. Others may belong to the application. */
   get misspellings(): string[] {
+    // An application may read a variable of its own, and pass it as an option.
+    const given = Object.entries(this.#given).flatMap(([name, value]) =>
+      value === undefined ? [] : variableOf(name),
+    );
     return Object.keys(this.variables).flatMap((name) => {
       const meant = this.variables[name] ? variableMeantBy(name) : null;
-      if (meant === null || this.variables[meant]) return [];
+      if (meant === null || this.variables[meant] || given.includes(meant)) return [];
       const shown = JSON.stringify(name).replace('\ufeff', '<byte order mark>');
       return `the variable ${shown} is not a setting, and is ignored; did you mean ${meant}?`;
     });
@@ -94,6 +98,10 @@ export function cleanValue(text = ''): string {
 function unquoted(text: string): string | undefined {
   const [, double, single] = /^(?:["“]([^"”]*)["”]|['‘]([^'’]*)['’])(?:\s*#.*)?$/.exec(text.trim()) ?? [];
   return (double ?? single)?.trim();
+}
+
+function variableOf(name: string): string {
+  return `KONTIKI_${name.replace(/[A-Z]/g, '_$&').toUpperCase()}`;
 }
 
 function variableMeantBy(name: string): string | null {
