@@ -52,6 +52,30 @@ it.each([false, true])(
     }),
 );
 
+it('a typo stops no new member, in whichever kind of write it was', () =>
+  play(async (cluster) => {
+    await cluster.deploy([FIRST]);
+    const db = cluster.client();
+    const fails = (call: Promise<unknown>) => expect(call).rejects.toThrow('function');
+    await db.execute(PLAIN);
+    for (const typo of [CALL, 'INSERT INTO runs VALUES (abs(1, 2))', 'CREATE INDEX i ON runs (slug(step))']) {
+      await Promise.all([typo, typo, typo].map((sql) => fails(db.execute(sql))));
+      await fails(db.batch([PLAIN, typo]));
+      await fails(db.migrate([PLAIN, typo]));
+      await fails(db.executeMultiple(`${PLAIN}; ${typo}`));
+      const transaction = await db.transaction('write');
+      const waiting = fails(db.execute(typo));
+      await fails(transaction.execute(typo));
+      await transaction.execute(PLAIN);
+      await Promise.all([transaction.commit(), waiting]);
+    }
+    await db.execute('CREATE TRIGGER t AFTER INSERT ON runs BEGIN SELECT slug(1); END');
+    await fails(db.execute(PLAIN));
+    await cluster.wipe('n3');
+    await cluster.deploy([FIRST], ['n3']);
+    expect(await cluster.runs()).toEqual([1, 1, 1, 1]);
+  }));
+
 it('a typo that its trial has missed does not stop the cluster', () =>
   play(async (cluster) => {
     await cluster.deploy([FIRST]);

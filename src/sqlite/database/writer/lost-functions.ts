@@ -37,6 +37,7 @@ function check(failure: Failure, { lost, precedesStart }: LossEvidence): void {
   if (!precedesStart && !lost.some((name) => name.startsWith(`${called}/`))) return;
   throw new Error(
     `this member lacks an SQL function that a committed write calls (${failure.message}), and would diverge from the ` +
-      'others. Restart it with a driver that defines the function',
+      'others. Restart it with a driver that defines the function. If no member has ever had it, do not define it: ' +
+      'leave the write out with `kontiki recover --omit`',
   );
 }
