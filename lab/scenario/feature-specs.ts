@@ -145,4 +145,6 @@ export interface ServiceRelease {
   /** The numbers of its migration files, besides the initial one. */
   readonly migrations: readonly number[];
   readonly renamed: boolean;
+  /** The mistake in a further file, which must never run. */
+  readonly doubtful?: 'undo' | 'copy' | 'space' | undefined;
 }

@@ -86,6 +86,7 @@ function generateFaults(random: SimulatedRandom): StepDocument[] {
 function generateDeploys(random: SimulatedRandom): StepDocument[] {
   const times = Array.from({ length: random.integer(0, 5) }, () => random.integer(0, DURATION_MS));
   const releases: number[][] = [[]];
+  const mistakes = random.stream('doubtful files');
   return times
     .sort((a, b) => a - b)
     .map((at) => {
@@ -96,6 +97,7 @@ function generateDeploys(random: SimulatedRandom): StepDocument[] {
         on: pick(random, ['all', 'all', 'all', 'n1', ['n2', 'n3']]),
         migrations: [...migrations],
         ...(random.chance(150) ? { renamed: true } : {}),
+        ...(mistakes.chance(200) ? { doubtful: pick(mistakes, ['undo', 'copy', 'space']) } : {}),
         ...(random.chance(200) ? { 'lose-database': true } : {}),
       };
       return { at, fault: { deploy } };

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Checker } from '../../checkers/checker.ts';
+import { DOUBTFUL } from './schema.ts';
 
 /**
  * Checks the rows that the migrations themselves write, without reading Kontiki's journal.
@@ -28,6 +29,7 @@ export class MigrationsOnce implements Checker {
   /** Returns what is wrong with the rows of `migration_runs`, which must include those of `due`. */
   check(runs: readonly number[], due: readonly number[] = []): string | null {
     this.hasExamined ||= this.#holders.size > 0;
+    if (runs.includes(DOUBTFUL)) return 'a doubtful migration ran without a confirmation';
     for (const [position, number] of runs.entries()) {
       if (runs.indexOf(number) < position) return `migration ${number} ran twice`;
       const lacking = this.#members.find((id) => !this.#holders.get(number)?.has(id));

@@ -20,14 +20,34 @@ const REBUILD = `CREATE TABLE rebuilt (${ACCOUNT}, opened DEFAULT CURRENT_TIMEST
   INSERT INTO rebuilt (id, balance) SELECT id, balance FROM accounts;
   DROP TRIGGER moves; DROP TABLE accounts; ALTER TABLE rebuilt RENAME TO accounts; ${TRIGGER}`;
 
+/** The number that a doubtful file records if it runs. */
+export const DOUBTFUL = 0;
+const UNDO = '\n-- Rollback\nDROP TABLE IF EXISTS draft';
+const DOUBTFUL_FILES = {
+  undo: ['005_draft.sql', UNDO],
+  copy: ['000_initial copy.sql', ''],
+  space: ['005_draft.sql', 'CREATE TABLE draft (\u00a0name)'],
+} as const;
+
 /** Returns the migrations of a release, as if read from a folder. Each records that it has run, and could run twice. */
-export function migrationsOf({ migrations, renamed }: ServiceRelease): readonly string[] {
+export function migrationsOf({ migrations, renamed, doubtful }: ServiceRelease): readonly string[] {
   const files = new Map([['000_initial.sql', INITIAL]]);
   for (const number of migrations) {
-    const name = `${String(number).padStart(3, '0')}_${renamed ? 'renamed' : 'step'}.sql`;
-    files.set(name, `INSERT INTO migration_runs VALUES (${number}); ${number % 2 === 0 ? REBUILD : ''}`);
+    const prefix = String(number).padStart(3, '0');
+    const name = `${prefix}_${renamed ? 'renamed' : 'step'}.sql`;
+    const sql = `INSERT INTO migration_runs VALUES (${number}); ${number % 2 === 0 ? REBUILD : ''}`;
+    files.set(name, number % 7 === 0 ? `${confirmationsOf(prefix)}${sql};${UNDO}` : sql);
+  }
+  if (doubtful !== undefined) {
+    const [name, sql] = DOUBTFUL_FILES[doubtful];
+    files.set(name, `INSERT INTO migration_runs VALUES (${DOUBTFUL}); ${sql}`);
   }
   return listOf(
     stepsInFolder([...files.keys()], (name) => Buffer.from(files.get(name) as string)),
   ) as string[];
+}
+
+/** Confirms both names of a file, so that a rename leaves its text unchanged. */
+function confirmationsOf(prefix: string): string {
+  return ['step', 'renamed'].map((title) => `-- kontiki: run ${prefix}_${title}.sql as written\n`).join('');
 }

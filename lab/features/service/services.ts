@@ -137,7 +137,12 @@ export class Services implements Extension {
     if (fault.kind !== 'deploy') return undefined;
     for (const number of fault.migrations) this.#allMigrations.add(number);
     const instances = this.#instances.filter(({ runsOn }) => on.includes(runsOn));
-    this.#deploys = this.#deploys.then(() => this.#roll(instances, fault, fault.losesDatabase));
+    // A doubtful file would hold back the initial migration too, without which the workload has no tables.
+    const hasTables = this.#instances.some(
+      ({ host }) => host?.nodes.get('sql')?.status().versions.migrations?.applied.length,
+    );
+    const release = hasTables ? fault : { ...fault, doubtful: undefined };
+    this.#deploys = this.#deploys.then(() => this.#roll(instances, release, fault.losesDatabase));
     return effective();
   }
 

@@ -28,6 +28,11 @@ export const deploy = section({
   renamed: flag()
     .default(false)
     .describe('Whether these files have other names, with the same numbers and texts.'),
+  doubtful: keyword(['undo', 'copy', 'space'])
+    .optional()
+    .describe(
+      'Adds a file that must be held back: one with an undo section, a copy, or one with a non-breaking space.',
+    ),
   'lose-database': flag().default(false).describe('Whether the SQLite files are deleted before the start.'),
 })
   .transform(

@@ -22,6 +22,22 @@ export const serviceMutants: readonly Mutant[] = [
     edits: [{ find: 'this.#matchBy(({ hash }) => hash)', plant: '[]' }],
   },
   {
+    name: 'doubtful-migration-runs',
+    description: 'A copied file, or one with an undo section, runs without a confirmation.',
+    source: 'Kontiki 0.4.0',
+    testOnly: true,
+    file: 'src/sqlite/migrations/plans.js',
+    edits: [{ find: 'return doubt === undefined ?', plant: 'return true ?' }],
+  },
+  {
+    name: 'confirmed-migration-stays-held',
+    description: 'A doubtful migration never runs, although its author has confirmed it.',
+    source: 'docs/reference/migrations.md: doubtful steps',
+    testOnly: true,
+    file: 'src/sqlite/files/doubtful-sql.js',
+    edits: [{ find: 'named === (name ?? UNNAMED)', plant: 'false' }],
+  },
+  {
     name: 'service-does-not-apply-migrations',
     description: 'A service waits for an operator although all members have a new migration.',
     source: 'docs/reference/migrations.md: a service applies a step by itself',
