@@ -58,14 +58,7 @@ interface InDirectory<Key, Value>
  *
  * @throws InvalidOptions if an option is missing, or if the database's iterators do not read from snapshots.
  */
-export function levelStateMachine<
-  Key = string,
-  Value = string,
-  Command = unknown,
-  Result = unknown,
-  Query = unknown,
-  Answer = unknown,
->(
+export function levelStateMachine<Key, Value, Command, Result, Query, Answer>(
   options:
     | LevelStateMachineOptions<Key, Value, Command, Result, Query, Answer>
     | (Omit<LevelStateMachineOptions<Key, Value, Command, Result, Query, Answer>, 'database'> &

@@ -59,13 +59,9 @@ it.each([
   expect(readdirSync(join(directory, 'quarantined-1'))).toContain(table);
 });
 
-it('a directory has strings by default, must be a path, and excludes a database', async () => {
-  const machine = levelStateMachine({
-    directory: 'unopened',
-    apply() {},
-    query: (db, key: string) => db.get(key),
-  });
-  expectTypeOf(machine.query).returns.exclude<Promise<unknown>>().toEqualTypeOf<string | undefined>();
+it('a directory takes its types from the functions, must be a path, and excludes a database', async () => {
+  const machine = machines.directory('unopened');
+  expectTypeOf(machine.query).returns.exclude<Promise<unknown>>().toEqualTypeOf<number[] | undefined>();
   expect(() => machines.directory('')).toThrow('directory must be a path');
   await using database = new Level<string, number[]>(temporaryFolder());
   expect(() => levelStateMachine({ ...functions, database, directory: 'a' } as never)).toThrow(
