@@ -48,7 +48,7 @@ export const recoveryMutants: readonly Mutant[] = [
     description: 'A replica that learns of its rollback deletes its log instead of quarantining it.',
     source: 'Kontiki 0.4.0',
     file: 'src/node/cluster/cluster-startup.js',
-    edits: [{ find: "coordinator === null ? 'it was copied or rolled back' : null", plant: 'null' }],
+    edits: [{ find: "hasNothingToKeep ? null : 'it was copied or rolled back'", plant: 'null' }],
   },
   {
     name: 'verify-calls-a-torn-write-damage',

@@ -86,9 +86,11 @@ export class ClusterStartup implements BootService {
         },
         retired: (successorAddress) => void this.retirement.onRetired(successorAddress),
         bootRolledBack: (coordinator) => {
-          const { clusterId } = boot.core.state;
+          const { clusterId, log, lostEntries } = boot.core.state;
+          // A quarantine would keep the replica out of the bootstrap for which it may have been released.
+          const hasNothingToKeep = log.lastIndex === 0 && !lostEntries;
           if (coordinator !== null && clusterId !== null) settings.releasedBy.set(clusterId, coordinator);
-          actions.startAfresh(coordinator === null ? 'it was copied or rolled back' : null);
+          actions.startAfresh(hasNothingToKeep ? null : 'it was copied or rolled back');
         },
         removed: () => {
           actions.stopAfterDrain(new Removed());
