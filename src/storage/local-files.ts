@@ -22,8 +22,9 @@ export interface DirectoryLoss {
    * Makes the next opening quarantine whatever is left. Resolves once no replica of the storage may be a last copy.
    *
    * @param wasMember - If false, the replica needs no quarantine, which would keep it out of its cluster's bootstrap.
+   * @returns The folder of the quarantine, or null if there is none.
    */
-  abandon(wasMember: boolean): Promise<void>;
+  abandon(wasMember: boolean): Promise<string | null>;
 }
 
 /** Data that Kontiki no longer uses, and keeps until an operator deletes it. */

@@ -4,7 +4,7 @@ import { membersWithId } from '../../../src/raft/membership/configuration.ts';
 import { isLoopback, parseAddress } from '../../../src/transport/address.ts';
 import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
-import { describeLostDirectories, describeQuarantined } from './copy-findings.ts';
+import { describeLostCluster, describeLostDirectories, describeQuarantined } from './copy-findings.ts';
 import { describeProgress, formatBytes } from './formats.ts';
 import { describeLostQuorum } from './lost-quorum.ts';
 import { describeDifferences, migrationWarnings, pendingMigrations } from './migration-findings.ts';
@@ -103,6 +103,8 @@ function outageOf({ reference, leader }: ClusterView, members: readonly MemberVi
     );
   }
   if (reference === null) {
+    const lost = describeLostCluster(members);
+    if (lost !== null) return outage('no-quorum', lost.message, lost.advice);
     return outage(
       'not-bootstrapped',
       'No server that answered has joined a cluster yet.',
@@ -235,7 +237,7 @@ function readinessProblemOf(
       );
     case 'not-ready':
       // Without a leader no member is ready, and the outage already says so. Before a bootstrap, each adds why it waits.
-      if (leader === null && reference !== null) return null;
+      if (leader === null && (reference !== null || status.awaitsReadmission)) return null;
       return problem(kind, `${id} is not ready: ${notReady}.`, 'Do not stop another member until it is.');
   }
 }

@@ -47,7 +47,10 @@ const UNAVAILABLE: ReadonlyMap<string | null, string> = new Map([
     'not-enabled',
     'See docs/reference/admin.md. A service without TLS refuses commands beyond the loopback, but still accepts any peer: set KONTIKI_CERTS.',
   ],
-  ['unknown-group', 'Check --group.'],
+  [
+    'unknown-group',
+    'Check --group. If a group of a service has stopped, `--group default` still reaches its keys.',
+  ],
   ['not-served', 'Check --group, and that the members were opened with `serveClients`.'],
   ['other-version', 'Use the release of `kontiki` that the cluster runs.'],
   ['other-receiver', 'Check the ids and addresses in --endpoints.'],

@@ -72,7 +72,7 @@ export class StartupDiagnostics {
       address: ownAddress.in(state),
       clusterId: state.clusterId,
       invitedForMs: this.#invitedAt === null ? 0 : clock.now() - this.#invitedAt,
-      isQuarantined: this.#isQuarantined(),
+      isQuarantined: this.isQuarantined(),
       orphanReport: this.#boot.orphan?.report,
       bootstrapNode: bootstrap?.[0] ?? null,
       waiting: this.waiting,
@@ -126,7 +126,7 @@ export class StartupDiagnostics {
     const { bootstrap, join } = this.#settings;
     const { waiting, isOverdue } = this.#parts.bootstrapping;
     if (group !== state.group) return { reason: 'other-group', ids: [] };
-    if (this.#isQuarantined()) return { reason: 'quarantined', ids: [] };
+    if (this.isQuarantined()) return { reason: 'quarantined', ids: [] };
     if (this.#boot.orphan && logIsEmpty(state)) return { reason: 'orphaned-state', ids: [] };
     if (state.clusterId !== null || !logIsEmpty(state)) return null;
     if (join !== null) return { reason: 'joining', ids: [] };
@@ -146,7 +146,7 @@ export class StartupDiagnostics {
   }
 
   /** Whether this replica's storage was quarantined, and no cluster has readmitted it since. */
-  #isQuarantined(): boolean {
+  isQuarantined(): boolean {
     return this.#boot.instance.identity.putAside !== undefined && logIsEmpty(this.#boot.core.state);
   }
 }

@@ -196,9 +196,11 @@ export class Lifecycle {
     if (signal.aborted) return;
     const { clusterId, putAside } = ended.instance.identity;
     const wasMember = clusterId !== null || putAside !== undefined || Boolean(ended.orphan);
-    await Promise.race([loss.abandon(wasMember), new Promise((resolve) => onAbort(signal, resolve))]);
+    const stopped = new Promise<null>((resolve) => onAbort(signal, () => resolve(null)));
+    const folder = await Promise.race([loss.abandon(wasMember), stopped]);
     throw new Retired(
       `${ended.self.id} has lost its data directory ${loss.directory} (${loss.what}), and holds no data that the other members lack; ` +
+        (folder === null ? '' : `any files that are left go to ${folder}; `) +
         'restart the process with a fresh state machine, and it will ask to join as a new member',
       { reason: 'quarantined' },
     );

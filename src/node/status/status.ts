@@ -68,6 +68,7 @@ export function statusOf({
       consistency.isolation ?? applier.unfinishedReplay ?? versions.whyWaiting,
     ),
     ...(replica.lost !== null && { directoryLost: true }),
+    ...(running?.startup.diagnostics.isQuarantined() && { awaitsReadmission: true }),
     ...(quarantined.length > 0 && { quarantined }),
     ...(environment === undefined ? {} : { environment }),
     ...(timed.isDeclared ? { timers: timed.status } : {}),

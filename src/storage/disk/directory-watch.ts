@@ -78,10 +78,11 @@ export class DirectoryWatch {
         });
       return this.#marking;
     };
-    const abandon = async (wasMember: boolean): Promise<void> => {
-      if (!wasMember) return;
+    const abandon = async (wasMember: boolean): Promise<string | null> => {
+      if (!wasMember) return null;
       this.#abandoning ??= mark().then(() => this.#beginQuarantine(what, true));
-      return this.#abandoning;
+      await this.#abandoning;
+      return this.#folder && `${this.#settings.directory}/${this.#folder}`;
     };
     this.#loss = { directory: this.#settings.directory, what, mark, abandon };
     this.#storage.onLost(what);
