@@ -10,6 +10,7 @@ import { controlOf } from '../host/raft-host.ts';
 import { type EventMessage, InvalidOptions, RaftHost, Removed } from '../index.ts';
 import { stoppedReplicasOf } from '../metrics/stopped-replicas.ts';
 import { channels } from '../node/base/channels.ts';
+import { hooks as machineHooks } from '../node/base/state-machine.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { SERVICE_MEMBER } from '../raft/membership/configuration.ts';
 import { readMigrations, sqlDatabase } from '../sqlite/index.ts';
@@ -64,6 +65,7 @@ export class Member {
   /** The groups whose stored cluster had only this member at the start, although the endpoints list others. */
   readonly #alone = new Set<string>();
   #stopped: StoppedGroups | null = null;
+  #isMachineInMemory = false;
   #host: RaftHost | null = null;
 
   constructor(port: Port, settings: MemberSettings, module: MemberModule, platform: MemberPlatform) {
@@ -131,6 +133,7 @@ export class Member {
     const transport = this.#platform.transport({ listen, tls });
     // No existing cluster can list a port that has only just been chosen, so there is no peer to wait for.
     if (this.#settings.listen === null) Object.defineProperty(transport, 'callsAgainWithinMs', { value: 0 });
+    const needsRestart = new Set<string>();
     const host = await RaftHost.open({
       id,
       zone,
@@ -141,6 +144,9 @@ export class Member {
       serveAdmin: { insecure: isServed && (tls === undefined || insecure) },
       ...{ [MEMBERS_OF_ALL_GROUPS]: members },
       initialGroups: this.#groups.map((name) => ({ name, members })),
+      onGroupOpened: ({ group }) => {
+        if (group === 'machine' && this.#isMachineInMemory) needsRestart.add(group);
+      },
       groups: async (name) => {
         const group = this.#groups.find((one) => one === name);
         const options = unused.get(name) ?? (group && (await this.#optionsOf(group)));
@@ -150,7 +156,9 @@ export class Member {
       },
     });
     const isolates = this.#settings.onGroupFailure === 'isolate';
-    const stopped = new StoppedGroups(controlOf(host), isolates, (message) => this.#post(message));
+    const stopped = new StoppedGroups(controlOf(host), { isolates, needsRestart }, (message) =>
+      this.#post(message),
+    );
     this.#host = host;
     this.#stopped = stopped;
     for (const name of ['admin-call', 'admin-refused'] as const)
@@ -194,6 +202,7 @@ export class Member {
     }
     if (stateMachine === undefined)
       throw new InvalidOptions(['module: expected `machine` to return { stateMachine }']);
+    this.#isMachineInMemory = stateMachine?.[machineHooks]?.persistence === undefined;
     return { ...common, ...this.#module.codecs, stateMachine };
   }
 
@@ -206,7 +215,8 @@ export class Member {
       if (group !== ADMIN_CHANNEL) return;
       this.#clients.serve(BACKUP_CHANNEL, acceptOwnBackups(accept, this.#settings.id));
       const allowsMachine = this.#module.allowClientBackups === true;
-      if (isServed) serveClients?.call(transport, BACKUP_CHANNEL, acceptBackups(accept, allowsMachine));
+      const policy = { allowsMachine, statusOf: (name: string) => this.#host?.nodes.get(name)?.status() };
+      if (isServed) serveClients?.call(transport, BACKUP_CHANNEL, acceptBackups(accept, policy));
     };
     transport.stopServingClients = (group) => {
       this.#clients.stopServing(group);

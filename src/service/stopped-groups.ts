@@ -14,6 +14,15 @@ const REOPEN_DELAYS = { fromMs: 500, toMs: 30_000 };
 const STABLE_MS = 4 * REOPEN_DELAYS.toMs;
 const HELD_CHECK_MS = 1000;
 
+interface Policy {
+  readonly isolates: boolean;
+  /**
+   * The groups that have run a state machine in the user's memory. It may keep its state in variables of its module,
+   * onto which a reopened replica would replay the log.
+   */
+  readonly needsRestart: ReadonlySet<string>;
+}
+
 interface Failure {
   readonly at: number;
   readonly count: number;
@@ -22,16 +31,16 @@ interface Failure {
 /** Decides what a member does when the replica of one of its groups stops: fail, go on without it, or reopen it. */
 export class StoppedGroups {
   readonly #host: HostControl;
-  readonly #isolates: boolean;
+  readonly #policy: Policy;
   readonly #post: (message: FromMember) => void;
   readonly #isolated = new Set<string>();
   readonly #failures = new Map<string, Failure>();
   readonly #timers = new Map<string, Timer>();
   #isClosed = false;
 
-  constructor(host: HostControl, isolates: boolean, post: (message: FromMember) => void) {
+  constructor(host: HostControl, policy: Policy, post: (message: FromMember) => void) {
     this.#host = host;
-    this.#isolates = isolates;
+    this.#policy = policy;
     this.#post = post;
   }
 
@@ -54,9 +63,14 @@ export class StoppedGroups {
 
   /** Returns false if the whole member must fail. `default` runs none of the user's code, so a restart is its remedy. */
   contain(group: string, error: unknown): boolean {
-    if (!this.#isolates || group === 'default') return false;
-    if (isStorageFailure(error)) this.#reopenLater(group, error);
-    else if (!this.#isolated.has(group)) {
+    const { isolates, needsRestart } = this.#policy;
+    if (!isolates || group === 'default') return false;
+    // A state machine in memory has no files, so an I/O error that it throws may come from a command.
+    const isOfCommand = needsRestart.has(group) && Object(error).reason === 'apply-failed';
+    if (!isOfCommand && isStorageFailure(error)) {
+      if (needsRestart.has(group)) return false;
+      this.#reopenLater(group, error);
+    } else if (!this.#isolated.has(group)) {
       this.#isolated.add(group);
       this.#post({ kind: 'isolated', group: group as ServiceGroup, error });
     }

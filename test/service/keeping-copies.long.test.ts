@@ -1,11 +1,24 @@
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { findSqlDriver } from '../../lab/features/service/sql-driver.ts';
+import { connectAdmin } from '../../src/client/index.ts';
+import { clientSettings } from '../../src/client/options.ts';
+import { BACKUP_CHANNEL } from '../../src/transport/member-channel.ts';
 import { kontiki } from '../support/cli.ts';
 import { temporaryFolder } from '../support/folders.ts';
-import { endpointsOf, started } from './support.ts';
+import { DIST, endpointsOf, started } from './support.ts';
 
 const soon = (check) => vi.waitFor(check, { timeout: 60_000, interval: 100 });
 const reasonOf = (service, pattern) =>
@@ -88,7 +101,7 @@ it('a rolled-back member keeps its logs and its database, which can be listed, r
 });
 
 it('a member that has lost its shard rejoins, and if all have, none bootstraps', async () => {
-  const { root, start, members } = await three();
+  const { root, endpoints, start, members } = await three();
   const loseShard = async (member) => {
     await member.close();
     const shard = join(root, member.id, 'raft/shard-0');
@@ -103,7 +116,47 @@ it('a member that has lost its shard rejoins, and if all have, none bootstraps',
   const [first] = await Promise.all(members.map(({ id }) => start(id, { waitUntilReady: false })));
   await expect(first.kv.get('key', { timeoutMs: 7000 })).rejects.toThrow('7000 ms');
   await reasonOf(first, 'has quarantined its files');
+  const { out } = await kontiki('status', '--endpoints', endpoints.join());
+  expect(out.match(/`kontiki \w+/g), out).toEqual(['`kontiki recover']);
 });
+
+it.skipIf(process.platform === 'win32')(
+  "with TLS, a member without its directory saves the others' later writes",
+  async () => {
+    const certs = temporaryFolder();
+    execFileSync(process.execPath, [join(DIST, 'cli/main.js'), 'certs', certs, '--members', 'n1,n2,n3,n4']);
+    const { root, endpoints, members } = await three({ certs });
+    const adminAs = (id, group) => {
+      const [ca, cert, key] = ['ca.pem', `${id}.pem`, `${id}.key`].map((name) =>
+        readFileSync(join(certs, name)),
+      );
+      const { dial } = clientSettings({ members: endpoints, tls: { ca, cert, key } });
+      return connectAdmin({
+        members: endpoints,
+        platform: { dial: (to, asked, owner) => dial(to, group ? { group } : asked, owner) },
+      });
+    };
+    for (const [id, group, reason] of [
+      ['n1', BACKUP_CHANNEL, 'not-admin'],
+      ['n1', null, 'not-trusted'],
+      ['n4', BACKUP_CHANNEL, 'not-trusted'],
+    ]) {
+      await using admin = adminAs(id, group);
+      await expect(admin.snapshot()).rejects.toMatchObject({ reason });
+    }
+    const client = await started({ endpoints, certs, role: 'client' });
+
+    rmSync(join(root, 'n3'), { recursive: true });
+    await reasonOf(members[2], 'has lost its data directory');
+    await members[0].kv.put('key', 'the very last write');
+    for (const id of ['n1', 'n2']) rmSync(join(root, id), { recursive: true });
+    for (const member of members) await reasonOf(member, 'has lost its data directory');
+    for (const instance of [members[2], client]) {
+      await instance.backup(join(root, 'backup'), { timeoutMs: 3000 });
+      expect(readFileSync(join(root, 'backup')).includes('the very last write')).toBe(true);
+    }
+  },
+);
 
 it.skipIf(process.platform === 'win32')(
   'with isolate, a group whose files fail is not ready, and reopens by itself once it can',
@@ -127,3 +180,28 @@ it.skipIf(process.platform === 'win32')(
     expect((await second.sql.execute('SELECT v FROM t')).rows[0].v).toBe(7);
   },
 );
+
+it('with isolate, a state machine in memory is never given its log twice', async () => {
+  const [directory, applied] = [temporaryFolder(), []];
+  const module = {
+    machine: () => ({ stateMachine: { apply: (command) => applied.push(command), query() {} } }),
+  };
+  const options = {
+    directory,
+    module,
+    thread: 'main',
+    onGroupFailure: 'isolate',
+    storage: { scrubIntervalMs: 100 },
+  };
+  const service = await started(options);
+  for (const command of ['precious', 'later']) await service.machine().propose(command);
+  const segment = join(directory, 'raft/shard-0/000000000001.blocks');
+  const bytes = readFileSync(segment);
+  writeFileSync(segment, Buffer.concat([bytes.subarray(0, bytes.indexOf('precious')), Buffer.from('X')]), {
+    flag: 'r+',
+  });
+  expect(await once(service, 'error')).toMatchObject([{ reason: 'replica-stopped' }]);
+  // The restart does not fail, so the keys and locks come back.
+  await (await started(options)).kv.put('key', 1);
+  expect(applied).toEqual(['precious', 'later']);
+});

@@ -1,17 +1,41 @@
 import { decodeAdminRequest } from '../../common/admin/protocol.ts';
+import type { NodeStatus } from '../../common/status/node-status.ts';
+import { members } from '../../raft/membership/configuration.ts';
 import type { AcceptClient, ClientIdentity } from '../../transport/client-channel.ts';
+import type { AcceptClientOrMember } from '../../transport/member-channel.ts';
 
-/** The channel on which the instances of a service take backups. It carries the admin protocol. */
-export const BACKUP_CHANNEL = 'kontiki.backup';
+// The channel carries the admin protocol.
+export { BACKUP_CHANNEL } from '../../transport/member-channel.ts';
+
+type Request = { readonly operation: string; readonly group: string };
+
+interface BackupPolicy {
+  readonly allowsMachine: boolean;
+  statusOf(group: string): NodeStatus | undefined;
+}
 
 /**
- * Lets a caller without the admin right see the groups' statuses and back them up, because a job may run on any instance, and no
+ * Lets a caller without the admin right list the groups and back them up, because a job may run on any instance, and no
  * instance should hold the admin's key. The transport has authenticated the caller as a client, which can read every key and
  * every table anyway. An application's own state machine may hold more than its queries reveal, so it has to allow this.
- *
- * @param acceptAdmin - The admin service. It asks who the caller is for each call, while it receives that call.
+ * Another member has all of that state already, and calls only to find the last copy after the loss of its directory.
  */
-export function acceptBackups(acceptAdmin: AcceptClient, allowsMachine: boolean): AcceptClient {
+export function acceptBackups(acceptAdmin: AcceptClient, policy: BackupPolicy): AcceptClientOrMember {
+  const ids = (): string[] => {
+    const status = policy.statusOf('default');
+    return status === undefined ? [] : members(status.configuration).map(({ id }) => id);
+  };
+  const accept = restricted(acceptAdmin, (request) =>
+    ['status', 'backup'].includes(request.operation) ? null : whyRefused(request, policy),
+  );
+  return Object.assign(
+    restricted(acceptAdmin, (request) => whyRefused(request, policy)),
+    { forMembers: { ids, accept } },
+  );
+}
+
+/** @param acceptAdmin - The admin service. It asks who the caller is for each call, while it receives that call. */
+function restricted(acceptAdmin: AcceptClient, refusalOf: (request: Request) => string | null): AcceptClient {
   return (channel, identify) => {
     let problem: string | null = null;
     const identifyForCall = (): ClientIdentity | null => {
@@ -23,7 +47,7 @@ export function acceptBackups(acceptAdmin: AcceptClient, allowsMachine: boolean)
     return {
       receive: (message) => {
         const request = decodeAdminRequest(message);
-        if (request.kind === 'call') problem = whyRefused(request, allowsMachine);
+        if (request.kind === 'call') problem = refusalOf(request);
         admin.receive(message);
       },
       closed: (reason) => admin.closed(reason),
@@ -40,11 +64,10 @@ export function acceptOwnBackups(acceptAdmin: AcceptClient, id: string): AcceptC
     }));
 }
 
-function whyRefused(
-  { operation, group }: { readonly operation: string; readonly group: string },
-  allowsMachine: boolean,
-): string | null {
-  if (operation === 'hosts.list' || operation === 'status') return null;
+function whyRefused({ operation, group }: Request, { allowsMachine, statusOf }: BackupPolicy): string | null {
+  if (operation === 'hosts.list') return null;
+  // Without a leader, only the statuses show which member has the last copy.
+  if (operation === 'status' && statusOf(group)?.leader === null) return null;
   if (operation !== 'backup') return `${operation} needs an admin certificate`;
   if (group === 'default' || group === 'sql' || allowsMachine) return null;
   return "a backup reveals the whole state of the service's own state machine. To allow that to every client, add `export const allowClientBackups = true` to the members' module";

@@ -38,6 +38,8 @@ interface BackupSource {
 export class InstanceBackups {
   readonly #caller: GroupCaller;
   readonly #source: BackupSource;
+  /** True if the previous call went to a last copy. The next one then does not wait for a leader first. */
+  #expectsLoss = false;
 
   constructor(settings: AdminSettings, source: BackupSource) {
     this.#caller = new GroupCaller(backupServers(settings), 'default', null);
@@ -47,6 +49,7 @@ export class InstanceBackups {
   async take(to: string | URL | Save, options: RequestOptions): Promise<void> {
     assertOptions(options, requestOptions);
     const save = saveTo(to, options.signal, this.#source.warn);
+    this.#expectsLoss = false;
     const takenAt = this.#caller.servers.settings.clock.wall();
     const groups = await this.#listGroups(options).catch(explain);
     const chunks = streamServiceBackup({ takenAt, groups }, (group) => this.#backupOf(group, options));
@@ -95,6 +98,7 @@ export class InstanceBackups {
   }
 
   async *#call(operation: string, group: GroupId, options: RequestOptions): AsyncGenerator<unknown> {
+    if (this.#expectsLoss && (yield* this.#callLastCopy(operation, group, options))) return;
     let hasBegun = false;
     try {
       const on = (): Promise<DialledReplica> => this.#source.memberFor(group, options);
@@ -122,6 +126,7 @@ export class InstanceBackups {
       const scope = caller.open({ ...options, timeoutMs: LAST_COPY_SURVEY_MS });
       const survey = await caller.survey(scope).finally(() => scope.end());
       const copy = chooseLastCopy(clusterStatusOf(survey, null), group);
+      this.#expectsLoss = copy !== null;
       if (copy === null) return false;
       if (operation === 'backup') this.#source.warn(copy.warning);
       const given = operation === 'backup' ? { consistency: 'local' } : {};

@@ -21,6 +21,7 @@ import {
   type Refusal,
 } from '../handshake.ts';
 import type { Lane } from '../lane.ts';
+import { type AcceptClientOrMember, BACKUP_CHANNEL } from '../member-channel.ts';
 import { decodeEnvelope } from '../wire.ts';
 import { keepAliveFrame, type TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
@@ -167,7 +168,7 @@ export class TcpInbound {
     this.#timer.stop();
     this.client = new ServedConnection(this.#context, this.#socket, {
       // The certificate is checked again for each channel, because the `tls` option may have changed.
-      admit: (named) => this.#checkClientCertificate() ?? this.#acceptorOf(named),
+      admit: (named) => this.#admitChannel(named),
       onRefused: (refusal) => this.#context.reportRefusal(null, this.#address, refusal),
       onBadMessage: (reason) => this.#reportBadFrame(reason),
     });
@@ -179,10 +180,31 @@ export class TcpInbound {
 
   /** Returns the reason to refuse a client's connection, or else the callback of the group that it named. */
   #admitConnection(group: GroupId | null): Refusal | AcceptClient | null {
-    const admitted = this.#checkClientCertificate() ?? (group === null ? null : this.#acceptorOf(group));
+    const admitted = group === null ? this.#checkAnyCertificate() : this.#admitChannel(group);
     if (admitted !== null && typeof admitted !== 'function') return admitted;
     const full = this.#owner.clientsFull();
     return full === null ? admitted : { reason: 'overloaded', message: full };
+  }
+
+  #admitChannel(group: GroupId): AcceptClient | Refusal {
+    const refusal = this.#checkClientCertificate();
+    if (refusal === null) return this.#acceptorOf(group);
+    return (group === BACKUP_CHANNEL ? this.#acceptorOfMember() : null) ?? refusal;
+  }
+
+  /** Refuses a connection on which no channel could be opened. */
+  #checkAnyCertificate(): Refusal | null {
+    const refusal = this.#checkClientCertificate();
+    return refusal !== null && this.#acceptorOfMember() === null ? refusal : null;
+  }
+
+  /** Returns null unless this endpoint serves backups to its members, and the certificate belongs to one. */
+  #acceptorOfMember(): AcceptClient | null {
+    const { servedGroups, settings } = this.#context;
+    const { forMembers } = (servedGroups.get(BACKUP_CHANNEL) ?? {}) as AcceptClientOrMember;
+    if (!forMembers?.ids().some((id) => settings.tls?.verifyMember(this.#connection, id) === null))
+      return null;
+    return (channel) => forMembers.accept(channel, () => this.#identifyClient());
   }
 
   #checkClientCertificate(): Refusal | null {
