@@ -15,9 +15,9 @@ export interface StateCopies {
 
 /**
  * Checks that Kontiki leaves a copy of every acknowledged write when it discards a stored state or restores a snapshot
- * over it, and that it wipes no storage that holds such a write. A copy is a log,
- * a snapshot or a stored state on any machine, even a damaged or
- * quarantined one. A directory that a fault has taken away is no copy. A write counts as acknowledged once a replica
+ * over it, and that it wipes no storage that holds such a write. A copy is a log, a snapshot or a stored state on any
+ * machine, even a damaged or quarantined one. A directory that a fault has taken away is no copy. A write
+ * counts as acknowledged once a replica
  * has applied it. The checker also requires that no member of a new cluster has a stored state.
  *
  * Does not check: truncation and compaction (leader-completeness and persisted-survives do), or what faults destroy.
