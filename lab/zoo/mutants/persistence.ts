@@ -142,7 +142,7 @@ export const persistenceMutants: readonly Mutant[] = [
   {
     name: 'damaged-log-counts-as-empty',
     description:
-      'Members that lost their snapshots report empty logs, so a wiped bootstrap node wipes them too.',
+      'Members that lost their snapshots report empty logs, so a wiped bootstrap node makes them give up their logs.',
     source: REVIEW,
     file: 'src/node/cluster/joining.js',
     edits: [{ find: 'lostEntries ? 1 : 0', plant: '0' }],

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import * as ownBuild from '../../../lab/index.ts';
 import { firstViolation } from './first-violation.ts';
 import { mutatedBuild } from './mutated-build.ts';
 
@@ -32,6 +33,10 @@ timeline:
   - {at: 600ms, for: 3s, unmount: leader}
 `;
 
+it('followers that lost their snapshots recover once the leader has its volume again', async () => {
+  expect(await firstViolation(ownBuild, damagedFollowers, 3)).toBeFalsy();
+});
+
 it.each([
   ['position-before-the-data', /which is skipped/, scenario(powerCuts)],
   ['position-after-the-data', /which is applied twice/, scenario(powerCuts)],
@@ -41,7 +46,12 @@ it.each([
   ['orphan-counts-as-empty', /bootstrapped a new cluster, although/, scenario(unmounted)],
   ['discard-instead-of-quarantine', /deleted its stored state, which held the last copy/, scenario(restored)],
   ['restore-over-another-cluster', /deleted its stored state, which held the last copy/, scenario(restored)],
-  ['damaged-log-counts-as-empty', /wiped its storage, which held the last copy/, damagedFollowers],
+  ['damaged-log-counts-as-empty', /no operation called after the last fault/, damagedFollowers],
+  [
+    'rolled-back-storage-is-wiped',
+    /instead of quarantining it/,
+    scenario('{at: 500ms, for: 1s, old-volume: {on: n3}}'),
+  ],
 ])('the mutant %s is caught', async (mutant, message, text) => {
   const run = await firstViolation(await mutatedBuild(mutant), text, 3);
   expect(run?.violation?.message).toMatch(message);
