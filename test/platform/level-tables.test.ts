@@ -3,10 +3,14 @@ import { join } from 'node:path';
 import { Level } from 'level';
 import { expect, it } from 'vitest';
 import { liveTables } from '../../src/platform/files/leveldb/manifest.ts';
-import { isTableUsable } from '../../src/platform/files/leveldb/table.ts';
+import { isTableUsable as inSteps } from '../../src/platform/files/leveldb/table.ts';
+import { verifyTables } from '../../src/platform/files/leveldb/verify-tables.ts';
 import { nodeOpenDatabase } from '../../src/platform/files/node-database.ts';
+import { Slices } from '../../src/platform/slices.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
+const isTableUsable = (...given: Parameters<typeof inSteps>) =>
+  new Slices({ now: () => 0, endOfTurn: setImmediate }).complete(inSteps(...given));
 const fileIn = (directory: string, pattern: RegExp): string =>
   join(directory, String(readdirSync(directory).find((name) => pattern.test(name))));
 const tablesIn = (directory: string) => liveTables(readFileSync(fileIn(directory, /^MANIFEST/)));
@@ -56,6 +60,16 @@ it("a log's database does not open with a key out of order, but does with a dama
   await expect(valuesIn(directory)).rejects.toMatchObject(corrupt);
   writeFileSync(path, flipped(bytes, bytes.indexOf('value 120')));
   expect(await valuesIn(directory)).toHaveLength(40);
+});
+
+it('the event loop runs between the blocks of one table', async () => {
+  let [now, turns] = [0, 0];
+  const endOfTurn = (resume: () => void) => {
+    turns += 1;
+    setImmediate(resume);
+  };
+  await verifyTables((await written()).directory, 'checksums', { now: () => (now += 10), endOfTurn });
+  expect(turns).toBeGreaterThan(3);
 });
 
 it('a table that a power cut has left half written is no damage', async () => {

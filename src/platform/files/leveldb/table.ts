@@ -21,18 +21,25 @@ const MAGIC = 0xdb4775248b80fb57n;
 /** An internal key ends with its type (0 for a deletion, 1 for a put) and 7 bytes of sequence number. */
 const KEY_SUFFIX_BYTES = 8;
 
-/** Checks a LevelDB table. Its footer locates two indexes, which locate the filters and the data blocks. */
-export function isTableUsable(file: Buffer, table: LiveTable, check: TableCheck): boolean {
+/**
+ * Checks a LevelDB table. Its footer locates two indexes, which locate the filters and the data blocks. A large batch
+ * becomes one large table, so the check yields after each data block.
+ */
+export function* isTableUsable(file: Buffer, table: LiveTable, check: TableCheck): Generator<void, boolean> {
   try {
     if (file.readBigUInt64LE(table.size - 8) !== MAGIC) return false;
     const footer = new Cursor(file.subarray(table.size - FOOTER_BYTES));
     const [filters, index] = [blockAt(file, footer), blockAt(file, footer)];
     if (!filters.isIntact || !index.isIntact) return false;
-    if (!rowsOf(filters).every(([, handle]) => blockAt(file, new Cursor(handle)).isIntact)) return false;
-    return rowsOf(index).every(([limit, handle], at, rows) => {
+    if (![...rowsOf(filters)].every(([, handle]) => blockAt(file, new Cursor(handle)).isIntact)) return false;
+    let after: Buffer | undefined;
+    for (const [limit, handle] of rowsOf(index)) {
       const block = blockAt(file, new Cursor(handle));
-      return block.isIntact || (check === 'key-order' && isOrdered(block, table, rows[at - 1]?.[0], limit));
-    });
+      if (!block.isIntact && !(check === 'key-order' && isOrdered(block, table, after, limit))) return false;
+      after = limit;
+      yield;
+    }
+    return true;
   } catch (error) {
     if (isError(error) && error.name === 'RangeError') return false;
     throw error;
@@ -51,29 +58,27 @@ function blockAt(file: Buffer, handle: Cursor): Block {
  * Each key is stored without the prefix that it shares with the previous one. The block ends with the offsets of the
  * whole keys, at which a search can start, and with their count.
  */
-function rowsOf({ stored, isCompressed }: Block): Row[] {
+function* rowsOf({ stored, isCompressed }: Block): Generator<Row> {
   const bytes = isCompressed ? decompress(stored) : stored;
   const countAt = bytes.length - 4;
   let restartAt = countAt - 4 * bytes.readUInt32LE(countAt);
   if (restartAt === countAt || bytes.readUInt32LE(restartAt) !== 0) throw new RangeError('no first key');
   const cursor = new Cursor(bytes.subarray(0, restartAt));
-  const rows: Row[] = [];
   for (let key = Buffer.alloc(0); cursor.hasMore; ) {
     const isRestart = restartAt < countAt && bytes.readUInt32LE(restartAt) === cursor.at;
     if (isRestart) restartAt += 4;
     const [shared, own, valueBytes] = [cursor.varint(), cursor.varint(), cursor.varint()];
     if (shared > (isRestart ? 0 : key.length)) throw new RangeError('a prefix is too long');
     key = Buffer.concat([key.subarray(0, shared), cursor.take(own)]);
-    rows.push([key, cursor.take(valueBytes)]);
+    yield [key, cursor.take(valueBytes)];
   }
-  if (rows.length > 0 && restartAt !== countAt) throw new RangeError('an offset leads to no key');
-  return rows;
+  if (cursor.at > 0 && restartAt !== countAt) throw new RangeError('an offset leads to no key');
 }
 
 /** Whether the keys ascend, and lie in the ranges that the index and the manifest give them. */
 function isOrdered(block: Block, table: LiveTable, after: Buffer | undefined, limit: Buffer): boolean {
   if (block.isCompressed) return false;
-  return rowsOf(block).every(([key], at, rows) => {
+  return [...rowsOf(block)].every(([key], at, rows) => {
     const previous = rows[at - 1]?.[0] ?? after;
     return (
       key.readUInt8(key.length - KEY_SUFFIX_BYTES) <= 1 &&

@@ -1,6 +1,8 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nullWhenMissing } from '../../disk.ts';
+import { nodeClock } from '../../node-clock.ts';
+import { type SliceClock, Slices } from '../../slices.ts';
 import { liveTables } from './manifest.ts';
 import { isTableUsable, type TableCheck } from './table.ts';
 
@@ -13,7 +15,11 @@ import { isTableUsable, type TableCheck } from './table.ts';
  *
  * @throws The I/O error if a file cannot be read, or LEVEL_CORRUPTION.
  */
-export async function verifyTables(directory: string, check: TableCheck): Promise<void> {
+export async function verifyTables(
+  directory: string,
+  check: TableCheck,
+  clock: SliceClock = nodeClock(),
+): Promise<void> {
   const read = (name: string): Promise<Buffer | null> =>
     readFile(join(directory, name)).catch(nullWhenMissing);
   const names = (await readdir(directory).catch(nullWhenMissing)) ?? [];
@@ -30,7 +36,7 @@ export async function verifyTables(directory: string, check: TableCheck): Promis
     const name = files.get(table.number);
     if (name === undefined) continue;
     const file = await read(name);
-    if (file !== null && !isTableUsable(file, table, check))
+    if (file !== null && !(await new Slices(clock).run(isTableUsable(file, table, check))))
       throw corruption(`${join(directory, name)} is incomplete, or does not match its checksums`);
   }
 }
