@@ -36,6 +36,16 @@ async function three(common = {}) {
   return { root, endpoints, elsewhere: [n1, n2, moved], start, members };
 }
 
+/** Connects with the certificate of `id`, on the channel `group` if it is given. */
+function connectAs(certs, members, id, group) {
+  const [ca, cert, key] = ['ca.pem', `${id}.pem`, `${id}.key`].map((name) => readFileSync(join(certs, name)));
+  const { dial } = clientSettings({ members, tls: { ca, cert, key } });
+  return connectAdmin({
+    members,
+    platform: { dial: (to, asked, owner) => dial(to, group ? { group } : asked, owner) },
+  });
+}
+
 it('a former machine keeps its data and waits, but an old volume at the current address rejoins', async () => {
   const { root, elsewhere, start, members } = await three();
   const onNewMachine = { directory: join(root, 'new'), endpoints: elsewhere };
@@ -126,22 +136,12 @@ it.skipIf(process.platform === 'win32')(
     const certs = temporaryFolder();
     execFileSync(process.execPath, [join(DIST, 'cli/main.js'), 'certs', certs, '--members', 'n1,n2,n3,n4']);
     const { root, endpoints, members } = await three({ certs });
-    const adminAs = (id, group) => {
-      const [ca, cert, key] = ['ca.pem', `${id}.pem`, `${id}.key`].map((name) =>
-        readFileSync(join(certs, name)),
-      );
-      const { dial } = clientSettings({ members: endpoints, tls: { ca, cert, key } });
-      return connectAdmin({
-        members: endpoints,
-        platform: { dial: (to, asked, owner) => dial(to, group ? { group } : asked, owner) },
-      });
-    };
     for (const [id, group, reason] of [
       ['n1', BACKUP_CHANNEL, 'not-admin'],
       ['n1', null, 'not-trusted'],
       ['n4', BACKUP_CHANNEL, 'not-trusted'],
     ]) {
-      await using admin = adminAs(id, group);
+      await using admin = connectAs(certs, endpoints, id, group);
       await expect(admin.snapshot()).rejects.toMatchObject({ reason });
     }
     const client = await started({ endpoints, certs, role: 'client' });
@@ -180,6 +180,21 @@ it.skipIf(process.platform === 'win32')(
     expect((await second.sql.execute('SELECT v FROM t')).rows[0].v).toBe(7);
   },
 );
+
+it('with TLS, a removed member gets no backup on a connection that it opened earlier', async () => {
+  const certs = temporaryFolder();
+  execFileSync(process.execPath, [join(DIST, 'cli/main.js'), 'certs', certs, '--members', 'n1,n2,n3']);
+  const { endpoints, members } = await three({ certs });
+  await using former = connectAs(certs, endpoints.slice(0, 1), 'n3', BACKUP_CHANNEL);
+  const backUp = async () => {
+    for await (const _ of former.backup({ member: 'n1', timeoutMs: 10_000 }));
+  };
+  await backUp();
+  await using admin = connectAs(certs, endpoints, 'admin', null);
+  await admin.changeMembership({ remove: ['n3'] });
+  await members[0].kv.get('key');
+  await expect(backUp()).rejects.toThrow('not a client certificate');
+});
 
 it('with isolate, a state machine in memory is never given its log twice', async () => {
   const [directory, applied] = [temporaryFolder(), []];

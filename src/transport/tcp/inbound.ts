@@ -202,9 +202,16 @@ export class TcpInbound {
   #acceptorOfMember(): AcceptClient | null {
     const { servedGroups, settings } = this.#context;
     const { forMembers } = (servedGroups.get(BACKUP_CHANNEL) ?? {}) as AcceptClientOrMember;
-    if (!forMembers?.ids().some((id) => settings.tls?.verifyMember(this.#connection, id) === null))
+    if (forMembers === undefined) return null;
+    const isMember = (): boolean =>
+      forMembers.ids().some((id) => settings.tls?.verifyMember(this.#connection, id) === null);
+    // A connection can outlast the membership, so each call checks it again.
+    const identify: IdentifyClient = () => {
+      if (isMember()) return this.#identifyClient();
+      this.client?.close('the certificate no longer belongs to a member');
       return null;
-    return (channel) => forMembers.accept(channel, () => this.#identifyClient());
+    };
+    return isMember() ? (channel) => forMembers.accept(channel, identify) : null;
   }
 
   #checkClientCertificate(): Refusal | null {
