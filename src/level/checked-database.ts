@@ -2,7 +2,7 @@ import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { StateDamaged } from '../common/errors.ts';
 import { bufferOf } from '../platform/buffer-of.ts';
 import { isDamagedDatabase } from '../platform/database.ts';
-import { messageOf } from '../platform/thrown-value.ts';
+import { isError, messageOf } from '../platform/thrown-value.ts';
 import { anchorKey, type KeySpan, seal, unseal, unusedKey } from './layout.ts';
 
 /** Any `abstract-level` database or sublevel. Its default encodings are those of your keys and values. */
@@ -67,7 +67,10 @@ export class CheckedDatabase {
     try {
       await this.level.open();
     } catch (error) {
-      throw isDamagedDatabase(error) ? corrupt(error) : error;
+      if (isDamagedDatabase(error)) throw corrupt(error);
+      // Level's own message names neither the directory nor the reason.
+      if (isError(error) && error.cause !== undefined) error.message += `: ${messageOf(error.cause)}`;
+      throw error;
     }
   }
 

@@ -59,6 +59,14 @@ it.each([
   expect(readdirSync(join(directory, 'quarantined-1'))).toContain(table);
 });
 
+it('the error for a directory that is in use names its lock', async () => {
+  await using other = new Level(temporaryFolder());
+  await other.open();
+  const [storage, transport] = [memoryStorage(), memoryNetwork().transport('a')];
+  const stateMachine = machines.directory(other.location);
+  await expect(RaftNode.open({ id: 'a', storage, transport, stateMachine })).rejects.toThrow('LOCK');
+});
+
 it('a directory takes its types from the functions, must be a path, and excludes a database', async () => {
   const machine = machines.directory('unopened');
   expectTypeOf(machine.query).returns.exclude<Promise<unknown>>().toEqualTypeOf<number[] | undefined>();
