@@ -121,6 +121,10 @@ export class GroupRegistry {
     return this.#records.all.filter(({ use }) => use === 'gone' || use === 'cleared');
   }
 
+  get hasQuarantined(): boolean {
+    return this.#records.all.some(({ use }) => use === 'aside');
+  }
+
   quarantinedOf(group: GroupId): LogRecord[] {
     return this.#records.quarantinedOf(group);
   }

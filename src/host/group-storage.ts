@@ -4,6 +4,7 @@ import { emptyConfiguration, members } from '../raft/membership/configuration.ts
 import type { BootstrapMember } from '../raft/message.ts';
 import type { LogStorage, Storage, StorageInstance, StorageOpenRequest } from '../storage/contract.ts';
 import { QUARANTINES_ADVICE, QUARANTINES_MAX, StorageFailed, StorageRefused } from '../storage/errors.ts';
+import { localFilesOf } from '../storage/local-files.ts';
 import { DEFAULT_GROUP, type LogRecord, newLogName } from '../storage/log-records.ts';
 import { GroupInstance } from './group-instance.ts';
 import type { SharedInstance } from './shared-instance.ts';
@@ -108,8 +109,11 @@ export class GroupStorage implements Storage {
     request: StorageOpenRequest,
     why: string | undefined,
   ): Promise<StorageInstance> {
-    if (why !== undefined) refuseTooManyQuarantines(this.#group, instance, why);
     const { log, clusterId } = known;
+    if (why !== undefined) {
+      refuseTooManyQuarantines(this.#group, instance, why);
+      await localFilesOf(instance.storage)?.setApart(log);
+    }
     const before: LogRecord = { ...known, use: why === undefined ? 'gone' : 'aside' };
     const created = await this.#newIncarnation(instance, {
       before,

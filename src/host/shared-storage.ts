@@ -6,6 +6,7 @@ import { emptyConfiguration } from '../raft/membership/configuration.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import type { Storage, StorageIdentity, StorageOpenRequest, StorageSpace } from '../storage/contract.ts';
 import { StorageFailed, StorageRefused } from '../storage/errors.ts';
+import { localFilesOf } from '../storage/local-files.ts';
 import { DEFAULT_GROUP, type LogRecord } from '../storage/log-records.ts';
 import { GroupRegistry } from './group-registry.ts';
 import { SharedInstance } from './shared-instance.ts';
@@ -106,6 +107,7 @@ export class SharedStorage {
       .quarantinedOf(group)
       .filter(({ clusterId }) => movedCluster === undefined || clusterId === movedCluster);
     await this.#retire(instance, [...(live === null ? [] : [live]), ...quarantined]);
+    if (quarantined.length > 0) await localFilesOf(storage)?.holdSpareSpace(registry.hasQuarantined);
     if (retried.length > 0) await this.clear(instance, retried);
     const [left] = undeleted();
     if (left === undefined) return;
@@ -116,12 +118,16 @@ export class SharedStorage {
     );
   }
 
-  /** @throws the disk's error if some of the log's data is left. */
-  async removeQuarantined(log: GroupId): Promise<void> {
+  /** @throws the disk's error if some of the logs' data is left. */
+  async removeQuarantined(logs: readonly GroupId[]): Promise<void> {
     const instance = await this.open();
-    const record = instance.registry.recordOf(log);
-    if (record?.use === 'aside') await this.#retire(instance, [record]);
-    for (const [left, error] of instance.undeleted) if (left.log === log) throw error;
+    const { registry, storage } = instance;
+    const records = logs.flatMap((log) => registry.recordOf(log) ?? []).filter(({ use }) => use === 'aside');
+    await this.#retire(instance, records);
+    for (const [left, error] of instance.undeleted) if (logs.includes(left.log)) throw error;
+    const files = localFilesOf(storage);
+    for (const { log } of records) await files?.reclaim(log);
+    await files?.holdSpareSpace(registry.hasQuarantined);
   }
 
   /**

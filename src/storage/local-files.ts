@@ -9,6 +9,12 @@ export interface LocalFiles {
   quarantined(): Promise<readonly QuarantinedCopy[]>;
   /** Returns the size of a log that is not in use, with its snapshots. */
   bytesOfLog(log: GroupId): Promise<number>;
+  /** Prepares the quarantine of a log, so that it can be deleted on a full disk, and so that this frees its space. */
+  setApart(log: GroupId): Promise<void>;
+  /** Frees the space of a deleted log now, except in the files that other logs need. */
+  reclaim(log: GroupId): Promise<void>;
+  /** Keeps or releases the space that the deletion of a quarantined log needs. Never rejects. */
+  holdSpareSpace(isNeeded: boolean): Promise<void>;
 }
 
 /** The files of an open storage were deleted, moved or replaced. */

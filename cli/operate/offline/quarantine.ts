@@ -1,7 +1,11 @@
 import { rm } from 'node:fs/promises';
 import { join, normalize } from 'node:path';
 import { SharedStorage } from '../../../src/host/shared-storage.ts';
+import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { bytesIn } from '../../../src/storage/disk/quarantined-folders.ts';
+import { isDiskFull } from '../../../src/storage/disk/refusals.ts';
+import { releaseSpareSpace, SPARE_SPACE } from '../../../src/storage/disk/spare-space.ts';
 import { fileStorage, RecoveryRefused } from '../../../src/storage/index.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, messageOf, refuse, untilInterrupted } from '../../environment.ts';
@@ -14,6 +18,9 @@ import { storageOf } from './service.ts';
 
 type Arguments = ArgumentsOf<typeof quarantine>;
 
+/** The storage's own records can grow by about this much while a log is deleted. */
+const NEGLIGIBLE_BYTES = 512 * 1024;
+
 /** `kontiki quarantine`: lists the quarantined copies of a stopped member, and deletes those that the operator names. */
 export function quarantineCommand(args: Arguments, env: CliEnvironment): Promise<ExitCode> {
   return untilInterrupted(env, async (signal) => {
@@ -23,7 +30,11 @@ export function quarantineCommand(args: Arguments, env: CliEnvironment): Promise
     } catch (error) {
       if (signal.aborted) throw error;
       if (error instanceof RecoveryRefused) return refuse(env, 'quarantine', [error.message], 'deleted');
-      env.printError(`${messageOf(error)}\n`);
+      // The storage's own message would advise this very command.
+      const noRoom =
+        `There is no space left to work on the logs in ${args.directory}. Delete a quarantined folder first, or free ` +
+        'some space on that disk and in the temporary folder (TMPDIR). Then repeat the command.';
+      env.printError(`${isDiskFull(error) ? noRoom : messageOf(error)}\n`);
       return exitCode.machineFailed;
     }
   });
@@ -36,16 +47,28 @@ async function listAndDelete(args: Arguments, env: CliEnvironment, signal: Abort
       `Warning: only folders are listed, because the storage cannot be read: ${found.whyUnread}\n`,
     );
   const deleted = chosenIn(found, args);
-  for (const copy of deleted) {
+  const report = ({ name, bytes }: ListedCopy): void => {
+    if (!args.json) env.print(`Deleted ${name} (${formatBytes(bytes)}).\n`);
+  };
+  // Folders come first, because the deletion of a log needs some free space.
+  for (const folder of deleted.filter(({ kind }) => kind !== 'log')) {
     signal.throwIfAborted();
-    await deleteCopy(args.directory, copy, found);
-    if (!args.json) env.print(`Deleted ${copy.name} (${formatBytes(copy.bytes)}).\n`);
+    await rm(join(args.directory, folder.name), { recursive: true });
+    report(folder);
   }
+  const logs = deleted.filter(({ kind }) => kind === 'log');
+  signal.throwIfAborted();
+  const unfreed = await deleteLogs(storageOf(args.directory), logs, found);
+  logs.forEach(report);
+  if (unfreed > NEGLIGIBLE_BYTES)
+    env.printError(
+      `Warning: ${formatBytes(unfreed)} are not free yet, because they share files with other logs. Those files go ` +
+        'once the other logs are deleted too, or compacted by the running member.\n',
+    );
   const copies = found.copies.filter((one) => !deleted.includes(one));
   env.print(`${args.json ? printableJson({ copies, deleted }) : formatCopies(args.directory, copies)}\n`);
 }
 
-/** Folders come first in the result, because the deletion of a log needs some free space. */
 function chosenIn({ copies, identity, isWaiting }: Quarantines, args: Arguments): ListedCopy[] {
   const names = (args.delete ?? []).map((name) => normalize(name).replace(/[/\\]$/, ''));
   for (const name of names) if (!copies.some((one) => one.name === name)) throw unknownCopy(name, copies);
@@ -61,16 +84,21 @@ function chosenIn({ copies, identity, isWaiting }: Quarantines, args: Arguments)
   return copies.filter(({ name }) => names.includes(name));
 }
 
-async function deleteCopy(
+/** Returns how many of the logs' bytes still take space. */
+async function deleteLogs(
   directory: string,
-  { name, kind }: ListedCopy,
+  logs: readonly ListedCopy[],
   { identity }: Quarantines,
-): Promise<void> {
-  if (kind !== 'log' || identity === null) return rm(join(directory, name), { recursive: true });
+): Promise<number> {
+  if (logs.length === 0 || identity === null) return 0;
+  const disk = nodeDisk();
+  await releaseSpareSpace(disk, directory);
+  const expected = logs.reduce((left, { bytes }) => left - bytes, await bytesIn(disk, directory));
   const { id, backend, shards } = identity;
-  const storage = fileStorage({ directory: storageOf(directory), backend, shards, reserveBytes: 0 });
+  const storage = fileStorage({ directory, backend, shards, reserveBytes: 0 });
   const shared = new SharedStorage(storage, id, nodeClock(), () => {});
-  await shared.removeQuarantined(name).finally(() => shared.close());
+  await shared.removeQuarantined(logs.map(({ name }) => name)).finally(() => shared.close());
+  return (await bytesIn(disk, directory)) - (await bytesIn(disk, join(directory, SPARE_SPACE))) - expected;
 }
 
 function formatCopies(directory: string, copies: readonly ListedCopy[]): string {

@@ -7,6 +7,8 @@ import {
   STATE_QUARANTINE,
   STORAGE_QUARANTINE,
 } from '../../../src/storage/disk/quarantined-folders.ts';
+import { isDiskFull } from '../../../src/storage/disk/refusals.ts';
+import { releaseSpareSpace } from '../../../src/storage/disk/spare-space.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { InspectionRefused, RecoveryRefused } from '../../../src/storage/errors.ts';
 import { REGISTRY } from '../../../src/storage/log-records.ts';
@@ -107,6 +109,10 @@ async function inspect(storage: string, signal: AbortSignal): Promise<Inspection
       decode: false,
     });
   } catch (cause) {
+    const lacksRoom = isDiskFull(cause) && !(cause instanceof InspectionRefused);
+    // The temporary folder may be on the storage's own disk.
+    if (lacksRoom && (await releaseSpareSpace(nodeStoragePlatform().disk, storage)))
+      return inspect(storage, signal);
     if (!(cause instanceof InspectionRefused)) throw cause;
     throw new RecoveryRefused(cause.reason === 'in-use' ? 'in-use' : 'unreadable', cause.message, { cause });
   }

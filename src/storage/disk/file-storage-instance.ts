@@ -36,6 +36,7 @@ import { type OpenedShard, openShard, shardName } from './recovery/open-shard.ts
 import { refuseTooManyQuarantines } from './recovery/quarantine.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
 import { SpaceWatch } from './space-watch.ts';
+import { keepSpareSpace, releaseSpareSpace } from './spare-space.ts';
 
 /**
  * An open file storage: the metadata files of its directory, its shards (independent sets of log files), and
@@ -52,6 +53,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   #space: SpaceWatch | null = null;
   #watch: DirectoryWatch | null = null;
   #mayHaveQuarantines = false;
+  #spareSpaceChanges: Promise<unknown> = Promise.resolve();
   readonly #shards: OpenedShard[] = [];
   /** The logs that are open, being opened or being deleted. */
   readonly #opened = new Set<GroupId>();
@@ -241,6 +243,23 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
         bytes += header.bodyLength;
       for (const { block } of this.logOf(log)?.blocks.held() ?? []) bytes += block.header.bodyLength;
       return bytes;
+    },
+    setApart: async (log) => {
+      await this.#files().logs.shardOf(log).shard.compactor.setApart(log);
+      await this.localFiles.holdSpareSpace(true);
+    },
+    reclaim: async (log) => {
+      await this.#files().logs.shardOf(log).shard.compactor.reclaimNow(log);
+      if (this.#failure !== null) throw this.#failure;
+    },
+    holdSpareSpace: async (isNeeded) => {
+      if (this.#failure !== null) return;
+      const { platform, directory } = this.#settings;
+      const change = (): Promise<unknown> =>
+        isNeeded ? keepSpareSpace(this.#settings) : releaseSpareSpace(platform.disk, directory);
+      // A replica must be able to rejoin without the spare space.
+      this.#spareSpaceChanges = this.#spareSpaceChanges.then(change).catch(() => {});
+      await this.#spareSpaceChanges;
     },
   };
 
@@ -452,7 +471,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     // those submitted during the first wait may still be in flight.
     for (const { shard } of this.#shards) await shard.idle();
     for (const snapshots of this.#snapshots.values()) await snapshots.idle();
-    await Promise.allSettled([...this.#removals, this.#open?.eraser.idle()]);
+    await Promise.allSettled([...this.#removals, this.#spareSpaceChanges, this.#open?.eraser.idle()]);
     await this.#closeFiles();
     await this.#lock.release();
   }

@@ -1,3 +1,4 @@
+import { isOutOfSpaceError } from '../../platform/files/free-space.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { nodeVersionsWithZstd, type Work } from '../../platform/work.ts';
 import type { GroupId } from '../../raft/identity.ts';
@@ -43,7 +44,7 @@ export function asRefusal(directory: string, error: unknown): unknown {
     );
   }
   if (code !== undefined && NOT_WRITABLE.has(code)) {
-    const advice = code === 'ENOSPC' || code === 'EDQUOT' ? ` ${QUARANTINES_ADVICE}` : '';
+    const advice = isDiskFull(error) ? ` ${QUARANTINES_ADVICE}` : '';
     return new StorageRefused(
       'not-writable',
       `${directory} cannot be read and written (${why}). Check permissions, mount options, free space and the disk.${advice}`,
@@ -51,6 +52,13 @@ export function asRefusal(directory: string, error: unknown): unknown {
     );
   }
   return error;
+}
+
+/** Whether a lack of space has caused the error. LevelDB says so only in its message. */
+export function isDiskFull(error: unknown): boolean {
+  if (error === undefined) return false;
+  const isNamed = /no space left|not enough space|quota exceeded/i.test(messageOf(error));
+  return isNamed || isOutOfSpaceError(error) || isDiskFull(Object(error).cause);
 }
 
 /**

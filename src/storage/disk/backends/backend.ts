@@ -98,6 +98,10 @@ export interface Backend {
   dropGroup(group: GroupId, onGone: () => void): Promise<boolean>;
   /** Does the part of `dropGroup` that must not overlap with an append. */
   commitDrops(): Promise<void>;
+  /** Keeps later blocks out of the files of a group that is no longer written. It must not overlap with an append. */
+  setApart?(group: GroupId): Promise<void>;
+  /** Frees the space of a dropped group, if the backend would otherwise leave that until later. */
+  reclaim?(group: GroupId): Promise<void>;
   /**
    * Returns, oldest first, the files that cannot be deleted because some groups still need blocks in them,
    * although other groups no longer do.

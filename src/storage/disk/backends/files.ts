@@ -65,6 +65,8 @@ const COMMITS_AHEAD = 8;
  * syncs cheaper but writes each byte twice, which for larger commits would cancel the gain.
  */
 const SMALL_COMMIT_BYTES = 32 * 1024;
+/** A segment that has reached less than this share of its size is not ended for the sake of a quarantined log. */
+const APART_SHARE_MIN = 1 / 256;
 
 /**
  * Stores blocks in append-only segment files. Blocks are laid out back to back, each with its own length. One
@@ -247,6 +249,12 @@ export class FilesBackend implements Backend {
   async commitDrops(): Promise<void> {
     await this.#beginSegment();
     await this.#removeUnneeded();
+  }
+
+  async setApart(group: GroupId): Promise<void> {
+    const last = this.#segments.at(-1);
+    if (last?.users.highest.has(group) && last.size >= this.#segmentBytes * APART_SHARE_MIN)
+      await this.#beginSegment();
   }
 
   async #removeUnneeded(): Promise<void> {

@@ -146,10 +146,14 @@ export class LevelBackend implements Backend {
     const range = { gte: makeKey(group, 0), lt: makeKey(group, Number.MAX_SAFE_INTEGER) };
     const some = await this.#database.keys({ ...range, limit: LARGE_LOG_BLOCKS }).all();
     await this.#database.clear(range);
-    if (some.length === LARGE_LOG_BLOCKS) await this.#database.compactRange?.(range.gte, range.lt);
+    if (some.length === LARGE_LOG_BLOCKS) await this.reclaim(group);
     this.#lowest.delete(group);
     this.#dropped.set(group, onGone);
     return true;
+  }
+
+  async reclaim(group: GroupId): Promise<void> {
+    await this.#database.compactRange?.(makeKey(group, 0), makeKey(group, Number.MAX_SAFE_INTEGER));
   }
 
   /** Syncs LevelDB's write-ahead log, which `clear` does not, by deleting keys that no block has. */

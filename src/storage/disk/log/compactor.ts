@@ -55,6 +55,22 @@ export class Compactor {
     });
   }
 
+  /** See `Backend.setApart`. An error fails the storage. */
+  setApart(group: GroupId): Promise<void> {
+    const shard = this.#shard;
+    return this.#run('a new file could not be started', () =>
+      shard.submitFill(async () => shard.backend.setApart?.(group)),
+    );
+  }
+
+  /** Frees the space of a dropped log without the usual delays. An error fails the storage. */
+  reclaimNow(group: GroupId): Promise<void> {
+    return this.#run(RECLAIM_FAILED, async () => {
+      await this.#shard.backend.reclaim?.(group);
+      await reclaimFiles(this.#shard);
+    });
+  }
+
   /** Looks for files to reclaim again, because a log was opened whose entries could not be copied before. */
   logOpened(): void {
     this.#run(RECLAIM_FAILED, async () => this.#scheduleReclaim());

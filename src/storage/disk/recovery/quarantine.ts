@@ -6,7 +6,7 @@ import { type IdentityRecord, writeIdentity } from '../metadata/identity-file.ts
 import { isQuarantineName, STORAGE_QUARANTINE } from '../quarantined-folders.ts';
 
 /** Matches all files and folders of a storage except its identity file, including temporary names. */
-const PARTS = /^(hard-state-[12]|mark|floor-[^~]+~?|shard-\d+|snapshots-.+)$/;
+const PARTS = /^(hard-state-[12]|mark|spare-space|floor-[^~]+~?|shard-\d+|snapshots-.+)$/;
 const IDENTITY = 'identity';
 
 /**
