@@ -22,6 +22,8 @@ import { rebuild } from '../support/rebuilding.ts';
 export interface User {
   readonly name: string;
   readonly coordinator: Coordinator;
+  /** The node or client that the coordinator uses. */
+  readonly target: CoordinationCluster & { close(): Promise<void> };
   readonly process: SimulatedProcess;
   readonly clock: SimulatedClock;
   /** The commands that the coordinator has proposed. */
@@ -108,7 +110,7 @@ export class Cluster extends HostedCluster<CoordinationCommand, unknown, Coordin
   ): User {
     const { process, platform } = clientProcess(this.world, name, `user on ${name}`);
     const { clock } = platform;
-    const target: CoordinationCluster =
+    const target: User['target'] =
       this.node(name) ??
       connect({ members: this.members, group: 'coordination', whenClusterChanges, platform });
     const observed: CoordinationCluster = {
@@ -127,6 +129,7 @@ export class Cluster extends HostedCluster<CoordinationCommand, unknown, Coordin
     };
     const user: User = {
       name,
+      target,
       coordinator: new Coordinator(observed, { ttlMs: 3000, platform: { clock }, ...options }),
       process,
       clock: this.world.machine(name).clock,

@@ -127,7 +127,8 @@ describe('a job', () => {
     await fleet.until(1200);
     await fleet.close(first);
     expect(fleet.now).toBeGreaterThanOrEqual(1300);
-    expect(first.clock.timersOf(first.process)).toBeLessThanOrEqual(2);
+    await fleet.cluster.settle(first.target.close());
+    expect(first.clock.timersOf(first.process)).toBe(0);
     fleet.start('b');
     await fleet.until(1900);
     expect(fleet.times).toEqual(times);

@@ -46,6 +46,7 @@ const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
   'old-volume': '{on: n2}',
   deploy: '{on: all, migrations: [20, 30]}',
   writer: '{on: n2, do: kill}',
+  'delete-directory': '{on: n2}',
   restore: '{on: n1}',
   'state-machine': '{on: leader, latency: 50ms}',
   'transfer-leadership': 'one follower',

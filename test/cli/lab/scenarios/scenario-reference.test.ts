@@ -8,7 +8,9 @@ it('the scenario reference has a valid example for every kind of fault', () => {
   const examples = [...page.matchAll(/^### (\S+)\n[\s\S]*?```yaml\n([\s\S]*?)```/gm)];
   const faults = examples.map(([, fault = '', example = '']) => {
     const cluster = fault === 'group' ? '{groups: 2}' : '{spares: 1}';
-    const settings = /deploy|writer|restore/.test(fault) ? 'workload: {service: {}}' : `cluster: ${cluster}`;
+    const settings = /deploy|writer|restore|delete-directory/.test(fault)
+      ? 'workload: {service: {}}'
+      : `cluster: ${cluster}`;
     const text = `duration: 9s\n${settings}\n${example}`;
     return { fault, step: parseScenario({ file: `${fault}.yaml`, text }).timeline[0] };
   });

@@ -50,16 +50,12 @@ describe('last-copy', () => {
   });
 
   it.each([
-    [false, 'n2 wiped its storage, which held the last copy of the acknowledged entry 2'],
+    [false, 'n1 wiped its storage, which held the acknowledged entry 2, instead of quarantining it'],
     [true, undefined],
-  ])(
-    'judges the wipe of the second storage with a write (first one quarantined: %s)',
-    (quarantined, expected) => {
-      const { stream } = committed();
-      expect(stream.opened('n1', { incarnation: 'new 1', quarantined }).violation).toBe(null);
-      expect(stream.opened('n2', { incarnation: 'new 2' }).violation?.message).toBe(expected);
-    },
-  );
+  ])('judges the replacement of a storage that held a write (quarantined: %s)', (quarantined, expected) => {
+    const { stream } = committed();
+    expect(stream.opened('n1', { incarnation: 'new 1', quarantined }).violation?.message).toBe(expected);
+  });
 
   it('accepts the first entry of the old cluster over a stored state, but not that of a new cluster', () => {
     const { stream } = committed({ n3: { index: 2 } });
