@@ -1,7 +1,8 @@
-import type { Feature } from '../contract.ts';
+import type { Feature, Situations } from '../contract.ts';
 import { generateService } from './generate.ts';
+import { serviceParts } from './parts/list.ts';
 import { Services } from './services.ts';
-import { deleteDirectory, deploy, findConflicts, restore, service, writer } from './settings.ts';
+import { findConflicts, service, steps } from './settings.ts';
 import { findSqlDriver } from './sql-driver.ts';
 
 /** `workload.service` and `deploy` steps: real services with SQL and jobs. See docs/internals/service-scenarios.md. */
@@ -9,12 +10,7 @@ export const serviceFeature: Feature = {
   name: 'service',
   settings: {
     workload: { service },
-    timeline: {
-      deploy: deploy.optional(),
-      writer: writer.optional(),
-      restore: restore.optional(),
-      'delete-directory': deleteDirectory.optional(),
-    },
+    timeline: steps,
   },
   findConflicts,
   // A service has two more groups, so it takes over a whole scenario and keeps the rest of it small.
@@ -23,7 +19,7 @@ export const serviceFeature: Feature = {
   isUsed: ({ workload }) => 'service' in workload,
   excludes: 'all',
   focusPerMille: 25,
-  situations: {
+  situations: withThoseOfParts({
     'src/sqlite/migrations/comparison.js': {
       'a pending migration sorts before an applied one': [
         'this.#replaced = new Set(replaced);',
@@ -33,7 +29,7 @@ export const serviceFeature: Feature = {
     'src/sqlite/database/client/client.js': {
       'a write waits for a transaction': 'while (results === null) {',
     },
-  },
+  }),
   whatIsLeftOut: () =>
     findSqlDriver() === null
       ? 'SQL was left out, because no SQLite driver could be loaded: use Node 22.13 or later, or install better-sqlite3'
@@ -43,3 +39,10 @@ export const serviceFeature: Feature = {
   }),
   simulate: (run) => run.scenario.workload.service && new Services(run, run.scenario.workload.service),
 };
+
+function withThoseOfParts(own: Situations): Situations {
+  const all = { ...own };
+  for (const { situations = {} } of serviceParts)
+    for (const [file, places] of Object.entries(situations)) all[file] = { ...all[file], ...places };
+  return all;
+}

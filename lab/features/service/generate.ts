@@ -2,6 +2,7 @@ import type { ScenarioDocument, Settings, StepDocument } from '../../generators/
 import { pick } from '../../generators/families.ts';
 import { generateLoss, type Loss } from '../../generators/generate-loss.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { serviceParts } from './parts/list.ts';
 
 const DURATION_MS = 8000;
 const MIGRATION_NUMBERS_MAX = 9;
@@ -17,6 +18,14 @@ const LOSSES: readonly Loss[] = [
 
 /** Generates a scenario with a service on three machines. It does not depend on whether an SQLite driver is installed. */
 export function generateService(random: SimulatedRandom): ScenarioDocument {
+  return serviceParts.reduce(
+    (document, part) =>
+      part.generate?.(random.stream(`${part.name} ${random.integer(0, 2 ** 30)}`), document) ?? document,
+    generateBase(random),
+  );
+}
+
+function generateBase(random: SimulatedRandom): ScenarioDocument {
   const victim = pick(random, ['n1', 'n2', 'n3']);
   const loss = random.chance(600) ? generateLoss(random, LOSSES, victim, DURATION_MS / 1000) : [];
   const clients = pick(random.stream('client instances'), [0, 0, 1, 2]);

@@ -27,6 +27,8 @@ import { DataLosses, LOSS_HANDLED_WITHIN_MS } from './data-losses.ts';
 import { type Running, ServiceInstance } from './instance.ts';
 import { JobWorkload } from './job-workload.ts';
 import { MigrationsOnce } from './migrations-once.ts';
+import type { ServiceDriver, ServiceRun } from './parts/contract.ts';
+import { serviceParts } from './parts/list.ts';
 import { Restores } from './restores.ts';
 import { migrationsOf } from './schema.ts';
 import { findSqlDriver } from './sql-driver.ts';
@@ -59,6 +61,7 @@ export class Services implements Extension {
   };
   readonly #raftCheckers = new Map(['default', 'sql'].map((group) => [group, raftCheckers()]));
   readonly #restores: Restores;
+  readonly #parts: readonly ServiceDriver[];
   readonly #losses: DataLosses;
   /** The groups that have committed an entry. */
   readonly #committed = new Set<string>();
@@ -81,12 +84,19 @@ export class Services implements Extension {
     this.#jobs = new JobWorkload(hasTrueDates ? wall : () => Number.POSITIVE_INFINITY);
     this.#serializable = new SqlSerializable(hasTrueDates);
     this.#migrations = new MigrationsOnce(cluster.bootstrapIds);
-    this.#restores = new Restores(run, {
+    const context: ServiceRun = {
+      run,
+      spec,
       hasSql: this.#driver !== null,
+      instances: () => this.#instances,
       wall,
-      options: () => this.#optionsOf({ migrations: [...this.#allMigrations], renamed: false }),
       step: (what, work) => this.#step(what, work),
-      until: (condition) => this.#until(condition),
+      until: (condition, withinMs) => this.#until(condition, withinMs),
+    };
+    this.#parts = serviceParts.flatMap((part) => part.simulate?.(context) ?? []);
+    this.#restores = new Restores(run, {
+      ...context,
+      options: () => this.#optionsOf({ migrations: [...this.#allMigrations], renamed: false }),
     });
     this.#instances = [
       ...cluster.bootstrapIds.map((id) => this.#createInstance(id)),
@@ -97,8 +107,18 @@ export class Services implements Extension {
   drive(): GroupDriver {
     const restores = hasFault(this.#run.scenario, 'restore') ? [this.#restores.checker] : [];
     return {
-      checkers: [this.#recovers, this.#jobs, this.#serializable, this.#migrations, ...restores],
-      start: () => this.#driver !== null && this.#sql.startExternalClients(),
+      checkers: [
+        this.#recovers,
+        this.#jobs,
+        this.#serializable,
+        this.#migrations,
+        ...restores,
+        ...this.#parts.flatMap(({ checkers = [] }) => checkers),
+      ],
+      start: () => {
+        if (this.#driver !== null) this.#sql.startExternalClients();
+        for (const part of this.#parts) part.start?.();
+      },
     };
   }
 
@@ -110,6 +130,10 @@ export class Services implements Extension {
     if (world.kind === 'replica' || world.kind === 'crashed') return;
     if (world.kind === 'rolled-back') this.#losses.onRolledBack(world.replica);
     for (const group of this.#groups) this.#check(group, world);
+  }
+
+  sample(): void {
+    for (const part of this.#parts) part.sample?.();
   }
 
   onWiped(machine: NodeId): void {
@@ -130,7 +154,12 @@ export class Services implements Extension {
     );
   }
 
-  inject(fault: FeatureFault, { on }: Targets): FaultHandle | undefined {
+  inject(fault: FeatureFault, targets: Targets): FaultHandle | undefined {
+    for (const part of this.#parts) {
+      const handle = part.inject?.(fault, targets);
+      if (handle !== undefined) return handle;
+    }
+    const { on } = targets;
     if (fault.kind === 'writer') return this.#injectIntoWriters(fault.action, on);
     if (fault.kind === 'restore') return this.#takeForRestore(fault.source, on);
     if (fault.kind === 'delete-directory') return this.#deleteDirectories(on);
@@ -151,6 +180,7 @@ export class Services implements Extension {
     const migrations = [...this.#allMigrations];
     const hasSql = this.#driver !== null;
     this.#sql.stop();
+    for (const part of this.#parts) await part.heal?.();
     if (this.#losses.hasDeleted)
       await this.#step('notice a deleted directory', () =>
         this.#run.simulation.sleep(LOSS_HANDLED_WITHIN_MS * 1000),
@@ -168,6 +198,7 @@ export class Services implements Extension {
     if (hasSql) await this.#step('commit a transaction', () => this.#checkBank());
     if (this.#spec.jobs)
       await this.#step('run its job', () => this.#until(() => this.#jobs.hasFinishedSince(nowMs)));
+    for (const part of this.#parts) await part.check?.();
     await this.#step('agree on its state', () => this.#checkConsistency());
     await this.#restores.takeLastToken(() => this.#running[0] as Running);
     await this.#restores.takeLastCopy(this.#running, (id) => this.#losses.deleteDirectory(id));
@@ -227,6 +258,7 @@ export class Services implements Extension {
       observe: (group, observation) => {
         if (observation.kind === 'step' && observation.state.commitIndex > 1) this.#committed.add(group);
         this.#check(group, { atMs: cluster.nowMs, replica: id, kind: 'replica', observation });
+        for (const part of this.#parts) part.observe?.(id, group, observation);
       },
     };
     return new ServiceInstance(machine, {
@@ -269,12 +301,13 @@ export class Services implements Extension {
   #startWorkloads(running: Running): void {
     if (this.#spec.jobs) this.#jobs.schedule(running);
     if (this.#driver !== null) this.#sql.startOn(running);
+    for (const part of this.#parts) part.onReady?.(running);
   }
 
   #optionsOf(release: ServiceRelease): SimulatedServiceOptions {
     const cluster = { ...this.#run.scenario.cluster, hooks: undefined };
     const driver = this.#driver;
-    return {
+    const options: SimulatedServiceOptions = {
       coordinator: { ttlMs: TTL_MS },
       storage: storageSettings(cluster),
       node: { requestTimeoutMs: 3000, sessionWindow: 3 },
@@ -289,6 +322,7 @@ export class Services implements Extension {
               client: this.#sql.drawClientOptions(),
             },
     };
+    return this.#parts.reduce((changed, part) => part.options?.(changed) ?? changed, options);
   }
 
   #check(group: string, observation: WorldObservation): void {

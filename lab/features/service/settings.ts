@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
 import type { Fault } from '../../scenario/scenario.ts';
 import { flag, integer, keyword, section, selector } from '../../scenario/settings.ts';
+import { serviceParts } from './parts/list.ts';
 
 export const service = section({
   sql: flag().default(true).describe('Whether the instances have an SQL database, and make transfers in it.'),
@@ -11,13 +12,14 @@ export const service = section({
     .describe(
       'The number of further instances with the role `client`, which take turns on the machines. Default: 0.',
     ),
+  ...Object.fromEntries(serviceParts.flatMap(({ settings = {} }) => Object.entries(settings))),
 })
   .optional()
   .describe(
     'Each process also runs an instance of a service, as `start()` creates it. Only in the simulator.',
   );
 
-export const deploy = section({
+const deploy = section({
   on: selector.describe('The instances that are restarted, one after another.'),
   migrations: z
     .array(integer(1, 999), { error: 'a list of numbers, such as [20, 30]' })
@@ -42,7 +44,7 @@ export const deploy = section({
     'Closes instances of `workload.service`, and starts a release on them. This step takes no `for`.',
   );
 
-export const writer = section({
+const writer = section({
   on: selector.describe('The instances whose writers are affected.'),
   do: keyword(['kill', 'fail-trial']).describe(
     '`kill` ends the process now. `fail-trial` makes its next trial, or statement of a transaction, exceed the time limit.',
@@ -53,7 +55,7 @@ export const writer = section({
     'Injects a fault into the processes that write the database of `workload.service`. This step takes no `for`.',
   );
 
-export const restore = section({
+const restore = section({
   on: selector.describe('The machines, of which one with a ready instance supplies the data.'),
   source: keyword(['backup', 'survivor', 'memory'])
     .default('backup')
@@ -66,11 +68,19 @@ export const restore = section({
     'Takes data from `workload.service`, from which the whole service is restored after the faults. This step takes no `for`.',
   );
 
-export const deleteDirectory = section({
+const deleteDirectory = section({
   on: selector.describe('The members whose directories are deleted, if they are ready.'),
 })
   .transform(({ on }): Fault => ({ kind: 'delete-directory', on }))
   .describe('Deletes the logs and snapshots of `workload.service` while it runs. This step takes no `for`.');
+
+export const steps = {
+  deploy: deploy.optional(),
+  writer: writer.optional(),
+  restore: restore.optional(),
+  'delete-directory': deleteDirectory.optional(),
+  ...Object.fromEntries(serviceParts.flatMap((part) => Object.entries(part.steps ?? {}))),
+};
 
 /** These settings bypass the links of the service, or observe all nodes and files of a process. */
 const excludedSettings = [
@@ -85,12 +95,10 @@ export function findConflicts({ written, timeline }: PartialScenario): Contradic
   const pathsOf = (isMeant: (fault: Fault) => boolean): Contradiction['path'][] =>
     timeline.filter(({ step }) => isMeant(step.fault)).map(({ faultPath }) => faultPath);
   if (written.workload.service === undefined)
-    return pathsOf(({ kind }) => ['deploy', 'writer', 'restore', 'delete-directory'].includes(kind)).map(
-      (path) => ({
-        path,
-        expected: 'this only with `workload.service`',
-      }),
-    );
+    return pathsOf(({ kind }) => kind in steps).map((path) => ({
+      path,
+      expected: 'this only with `workload.service`',
+    }));
   return [
     ...excludedSettings.filter(([part, key]) => written[part][key] !== undefined),
     ...pathsOf((fault) => excludedFaults.includes(fault.kind)),

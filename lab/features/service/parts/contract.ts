@@ -1,0 +1,68 @@
+import type { z } from 'zod';
+import type { Observation } from '../../../../src/node/base/observation.ts';
+import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { ServiceGroup } from '../../../../src/service/options.ts';
+import type { Checker } from '../../../checkers/checker.ts';
+import type { FaultHandle, Targets } from '../../../faults/active-fault.ts';
+import type { ScenarioDocument } from '../../../generators/document.ts';
+import type { FeatureFault } from '../../../scenario/fault-traits.ts';
+import type { ServiceSpec } from '../../../scenario/feature-specs.ts';
+import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
+import type { SimulatedRun } from '../../../world/simulated/extension.ts';
+import type { SimulatedServiceOptions } from '../../../world/simulated/service/service-process.ts';
+import type { Situations } from '../../contract.ts';
+import type { Running, ServiceInstance } from '../instance.ts';
+
+export type { Running, ServiceInstance };
+
+/** A workload or a condition of service scenarios. */
+export interface ServicePart {
+  /** Also names the random stream of `generate`. */
+  readonly name: string;
+  /** The schemas of the keys that the part adds to `workload.service`. Add their types to `ServiceSpec`. */
+  readonly settings?: Readonly<Record<string, z.ZodType>>;
+  /** The schemas of the part's steps, each of them optional. A step's key must be the `kind` of its fault. */
+  readonly steps?: Readonly<Record<string, z.ZodType>>;
+  readonly situations?: Situations;
+  /** Adds the part to a share of the generated service scenarios. */
+  generate?(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument;
+  /** Sets the part up for one run, before any instance exists. Returns undefined if the scenario does not use it. */
+  simulate?(context: ServiceRun): ServiceDriver | undefined;
+}
+
+/** The service of one simulated run. */
+export interface ServiceRun {
+  readonly run: SimulatedRun;
+  readonly spec: ServiceSpec;
+  /** False if the scenario has no SQL, or if no driver could be loaded. */
+  readonly hasSql: boolean;
+  /** Returns the current members, followed by the client instances. */
+  instances(): readonly ServiceInstance[];
+  /** Returns the true date. */
+  wall(): number;
+  /** Runs the simulation until `work` has ended, or reports that "the service did not `what`". Only after the faults. */
+  step(what: string, work: () => Promise<unknown>): Promise<void>;
+  /** Polls in simulated time. After the faults, call it inside a `step`. */
+  until(condition: () => boolean | Promise<boolean>, withinMs?: number): Promise<void>;
+}
+
+/** The hooks of a part in one run, in the order of the run. */
+export interface ServiceDriver {
+  /** Listed in the report. They get no events: use `observe` and `run.report`, or their `finish`. */
+  readonly checkers?: readonly Checker[];
+  /** Changes the options with which an instance starts. */
+  options?(options: SimulatedServiceOptions): SimulatedServiceOptions;
+  /** Called on the application's thread, each time that `start()` has resolved. */
+  onReady?(running: Running): void;
+  /** Called at time 0 of the timeline. */
+  start?(): void;
+  observe?(member: NodeId, group: ServiceGroup, observation: Observation): void;
+  /** Called every 50 ms of simulated time. */
+  sample?(): void;
+  /** Returns undefined for the faults of other parts. */
+  inject?(fault: FeatureFault, targets: Targets): FaultHandle | undefined;
+  /** Called as soon as the faults have healed, before any instance is restarted. The workload must end here. */
+  heal?(): Promise<void> | void;
+  /** Called after the last deploy, when every instance is ready. */
+  check?(): Promise<void>;
+}
