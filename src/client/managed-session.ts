@@ -10,6 +10,7 @@ import {
   ReadFailed,
   SessionExpired,
 } from '../common/errors.ts';
+import { Backlog, droppedFromBacklog, type TimedCall } from '../common/requests/backlog.ts';
 import { giveUpProposal } from '../common/requests/request.ts';
 import { decodeRefusal } from '../common/sessions/kept-refusal.ts';
 import { refusalError } from '../common/sessions/session-outcome.ts';
@@ -46,6 +47,10 @@ export class ManagedSession<Result> {
    */
   readonly #waiting = new RenewedSet<Proposal<Result>>();
   #admitsSoon = false;
+  /** A turn lasts from the sending of `#timed` to its end. */
+  readonly #backlog = new Backlog();
+  #timed: Proposal<Result> | null = null;
+  #newest: TimedCall = { begunAt: 0, timeoutMs: 0 };
 
   constructor(
     dispatcher: Dispatcher,
@@ -109,6 +114,10 @@ export class ManagedSession<Result> {
    * ones proceed, since the session may now have room for another command.
    */
   onReleased(proposal: Proposal<Result>): void {
+    if (proposal === this.#timed) {
+      this.#timed = null;
+      this.#backlog.onTurnEnded(this.dispatcher.clock.now(), this.#waiting.size > 0);
+    }
     if (this.#waiting.size === 0) return;
     this.#waiting.delete(proposal);
     this.#admitSoon();
@@ -130,6 +139,7 @@ export class ManagedSession<Result> {
       this.#prioritySession.assignSequence(proposal);
     } else {
       this.#waiting.add(proposal);
+      this.#newest = { begunAt: proposal.begunAt, timeoutMs: proposal.timeoutMs };
       this.#admitSoon();
     }
   }
@@ -150,9 +160,17 @@ export class ManagedSession<Result> {
   }
 
   #admit(session: SessionWindow): void {
+    const now = this.dispatcher.clock.now();
+    let overload: Overloaded | undefined;
     for (const proposal of this.#waiting) {
       if (session !== this.#session || !session.hasRoom) return;
       this.#waiting.delete(proposal);
+      if (!proposal.isHighPriority && this.#backlog.drops(proposal, this.#newest, now)) {
+        overload ??= droppedFromBacklog();
+        proposal.end(overload);
+        continue;
+      }
+      this.#timed ??= proposal;
       proposal.enter(session);
       this.dispatcher.dispatchAfterWait(proposal);
     }

@@ -113,7 +113,7 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
     description: 'The substitute for a write that has failed its trial succeeds.',
     source: 'docs/internals/decisions/0028-the-leader-tries-writes.md',
     testOnly: true,
-    file: 'src/sqlite/database/writer/write-trials.js',
+    file: 'src/sqlite/database/writer/substitutes.js',
     edits: [{ find: 'refusingStatement(failure);', plant: "['DELETE FROM tally WHERE 0', []];" }],
   },
   {

@@ -11,6 +11,8 @@ export interface WriterHooks {
   attach(host: WriterHost): void;
   /** Grows while a command is being worked on, so that a long one does not count as a stall. */
   progress(): number;
+  /** Replaces the listener that is called when a wait for the process begins or ends, and whenever the process makes progress. */
+  watch(listener: ((isAwaited: boolean) => void) | null): void;
   /** Called when the node closes. A command that is still running need not finish. */
   interrupt(): void;
   /** Whether a command of this encoded size is harmless on every state with the schema that the last trial has left. */
@@ -51,10 +53,17 @@ export interface PlacedCommand {
 export interface Candidate extends PlacedCommand {
   /** How long the caller waits. It is unknown for a forwarded command. */
   readonly timeoutMs: number | undefined;
+  /** How long the command has waited on this replica. */
+  readonly waitedMs: number;
+  /** Whether the previous candidate can be appended only together with this one. */
+  readonly isTied: boolean;
 }
 
-export type TrialVerdict =
+export interface TrialVerdict {
+  /** How many of the first candidates may be appended. The others need another trial. */
+  readonly passed: number;
+  /** The commands that take the place of the candidates at these positions. */
+  readonly substitutes: ReadonlyMap<number, unknown>;
   /** If the commands have drawn no random values, the trial also holds for other indexes. */
-  | { readonly hasPassed: true; readonly usesSeed: boolean }
-  /** The trial must be repeated, with these commands in place of those at their positions. */
-  | { readonly hasPassed: false; readonly substitutes: ReadonlyMap<number, unknown> };
+  readonly usesSeed: boolean;
+}

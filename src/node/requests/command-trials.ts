@@ -1,34 +1,48 @@
-import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import { encodeSessionRecord } from '../../common/sessions/session-record.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { CommandProposal } from '../../raft/log/proposal.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { Stamp } from '../../storage/library-format.ts';
 import type { BootActions } from '../base/boot.ts';
 import type { BootService } from '../base/service.ts';
-import type { Candidate, WriterHooks } from '../base/writer.ts';
+import type { WriterHooks } from '../base/writer.ts';
 import type { VersionAgreement } from '../peers/versions/version-agreement.ts';
-import type { AppliedSessions } from '../sessions/applied-sessions.ts';
-import type { AppliedVersions } from '../state/applied-versions.ts';
-import { newStamp, type StampSource, stampOfCall } from '../state/time/stamp-table.ts';
+import { newStamp, type StampSource } from '../state/time/stamp-table.ts';
 import { commandIn } from '../state/upcoming-commands.ts';
 import type { StampKeeper } from './stamp-keeper.ts';
+import {
+  type CandidateParts,
+  candidatesOf,
+  type Offer,
+  type OfferedCandidate,
+  type Proposed,
+} from './trial-candidates.ts';
 
-export interface CommandTrialParts {
-  readonly codec: CommandCodec<unknown>;
-  readonly versions: AppliedVersions;
-  readonly sessions: { readonly applied: AppliedSessions };
-  readonly settings: StampSource;
+export interface CommandTrialParts extends CandidateParts {
+  readonly settings: StampSource & { readonly clock: Pick<Clock, 'now'> };
 }
-
-type Proposed = CommandProposal & { readonly timeoutMs?: number };
 
 /** The proposals of one member that wait for their turn. */
 export interface WaitingBatch {
-  /** Returns the proposals that are still wanted. The callers on this member can give up at any time. */
-  proposals(): readonly Proposed[];
-  /** Proposes that many of them in the usual way and in one append, with these payloads. */
+  isDivisible(): boolean;
+  /** Returns the proposals. They stay the same until `release` or `putBack` is called, even if their callers give up. */
+  take(): readonly Proposed[];
+  /** Proposes that many of them in the usual way and in one append, with these payloads. The member offers the rest again. */
   release(proposals: readonly CommandProposal[]): void;
+  putBack?(): void;
+}
+
+interface Place {
+  readonly source: NodeId;
+  readonly batch: WaitingBatch;
+  readonly arrivedAt: number;
+}
+
+interface Turn extends Offer {
+  readonly place: Place;
+  /** The proposals without their substitutes. */
+  readonly taken: readonly Proposed[];
 }
 
 interface Collaborators {
@@ -40,25 +54,28 @@ interface Collaborators {
 
 /**
  * Lets the leader try commands before it appends them. A committed command must run to its end on every replica, so one
- * that never ends, or that exhausts the memory, can be refused only here. Every command passes through the leader,
- * whichever client or follower has sent it.
+ * that never ends, or that exhausts the memory or the disk, can be refused only here. Every command passes through the
+ * leader, whichever client or follower has sent it. One trial covers the waiting batches of all members.
  *
  * **Why the trial predicts the commit.** It begins when the leader has applied its whole log, and no other command is
- * appended until it has ended. The batch is then appended with the stamp of the trial. By the Log Matching Property
- * (paper 5.3), every replica that applies it does so on the same state. Anything else that could make a difference, such
- * as an activation or a caller that has given up, causes another trial.
+ * appended until it has ended. The leader then appends a prefix of the tried commands, without gaps and with the stamp of
+ * the trial. By the Log Matching Property (paper 5.3), every replica that applies one does so on the state on which it was
+ * tried. Anything else that could make a difference, such as an activation, causes another trial.
  *
  * **Why a refusal is final.** A refused command is appended as a *substitute*: a harmless command that fails with the
  * reason, under the same session and sequence number. So the session decides between it and any other attempt at the
  * same call, which another leader may have accepted (dissertation 6.3).
+ *
+ * **Why every backlog drains.** A trial is bounded by time, and passes or refuses at least its first statement. What has
+ * passed is appended even if its caller has left. A member that has had its turn goes behind the others.
  */
 export class CommandTrials implements BootService {
   readonly #state: RaftState;
   readonly #parts: CommandTrialParts;
   readonly #with: Collaborators;
   /** At most one batch of each member, in the order of their turns. */
-  readonly #waiting = new Map<NodeId, WaitingBatch>();
-  readonly #substitutes = new WeakMap<Proposed, Uint8Array>();
+  readonly #waiting = new Map<NodeId, Place>();
+  readonly #substitutes = new WeakMap<Proposed, Proposed>();
   #phase: 'idle' | 'trying' | 'releasing' = 'idle';
 
   constructor(state: RaftState, parts: CommandTrialParts, collaborators: Collaborators) {
@@ -77,7 +94,8 @@ export class CommandTrials implements BootService {
     if (this.#state.role !== 'leader' || this.#phase === 'releasing') return false;
     if (!this.isBusy && this.#areHarmless(proposals)) return false;
     // A follower repeats a request that gets no answer.
-    if (!this.#waiting.has(source)) this.#waiting.set(source, batch);
+    if (!this.#waiting.has(source))
+      this.#waiting.set(source, { source, batch, arrivedAt: this.#parts.settings.clock.now() });
     this.#with.actions.schedule(this);
     if (source !== this.#state.self.id) this.#with.actions.wake();
     return true;
@@ -85,15 +103,36 @@ export class CommandTrials implements BootService {
 
   afterDrain(): boolean {
     const { role, appliedIndex, log, leadershipTransfer } = this.#state;
-    const mustWait = this.#with.agreement.holdsProposals || leadershipTransfer !== null;
-    for (const [source, batch] of this.#waiting) {
-      if (role === 'leader' && (this.#phase !== 'idle' || mustWait)) break;
-      const proposals = batch.proposals();
-      if (role !== 'leader' || this.#areHarmless(proposals)) this.#release(source, proposals, null);
-      else if (appliedIndex < log.lastIndex) break;
-      else this.#try(source, batch, proposals).catch(this.#with.actions.stop);
-    }
+    const mustWait =
+      this.#phase !== 'idle' || this.#with.agreement.holdsProposals || leadershipTransfer !== null;
+    if (role !== 'leader')
+      for (const place of this.#waiting.values()) this.#release(place, place.batch.take(), null);
+    else if (!mustWait && appliedIndex >= log.lastIndex) this.#admit();
     return this.#waiting.size > 0;
+  }
+
+  stop(): void {
+    for (const { batch } of this.#waiting.values()) batch.putBack?.();
+  }
+
+  #admit(): void {
+    const turns: Turn[] = [];
+    for (const place of this.#waiting.values()) {
+      const { batch, arrivedAt } = place;
+      const taken = batch.take();
+      if (taken.length === 0) this.#waiting.delete(place.source);
+      else
+        turns.push({
+          place,
+          taken,
+          arrivedAt,
+          proposals: this.#currentFormsOf(taken),
+          isDivisible: batch.isDivisible(),
+        });
+    }
+    if (turns.every(({ proposals }) => this.#areHarmless(proposals)))
+      for (const { place, taken } of turns) this.#release(place, taken, null);
+    else this.#try(turns).catch(this.#with.actions.stop);
   }
 
   /** The writer knows how its own trials change the schema, but not what an activation or an earlier leader has done. */
@@ -106,79 +145,61 @@ export class CommandTrials implements BootService {
     });
   }
 
-  async #try(source: NodeId, batch: WaitingBatch, proposals: readonly Proposed[]): Promise<void> {
+  async #try(turns: readonly Turn[]): Promise<void> {
     const { writer, agreement, actions } = this.#with;
-    const { lastIndex } = this.#state.log;
-    const stamp = newStamp(this.#parts.settings);
-    const candidates = this.#candidatesAmong(proposals, stamp);
+    const [state, { settings }] = [this.#state, this.#parts];
+    const { lastIndex } = state.log;
+    const stamp = newStamp(settings);
+    const candidates = candidatesOf(turns, { state, stamp, now: settings.clock.now() }, this.#parts);
     this.#phase = 'trying';
     const verdict = await writer.try(candidates);
     this.#phase = 'idle';
     if (actions.isOver()) return;
     actions.wake();
-    // A batch needs another trial for each refused command, and the other members must not wait for them all.
-    if (this.#waiting.get(source) === batch) {
-      this.#waiting.delete(source);
-      this.#waiting.set(source, batch);
-    }
-    if (!verdict.hasPassed) {
-      for (const [position, substitute] of verdict.substitutes)
-        this.#replace(candidates[position]?.proposal as Proposed, substitute);
-      return;
-    }
-    const wanted = this.#waiting.get(source) === batch ? batch.proposals() : [];
+    // A leader that stepped down has released its batches already.
+    if (!turns.every(({ place }) => this.#waiting.get(place.source) === place)) return;
+    for (const [at, substitute] of verdict.substitutes)
+      this.#replace(candidates[at] as OfferedCandidate, substitute);
     const isSameState = agreement.foreignIndex <= lastIndex && !agreement.holdsProposals;
-    const isSameSeed = !verdict.usesSeed || this.#state.log.lastIndex === lastIndex;
-    if (isSameState && isSameSeed && proposals.every((proposal, at) => wanted[at] === proposal))
-      this.#release(source, proposals, stamp);
+    const isSameSeed = !verdict.usesSeed || state.log.lastIndex === lastIndex;
+    if (isSameState && isSameSeed) this.#appendUpTo(candidates[verdict.passed], turns, stamp);
+    for (const { place } of turns) place.batch.putBack?.();
   }
 
-  /** Leaves out the commands that their sessions will not execute. */
-  #candidatesAmong(
-    proposals: readonly Proposed[],
-    stamp: Stamp,
-  ): (Candidate & { readonly proposal: Proposed })[] {
-    const { codec, sessions, versions } = this.#parts;
-    const { log, hardState } = this.#state;
-    const seen = new Set<string>();
-    return proposals.flatMap((proposal, position) => {
-      const decoded = commandIn(this.#currentFormOf(proposal), codec);
-      if (decoded === null) return [];
-      const { command, record } = decoded;
-      const key = record === null ? String(position) : `${record.id.index} ${record.sequence}`;
-      if (seen.has(key) || (record !== null && !sessions.applied.table.wouldExecute(record))) return [];
-      seen.add(key);
-      // The record of the stamp precedes the batch.
-      const index = log.lastIndex + 2 + position;
-      const meta = {
-        index,
-        term: hardState.term,
-        version: versions.active.stateMachine,
-        stamp: stampOfCall(stamp, index),
-      };
-      return { proposal, command, meta, bytes: proposal.payload.length, timeoutMs: proposal.timeoutMs };
-    });
+  /** Appends the proposals that precede a candidate, or all of them. */
+  #appendUpTo(end: OfferedCandidate | undefined, turns: readonly Turn[], stamp: Stamp): void {
+    for (const turn of turns) {
+      const isCut = end?.offer === turn;
+      if (isCut && (end.position === 0 || !turn.isDivisible)) return;
+      const expectedIndex = this.#state.log.lastIndex + 1 + turn.taken.length;
+      this.#release(turn.place, isCut ? turn.taken.slice(0, end.position) : turn.taken, stamp);
+      // The core can refuse a batch, and the following ones were tried after it.
+      if (isCut || this.#state.log.lastIndex !== expectedIndex) return;
+    }
   }
 
-  #replace(proposal: Proposed, substitute: unknown): void {
+  #replace({ offer, position }: OfferedCandidate, substitute: unknown): void {
+    const { taken, place } = offer as Turn;
+    const proposal = taken[position] as Proposed;
     const record = commandIn(proposal, this.#parts.codec)?.record;
     const command = this.#parts.codec.encode(substitute);
-    this.#substitutes.set(
-      proposal,
-      record ? encodeSessionRecord({ ...record, command }, record.stampMs) : command,
-    );
+    const payload = record ? encodeSessionRecord({ ...record, command }, record.stampMs) : command;
+    this.#substitutes.set(proposal, { ...proposal, payload });
+    // A batch can need another trial for each refused statement, and the other members must not wait for them all.
+    this.#waiting.delete(place.source);
+    this.#waiting.set(place.source, place);
   }
 
-  #currentFormOf(proposal: Proposed): CommandProposal {
-    return { kind: proposal.kind, payload: this.#substitutes.get(proposal) ?? proposal.payload };
+  #currentFormsOf(proposals: readonly Proposed[]): Proposed[] {
+    return proposals.map((proposal) => this.#substitutes.get(proposal) ?? proposal);
   }
 
-  #release(source: NodeId, proposals: readonly Proposed[], stamp: Stamp | null): void {
-    const [batch, phase] = [this.#waiting.get(source), this.#phase];
+  #release({ source, batch }: Place, proposals: readonly Proposed[], stamp: Stamp | null): void {
+    const phase = this.#phase;
     this.#waiting.delete(source);
     this.#phase = 'releasing';
     this.#with.stamps.tried = stamp;
-    batch?.release(proposals.map((proposal) => this.#currentFormOf(proposal)));
+    batch.release(this.#currentFormsOf(proposals).map(({ kind, payload }) => ({ kind, payload })));
     this.#with.stamps.tried = null;
     this.#phase = phase;
     this.#with.actions.wake();

@@ -1,11 +1,12 @@
 import type { Index, Term } from '../../raft/log/entry.ts';
 import type { Instruments } from '../base/instruments.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
-import { batchLength, type QueuedProposal } from './queued-proposal.ts';
+import type { Batcher } from './batcher.ts';
+import type { QueuedProposal } from './queued-proposal.ts';
 
 /** Proposals that are waiting to be forwarded to the leader. Those of one priority are in call order. */
 export class OutgoingProposals {
-  readonly #batchBytesMax: number;
+  readonly #batcher: Batcher;
   readonly #pending: PendingRequests;
   readonly #instruments: Instruments;
   readonly #returnToQueue: (proposals: readonly QueuedProposal[]) => void;
@@ -18,12 +19,12 @@ export class OutgoingProposals {
    *   core.
    */
   constructor(
-    batchBytesMax: number,
+    batcher: Batcher,
     pending: PendingRequests,
     instruments: Instruments,
     returnToQueue: (proposals: readonly QueuedProposal[]) => void,
   ) {
-    this.#batchBytesMax = batchBytesMax;
+    this.#batcher = batcher;
     this.#pending = pending;
     this.#instruments = instruments;
     this.#returnToQueue = returnToQueue;
@@ -53,16 +54,16 @@ export class OutgoingProposals {
    * neither can starve the other.
    */
   next(): readonly QueuedProposal[] {
+    this.#batcher.dropLate(this.#proposals);
     const normal: QueuedProposal[] = [];
     const high: QueuedProposal[] = [];
     for (const proposal of this.#proposals)
       if (!proposal.request.settled) (proposal.isHighPriority ? high : normal).push(proposal);
     this.#wasHighPriority = high.length > 0 && (normal.length === 0 || !this.#wasHighPriority);
     const due = this.#wasHighPriority ? high : normal;
-    const batch = due.splice(0, batchLength(due, this.#batchBytesMax));
+    const batch = this.#batcher.take(due);
     this.#proposals = high.concat(normal);
     this.#bytes = bytesOf(this.#proposals);
-    for (const { request } of batch) request.inLog = true;
     if (batch.length > 0) this.#pending.startCachingOutcomes();
     return batch;
   }
@@ -76,14 +77,17 @@ export class OutgoingProposals {
   }
 
   /**
-   * Records that the leader appended the batch, starting at the given index, and registers each proposal to
-   * wait for its entry.
+   * Records that the leader appended the first `count` proposals of the batch, starting at the given index, and
+   * registers each to wait for its entry. The others go into the next batch.
    */
   appended(
     batch: readonly QueuedProposal[],
     { index: from, term }: { readonly index: Index; readonly term: Term },
+    count = batch.length,
   ): void {
-    for (const [position, proposal] of batch.entries()) {
+    this.#batcher.onAdmitted(count, batch.length);
+    if (count < batch.length) this.requeue(batch.slice(count));
+    for (const [position, proposal] of batch.slice(0, count).entries()) {
       const { message, request } = proposal;
       const index = from + position;
       if (message !== null) this.#instruments.tracedAppend(message, { index, term });

@@ -19,6 +19,7 @@ import { channels, type ProposeMessage } from '../base/channels.ts';
 import type { Instruments } from '../base/instruments.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
+import { Batcher } from './batcher.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
 import { CountedProposal, type ProposalTally } from './proposal-tally.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
@@ -63,6 +64,8 @@ export class ProposalQueue<Command, Result> {
   readonly outgoing: OutgoingProposals;
   /** Whether no proposal waits for `flush`. Only this class changes it. */
   isEmpty = true;
+  readonly #clock: Clock;
+  readonly #batcher: Batcher;
   readonly #timers: SharedTimer;
   readonly #limits: ProposalLimits;
   readonly #codec: CommandCodec<Command>;
@@ -71,12 +74,16 @@ export class ProposalQueue<Command, Result> {
   readonly #instruments: Instruments;
   readonly #tally: ProposalTally;
   #proposals: QueuedProposal[] = [];
+  /** The batch that `takeBatch` has removed from the front of the queue. */
+  #taken: readonly QueuedProposal[] = [];
   #queuedBytes = 0;
   /** False only if no queued proposal has high priority. */
   #hasHighPriority = false;
 
   constructor(parts: ProposalQueueParts, limits: ProposalLimits, codec: CommandCodec<Command>) {
     const { clock, pending, instruments, replica } = parts;
+    this.#clock = clock;
+    this.#batcher = new Batcher(clock, limits.batchBytesMax);
     this.#codec = codec;
     this.#replica = replica;
     this.#timers = new SharedTimer(clock, limits.timeoutMs);
@@ -88,7 +95,7 @@ export class ProposalQueue<Command, Result> {
       return giveUpProposal(inLog, reason === null ? why : `${why}; ${reason}`, interruption);
     };
     this.#tally = { unsettled: 0, instruments, giveUp };
-    this.outgoing = new OutgoingProposals(limits.batchBytesMax, pending, instruments, (proposals) =>
+    this.outgoing = new OutgoingProposals(this.#batcher, pending, instruments, (proposals) =>
       this.#requeueFirst(proposals),
     );
   }
@@ -204,6 +211,7 @@ export class ProposalQueue<Command, Result> {
     this.#enqueue({
       kind,
       payload,
+      begunAt: this.#clock.now(),
       timeoutMs: limits.timeoutMs,
       waitsForLeader: waits,
       forwards,
@@ -222,6 +230,8 @@ export class ProposalQueue<Command, Result> {
    * @param refusal - Creates the error for proposals that the core refused.
    */
   flush(propose: Propose, refusal: (refused: Refused) => Error): void {
+    // A leader that has just stepped down must forward its proposals in call order.
+    this.putBack();
     const hasHighPriority = this.#hasHighPriority;
     const queued = this.#takeQueued();
     if (!hasHighPriority) {
@@ -249,20 +259,37 @@ export class ProposalQueue<Command, Result> {
     return this.#proposals;
   }
 
-  /** Returns the first batch of the queued proposals that have not settled, and leaves it in the queue. */
-  peek(): readonly QueuedProposal[] {
-    this.#requeueFirst(this.#takeQueued());
-    return this.#proposals.slice(0, batchLength(this.#proposals, this.#limits.batchBytesMax));
+  /** Sets the first batch aside for a trial, unless one is aside already, and returns it. */
+  takeBatch(): readonly QueuedProposal[] {
+    if (this.#taken.length > 0) return this.#taken;
+    this.#batcher.dropLate(this.#proposals);
+    const queued = this.#takeQueued();
+    this.#taken = this.#batcher.take(queued);
+    this.#requeueFirst(queued);
+    return this.#taken;
   }
 
-  /** Like `flush`, for the first `count` proposals that `peek` has just returned. */
-  flushFirst(count: number, propose: Propose, refusal: (refused: Refused) => Error): void {
-    const queued = this.#takeQueued();
+  /** Like `flush`, for the first `count` proposals of the batch that is aside. The others return to the queue. */
+  flushTaken(count: number, propose: Propose, refusal: (refused: Refused) => Error): void {
+    this.#batcher.onAdmitted(count, this.#taken.length);
+    const admitted = this.#taken.slice(0, count);
+    this.#taken = this.#taken.slice(count);
+    for (const { request } of admitted) request.inLog = false;
+    this.putBack();
+    const later = this.#takeQueued();
     try {
-      this.#proposeAll(queued.slice(0, count), false, propose, refusal);
+      this.#proposeAll(admitted, false, propose, refusal);
     } finally {
-      for (const proposal of queued.slice(count)) this.#enqueue(proposal);
+      for (const proposal of later) this.#enqueue(proposal);
     }
+  }
+
+  /** Undoes `takeBatch`. */
+  putBack(): void {
+    if (this.#taken.length === 0) return;
+    for (const { request } of this.#taken) request.inLog = false;
+    this.#requeueFirst(this.#taken);
+    this.#taken = [];
   }
 
   #proposeAll(
@@ -323,6 +350,7 @@ export class ProposalQueue<Command, Result> {
   /** Rejects all queued proposals, none of which reached a log. Called when the node stops. */
   failQueued(error: Error): void {
     this.#timers.stop();
+    this.putBack();
     this.rejectQueued(error);
   }
 

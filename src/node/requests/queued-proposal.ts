@@ -8,6 +8,7 @@ export interface QueuedProposal {
   readonly payload: Uint8Array;
   /** The caller's request. It settles with the outcome of applying the entry. */
   readonly request: Request<unknown>;
+  readonly begunAt: number;
   readonly timeoutMs: number;
   /** If true, the proposal waits while no leader is known, instead of failing with `NotLeader`. */
   readonly waitsForLeader: boolean;

@@ -48,6 +48,7 @@ export class EffectRunner implements BootService {
   readonly #actions: BootActions;
   readonly #receiver: SnapshotReceiver;
   readonly #watch: StallWatch;
+  readonly #writer: EffectRunnerParts['writer'];
   /** The index of the committed position that the storage has. */
   #savedIndex: Index;
   /** Counts the snapshots taken, since a replacement can have the same metadata as the snapshot it replaces. */
@@ -62,6 +63,7 @@ export class EffectRunner implements BootService {
     this.#boot = boot;
     this.#applier = applier;
     this.#taker = taker;
+    this.#writer = writer;
     this.#consistency = consistency;
     const progress = (): number => applier.appliedIndex + (writer?.progress() ?? 0);
     this.#watch = new StallWatch(settings.clock, settings, progress, {
@@ -83,6 +85,7 @@ export class EffectRunner implements BootService {
 
   begin(): void {
     const { core, snapshots, restoredFrom, resumedAt = null, instance } = this.#boot;
+    this.#writer?.watch((isAwaited) => this.#watch.writerProgressed(isAwaited));
     instance.failed.then((error) => this.#actions.storageFailed(error));
     if (restoredFrom !== null) this.#onRestored(restoredFrom);
     if (resumedAt !== null) {
@@ -148,6 +151,7 @@ export class EffectRunner implements BootService {
     // The boot may end in the middle of a batch of effects, after some entries were applied.
     this.#saveApplied(this.#boot.core.state.durable.index);
     this.#taker.end();
+    this.#writer?.watch(null);
     this.#watch.stop();
     this.#receiver.stop();
   }

@@ -394,11 +394,13 @@ export class Replica implements ReplicaHandle {
   #ownBatch({ boot: { core }, reserves }: RunningBoot): WaitingBatch {
     const { queue } = this.#parts;
     return {
-      proposals: () => queue.peek(),
+      isDivisible: () => true,
+      take: () => queue.takeBatch(),
+      putBack: () => queue.putBack(),
       release: (proposals) => {
         // Otherwise the next drain forwards or refuses them.
-        if (core.state.role !== 'leader' || core.state.stall.isolated) return;
-        queue.flushFirst(
+        if (core.state.role !== 'leader' || core.state.stall.isolated) return queue.putBack();
+        queue.flushTaken(
           proposals.length,
           () => reserves.propose(this.#now(core), core, proposals, false),
           (refused) => proposalRefusal(refused, core.state),

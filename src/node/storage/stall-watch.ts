@@ -25,12 +25,15 @@ export interface StallLimits {
 export class StallWatch {
   readonly #storage: Watch;
   readonly #stateMachine: Watch;
+  readonly #writer: Watch;
   #pendingWrites = 0;
 
   /** @param appliedIndex - Returns the index of the last entry that the state machine finished. */
   constructor(clock: Clock, limits: StallLimits, appliedIndex: () => Index, actions: StallActions) {
     this.#storage = new Watch('storage', clock, limits.storageStallMs, actions);
-    this.#stateMachine = new Watch('state-machine', clock, limits.applyStallMs, actions, appliedIndex);
+    const either = combined(actions);
+    this.#stateMachine = new Watch('state-machine', clock, limits.applyStallMs, either, appliedIndex);
+    this.#writer = new Watch('state-machine', clock, limits.applyStallMs, either);
   }
 
   writeBegun(): void {
@@ -54,11 +57,36 @@ export class StallWatch {
     this.#stateMachine.end();
   }
 
+  /**
+   * Records the progress of the process that runs the state machine's commands. It has a watch of its own, because the
+   * replica also waits for it outside `apply`, and goes on applying the entries that do not need it.
+   */
+  writerProgressed(isAwaited: boolean): void {
+    this.#writer.end();
+    if (isAwaited) this.#writer.begin();
+  }
+
   /** Stops watching. Called when the storage is closed. */
   stop(): void {
     this.#storage.stop();
     this.#stateMachine.stop();
+    this.#writer.stop();
   }
+}
+
+/** Returns the actions for several watches of one component, which is stalled while any of them is. */
+function combined(actions: StallActions): StallActions {
+  let stalls = 0;
+  return {
+    stalled(component, forMs) {
+      stalls += 1;
+      if (stalls === 1) actions.stalled(component, forMs);
+    },
+    resumed(component) {
+      stalls -= 1;
+      if (stalls === 0) actions.resumed(component);
+    },
+  };
 }
 
 /** A watchdog for one activity that is expected to make progress. */

@@ -16,7 +16,7 @@ import type { SqlCommand, SqlQuery } from './protocol.ts';
 import { Queries } from './queries/queries.ts';
 import { type DatabasePlatform, ReplicaState } from './replica-state.ts';
 import { stopAtLostFunction } from './writer/lost-functions.ts';
-import { isSubstitute } from './writer/write-trials.ts';
+import { isSubstitute } from './writer/substitutes.ts';
 
 export type { DatabasePlatform, SqlDatabaseOptions };
 
@@ -121,6 +121,7 @@ function writerHooksOf(state: ReplicaState, options: SqlDatabaseOptions): Writer
       warnOfLimitations(options);
     },
     progress: () => link.progress,
+    watch: (listener) => link.watch(listener),
     interrupt: () => state.interrupt(),
     needsNoTrial: (command, bytes) => trials.needsNoTrial(command, bytes),
     try: (candidates) => trials.try(candidates),

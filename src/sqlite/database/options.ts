@@ -30,7 +30,8 @@ export const databaseOptions: OptionTable<SqlDatabaseOptions> = {
 };
 
 const MEMORY_BYTES_MAX = 256 * 1024 * 1024;
-const TRIAL_SHARE = 0.45;
+/** The part of a call's time that its trial may take. */
+export const TRIAL_SHARE = 0.45;
 /** A retry can arrive with almost no time left, and that is no reason to kill the writer. */
 const TRIAL_MS_MIN = 500;
 

@@ -2,7 +2,7 @@
 import type { ChildExit, WorkLimits } from '../../platform/processes.ts';
 import type { Failure, WireResult, WireStatement } from './protocol.ts';
 
-const RAW_CODES = { ERROR: 1, INTERRUPT: 9, IOERR: 10, TOOBIG: 18 } as const;
+const RAW_CODES = { ERROR: 1, BUSY: 5, INTERRUPT: 9, IOERR: 10, TOOBIG: 18 } as const;
 const PREFIX = 'refused before its commit';
 const REFUSAL = new RegExp(
   `^(?:no such table: |the query failed: )?${PREFIX} \\((\\w+)(?: at ([\\d,]+))?\\): (.*)$`,

@@ -120,7 +120,7 @@ export class ReplicaState {
       onSchemaChanged: () => this.trials.small.clear(),
       onCheckpointBlocked: () => void this.pool.makeWayFor(() => this.stream.commit(true)),
     });
-    this.trials = new WriteTrials(this);
+    this.trials = new WriteTrials(this, clock);
   }
 
   limitsFor(timeoutMs: number | undefined): WorkLimits {

@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { Instruments } from '../../../src/node/base/instruments.ts';
+import { Batcher } from '../../../src/node/requests/batcher.ts';
 import { OutgoingProposals } from '../../../src/node/requests/outgoing-proposals.ts';
 import type { QueuedProposal } from '../../../src/node/requests/queued-proposal.ts';
 import type { PendingRequests } from '../../../src/node/state/pending-requests.ts';
@@ -9,7 +10,7 @@ it('only the proposals that wait to be forwarded count as queued bytes, and only
   const startCachingOutcomes = vi.fn();
   const pending = { startCachingOutcomes } as unknown as PendingRequests;
   const instruments = new Instruments({ id: 'n1', group: 'default' }, new ManualClock());
-  const outgoing = new OutgoingProposals(1, pending, instruments, () => {});
+  const outgoing = new OutgoingProposals(new Batcher({ now: () => 0 }, 1), pending, instruments, () => {});
   const proposal = (bytes: number, settled = false) =>
     ({ payload: new Uint8Array(bytes), request: { settled } }) as QueuedProposal;
   for (const one of [proposal(1), proposal(20, true), proposal(300)]) outgoing.add(one);

@@ -7,6 +7,12 @@ import type { ProposeAnswer, ProposeRequest } from '../../../raft/message.ts';
 import type { ProposeResult } from '../../../raft/raft.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { CommandTrials } from '../command-trials.ts';
+import type { PartialAnswer } from './partial-answer.ts';
+
+type Answer = ProposeAnswer | PartialAnswer;
+
+/** A request that has passed its trial may have lost the proposals at its end. */
+type Request = ProposeRequest & { readonly isCut?: boolean };
 
 /**
  * A member that forwards proposals to this leader, and the answer to its latest request, cached in case the
@@ -14,7 +20,7 @@ import type { CommandTrials } from '../command-trials.ts';
  */
 interface LastAnswer {
   readonly sender: ReplicaId;
-  readonly answer: ProposeAnswer;
+  readonly answer: Answer;
 }
 
 export interface ForwardedProposalsActions {
@@ -27,7 +33,8 @@ export interface ForwardedProposalsActions {
     forwardedBy: ReplicaId,
     isHighPriority: boolean,
   ): ProposeResult | null;
-  send(to: ReplicaId, answer: ProposeAnswer): void;
+  send(to: ReplicaId, answer: Answer): void;
+  takesPartialAnswers(sender: ReplicaId): boolean;
   readonly trials?: CommandTrials | null;
 }
 
@@ -70,7 +77,7 @@ export class ForwardedProposals {
     this.#lastAnswers = [];
   }
 
-  receive(from: ReplicaId, request: ProposeRequest, isHighPriority = false): void {
+  receive(from: ReplicaId, request: Request, isHighPriority = false): void {
     this.trackTerm();
     if (request.leaderTerm !== this.#term || !isMember(currentConfiguration(this.#state), from)) return;
     const last = this.#lastAnswers.find(({ sender }) => sameMember(sender, from));
@@ -86,15 +93,21 @@ export class ForwardedProposals {
     this.#actions.send(from, answer);
   }
 
-  #answerTo(from: ReplicaId, request: ProposeRequest, isHighPriority: boolean): ProposeAnswer | null {
+  #answerTo(from: ReplicaId, request: Request, isHighPriority: boolean): Answer | null {
     const { requestId, proposals } = request;
     const refused = { kind: 'ProposeAnswer', requestId, accepted: false } as const;
     if (this.#state.role !== 'leader') return { ...refused, reason: 'not-leader' };
     if (proposals.length === 0) return { ...refused, reason: 'not-received' };
     // To the sender, a request that waits for its trial is like one that the network has delayed.
     const isHeld = this.#actions.trials?.holds(from.id, proposals, {
-      proposals: () => proposals,
-      release: (tried) => this.receive(from, { ...request, proposals: tried }, isHighPriority),
+      isDivisible: () => this.#actions.takesPartialAnswers(from),
+      take: () => proposals,
+      release: (tried) =>
+        this.receive(
+          from,
+          { ...request, proposals: tried, isCut: tried.length < proposals.length },
+          isHighPriority,
+        ),
     });
     if (isHeld) return null;
     const result = this.#actions.propose(proposals, from, isHighPriority);
@@ -103,7 +116,8 @@ export class ForwardedProposals {
       return { ...refused, reason: result.reason === 'overloaded' ? result.bound : result.reason };
     }
     const first = { index: result.from, term: result.term };
-    return { kind: 'ProposeAnswer', requestId, accepted: true, first };
+    const answer = { kind: 'ProposeAnswer', requestId, accepted: true, first } as const;
+    return request.isCut ? { ...answer, count: proposals.length } : answer;
   }
 }
 

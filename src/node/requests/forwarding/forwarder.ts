@@ -124,7 +124,8 @@ export class Forwarder {
     if (!this.#timer.isRunning && !this.#leader.isDeposed) this.#forwardNext();
   }
 
-  onAnswer(from: ReplicaId, answer: ProposeAnswer): void {
+  /** @param count - How many of the proposals the leader has accepted, if not all. */
+  onAnswer(from: ReplicaId, answer: ProposeAnswer, count?: number): void {
     const inFlight = this.#inFlight;
     if (
       inFlight === null ||
@@ -138,7 +139,7 @@ export class Forwarder {
     }
     this.#inFlight = null;
     this.#timer.stop();
-    if (answer.accepted) this.#outgoing.appended(inFlight.proposals, answer.first);
+    if (answer.accepted) this.#outgoing.appended(inFlight.proposals, answer.first, count);
     else this.#onRefused(inFlight, answer);
     this.#outgoing.settled();
     this.#actions.wake();

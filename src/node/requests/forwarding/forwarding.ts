@@ -14,6 +14,7 @@ import type { OutgoingProposals } from '../outgoing-proposals.ts';
 import { answerForwardingProbe } from './capability-probe.ts';
 import { ForwardedProposals } from './forwarded-proposals.ts';
 import { Forwarder } from './forwarder.ts';
+import { encodePartialAnswer, PARTIAL_TOPIC, parsePartialAnswer } from './partial-answer.ts';
 import { PRIORITY_TOPIC, parsePriorityRequest } from './priority-request.ts';
 
 interface ForwardingParts {
@@ -50,7 +51,15 @@ export class Forwarding implements BootService {
     this.#actions = actions;
     this.#forwarder = new Forwarder(state, clock, outgoing, negotiation, { send, wake: actions.wake });
     this.#forwarded = new ForwardedProposals(state, {
-      send,
+      send: (to, answer) =>
+        'count' in answer
+          ? negotiation.send(to, PARTIAL_TOPIC, encodePartialAnswer(answer))
+          : send(to, answer),
+      takesPartialAnswers: (sender) => {
+        const isKnown = negotiation.reportOf(sender)?.from.boot === sender.boot;
+        if (!isKnown) negotiation.ask(sender);
+        return isKnown && negotiation.supports(sender, PARTIAL_TOPIC);
+      },
       trials,
       propose: (proposals, forwardedBy, isHighPriority) => {
         // This refusal makes the sender try again after a pause.
@@ -67,6 +76,11 @@ export class Forwarding implements BootService {
     negotiation.handle(PRIORITY_TOPIC, (from, body) => {
       const request = parsePriorityRequest(body);
       if (request !== null) this.#forwarded.receive(from, request, true);
+    });
+    if (trials === null) return;
+    negotiation.handle(PARTIAL_TOPIC, (from, body) => {
+      const answer = parsePartialAnswer(body);
+      if (answer !== null) this.#forwarder.onAnswer(from, answer, answer.count);
     });
   }
 

@@ -58,6 +58,11 @@ export class EntryStream {
     this.#timer = new Timer(clock);
   }
 
+  /** The last applied entry, or null during an entry. */
+  get idleAt(): Index | null {
+    return this.#isInEntry ? null : this.#index;
+  }
+
   /** Called when a database has been opened or replaced. */
   resumeAt(index: Index): void {
     this.#index = index;

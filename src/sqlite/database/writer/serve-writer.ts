@@ -1,3 +1,4 @@
+import { nodeClock } from '../../../platform/node-clock.ts';
 import type { Parent } from '../../../platform/processes.ts';
 import type { Connect } from '../../driver.ts';
 import type { SqlitePlatform } from '../../state-machine.ts';
@@ -48,6 +49,7 @@ export function serveWriter(
         const stop = (error: unknown): void => void reply('error', 0, packError(error));
         writer = new Writer(settings, {
           ...platform,
+          clock: platform.clock ?? nodeClock(),
           connect: load(settings.driver),
           limited: parent.limited,
           stop,

@@ -1,22 +1,16 @@
 import type { Candidate, TrialVerdict, WriterHost } from '../../../node/base/writer.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import type { WorkLimits } from '../../../platform/processes.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
-import { type Command, decide, decodeCommand, statementsIn, type Work } from '../commands.ts';
-import { type Failure, type SqlCommand, type Ticket, withTimeout } from '../protocol.ts';
-import { isRefusingStatement, refusal, refusalAfter, refusingStatement } from '../refusals.ts';
+import { decodeCommand } from '../commands.ts';
+import { TRIAL_SHARE } from '../options.ts';
+import type { Failure } from '../protocol.ts';
+import { refusal, refusalAfter } from '../refusals.ts';
 import type { WriteLock } from '../write-lock.ts';
 import type { EntryStream } from './entry-stream.ts';
 import { isSmall, SmallWrites } from './small-writes.ts';
+import { type Piece, TrialPlan } from './trial-plan.ts';
 import { WriterDied, type WriterLink } from './writer-link.ts';
-
-/** A part of a trial that can be refused by itself: a command, or one caller's statement in a group. */
-interface Piece {
-  /** The position of its command among the candidates. */
-  readonly position: number;
-  readonly command: Extract<Command, { kind: 'run' }>;
-  readonly work: Work;
-  readonly limits: WorkLimits;
-}
 
 export interface TrialParts {
   readonly link: WriterLink;
@@ -26,6 +20,19 @@ export interface TrialParts {
   limitsFor(timeoutMs: number | undefined): WorkLimits;
 }
 
+/** The outcome of running the pieces of a plan once. */
+interface Pass {
+  /** How many pieces have passed. */
+  readonly passed: number;
+  /** Why the next piece has not, or null if it is not to blame. */
+  readonly obstacle: Failure | 'late' | null;
+  readonly usesSeed: boolean;
+}
+
+/** A trial begins no further command after this time, so that other members and the renewals of the write lock get their turns. */
+export const TRIAL_MS = 100;
+/** After a refusal, a trial starts again without the refused statement. */
+const PASSES_MAX = 16;
 /** A writer can also be killed from outside, so a write is blamed only when this many have died in a row. */
 const DEATHS_MAX = 3;
 
@@ -34,9 +41,11 @@ export class WriteTrials {
   /** The statements that are small under the schema at the end of the log. */
   readonly small = new SmallWrites();
   readonly #parts: TrialParts;
+  readonly #clock: Pick<Clock, 'now'>;
   #deaths = 0;
 
-  constructor(parts: TrialParts) {
+  constructor(parts: TrialParts, clock: Pick<Clock, 'now'>) {
+    this.#clock = clock;
     this.#parts = parts;
   }
 
@@ -46,105 +55,87 @@ export class WriteTrials {
   }
 
   async try(candidates: readonly Candidate[]): Promise<TrialVerdict> {
+    const { stream, lock } = this.#parts;
+    const plan = new TrialPlan(candidates, lock.copy());
+    const [endsAt, index] = [this.#clock.now() + TRIAL_MS, stream.idleAt];
+    for (let passes = 1; ; passes += 1) {
+      const { pieces } = plan;
+      const { passed, obstacle, usesSeed } = await this.#run(pieces);
+      const next = pieces[passed] as Piece;
+      // Any other unit that is late can wait for a trial in which it is the first.
+      if (obstacle === 'late' && next.unit === pieces[0]?.unit)
+        plan.refuseRest(next, this.#report(tooLate()));
+      const isRefused = obstacle !== null && obstacle !== 'late';
+      if (isRefused) plan.refuse(next, this.#report(obstacle));
+      // A replica that has stopped leading may be applying entries by now.
+      const mayRepeat = passes < PASSES_MAX && this.#clock.now() < endsAt && stream.idleAt === index;
+      if (!isRefused || !mayRepeat || plan.pieces.length === passed)
+        return {
+          passed: plan.candidatesAfter(pieces.slice(0, passed)),
+          substitutes: plan.substitutes,
+          usesSeed,
+        };
+    }
+  }
+
+  async #run(pieces: readonly Piece[]): Promise<Pass> {
     const { link, stream, host } = this.#parts;
-    const pieces = this.#piecesOf(candidates);
-    const postponed = postponedAmong(pieces);
-    if (postponed.size > 0) return { hasPassed: false, substitutes: postponed };
-    if (pieces.length === 0) return { hasPassed: true, usesSeed: false };
+    if (pieces.length === 0) return { passed: 0, obstacle: null, usesSeed: false };
     stream.settleData();
     const lacking = host?.lackingFunctions() ?? new Map();
     const tries = Promise.allSettled(
-      pieces.map(({ work, limits }) => link.ask('try', work, { limits, lacking })),
+      pieces.map((piece) => {
+        const startBeforeMs = piece.unit === pieces[0]?.unit ? this.#timeLeftFor(piece) : TRIAL_MS;
+        return link.ask('try', piece.work, { limits: this.#limitsOf(piece), lacking }, startBeforeMs);
+      }),
     );
     const summary = await link.ask('endTrial').catch(() => null);
-    for (const [at, outcome] of (await tries).entries()) {
-      const piece = pieces[at] as Piece;
-      if (outcome.status === 'rejected') return this.#onInterrupted(piece, outcome.reason);
-      if (outcome.value !== null) return this.#refuse(piece, outcome.value);
-    }
-    this.#deaths = 0;
     // The commands are about to be appended, so a verdict on the old schema is void from now on.
     if (!summary?.weights) this.small.clear();
     for (const [sql, weight] of summary?.weights ?? []) this.small.set(sql, weight);
-    return { hasPassed: true, usesSeed: summary?.usesSeed ?? true };
+    if (summary !== null) this.#deaths = 0;
+    const usesSeed = summary?.usesSeed ?? true;
+    for (const [passed, outcome] of (await tries).entries()) {
+      if (outcome.status === 'rejected')
+        return { passed, obstacle: this.#onInterrupted(pieces[passed] as Piece, outcome.reason), usesSeed };
+      if (outcome.value !== null) return { passed, obstacle: outcome.value, usesSeed };
+    }
+    return { passed: pieces.length, obstacle: null, usesSeed };
   }
 
-  #piecesOf(candidates: readonly Candidate[]): Piece[] {
-    const lock = this.#parts.lock.copy();
-    const pieces = candidates.flatMap(({ command: value, meta, timeoutMs }, position) => {
-      const command = decodeCommand(value);
-      const work = command && decide(command, meta, lock);
-      if (command?.kind !== 'run' || work === null || 'result' in work) return [];
-      const limits = this.#parts.limitsFor(command.timeoutMs ?? timeoutMs);
-      return split(work).map((part) => ({ position, command, work: part, limits }));
-    });
-    return pieces.filter(
-      ({ work }) => work.sql.kind === 'migrate' || !statementsIn(work.sql).every(isRefusingStatement),
-    );
+  #limitsOf({ command, candidate }: Piece): WorkLimits {
+    return this.#parts.limitsFor(command.timeoutMs ?? candidate.timeoutMs);
   }
 
-  #onInterrupted(piece: Piece, error: unknown): TrialVerdict {
-    if (!(error instanceof WriterDied)) return this.#refuse(piece, refusal('IOERR', messageOf(error)));
+  /** Everything before a piece runs a second time before its caller gets a result. A forwarded command's time counts from its arrival. */
+  #timeLeftFor({ command, candidate }: Piece): number {
+    const timeoutMs =
+      candidate.timeoutMs ??
+      command.timeoutMs ??
+      this.#parts.host?.requestTimeoutMs ??
+      Number.POSITIVE_INFINITY;
+    return TRIAL_SHARE * (timeoutMs - candidate.waitedMs);
+  }
+
+  #onInterrupted(piece: Piece, error: unknown): Failure | null {
+    if (!(error instanceof WriterDied)) return refusal('IOERR', messageOf(error));
     // A statement of a transaction can have ended the writer before the trial began.
     const exit = error.wasRunning ? error.exit : { cause: error.exit.cause };
     this.#deaths += 1;
-    if (exit.exceeded === undefined && this.#deaths < DEATHS_MAX)
-      return { hasPassed: false, substitutes: new Map() };
-    return this.#refuse(piece, refusalAfter(exit, 'write', piece.limits));
-  }
-
-  #refuse(piece: Piece, failure: Failure): TrialVerdict {
+    if (exit.exceeded === undefined && this.#deaths < DEATHS_MAX) return null;
     this.#deaths = 0;
+    return refusalAfter(exit, 'write', this.#limitsOf(piece));
+  }
+
+  #report(failure: Failure): Failure {
     this.#parts.host?.emit('write-refused', { message: `a write was refused: ${failure.message}` });
-    return { hasPassed: false, substitutes: new Map([[piece.position, substituteFor(piece, failure)]]) };
+    return failure;
   }
 }
 
-export function isSubstitute(value: unknown): boolean {
-  const command = decodeCommand(value);
-  return command?.kind === 'run'
-    ? statementsIn(command.sql).some(isRefusingStatement)
-    : command?.kind === 'unlock';
-}
-
-function split(work: Work): Work[] {
-  if (work.sql.kind !== 'each') return [work];
-  return work.sql.statements.map((statement, first) => ({
-    ...work,
-    sql: { kind: 'each', statements: [statement], first },
-  }));
-}
-
-/** The substitute gives up the same ticket as the command would have. */
-function substituteFor({ command: { sql, ticket, timeoutMs }, work }: Piece, failure: Failure): SqlCommand {
-  const statement = refusingStatement(failure);
-  if (sql.kind === 'commit') {
-    // A transaction that has caught the failure of a statement still commits. A script can have run in part.
-    const { statementIndex = -1 } = failure;
-    const [failed, isCaught] = sql.writes[statementIndex] ?? [];
-    if (isCaught && failed?.[1] !== null)
-      return withTimeout(
-        ['commit', ticket as Ticket, sql.writes.with(statementIndex, [statement, true])],
-        timeoutMs,
-      );
-    return ['commit', ticket as Ticket, [[statement, false]]];
-  }
-  if (sql.kind !== 'each' || work.sql.kind !== 'each') return ['write', ticket, [statement]];
-  return withTimeout(['each', ticket, sql.statements.with(work.sql.first, statement)], timeoutMs);
-}
-
-/**
- * Foreign keys can be switched only between transactions, and a trial is one transaction. So a command that may switch them
- * is tried alone. The others get the answer of a held write lock, after which every client sends its write again.
- */
-function postponedAmong(pieces: readonly Piece[]): Map<number, unknown> {
-  const switchesKeys = ({ work: { sql } }: Piece): boolean =>
-    sql.kind === 'migrate' ||
-    (sql.kind === 'write' && sql.statements.some(([text]) => /foreign_keys/i.test(text)));
-  const switching = pieces.filter(switchesKeys);
-  // A transaction would fail instead.
-  const hasCommit = pieces.some(({ work }) => work.sql.kind === 'commit');
-  const postponed =
-    hasCommit || switching.length === 0 ? switching : pieces.filter((piece) => piece !== switching[0]);
-  return new Map(postponed.map(({ position, command }) => [position, ['unlock', command.ticket]]));
+function tooLate(): Failure {
+  return refusal(
+    'BUSY',
+    'the write waited behind others until it could no longer finish in time: send fewer, or raise timeoutMs',
+  );
 }

@@ -76,6 +76,8 @@ export class WriterLink {
   /** The calls that go with the next message. Null until the writer has opened the database. */
   #outbox: Request[] | null = null;
   #lastId = 0;
+  #isAwaited = false;
+  #watcher: ((isAwaited: boolean) => void) | null = null;
   #opening: { resolve(stored: StoredState | null): void; reject(error: unknown): void } | null = null;
   /** The position that the database must have reached. It is null while the database is damaged or being replaced. */
   #storedIndex: Index | null = null;
@@ -93,6 +95,12 @@ export class WriterLink {
       this.#opening = { resolve, reject };
       this.#start();
     });
+  }
+
+  /** See `WriterHooks.watch`. */
+  watch(listener: ((isAwaited: boolean) => void) | null): void {
+    this.#watcher = listener;
+    this.#reportProgress();
   }
 
   /** Makes a call that fails with `WriterDied` if the writer dies first. */
@@ -115,6 +123,7 @@ export class WriterLink {
       const id = ++this.#lastId;
       this.#calls.push({ ...options, method, parameters, caller: { id, resolve, reject } });
       this.#send([id, method, parameters]);
+      if (!this.#isAwaited) this.#reportProgress();
     });
   }
 
@@ -155,6 +164,11 @@ export class WriterLink {
     return this.#exited;
   }
 
+  #reportProgress(): void {
+    this.#isAwaited = this.#calls.findLast(({ caller }) => caller !== null) !== undefined;
+    this.#watcher?.(this.#isAwaited);
+  }
+
   #send(request: Request): void {
     const outbox = this.#outbox;
     if (outbox?.push(request) === 1)
@@ -168,9 +182,13 @@ export class WriterLink {
       this.#child = spawn(
         { module: WRITER_MODULE, directory: writer.directory },
         {
-          onMessage: (reply: Reply) => this.#onReply(reply),
+          onMessage: (reply: Reply) => {
+            this.#onReply(reply);
+            this.#reportProgress();
+          },
           onBusy: () => {
             this.progress += 1;
+            this.#reportProgress();
           },
           onExit: (exit) => {
             resolve();

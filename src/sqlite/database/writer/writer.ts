@@ -1,6 +1,7 @@
 import type { MigrationView, StepActivation } from '../../../node/base/migrations.ts';
 import type { Persistence, StateCommit, StoredState } from '../../../node/base/persistence.ts';
 import { hooks, type Stamp, type StampHooks } from '../../../node/base/state-machine.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import type { Parent, WorkLimits } from '../../../platform/processes.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';
@@ -27,6 +28,7 @@ export interface WriterSettings {
 }
 
 export interface WriterPlatform extends SqlitePlatform {
+  readonly clock: Clock;
   readonly connect: Connect;
   readonly limited: Parent['limited'];
   stop(error: unknown): void;
@@ -69,8 +71,13 @@ export class Writer {
   #smallSchema = '';
   #functions: FunctionNames | null = null;
   #storeLock: DriverStatement | null = null;
-  #trial: { draws: number; schemaChanges: number; hasFailed: boolean; weights: Map<string, number> } | null =
-    null;
+  #trial: {
+    draws: number;
+    schemaChanges: number;
+    begunAt: number;
+    hasEnded: boolean;
+    weights: Map<string, number>;
+  } | null = null;
 
   constructor({ directory, steps, isAttached }: WriterSettings, platform: WriterPlatform) {
     this.#engine = new Sqlite(
@@ -199,18 +206,25 @@ export class Writer {
 
   // ---- work that is always undone
 
-  /** Runs a command after the earlier ones of the same trial. Returns why it must not be committed, or null. */
-  try(work: Work, { limits, lacking }: TrialSettings): Failure | null {
+  /**
+   * Runs a command after the earlier ones of the same trial. Returns why it must not be committed, or null.
+   *
+   * @param startBeforeMs - If the trial has run for this long, it ends before this command, and 'late' is returned.
+   */
+  try(work: Work, { limits, lacking }: TrialSettings, startBeforeMs: number): Failure | 'late' | null {
+    const now = this.#platform.clock.now();
     const { state } = this.#engine;
     if (this.#trial === null) state.committed();
     this.#trial ??= {
       draws: state.draws,
       schemaChanges: state.schemaChanges,
-      hasFailed: false,
+      begunAt: now,
+      hasEnded: false,
       weights: new Map(),
     };
     const trial = this.#trial;
-    if (trial.hasFailed) return null;
+    trial.hasEnded ||= now - trial.begunAt >= startBeforeMs;
+    if (trial.hasEnded) return 'late';
     const texts = [...new Set(statementsIn(work.sql).map(([text]) => text))];
     const failure = this.#platform.limited(limits, () => {
       const found = this.#whyLacking(texts, lacking) ?? this.#whyHarmful(work);
@@ -220,7 +234,7 @@ export class Writer {
       }
       return found;
     });
-    trial.hasFailed = failure !== null;
+    trial.hasEnded = failure !== null;
     return failure;
   }
 

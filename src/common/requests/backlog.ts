@@ -1,0 +1,47 @@
+import { Overloaded } from '../errors.ts';
+
+export interface TimedCall {
+  readonly begunAt: number;
+  readonly timeoutMs: number;
+}
+
+/**
+ * Decides which calls to drop from a queue that is served in turns, oldest first.
+ *
+ * If calls arrive faster than they are served, each reaches the front just before its timeout, and all work is done for
+ * callers that have left. So a call is dropped if it has less than two turns left. Three conditions protect the calls that
+ * would have succeeded:
+ *
+ * - The shorter of the last two turns counts, so one slow write or one election drops nothing.
+ * - No call is dropped in the first half of its timeout.
+ * - A call gives way only to one that has enough time, so a single burst is served to its end.
+ */
+export class Backlog {
+  #endedAt: number | null = null;
+  #lastTurnMs = 0;
+  #neededMs = 0;
+
+  /** @param hasLeftCalls - Whether calls had to wait for the next turn. */
+  onTurnEnded(now: number, hasLeftCalls: boolean): void {
+    const turnMs = hasLeftCalls ? now - (this.#endedAt ?? now) : 0;
+    this.#neededMs = 2 * Math.min(turnMs, this.#lastTurnMs);
+    this.#lastTurnMs = turnMs;
+    this.#endedAt = hasLeftCalls ? now : null;
+  }
+
+  /** @param newest - The call at the end of the queue. */
+  drops(call: TimedCall, newest: TimedCall, now: number): boolean {
+    return this.#neededMs > 0 && this.#isLate(call, now) && !this.#isLate(newest, now);
+  }
+
+  #isLate({ begunAt, timeoutMs }: TimedCall, now: number): boolean {
+    return begunAt + timeoutMs - now < Math.min(this.#neededMs, timeoutMs / 2);
+  }
+}
+
+export function droppedFromBacklog(): Overloaded {
+  return new Overloaded(
+    'pending-requests',
+    'the command was not proposed: it waited behind other commands until it could no longer finish in time; send fewer, then retry',
+  );
+}

@@ -1,0 +1,43 @@
+import { Backlog, droppedFromBacklog } from '../../common/requests/backlog.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { batchLength, type QueuedProposal } from './queued-proposal.ts';
+
+const LENGTH_MIN = 16;
+
+/** Cuts the batches that a member offers to a leader, which may admit only the beginning of each (see `CommandTrials`). */
+export class Batcher {
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #bytesMax: number;
+  readonly #backlog = new Backlog();
+  /** Adapts to what the leader admits, so that a long queue is not sent and decoded again for each trial. */
+  #lengthMax = Number.POSITIVE_INFINITY;
+
+  constructor(clock: Pick<Clock, 'now'>, bytesMax: number) {
+    this.#clock = clock;
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Rejects the proposals that can no longer finish in time. */
+  dropLate(waiting: readonly QueuedProposal[]): void {
+    const [now, newest] = [this.#clock.now(), waiting.at(-1) as QueuedProposal];
+    let error: Error | undefined;
+    for (const proposal of waiting) {
+      if (proposal.isHighPriority || !this.#backlog.drops(proposal, newest, now)) continue;
+      error ??= droppedFromBacklog();
+      proposal.request.fail(error);
+    }
+  }
+
+  /** Removes the next batch from `waiting`. A caller in it that gives up from now on gets `OutcomeUnknown`. */
+  take(waiting: QueuedProposal[]): QueuedProposal[] {
+    const batch = waiting.splice(0, Math.min(batchLength(waiting, this.#bytesMax), this.#lengthMax));
+    for (const { request } of batch) request.inLog = true;
+    return batch;
+  }
+
+  onAdmitted(admitted: number, offered: number): void {
+    const isCut = admitted < offered;
+    this.#backlog.onTurnEnded(this.#clock.now(), isCut || offered >= this.#lengthMax);
+    this.#lengthMax = 2 * (isCut ? Math.max(admitted, LENGTH_MIN) : this.#lengthMax);
+  }
+}

@@ -1,0 +1,36 @@
+import { bufferOf } from '../../../platform/buffer-of.ts';
+import type { ProposeAnswer } from '../../../raft/message.ts';
+
+/**
+ * The topic of an extension message that accepts only the first proposals of a request. The follower sends the others
+ * again, in its next request. A follower that has not reported this topic assumes that its whole batch follows the first
+ * index, so its batches are never divided.
+ */
+export const PARTIAL_TOPIC = 'partial-proposals';
+
+export type PartialAnswer = Extract<ProposeAnswer, { readonly accepted: true }> & { readonly count: number };
+
+/** The body has the request's boot and sequence, the first entry's index and term, and the count, as little-endian doubles. */
+const FIELDS = 5;
+
+export function encodePartialAnswer({ requestId, first, count }: PartialAnswer): Uint8Array {
+  const body = Buffer.alloc(8 * FIELDS);
+  for (const [at, value] of [requestId.boot, requestId.sequence, first.index, first.term, count].entries())
+    body.writeDoubleLE(value, 8 * at);
+  return body;
+}
+
+/** Returns null if the body is malformed. */
+export function parsePartialAnswer(body: Uint8Array): PartialAnswer | null {
+  if (body.length < 8 * FIELDS) return null;
+  const values = Array.from({ length: FIELDS }, (_, at) => bufferOf(body).readDoubleLE(8 * at));
+  if (!values.every((value) => Number.isSafeInteger(value) && value >= 0)) return null;
+  const [boot = 0, sequence = 0, index = 0, term = 0, count = 0] = values;
+  return {
+    kind: 'ProposeAnswer',
+    requestId: { boot, sequence },
+    accepted: true,
+    first: { index, term },
+    count,
+  };
+}

@@ -1,0 +1,79 @@
+import type { CommandCodec } from '../../common/codec/command-codec.ts';
+import type { TimedCall } from '../../common/requests/backlog.ts';
+import type { SessionCommand } from '../../common/sessions/session-record.ts';
+import type { CommandProposal } from '../../raft/log/proposal.ts';
+import type { RaftState } from '../../raft/state.ts';
+import type { Stamp } from '../../storage/library-format.ts';
+import type { Candidate } from '../base/writer.ts';
+import type { AppliedSessions } from '../sessions/applied-sessions.ts';
+import type { AppliedVersions } from '../state/applied-versions.ts';
+import { stampOfCall } from '../state/time/stamp-table.ts';
+import { commandIn } from '../state/upcoming-commands.ts';
+
+export interface CandidateParts {
+  readonly codec: CommandCodec<unknown>;
+  readonly versions: AppliedVersions;
+  readonly sessions: { readonly applied: AppliedSessions };
+}
+
+/** A forwarded proposal has no times. */
+export type Proposed = CommandProposal & Partial<TimedCall>;
+
+/** The proposals with which one member takes part in a trial. */
+export interface Offer {
+  readonly proposals: readonly Proposed[];
+  /** Whether the leader may append only the first of them. */
+  readonly isDivisible: boolean;
+  readonly arrivedAt: number;
+}
+
+export interface OfferedCandidate extends Candidate {
+  readonly offer: Offer;
+  /** Its position among the offer's proposals. */
+  readonly position: number;
+}
+
+/** Returns the commands that the state machine would get if the offers were appended now, each after a record of the stamp. */
+export function candidatesOf(
+  offers: readonly Offer[],
+  { state, stamp, now }: { readonly state: RaftState; readonly stamp: Stamp; readonly now: number },
+  { codec, sessions, versions }: CandidateParts,
+): OfferedCandidate[] {
+  const candidates: OfferedCandidate[] = [];
+  const executes = sessionFilter(sessions.applied);
+  const [term, version] = [state.hardState.term, versions.active.stateMachine];
+  let index = state.log.lastIndex;
+  for (const offer of offers) {
+    index += 1;
+    for (const [position, proposal] of offer.proposals.entries()) {
+      index += 1;
+      const decoded = commandIn(proposal, codec);
+      if (decoded === null || (decoded.record !== null && !executes(decoded.record))) continue;
+      candidates.push({
+        offer,
+        position,
+        command: decoded.command,
+        bytes: proposal.payload.length,
+        meta: { index, term, version, stamp: stampOfCall(stamp, index) },
+        timeoutMs: proposal.timeoutMs,
+        waitedMs: now - (proposal.begunAt ?? offer.arrivedAt),
+        isTied: !offer.isDivisible && candidates.at(-1)?.offer === offer,
+      });
+    }
+  }
+  return candidates;
+}
+
+/** Returns a function that is given the next session commands in order, and says which of them will be executed. */
+function sessionFilter({ table }: AppliedSessions): (record: SessionCommand) => boolean {
+  const sessions = new Map<number, { lowestUnanswered: number; readonly executed: Set<number> }>();
+  return (record) => {
+    const session = sessions.get(record.id.index) ?? { lowestUnanswered: 0, executed: new Set() };
+    sessions.set(record.id.index, session);
+    session.lowestUnanswered = Math.max(session.lowestUnanswered, record.lowestUnanswered);
+    const isNew = record.sequence >= session.lowestUnanswered && !session.executed.has(record.sequence);
+    if (!isNew || !table.wouldExecute(record)) return false;
+    session.executed.add(record.sequence);
+    return true;
+  };
+}

@@ -1,0 +1,106 @@
+import type { Candidate } from '../../../node/base/writer.ts';
+import { decide, decodeCommand, type Work } from '../commands.ts';
+import type { Failure } from '../protocol.ts';
+import type { WriteLock } from '../write-lock.ts';
+import { isRefusal, postponementOf, type Refused, substituteFor } from './substitutes.ts';
+
+/** A part of a trial that can be refused by itself: a command, or one caller's statement in a group. */
+export interface Piece extends Refused {
+  readonly candidate: Candidate;
+  /** The position of its command among the candidates. */
+  readonly position: number;
+  /** The position at which its *unit* begins: the candidates that can only be appended together. */
+  readonly unit: number;
+}
+
+/** The SQL that a trial has to run, after the refusals that it has made so far. */
+export class TrialPlan {
+  readonly substitutes = new Map<number, unknown>();
+  pieces: readonly Piece[] = [];
+  #candidates: readonly Candidate[];
+  readonly #lock: WriteLock;
+
+  constructor(candidates: readonly Candidate[], lock: WriteLock) {
+    this.#candidates = candidates;
+    this.#lock = lock;
+    this.#update();
+  }
+
+  /** Returns how many candidates may be appended if these pieces have passed. The plan may have changed since. */
+  candidatesAfter(passed: readonly Piece[]): number {
+    const untried = this.pieces.find(({ position }, at) => position !== passed[at]?.position);
+    return untried?.unit ?? this.#candidates.length;
+  }
+
+  refuse(piece: Piece, failure: Failure): void {
+    this.substitutes.set(piece.position, substituteFor(piece, failure));
+    this.#update();
+  }
+
+  /** Refuses a piece and all later ones of its unit. */
+  refuseRest(from: Piece, failure: Failure): void {
+    const rest = this.pieces.slice(this.pieces.indexOf(from)).filter(({ unit }) => unit === from.unit);
+    for (const piece of rest.filter(({ position }, at) => position !== rest[at - 1]?.position))
+      this.substitutes.set(piece.position, substituteFor({ ...piece, work: restOfCommand(piece) }, failure));
+    this.#update();
+  }
+
+  #update(): void {
+    do this.pieces = this.#piecesOfCandidates();
+    while (this.#separateKeySwitch());
+  }
+
+  #piecesOfCandidates(): Piece[] {
+    const lock = this.#lock.copy();
+    let unit = 0;
+    return this.#candidates.flatMap((candidate, position) => {
+      if (!candidate.isTied) unit = position;
+      const command = decodeCommand(this.substitutes.get(position) ?? candidate.command);
+      const whole = command && decide(command, candidate.meta, lock);
+      if (command?.kind !== 'run' || whole === null || 'result' in whole) return [];
+      return split(whole).flatMap((work) =>
+        isRefusal(work) ? [] : { candidate, position, unit, command, work },
+      );
+    });
+  }
+
+  /**
+   * Foreign keys can be switched only between transactions, and a trial is one transaction. So a command that may switch
+   * them is tried alone. Returns true if that has changed the plan.
+   */
+  #separateKeySwitch(): boolean {
+    const { pieces } = this;
+    const switching = pieces.find(switchesKeys);
+    if (switching === undefined || pieces.length === 1) return false;
+    const next = pieces.find(({ unit }) => unit !== pieces[0]?.unit && unit >= switching.unit);
+    if (next !== undefined) {
+      this.#candidates = this.#candidates.slice(0, next.unit);
+      return true;
+    }
+    // A transaction would fail if it were postponed.
+    const hasCommit = pieces.some(({ work }) => work.sql.kind === 'commit');
+    for (const piece of pieces.filter((one) => (hasCommit ? switchesKeys(one) : one !== switching)))
+      this.substitutes.set(piece.position, postponementOf(piece));
+    return true;
+  }
+}
+
+function split(work: Work): Work[] {
+  if (work.sql.kind !== 'each') return [work];
+  return work.sql.statements.map((statement, first) => ({
+    ...work,
+    sql: { kind: 'each', statements: [statement], first },
+  }));
+}
+
+function restOfCommand({ command: { sql }, work }: Piece): Work {
+  if (sql.kind !== 'each' || work.sql.kind !== 'each') return work;
+  return { ...work, sql: { ...work.sql, statements: sql.statements.slice(work.sql.first) } };
+}
+
+function switchesKeys({ work: { sql } }: Piece): boolean {
+  return (
+    sql.kind === 'migrate' ||
+    (sql.kind === 'write' && sql.statements.some(([text]) => /foreign_keys/i.test(text)))
+  );
+}
