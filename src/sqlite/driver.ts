@@ -72,6 +72,16 @@ export function classifyError(error: unknown): 'statement' | 'damage' | 'local' 
   return name === 'TOOBIG' || name === 'CONSTRAINT' || name === 'MISMATCH' ? 'statement' : 'local';
 }
 
+/** Whether SQLite has failed for lack of disk space, or at its limit on pages. The error may be a cause of this one. */
+export function isOutOfSpace(error: unknown, depth = 0): boolean {
+  const code = codeOf(error);
+  const { errcode, cause } = Object(error);
+  if (lacksCode(error)) return messageOf(error) === 'database or disk is full';
+  if (errcode === 13 || errcode === 4874 || code === 'SQLITE_FULL' || code === 'SQLITE_IOERR_SHMSIZE')
+    return true;
+  return cause !== undefined && depth < 4 && isOutOfSpace(cause, depth + 1);
+}
+
 /** Returns the extended result code of a `statement` error, as a name and a number, whichever the driver reports. */
 export function extendedCodeOf(
   error: unknown,

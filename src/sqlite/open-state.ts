@@ -116,6 +116,11 @@ export class OpenState {
     return this.#areKeysOff;
   }
 
+  /** Whether the next commit will be followed by a `VACUUM`. */
+  get wantsVacuum(): boolean {
+    return this.#wantsVacuum;
+  }
+
   /** Counts the random values that commands have drawn. */
   get draws(): number {
     return this.#determinism.drawsTotal;
@@ -222,6 +227,7 @@ export class OpenState {
     try {
       body();
       this.#drops?.check();
+      if (!keeps) this.database.size.notePeak();
     } catch (error) {
       this.#rollBack(version);
       throw error;
@@ -229,6 +235,10 @@ export class OpenState {
       this.#drops = null;
     }
     if (!keeps) this.#rollBack(version);
+  }
+
+  endSpeculation(): void {
+    this.#speculation?.end();
   }
 
   /** Undoes the commands since the last commit, and forgets their local errors. No migration may be among them. */
@@ -297,10 +307,14 @@ export class OpenState {
     return this.#own(() => {
       if (state !== null) this.stage(state);
       this.#commitStaged();
-      if (this.#wantsVacuum) this.database.vacuum();
-      this.#wantsVacuum = false;
-      return this.database.checkpointIfDue();
+      return this.#wantsVacuum ? this.#vacuum() : this.database.checkpointIfDue();
     });
+  }
+
+  async #vacuum(): Promise<void> {
+    this.#wantsVacuum = false;
+    await this.database.vacuum().catch((error: unknown) => this.#fail(error));
+    await this.#own(() => this.database.checkpointIfDue());
   }
 
   #commitStaged(): void {
@@ -377,6 +391,7 @@ export class OpenState {
     this.#wantsVacuum = false;
     // After some errors SQLite has rolled back already. The savepoint then opens a transaction to roll back.
     this.#own(() => this.database.writer.exec('SAVEPOINT kontiki; ROLLBACK'));
+    this.database.trimWal();
   }
 
   #forgetSchema(): void {

@@ -25,7 +25,7 @@ import { type DriverProbe, probeDriver } from './driver-probe.ts';
 import { FORMATS, LibraryState } from './files/library-state.ts';
 import { hasRows, logicalDigest } from './files/logical-digest.ts';
 import { StateDirectory } from './files/state-directory.ts';
-import { WalDatabase } from './files/wal-database.ts';
+import { WalDatabase, type WalPlatform } from './files/wal-database.ts';
 import { listOf, stepsOf } from './migrations/folder.ts';
 import { Migrator } from './migrations/migrator.ts';
 import { RememberedSteps } from './migrations/remembered-steps.ts';
@@ -55,7 +55,7 @@ export function sqliteStateMachine<Command, Result, Query, Answer>(
   return new Sqlite(options);
 }
 
-export interface SqlitePlatform {
+export interface SqlitePlatform extends Pick<WalPlatform, 'checkpointBytes'> {
   readonly disk?: Disk;
   readonly clock?: Clock;
 }
@@ -66,7 +66,7 @@ export class Sqlite<Command, Result, Query, Answer>
   readonly [hooks]: StateMachineHooks;
   readonly migrator: Migrator;
   readonly #options: SqliteOptions<Command, Result, Query, Answer>;
-  readonly #disk: Disk;
+  readonly #platform: WalPlatform;
   readonly #clock: Clock;
   readonly #directory: StateDirectory;
   readonly #forCommands = connectionOf(() => this.#state.commands);
@@ -87,10 +87,10 @@ export class Sqlite<Command, Result, Query, Answer>
   /** A simulation replaces the platform. Its disk must use real files, because SQLite opens them too. */
   constructor(
     options: SqliteOptions<Command, Result, Query, Answer> & { readonly mayHaveJournal?: boolean },
-    { disk = nodeDisk(), clock = nodeClock() }: SqlitePlatform = {},
+    { disk = nodeDisk(), clock = nodeClock(), checkpointBytes }: SqlitePlatform = {},
   ) {
     this.#options = options;
-    this.#disk = disk;
+    this.#platform = { disk, connect: options.connect, checkpointBytes };
     this.#clock = clock;
     const { connect, versionMin = 1, mayHaveJournal = false } = options;
     const steps = stepsOf(options.migrations ?? (mayHaveJournal ? undefined : ['']));
@@ -105,7 +105,7 @@ export class Sqlite<Command, Result, Query, Answer>
       hasSecondRules: () => this.#stampMode() !== 'off',
     });
     this.migrator = migrator;
-    this.#directory = new StateDirectory(this.#disk, resolve(options.directory));
+    this.#directory = new StateDirectory(disk, resolve(options.directory));
     const { timers, events, timedSince } = options;
     const stampMode = (): StampHooks['mode'] => this.#stampMode();
     this[hooks] = {
@@ -224,12 +224,7 @@ export class Sqlite<Command, Result, Query, Answer>
     const directory = this.#directory;
     return this.#inTurn(async () => {
       if (walBytes === undefined && fileSizeOf(directory.stagedPath) === 0) return;
-      const staged = await WalDatabase.open(
-        this.#disk,
-        directory.stagedPath,
-        this.#options.connect,
-        walBytes,
-      );
+      const staged = await WalDatabase.open(directory.stagedPath, this.#platform, walBytes);
       try {
         new LibraryState(staged.writer).replace(state);
         staged.leaveWalMode();
@@ -324,7 +319,7 @@ export class Sqlite<Command, Result, Query, Answer>
   }
 
   async #openCurrent(): Promise<void> {
-    const database = await WalDatabase.open(this.#disk, this.#directory.currentPath, this.#options.connect);
+    const database = await WalDatabase.open(this.#directory.currentPath, this.#platform);
     try {
       this.#sqliteVersion = String(
         prepare(database.pin, 'SELECT sqlite_version() AS version').get()?.version,
@@ -360,7 +355,7 @@ export class Sqlite<Command, Result, Query, Answer>
     if (state.library.format === FORMATS.provisional || !hasRows(state.database.writer)) return false;
     // Only an entry gives a database this format.
     if (state.library.format === FORMATS.secondCommands) return true;
-    const database = await WalDatabase.open(this.#disk, this.#directory.scratchPath, this.#options.connect);
+    const database = await WalDatabase.open(this.#directory.scratchPath, this.#platform);
     try {
       const fresh = new OpenState(database, () => {});
       this.migrator.rebuildIn(fresh);

@@ -31,7 +31,7 @@ async function withValues(...values: number[]): Promise<DrivenMachine> {
 
 async function bareDatabase() {
   const path = join(temporaryFolder(), 'state.db');
-  const database = await WalDatabase.open(nodeDisk(), path, connectSqlite);
+  const database = await WalDatabase.open(path, { disk: nodeDisk(), connect: connectSqlite });
   onTestFinished(() => database.close());
   const write = (sql: string) => {
     database.writer.exec(`BEGIN; ${sql}; COMMIT`);
@@ -326,7 +326,7 @@ describe('the digest', () => {
     const { database, write } = await bareDatabase();
     await database.read(async ({ walGrowthBytes }) => {
       expect(walGrowthBytes()).toBe(0);
-      await write('CREATE TABLE a AS SELECT zeroblob(100000)');
+      await write('CREATE TABLE a AS SELECT zeroblob(120000)');
       expect(walGrowthBytes()).toBeGreaterThan(100_000);
     });
   });

@@ -5,6 +5,7 @@ import {
   readFileSync,
   realpathSync,
   statSync,
+  truncateSync,
   writeFileSync,
 } from 'node:fs';
 
@@ -14,6 +15,11 @@ import {
  */
 export function fileSizeOf(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+}
+
+/** Shortens a local file. This releases the process's POSIX locks on it. */
+export function truncateFile(path: string, bytes: number): void {
+  truncateSync(path, bytes);
 }
 
 /** Returns a number that changes when a local file is replaced by another, or null if the file cannot be found. */

@@ -87,7 +87,7 @@ export async function importWith(write: typeof writeNewCluster, options: ImportO
     } catch (cause) {
       refuse(cause);
     }
-    const database = await WalDatabase.open(disk, path, connect);
+    const database = await WalDatabase.open(path, { disk, connect });
     try {
       // This is how a replica opens the file, so whatever would stop one is refused here.
       const state = await (async () => new OpenState(database, () => {}))().catch(refuse);

@@ -69,7 +69,8 @@ async function readFully({ file }: SnapshotPart, offset: number, length: number)
  */
 export async function decodeSnapshot(
   chunks: AsyncIterable<Uint8Array>,
-  files: { readonly database: DiskFile; readonly wal: DiskFile },
+  files: Readonly<Record<'database' | 'wal', Pick<DiskFile, 'append'>>>,
+  beforeWriting?: (bytes: number) => Promise<void> | undefined,
 ): Promise<number> {
   const header = Buffer.alloc(HEADER_BYTES);
   const lengthAt = (at: number): number => Number(header.readBigUInt64BE(at));
@@ -82,6 +83,7 @@ export async function decodeSnapshot(
     if (start < HEADER_BYTES) header.set(between(0, HEADER_BYTES), start);
     if (offset < HEADER_BYTES) continue;
     checkTag(header.toString('latin1', 0, SNAPSHOT_TAG.length));
+    if (start < HEADER_BYTES) await beforeWriting?.(lengthAt(8) + lengthAt(16));
     await files.database.append(between(HEADER_BYTES, HEADER_BYTES + lengthAt(8)));
     await files.wal.append(between(HEADER_BYTES + lengthAt(8), offset));
   }

@@ -1,8 +1,8 @@
 import { dirname, join } from 'node:path';
 import { quarantineFiles } from '../../node/state/persistence/quarantine.ts';
-import { type DirectoryLock, type Disk, nullWhenMissing } from '../../platform/disk.ts';
+import { type DirectoryLock, type Disk, type DiskFile, nullWhenMissing } from '../../platform/disk.ts';
 import { createMarkerFile, fileNamesIn, fileSizeOf } from '../../platform/files/node-file-probes.ts';
-import { messageOf } from '../../platform/thrown-value.ts';
+import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import {
   isQuarantineName,
   quarantinedFolders,
@@ -24,6 +24,12 @@ const READY = 'ready.db';
 const DAMAGED = 'damaged';
 /** The position of the application id in the header of an SQLite database. */
 const APPLICATION_ID_AT = 68;
+
+/** Lets a restore wait for disk space instead of failing. */
+export interface SpaceWaiter {
+  untilFree(bytes: number): Promise<void>;
+  beforeRetry(): Promise<void>;
+}
 
 /** The locked directory of a database. It replaces the database's files atomically. */
 export class StateDirectory {
@@ -72,12 +78,15 @@ export class StateDirectory {
   }
 
   /** Writes a snapshot to the staged database and its WAL, and returns the length of the WAL. */
-  async stage(chunks: AsyncIterable<Uint8Array>): Promise<number> {
+  async stage(chunks: AsyncIterable<Uint8Array>, space?: SpaceWaiter): Promise<number> {
     const options = { create: true, exclusive: true };
     const database = await this.#disk.open(this.stagedPath, options);
     try {
       const wal = await this.#disk.open(`${this.stagedPath}-wal`, options);
-      const walBytes = await decodeSnapshot(chunks, { database, wal }).finally(() => wal.close());
+      const files = { database: space ? retrying(database, space) : database, wal };
+      const walBytes = await decodeSnapshot(chunks, files, (bytes) => space?.untilFree(bytes)).finally(() =>
+        wal.close(),
+      );
       await database.sync();
       return walBytes;
     } finally {
@@ -157,6 +166,22 @@ export async function replaceFile(disk: Disk, path: string, text: string): Promi
   }
   await disk.rename(staged, path);
   await disk.syncDirectory(dirname(path));
+}
+
+/** Appends to an empty file. A write that finds the disk full is repeated at the same offset. */
+function retrying(file: DiskFile, space: SpaceWaiter): Pick<DiskFile, 'append'> {
+  let offset = 0;
+  const append = async (data: Uint8Array): Promise<void> => {
+    try {
+      await file.write(offset, data);
+      offset += data.length;
+    } catch (error) {
+      if (codeOf(error) !== 'ENOSPC') throw error;
+      await space.beforeRetry();
+      await append(data);
+    }
+  };
+  return { append };
 }
 
 function companionsOf(name: string): string[] {

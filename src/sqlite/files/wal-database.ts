@@ -1,8 +1,16 @@
 import { dirname } from 'node:path';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
-import { fileSizeOf, restrictFile } from '../../platform/files/node-file-probes.ts';
+import { restrictFile, truncateFile } from '../../platform/files/node-file-probes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
-import { type Connect, classifyError, type DriverConnection, prepare, quoteName } from '../driver.ts';
+import {
+  type Connect,
+  classifyError,
+  type DriverConnection,
+  isOutOfSpace,
+  prepare,
+  quoteName,
+} from '../driver.ts';
+import { DatabaseSize } from './database-size.ts';
 import { encodeSnapshot, type SnapshotPart } from './snapshot-format.ts';
 
 /** The size of the WAL at which it is copied into the database file. SQLite's default is about the same. */
@@ -11,9 +19,17 @@ const CHECKPOINT_BYTES = 4 * 1024 * 1024;
 const ABANDONED_BYTES = 16 * CHECKPOINT_BYTES;
 /** The growth of the WAL after which readers that block its checkpoints have to make way. */
 const BLOCKED_BYTES = 4 * CHECKPOINT_BYTES;
+const WAL_HEADER_BYTES = 32;
 const BUSY_TIMEOUT_MS = 5_000;
 /** Marks a database file as Kontiki's: "Knti". */
 export const APPLICATION_ID = 0x4b6e7469;
+
+export interface WalPlatform {
+  readonly disk: Disk;
+  readonly connect: Connect;
+  /** A simulation lowers the size of the WAL at which a checkpoint is due. */
+  readonly checkpointBytes?: number | undefined;
+}
 
 /** A connection with an open read transaction. */
 export interface ReadView {
@@ -39,6 +55,7 @@ interface Hold {
 export class WalDatabase {
   readonly #path: string;
   readonly #connect: Connect;
+  readonly #disk: Disk;
   readonly #connections = new Set<DriverConnection>();
   readonly #holds = new Set<Hold>();
   /** The file operations and digests in progress, which `close` waits for. */
@@ -46,17 +63,19 @@ export class WalDatabase {
   readonly #files: DiskFile[] = [];
   #writer!: DriverConnection;
   #pin!: DriverConnection;
-  #checkpointAtBytes = CHECKPOINT_BYTES;
+  #size!: DatabaseSize;
+  #checkpointAtBytes = 0;
+  /** Whether the disk had no room for the latest checkpoint. */
+  #isCheckpointPostponed = false;
   /** The length of the WAL that the latest checkpoint has left, and that the latest forced one has. */
   #remainingBytes = 0;
   #forcedBytes = 0;
   #commits = 0;
-  /** The size of the WAL's file after the latest commit. */
-  #walBytes = 0;
   #tempStore = 'DEFAULT';
   #isClosed = false;
 
-  private constructor(path: string, connect: Connect) {
+  private constructor(path: string, { disk, connect }: WalPlatform) {
+    this.#disk = disk;
     this.#path = path;
     this.#connect = connect;
   }
@@ -67,10 +86,10 @@ export class WalDatabase {
    * @param walBytes - The length of the WAL that SQLite must recover, if that is known. SQLite itself silently
    *   ignores the frames from the first damaged one on.
    */
-  static async open(disk: Disk, path: string, connect: Connect, walBytes?: number): Promise<WalDatabase> {
-    const database = new WalDatabase(path, connect);
+  static async open(path: string, platform: WalPlatform, walBytes?: number): Promise<WalDatabase> {
+    const database = new WalDatabase(path, platform);
     try {
-      await database.#open(disk, walBytes);
+      await database.#open(platform.checkpointBytes ?? CHECKPOINT_BYTES, walBytes);
       return database;
     } catch (error) {
       await database.close().catch(() => {});
@@ -81,6 +100,10 @@ export class WalDatabase {
   /** The only connection that writes. */
   get writer(): DriverConnection {
     return this.#writer;
+  }
+
+  get size(): DatabaseSize {
+    return this.#size;
   }
 
   /** A connection that stays open, for statements that read no table. */
@@ -102,12 +125,27 @@ export class WalDatabase {
 
   /** Call it after a commit. If it returns a promise, nothing may be written until the promise resolves. */
   checkpointIfDue(): void | Promise<void> {
-    const walBytes = fileSizeOf(`${this.#path}-wal`);
-    this.#walBytes = walBytes;
+    const { walBytes } = this.#size;
+    this.#size.committedWalBytes = walBytes;
     this.#commits += 1;
-    if (walBytes <= this.#checkpointAtBytes) return;
+    if (walBytes <= this.#checkpointAtBytes && !this.#isCheckpointPostponed) return;
     for (const hold of this.#holds) if (walBytes > hold.untilWalBytes) this.#holds.delete(hold);
     if (this.#holds.size === 0) return this.#checkpoint();
+  }
+
+  /**
+   * Call it after a rollback, which leaves the frames of a large transaction in the WAL's file. No reader uses the frames
+   * after the last commit, and SQLite holds its locks on the other two files, so this is safe even during a snapshot.
+   */
+  trimWal(): void {
+    const size = this.#size;
+    if (!size.hasSpilled || this.#isCheckpointPostponed) return;
+    try {
+      const keptBytes = Math.max(this.#committedWal().bytes, size.committedWalBytes, WAL_HEADER_BYTES);
+      truncateFile(`${this.#path}-wal`, keptBytes);
+    } catch {
+      // The size of the file then makes a checkpoint due, which shortens it too.
+    }
   }
 
   /** Whether the readers of other processes have kept the WAL from being reused for too long. */
@@ -145,9 +183,11 @@ export class WalDatabase {
    * index, and drop `sqlite_sequence` if no table uses it, so placeholders prevent both meanwhile. No replicated state
    * changes, so a failure is only reported.
    */
-  vacuum(): void {
-    const writer = this.#writer;
+  async vacuum(): Promise<void> {
+    const [writer, size] = [this.#writer, this.#size];
+    const fits = await this.#hasSpaceFor(size.vacuumPeakBytes - size.fileBytes - size.walBytes);
     try {
+      if (!fits) throw new Error('the disk has no room for two more copies of the data');
       const tables = prepare(writer, UNINDEXED_TABLES).all();
       const placeholders = tables.map(
         ({ name }, at) => `CREATE INDEX main.kontiki_vacuum_${at} ON ${quoteName(name)} (0 + 0) WHERE 0;`,
@@ -193,6 +233,9 @@ export class WalDatabase {
       length,
       file: { read: (offset, bytes) => this.#onFile(name, (file) => file.read(offset, bytes)) },
     });
+    // Measuring the WAL would resume the checkpoint, and fill the disk.
+    if (this.#isCheckpointPostponed)
+      throw new Error(`the disk has no room for a checkpoint of ${this.#path}`);
     const walBytes = this.#passiveCheckpoint();
     const [pages = 0, pageBytes = 0] = ['page_count', 'page_size'].map((name) =>
       Number(prepare(this.#writer, `PRAGMA ${name}`).get()?.[name]),
@@ -231,10 +274,11 @@ export class WalDatabase {
       this.#holds.add(hold);
       try {
         reader.exec(BEGIN_READ);
-        const [commits, walBytes] = [this.#commits, this.#walBytes];
+        const [commits, walBytes] = [this.#commits, this.#size.committedWalBytes];
         return await body({
           reader,
-          walGrowthBytes: () => (this.#commits === commits ? 0 : Math.max(1, this.#walBytes - walBytes)),
+          walGrowthBytes: () =>
+            this.#commits === commits ? 0 : Math.max(1, this.#size.committedWalBytes - walBytes),
           assertOpen: () => this.#assertOpen(),
         });
       } finally {
@@ -272,8 +316,9 @@ export class WalDatabase {
       if (outcome.status === 'rejected') throw outcome.reason;
   }
 
-  async #open(disk: Disk, walBytes: number | undefined): Promise<void> {
-    const writer = this.#openConnection(WRITER_SETTINGS);
+  async #open(checkpointBytes: number, walBytes: number | undefined): Promise<void> {
+    const disk = this.#disk;
+    const writer = this.#openConnection(writerSettings(checkpointBytes));
     this.#writer = writer;
     const { application_id: id } = prepare(writer, 'PRAGMA application_id').get() ?? {};
     if (id !== BigInt(APPLICATION_ID) && prepare(writer, 'SELECT 1 FROM sqlite_schema').get() !== undefined)
@@ -287,35 +332,69 @@ export class WalDatabase {
       throw new Error(
         `SQLite cannot use WAL mode for ${this.#path}: connect() must open that file on a local disk`,
       );
+    this.#size = new DatabaseSize(this.#path, writer, checkpointBytes);
     this.#pin = this.openReader();
     this.#pin.exec(BEGIN_READ);
     for (const path of [this.#path, `${this.#path}-wal`]) this.#files.push(await disk.open(path));
     await this.sync();
     if (walBytes !== undefined && walBytes !== this.#committedWal().bytes)
       throw new Error('the write-ahead log in the snapshot of the SQLite database is damaged');
+    // A new file must have its mark before it has a table, even if the checkpoint is postponed.
+    if (id !== BigInt(APPLICATION_ID)) writer.exec(WRITE_ONE_FRAME);
     await this.#checkpoint();
     await disk.syncDirectory(dirname(this.#path));
+  }
+
+  /**
+   * A checkpoint that does not fit is postponed until the next commit. That loses nothing, even if it has copied some pages,
+   * because readers and recovery take them from the WAL until a checkpoint is complete.
+   */
+  async #checkpoint(): Promise<void> {
+    const size = this.#size;
+    this.#isCheckpointPostponed = true;
+    try {
+      if (!(await this.#hasSpaceFor(size.databaseBytes - size.fileBytes))) return;
+      await this.#copyWal();
+      this.#isCheckpointPostponed = false;
+      // SQLite shortens the WAL only at the next commit, which an idle database would never make.
+      if (this.#remainingBytes === 0 && size.walBytes > 1.5 * size.checkpointBytes)
+        this.#writer.exec(WRITE_ONE_FRAME);
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error;
+    } finally {
+      size.committedWalBytes = size.walBytes;
+    }
+  }
+
+  async #hasSpaceFor(bytes: number): Promise<boolean> {
+    if (bytes <= 0) return true;
+    const space = await this.#tracked(() => this.#disk.space(dirname(this.#path)).catch(() => null));
+    return space === null || bytes <= space.freeBytes;
   }
 
   /**
    * Copies the WAL into the database file. SQLite syncs both files during a checkpoint, on the calling thread. To
    * keep those syncs short without disabling them, the bulk is synced on the thread pool first.
    */
-  async #checkpoint(): Promise<void> {
+  async #copyWal(): Promise<void> {
     this.#pin.exec(`COMMIT; ${BEGIN_READ}`);
     // One frame beyond the pin keeps the first pass incomplete, and SQLite syncs the database file only after a
     // complete pass.
-    this.#writer.exec(`PRAGMA application_id = ${APPLICATION_ID}`);
+    this.#writer.exec(WRITE_ONE_FRAME);
     await this.sync();
     this.#passiveCheckpoint();
     await this.#onFile('database', (file) => file.sync());
     this.#pin.exec('COMMIT');
-    const remainingBytes = this.#passiveCheckpoint();
-    this.#pin.exec(BEGIN_READ);
+    let remainingBytes: number;
+    try {
+      remainingBytes = this.#passiveCheckpoint();
+    } finally {
+      this.#pin.exec(BEGIN_READ);
+    }
     // A reader in another process can block the checkpoint. The WAL then grows until an attempt meets no reader.
     this.#remainingBytes = remainingBytes;
     this.#forcedBytes = Math.min(this.#forcedBytes, remainingBytes);
-    this.#checkpointAtBytes = remainingBytes + CHECKPOINT_BYTES;
+    this.#checkpointAtBytes = remainingBytes + this.#size.checkpointBytes;
   }
 
   /** Checkpoints as far as the readers allow. Returns the length of the WAL, or 0 if all of it is copied. */
@@ -329,8 +408,11 @@ export class WalDatabase {
     const { log, checkpointed } = prepare(this.#writer, 'PRAGMA main.wal_checkpoint(PASSIVE)').get() ?? {};
     if (Number(log) < 0) throw new Error(`another process is running a checkpoint of ${this.#path}`);
     const pageBytes = Number(prepare(this.#writer, 'PRAGMA page_size').get()?.page_size);
-    // The WAL has a header of 32 bytes, and each frame has one of 24 bytes.
-    return { bytes: log === 0n ? 0 : 32 + Number(log) * (24 + pageBytes), isCopied: log === checkpointed };
+    // Each frame has a header of 24 bytes.
+    return {
+      bytes: log === 0n ? 0 : WAL_HEADER_BYTES + Number(log) * (24 + pageBytes),
+      isCopied: log === checkpointed,
+    };
   }
 
   #openConnection(settings: string): DriverConnection {
@@ -394,13 +476,15 @@ const UNINDEXED_TABLES = `SELECT name FROM pragma_table_list WHERE schema = 'mai
   AND name NOT GLOB 'sqlite_*' AND name NOT IN (SELECT tbl_name FROM main.sqlite_schema WHERE type = 'index')`;
 
 const BEGIN_READ = 'BEGIN; PRAGMA user_version';
+const WRITE_ONE_FRAME = `PRAGMA application_id = ${APPLICATION_ID}`;
 
 /** SQLite truncates the WAL to `journal_size_limit` when it reuses it, so a larger file means a due checkpoint. */
-const WRITER_SETTINGS = `
+const writerSettings = (checkpointBytes: number): string => `
   PRAGMA synchronous = NORMAL;
   PRAGMA checkpoint_fullfsync = ON;
   PRAGMA wal_autocheckpoint = 0;
-  PRAGMA journal_size_limit = ${CHECKPOINT_BYTES};
+  PRAGMA journal_size_limit = ${checkpointBytes};
+  PRAGMA cache_size = -${checkpointBytes / 2048};
   PRAGMA secure_delete = ON;
   PRAGMA foreign_keys = ON;
   PRAGMA trusted_schema = ON`;
