@@ -11,6 +11,13 @@ db.exec(`PRAGMA foreign_keys = ON;
   CREATE TABLE pairs (a TEXT, b TEXT, v ANY, PRIMARY KEY (a, b)) WITHOUT ROWID, STRICT;
   CREATE TABLE parent (id INTEGER PRIMARY KEY AUTOINCREMENT, v);
   CREATE TABLE child (parent REFERENCES parent ON DELETE CASCADE);
+  CREATE TABLE orders (id INTEGER PRIMARY KEY, parent REFERENCES parent);
+  CREATE TABLE items (order_id INTEGER REFERENCES orders);
+  CREATE TABLE carts (id INTEGER PRIMARY KEY, parent REFERENCES parent);
+  CREATE TABLE indexed_items (cart INTEGER REFERENCES carts);
+  CREATE INDEX by_cart ON indexed_items (cart);
+  CREATE TABLE owners (id INTEGER PRIMARY KEY);
+  CREATE TABLE pets (owner INTEGER REFERENCES owners DEFERRABLE INITIALLY DEFERRED);
   CREATE TABLE padded (v, pad DEFAULT (zeroblob(400000000)));
   CREATE TABLE watched (v);
   CREATE TRIGGER watch AFTER INSERT ON watched BEGIN UPDATE t SET name = hex(name); END;
@@ -29,6 +36,8 @@ it.each([
   'UPDATE pairs SET v = ? WHERE a = ? AND b = ?',
   'INSERT INTO parent (v) VALUES (?)',
   'INSERT INTO child VALUES (?)',
+  'INSERT INTO parent (v) VALUES (?), (?)',
+  'INSERT INTO carts (parent) VALUES (?), (?)',
 ])('%s needs no trial', (sql) => {
   expect(weightOf(db, sql, [])).toBeGreaterThan(0);
 });
@@ -48,6 +57,8 @@ it.each([
   'INSERT INTO missing VALUES (1)',
   'INSERT INTO t (n) VALUES (abs(1))',
   'DROP TABLE t',
+  'INSERT INTO orders (parent) VALUES (?), (?)',
+  'INSERT INTO owners VALUES (?)',
 ])('%s is tried, if the user has redefined abs()', (sql) => {
   expect(weightOf(db, sql, ['abs'])).toBeNull();
 });

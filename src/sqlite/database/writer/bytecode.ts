@@ -99,14 +99,24 @@ function hasSmallForm(tokens: readonly Token[]): boolean {
   return !has('returning') || !(has('update') || has('delete'));
 }
 
-/** A loop may run over the statement's own rows, over the AUTOINCREMENT counters, or only after a violated foreign key. */
+/** A loop may run over the statement's own rows, over the AUTOINCREMENT counters, or to resolve violations of a foreign key. */
 function isBoundedLoop(program: readonly Instruction[], next: Instruction, sequencePage: unknown): boolean {
   const before = program.slice(0, program.indexOf(next));
   const opens = ({ opcode, p1 }: Instruction): boolean => opcode.startsWith('Open') && p1 === next.p1;
   // A program's first instruction jumps to its end, where the cursor for RETURNING is opened.
   const opened = before.findLast(opens) ?? program.find(opens);
   if (opened !== undefined && (opened.opcode === 'OpenEphemeral' || opened.p2 === sequencePage)) return true;
-  return before.some(({ opcode, addr, p2 }) => opcode === 'FkIfZero' && addr < next.p2 && p2 > next.addr);
+  const guard = before.find(
+    ({ opcode, addr, p2 }) => opcode === 'FkIfZero' && addr < next.p2 && p2 > next.addr,
+  );
+  if (guard === undefined) return false;
+  // After one violation, each new parent row looks for its children. A loop without a filter has an index, and visits only
+  // rows that lacked their parent. Any other scans a table, so it must be impossible for a violation to be pending.
+  const body = before.slice(Number(next.p2 - next.addr));
+  if (body.every(({ opcode }) => /^(IdxGT|DeferredSeek|FkCounter)$/.test(opcode))) return true;
+  // An earlier statement of the command can have violated a deferred key.
+  const isDeferred = guard.p1 !== 0n;
+  return !isDeferred && !program.some(({ opcode, p2 }) => opcode === 'FkCounter' && p2 > 0n);
 }
 
 function programOf(connection: DriverConnection, { sql, parameters }: ParsedStatement): Instruction[] | null {
