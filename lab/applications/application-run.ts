@@ -3,13 +3,14 @@ import { parseRecord } from '../../src/coordination/jobs/job-record.ts';
 import { scheduleOf } from '../../src/coordination/jobs/schedule.ts';
 import type { Service } from '../../src/service/service.ts';
 import { SimulationFailed } from '../world/simulated/engine/simulation.ts';
+import type { Running } from '../world/simulated/service/instance.ts';
 import { placeOf } from './calls.ts';
 import { FaultInjector, formatDuration } from './faults.ts';
-import { type Boot, Instance } from './instance.ts';
 import { type AnyOptions, DURATION_MS } from './options.ts';
 import type { RunPlan } from './plan.ts';
 import { type Observer, RunContext } from './run-context.ts';
 import { NotSimulated } from './sandbox/real-io.ts';
+import { UserProgram } from './user-program.ts';
 
 export interface RunSettings {
   readonly observe?: Observer;
@@ -29,7 +30,7 @@ export class ApplicationRun {
   wasCancelled = false;
   readonly #options: AnyOptions;
   readonly #settings: RunSettings;
-  readonly #instances: readonly Instance[];
+  readonly #programs: readonly UserProgram[];
   readonly #injector: FaultInjector;
   #hasEnded = false;
 
@@ -39,8 +40,8 @@ export class ApplicationRun {
     this.context = run;
     this.#options = options;
     this.#settings = settings;
-    this.#instances = run.ids.map((id) => new Instance(run, id, release));
-    this.#injector = new FaultInjector(run, this.#instances);
+    this.#programs = run.ids.map((id) => new UserProgram(run, id, release));
+    this.#injector = new FaultInjector(run, this.#programs);
     run.faultAt = this.#injector.faultAt;
   }
 
@@ -51,7 +52,7 @@ export class ApplicationRun {
       this.#hasEnded = true;
     });
     const dispose = (): void => {
-      for (const instance of this.#instances) instance.dispose();
+      for (const { instance } of this.#programs) instance.dispose();
     };
     // A test runner abandons a test that has timed out, and exits.
     process.on('exit', dispose);
@@ -89,7 +90,7 @@ export class ApplicationRun {
     const run = this.context;
     const { world, previous, durationMs = DURATION_MS } = this.#options;
     run.world = await run.worldThread.run(() => world?.());
-    for (const instance of this.#instances) instance.start();
+    for (const { instance } of this.#programs) instance.start();
     if (previous !== undefined)
       run.simulation.schedule(durationMs * 250, 'deploy', () => this.#injector.deploy(this.#options));
     // A fault during a call can begin just after the window.
@@ -106,7 +107,7 @@ export class ApplicationRun {
 
   async #recover(): Promise<void> {
     const run = this.context;
-    const areReady = (): boolean => this.#instances.every(({ isReady }) => isReady);
+    const areReady = (): boolean => this.#programs.every(({ isReady }) => isReady);
     const isHealed = (): boolean => areReady() && run.faults.every(({ healedAtMs }) => healedAtMs !== null);
     const patienceMs = this.#patienceMs * (1 + run.ids.length);
     if (!(await run.until(isHealed, patienceMs)))
@@ -125,7 +126,9 @@ export class ApplicationRun {
   /** Whether every occurrence up to a date has been run or skipped. */
   async #haveJobsFinished(dueBy: number): Promise<boolean> {
     const names = new Set(
-      this.#instances.flatMap(({ boot }) => boot?.service?.jobs.list().map(({ name }) => name) ?? []),
+      this.#programs.flatMap(
+        ({ instance }) => instance.running?.service.jobs.list().map(({ name }) => name) ?? [],
+      ),
     );
     const isFinished = async ({ kv }: Service, name: string): Promise<boolean> => {
       const record = parseRecord((await kv.get(`.kontiki/jobs/${name}`))?.value);
@@ -148,32 +151,32 @@ export class ApplicationRun {
   async #stopApplications(): Promise<void> {
     const run = this.context;
     run.isEnding = true;
-    for (const instance of this.#instances) instance.signalShutdown();
+    for (const { instance } of this.#programs) instance.signalShutdown();
     // The listeners of the signals run in events of their own, and can start work even if `app` has returned.
     await run.simulation.sleep(1);
-    const findBusy = (): Instance | undefined =>
-      this.#instances.find(({ boot }) => boot?.hasReturned !== true);
+    const findBusy = (): UserProgram | undefined =>
+      this.#programs.find(({ instance }) => instance.boot?.hasReturned !== true);
     await run.until(() => findBusy() === undefined, this.#patienceMs);
     const busy = findBusy();
     if (busy !== undefined) {
-      const call = [...(busy.boot?.tracer.pending ?? [])].at(-1);
+      const call = [...(busy.tracer?.pending ?? [])].at(-1);
       const where = call === undefined ? '' : `, in ${placeOf(call)}`;
-      const why = `${busy.id} was still running ${formatDuration(this.#patienceMs)} after its \`signal\` was aborted${where}`;
+      const why = `${busy.instance.id} was still running ${formatDuration(this.#patienceMs)} after its \`signal\` was aborted${where}`;
       run.fail('The application did not return', new Error(why));
     }
     // Work in the background, such as a job's handler, gets time to finish. A campaign may wait for ever.
-    const isIdle = ({ boot }: Instance): boolean =>
-      [...(boot?.tracer.pending ?? [])].every(({ shape }) => shape.startsWith('elections.campaign'));
-    await run.until(() => this.#instances.every(isIdle), this.#patienceMs);
+    const isIdle = ({ tracer }: UserProgram): boolean =>
+      [...(tracer?.pending ?? [])].every(({ shape }) => shape.startsWith('elections.campaign'));
+    await run.until(() => this.#programs.every(isIdle), this.#patienceMs);
   }
 
   /** `check` needs a quorum and open clients. An instance that starts now does not run the application. */
   async #restartClosed(): Promise<void> {
     const run = this.context;
-    for (const instance of this.#instances)
-      if (instance.boot?.tracer.hasClosed) void instance.deploy(instance.release);
-    const isOpen = ({ isReady, boot }: Instance): boolean => isReady && !boot?.tracer.hasClosed;
-    if (!(await run.until(() => this.#instances.every(isOpen), this.#patienceMs)))
+    for (const program of this.#programs)
+      if (program.tracer?.hasClosed) void program.deploy(program.instance.release);
+    const isOpen = ({ isReady, tracer }: UserProgram): boolean => isReady && !tracer?.hasClosed;
+    if (!(await run.until(() => this.#programs.every(isOpen), this.#patienceMs)))
       run.fail('The cluster did not recover', new Error('an instance that was closed did not start again'));
   }
 
@@ -194,14 +197,14 @@ export class ApplicationRun {
   }
 
   #onFirstInstance<Result>(work: (service: Service) => Result | Promise<Result>): Promise<Result> {
-    const { threads, service } = (this.#instances[0] as Instance).boot as Boot;
+    const { threads, service } = (this.#programs[0] as UserProgram).instance.running as Running;
     const { simulation } = this.context;
     return new Promise((resolve, reject) => {
       const timeout = simulation.schedule(this.#patienceMs * 1000, 'timeout', () =>
         reject(new Error(`it did not return within ${formatDuration(this.#patienceMs)}`)),
       );
       void threads.app
-        .run(() => work(service as Service))
+        .run(() => work(service))
         .then(resolve, reject)
         .then(() => simulation.cancel(timeout));
     });

@@ -1,13 +1,15 @@
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import type { Boot, ServiceInstance } from '../world/simulated/service/instance.ts';
 import { type Call, placeOf } from './calls.ts';
-import type { Boot, Instance } from './instance.ts';
 import type { AnyRelease, ServiceFaultKind } from './options.ts';
 import { type PlannedFault, pick } from './plan.ts';
 import type { FaultFinder, InjectedFault, RunContext } from './run-context.ts';
+import type { UserProgram } from './user-program.ts';
 
 interface Target {
   readonly run: RunContext;
-  readonly instance: Instance;
+  readonly program: UserProgram;
+  readonly instance: ServiceInstance;
   readonly boot: Boot;
   readonly random: SimulatedRandom;
 }
@@ -35,9 +37,9 @@ const effects: Readonly<Record<Exclude<ServiceFaultKind, 'deploy'>, (target: Tar
     if (random.chance(250)) return [`${id} could send but not receive`, run.network.cut(incoming)];
     return [`${id} was cut off`, run.network.cut([...incoming, ...run.ids.map((to) => ({ from: id, to }))])];
   },
-  disk({ instance, random }) {
-    const { device } = instance.hardware;
-    instance.hadDiskFault = true;
+  disk({ program, instance, random }) {
+    const { device } = instance.machine.hardware;
+    program.hadDiskFault = true;
     const [what, inject] = pick<readonly [string, () => () => void]>(random, [
       ['hung', () => device.stall()],
       ['was full', () => device.fill(0)],
@@ -46,7 +48,7 @@ const effects: Readonly<Record<Exclude<ServiceFaultKind, 'deploy'>, (target: Tar
     return [`the disk of ${instance.id} ${what}`, inject()];
   },
   clock({ run, instance, random }) {
-    const { clock } = instance.hardware;
+    const { clock } = instance.machine.hardware;
     const byMs = pick(random, [-1, 1]) * random.integer(run.outlastMs, 3 * run.outlastMs);
     clock.jumpWall(byMs * 1000);
     const offset = `${formatDuration(Math.abs(byMs))} ${byMs < 0 ? 'back' : 'ahead'}`;
@@ -60,12 +62,12 @@ const DEPLOY_STEP = { fromUs: 1_000_000, toUs: 3_000_000 };
 /** Injects the faults of a run's plan when they are due, and ends them. */
 export class FaultInjector {
   readonly #run: RunContext;
-  readonly #instances: readonly Instance[];
+  readonly #programs: readonly UserProgram[];
   readonly #waiting: Set<PlannedFault>;
 
-  constructor(run: RunContext, instances: readonly Instance[]) {
+  constructor(run: RunContext, programs: readonly UserProgram[]) {
     this.#run = run;
-    this.#instances = instances;
+    this.#programs = programs;
     this.#waiting = new Set(run.plan.faults);
     for (const fault of run.plan.faults) {
       if ('atMs' in fault.trigger)
@@ -94,27 +96,29 @@ export class FaultInjector {
   /** Replaces the previous release on one instance after another. */
   deploy(release: AnyRelease): void {
     const random = this.#run.simulation.random.stream('deploy');
-    const first = pick(random, this.#instances);
-    const sentence = `a rolling deploy of the new release began with ${first.id}`;
-    void this.#roll(first, release, random).then(this.#record(null, first, null, sentence));
+    const first = pick(random, this.#programs);
+    const sentence = `a rolling deploy of the new release began with ${first.instance.id}`;
+    void this.#roll(first, release, random).then(this.#record(null, first.instance, null, sentence));
   }
 
   #inject(fault: PlannedFault, call: Call | null, when: string): void {
     const run = this.#run;
     const random = run.simulation.random.stream(`fault ${fault.id}`);
-    const instance = this.#instances.find(({ id }) => id === call?.instance) ?? pick(random, this.#instances);
+    const program =
+      this.#programs.find(({ instance }) => instance.id === call?.instance) ?? pick(random, this.#programs);
+    const { instance } = program;
     const { boot } = instance;
     if (boot === null) return;
     const record = (sentence: string): (() => void) => this.#record(fault, instance, call, sentence);
     if (fault.kind === 'deploy') {
-      void this.#roll(instance, instance.release, random).then(
+      void this.#roll(program, instance.release, random).then(
         record(`a rolling restart began with ${instance.id}${when}`),
       );
     } else if (fault.kind === 'lost-answer' && call?.role === 'outside') {
-      boot.tracer.unanswered.add(call);
+      program.tracer?.unanswered.add(call);
       record(`${instance.id} lost the answer to ${placeOf(call)}`)();
     } else {
-      const [description, heal] = effects[fault.kind]({ run, instance, boot, random });
+      const [description, heal] = effects[fault.kind]({ run, program, instance, boot, random });
       const onHealed = record(`${description} for ${formatDuration(fault.forMs)}${when}`);
       run.simulation.schedule(fault.forMs * 1000, 'heal', () => {
         heal();
@@ -124,7 +128,12 @@ export class FaultInjector {
   }
 
   /** Returns the function that records the end of the fault. */
-  #record(planned: PlannedFault | null, { id }: Instance, call: Call | null, sentence: string): () => void {
+  #record(
+    planned: PlannedFault | null,
+    { id }: ServiceInstance,
+    call: Call | null,
+    sentence: string,
+  ): () => void {
     const run = this.#run;
     const kind = planned?.kind ?? 'deploy';
     const fault: InjectedFault = {
@@ -142,9 +151,9 @@ export class FaultInjector {
     };
   }
 
-  async #roll(first: Instance, release: AnyRelease, random: SimulatedRandom): Promise<void> {
-    for (const instance of new Set([first, ...this.#instances])) {
-      await instance.deploy(release);
+  async #roll(first: UserProgram, release: AnyRelease, random: SimulatedRandom): Promise<void> {
+    for (const program of new Set([first, ...this.#programs])) {
+      await program.deploy(release);
       await this.#run.simulation.sleep(random.duration(DEPLOY_STEP));
     }
   }

@@ -18,7 +18,8 @@ export function resolveSelector(selector: Selector, world: World, random: Random
     case 'all':
       return [...replicas];
     case 'leader': {
-      const leader = world.leader();
+      const leader =
+        selector.group !== undefined && world.leaderOf ? world.leaderOf(selector.group) : world.leader();
       return leader === null ? null : [leader];
     }
     case 'followers': {

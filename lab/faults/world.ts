@@ -33,6 +33,8 @@ export interface World {
   readonly machineIds: readonly NodeId[];
   /** Returns the running replica that leads in the highest term, or null if there is none. */
   leader(): NodeId | null;
+  /** Returns the leader of a service's group. A world that runs no service lacks this method. */
+  leaderOf?(group: string): NodeId | null;
   machine(id: NodeId): FaultableMachine;
   /**
    * Partitions these links until the returned function is called. A link stays down until all of its

@@ -212,7 +212,7 @@ function checkOtherSide(
  * replica.
  */
 function isSameReplica(one: Selector, other: Selector): boolean {
-  if (one.kind === 'leader') return other.kind === 'leader';
+  if (one.kind === 'leader') return other.kind === 'leader' && one.group === other.group;
   if (one.kind !== 'ids' || other.kind !== 'ids') return false;
   return one.ids.length === 1 && other.ids.length === 1 && one.ids[0] === other.ids[0];
 }

@@ -134,6 +134,16 @@ export interface PlacementSpec {
 
 /** The settings under `workload.service`. See docs/internals/service-scenarios.md. */
 export interface ServiceSpec {
+  /** Whether the service runs in place of the key-value cluster. */
+  readonly alone?: boolean | undefined;
+  /** The machines of the client instances. */
+  readonly clientsOn?: readonly string[] | undefined;
+  readonly isolate?: boolean | undefined;
+  /** Whether the service has a state machine of the user's. */
+  readonly machine?: boolean | undefined;
+  readonly probes?: boolean | undefined;
+  /** The heap of the last initial member, in bytes. */
+  readonly heap?: number | undefined;
   readonly sql: boolean;
   readonly jobs: boolean;
   /** The number of instances with the role `client`. Default: 0. */

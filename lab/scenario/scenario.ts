@@ -121,6 +121,8 @@ export interface NetworkSpec {
   readonly duplicatePerMille: number;
   /** The bandwidth of each link. Null or undefined means no limit. */
   readonly bytesPerSecond?: number | null;
+  /** The machines of each region. Links inside a region have the lowest `latency`, and the others a high one. */
+  readonly regions?: readonly (readonly NodeId[])[];
   /** If set, the simulator runs the production TCP transport. */
   readonly tcp?: TcpSpec;
 }
@@ -332,7 +334,12 @@ export type Fault =
   | { readonly kind: 'old-volume'; readonly on: Selector; readonly again: boolean }
   | ({ readonly kind: 'deploy'; readonly on: Selector; readonly losesDatabase: boolean } & ServiceRelease)
   /** Takes data from the service, from which it is restored at the end. */
-  | { readonly kind: 'restore'; readonly on: Selector; readonly source: 'backup' | 'survivor' | 'memory' }
+  | {
+      readonly kind: 'restore';
+      readonly on: Selector;
+      readonly source: 'backup' | 'survivor' | 'memory';
+      readonly faults?: boolean | undefined;
+    }
   /** Deletes the storage of a service's running member. */
   | { readonly kind: 'delete-directory'; readonly on: Selector }
   /** Kills the SQL writers of the selected instances, at once or at the time limit of their next trial. */
@@ -451,7 +458,8 @@ export interface MembershipWish {
  */
 export type Selector =
   | { readonly kind: 'ids'; readonly ids: readonly NodeId[] }
-  | { readonly kind: 'leader' }
+  /** `group` names a group of the service. */
+  | { readonly kind: 'leader'; readonly group?: string }
   /** `count` randomly chosen followers. */
   | { readonly kind: 'followers'; readonly count: number | 'all' }
   /** A random minority of the largest possible size, but at least one replica. */

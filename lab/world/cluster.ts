@@ -52,7 +52,7 @@ export interface ClusterOptions<AnyMachine extends Machine> {
   readonly failed: (error: unknown, what: string) => void;
 }
 
-const MEMBERSHIP_TIMEOUT_MS = 20_000;
+export const MEMBERSHIP_TIMEOUT_MS = 20_000;
 /**
  * How long a replica may take to close before the run fails, not counting the time to transfer its
  * leadership. The limit exceeds the 10 s after which `close()` itself stops waiting for unfinished work.

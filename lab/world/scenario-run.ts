@@ -248,6 +248,8 @@ export class ScenarioRun<AnyStage extends Stage> {
     if (stage.violation !== null) return;
     const endedAtMs = this.#nowMs;
     stage.notifyCheckers(() => this.#stalls.stop(endedAtMs));
+    await stage.finishFeatures?.();
+    if (stage.violation !== null) return;
     const found = this.#checkStaleRead(await stage.finish());
     if (found !== null) stage.found(found);
     const evidence = {

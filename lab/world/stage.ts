@@ -70,6 +70,8 @@ export interface Stage {
   finish(): Violation | null | Promise<Violation | null>;
   /** Completes the work that the features have begun, after the faults. Undefined if there is no such work. */
   readonly heal?: (() => Promise<void>) | undefined;
+  /** Lets the features end their work, before `finish`. */
+  finishFeatures?(): Promise<void>;
   /** Keeps the cluster running after the clients have stopped, for further checks. This may replace the cluster. */
   checkIdleCluster?(): Promise<void>;
   readonly results: readonly CheckerResult[];

@@ -14,7 +14,7 @@ interface Put {
 }
 
 /** A small batch lets the next one be on its way while this one is applied. */
-const PUTS_MAX = 64;
+export const PUTS_MAX = 64;
 /** The limit for the lengths of the keys and values in one batch. */
 const LENGTH_MAX = 32 * 1024;
 /** No encoded batch is larger: a character takes at most three bytes. */

@@ -44,6 +44,8 @@ function longestWaitMs({ clientTimeoutMs, electionTimeoutMs, noticesWithinMs = 0
 export function isServiceExpected({ cluster, disk, workload }: Scenario): boolean {
   const applyMs = cluster.applyLatency?.toMs ?? 0;
   return (
+    // The clients of a service also wait for its deploys and its write lock.
+    workload.service?.alone !== true &&
     workload.lostAnswersPerMille === 0 &&
     cluster.limits.cacheBytes > 0 &&
     disk.latency.toMs * 10 <= cluster.electionTimeout.fromMs &&

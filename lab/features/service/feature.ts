@@ -1,8 +1,9 @@
 import type { Feature, Situations } from '../contract.ts';
+import { findConflicts } from './conflicts.ts';
 import { generateService } from './generate.ts';
 import { serviceParts } from './parts/list.ts';
 import { Services } from './services.ts';
-import { findConflicts, service, steps } from './settings.ts';
+import { service, steps } from './settings.ts';
 import { findSqlDriver } from './sql-driver.ts';
 
 /** `workload.service` and `deploy` steps: real services with SQL and jobs. See docs/internals/service-scenarios.md. */
@@ -13,7 +14,7 @@ export const serviceFeature: Feature = {
     timeline: steps,
   },
   findConflicts,
-  // A service has two more groups, so it takes over a whole scenario and keeps the rest of it small.
+  // A service takes over a whole scenario, and has a generator of its own.
   generateLast: (random, document) =>
     random.chance(10) ? { ...generateService(random), name: document.name } : document,
   isUsed: ({ workload }) => 'service' in workload,

@@ -6,6 +6,10 @@ import { serviceParts } from './parts/list.ts';
 
 const DURATION_MS = 8000;
 const MIGRATION_NUMBERS_MAX = 9;
+const MEMBERS = ['n1', 'n2', 'n3'];
+const LEADERS = ['leader of sql', 'leader of sql', 'leader of default'];
+const CLIENT_MACHINE = 'n5';
+const TCP = [{}, { buffer: '8KiB', resets: '0.1%' }, { 'dns-timeout': '1s' }];
 const LOSSES: readonly Loss[] = [
   'wipe',
   'unmount',
@@ -26,49 +30,93 @@ export function generateService(random: SimulatedRandom): ScenarioDocument {
 }
 
 function generateBase(random: SimulatedRandom): ScenarioDocument {
-  const victim = pick(random, ['n1', 'n2', 'n3']);
-  const loss = random.chance(600) ? generateLoss(random, LOSSES, victim, DURATION_MS / 1000) : [];
-  const clients = pick(random.stream('client instances'), [0, 0, 1, 2]);
+  const victim = pick(random, MEMBERS);
+  // Beside the key-value cluster, the faults begin before the service has started.
+  const alone = random.chance(900);
+  // A member that forgets a membership change is outside the fault model.
+  const changes = alone && random.chance(250) ? generateChanges(random, victim) : [];
+  const loss =
+    changes.length === 0 && random.chance(600)
+      ? generateLoss(random, LOSSES, victim, DURATION_MS / 1000)
+      : [];
+  const service = generateSettings(random, alone);
+  const clientMachines = 'clients-on' in service ? [CLIENT_MACHINE] : [];
+  const clients = alone
+    ? { clients: 2, 'operations-per-second': 5, 'reads-at': 'each' }
+    : { clients: 1, 'operations-per-second': 2, sessions: true };
   return {
     name: 'service',
     cluster: {
-      replicas: 3,
-      snapshots: { entries: pick(random, [20, 60, 200]), 'keep-entries': pick(random, [0, 10]) },
-      ...(random.chance(300) ? { sessions: { max: random.integer(4, 17) } } : {}),
-      ...(random.chance(500) ? { slices: { steps: 50 } } : {}),
-      ...(random.chance(150) ? { codec: 'gzip' } : {}),
-      ...(loss.length > 0 && random.chance(500) ? { segment: '4KiB', scrub: '2s' } : {}),
+      replicas: MEMBERS.length,
+      ...(changes.length + clientMachines.length > 0 && { spares: 2 }),
+      ...generateLimits(random, loss.length > 0),
     },
-    network: {},
+    network: alone && random.chance(200) ? { tcp: pick(random, TCP) } : {},
     disk: {},
-    workload: {
-      clients: 1,
-      'operations-per-second': 2,
-      keys: 1,
-      'lost-answers': '1%',
-      sessions: true,
-      service: { jobs: random.chance(500), ...(clients > 0 && { clients }) },
-    },
+    workload: { ...clients, keys: 1, 'lost-answers': '1%', service },
     duration: DURATION_MS / 1000,
     timeline: [
       ...loss,
-      ...generateFaults(random),
+      ...changes,
+      ...generateFaults(random, [...MEMBERS, ...LEADERS, ...clientMachines]),
       ...generateDeploys(random),
       ...generateWriterFaults(random),
       ...generateRestores(random.stream('restores')),
-      ...generateDeletions(random.stream('deletions'), loss.length === 0 ? victim : null),
+      ...generateDeletions(random.stream('deletions'), loss.length + changes.length === 0 ? victim : null),
     ],
-    expect: { 'recovery-within': '30s' },
+    expect: { 'recovery-within': '30s', ...(changes.length > 0 && { 'membership-within': '40s' }) },
   };
 }
 
+function generateSettings(random: SimulatedRandom, alone: boolean): Settings {
+  const clients = pick(random, [0, 0, 1, 2]);
+  return {
+    ...(alone && { alone }),
+    jobs: random.chance(500),
+    ...(clients > 0 && { clients }),
+    ...(alone && clients > 0 && random.chance(600) && { 'clients-on': CLIENT_MACHINE }),
+    ...(random.chance(350) && { isolate: true }),
+  };
+}
+
+function generateLimits(random: SimulatedRandom, losesData: boolean): Settings {
+  return {
+    snapshots: { entries: pick(random, [20, 60, 200]), 'keep-entries': pick(random, [0, 10]) },
+    ...(random.chance(300) ? { sessions: { max: random.integer(4, 17) } } : {}),
+    ...(random.chance(500) ? { slices: { steps: 50 } } : {}),
+    ...(random.chance(150) ? { codec: 'gzip' } : {}),
+    ...(losesData && random.chance(500) ? { segment: '4KiB', scrub: '2s' } : {}),
+  };
+}
+
+/** Most changes replace a machine that is down or cut off, and that returns with its disk. */
+function generateChanges(random: SimulatedRandom, victim: string): StepDocument[] {
+  const at = random.integer(0, 2000);
+  const replace = { at: at + 1, fault: { membership: { replace: { [victim]: 'n4' } } } };
+  const add = { at, fault: { membership: { add: 'n4' } } };
+  const outage = {
+    at,
+    for: random.integer(2000, 6000),
+    fault: { [pick(random, ['crash', 'crash', 'partition', 'pause'])]: victim },
+  };
+  const remove = { at: at + 2000, fault: { membership: { remove: victim } } };
+  return pick<StepDocument[]>(random, [
+    [outage, replace],
+    [outage, replace],
+    [outage, replace],
+    [replace],
+    [add],
+    [add, remove],
+  ]);
+}
+
 /** Generates faults that follow one another. */
-function generateFaults(random: SimulatedRandom): StepDocument[] {
+function generateFaults(random: SimulatedRandom, targets: readonly string[]): StepDocument[] {
   const steps: StepDocument[] = [];
   const period = (): number => random.integer(1, pick(random, [200, 1500, 4000]));
   let at = random.integer(0, 1500);
   for (let forMs = period(); at + forMs < DURATION_MS; forMs = period()) {
-    const on = pick(random, ['n1', 'n2', 'n3']);
+    const on = pick(random, targets);
     const fault = pick<Settings>(random, [
       { crash: { on, power: random.chance(500) } },
       { crash: { on: pick(random, [on, 'all']), power: random.chance(500) } },
@@ -137,6 +185,7 @@ function generateRestores(random: SimulatedRandom): StepDocument[] {
       restore: {
         on: pick(random, ['all', 'all', 'n1', 'n2']),
         source: pick(random, ['backup', 'backup', 'survivor']),
+        faults: random.chance(600),
       },
     },
   }));

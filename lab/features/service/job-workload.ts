@@ -1,8 +1,8 @@
 import type { JobProblem, JobRun } from '../../../src/coordination/index.ts';
 import { sleep } from '../../../src/platform/timer.ts';
 import type { Checker } from '../../checkers/checker.ts';
+import type { Running } from '../../world/simulated/service/instance.ts';
 import { type Attempt, JobOccurrences } from '../jobs/job-occurrences.ts';
-import type { Running } from './instance.ts';
 
 const JOB = { intervalMs: 1000, retriesMax: 1 };
 

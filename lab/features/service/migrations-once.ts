@@ -13,11 +13,12 @@ export class MigrationsOnce implements Checker {
     'A migration runs exactly once, and only after every member has been given it (docs/reference/migrations.md).';
   readonly watches = [] as const;
   hasExamined = false;
-  readonly #members: readonly NodeId[];
+  readonly #members: () => readonly NodeId[];
   /** The members that have been started with each migration. */
   readonly #holders = new Map<number, Set<NodeId>>();
 
-  constructor(members: readonly NodeId[]) {
+  /** @param members - Returns those that have been members all the time. */
+  constructor(members: () => readonly NodeId[]) {
     this.#members = members;
   }
 
@@ -32,7 +33,7 @@ export class MigrationsOnce implements Checker {
     if (runs.includes(DOUBTFUL)) return 'a doubtful migration ran without a confirmation';
     for (const [position, number] of runs.entries()) {
       if (runs.indexOf(number) < position) return `migration ${number} ran twice`;
-      const lacking = this.#members.find((id) => !this.#holders.get(number)?.has(id));
+      const lacking = this.#members().find((id) => !this.#holders.get(number)?.has(id));
       if (lacking !== undefined) return `migration ${number} ran although ${lacking} had never been given it`;
     }
     const missing = due.find((number) => !runs.includes(number));

@@ -2,9 +2,9 @@ import { sleep } from '../../../src/platform/timer.ts';
 import { recoverService } from '../../../src/service/backup/recover-service.ts';
 import { restoreService, type ServiceRestoreOptions } from '../../../src/service/backup/restore-service.ts';
 import type { DiskCopy } from '../../world/simulated/hardware.ts';
+import type { Running } from '../../world/simulated/service/instance.ts';
 import { SERVICE_DIRECTORY } from '../../world/simulated/service/service-process.ts';
 import { diskWithFile, folderOf } from '../drills/workbench.ts';
-import type { Running } from './instance.ts';
 import type { RestoresWhole } from './restores-whole.ts';
 
 /** The data from which the operator creates a new service. */

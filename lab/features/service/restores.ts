@@ -3,10 +3,11 @@ import { sleep } from '../../../src/platform/timer.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Service } from '../../../src/service/service.ts';
 import { effective, type FaultHandle, skipped } from '../../faults/active-fault.ts';
+import { pick } from '../../generators/families.ts';
 import { hasFault } from '../../scenario/fault-traits.ts';
-import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { type DiskCopy, Hardware } from '../../world/simulated/hardware.ts';
+import { type Boot, type Running, ServiceInstance } from '../../world/simulated/service/instance.ts';
 import {
   SERVICE_DIRECTORY,
   type SimulatedServiceOptions,
@@ -15,7 +16,6 @@ import {
 import { SqlFiles } from '../../world/simulated/service/sql-files.ts';
 import { folderOf, runTool } from '../drills/workbench.ts';
 import { LOSS_HANDLED_WITHIN_MS } from './data-losses.ts';
-import { type Running, ServiceInstance } from './instance.ts';
 import { type RestoreSource, survivorOn, takeBackup } from './restore-sources.ts';
 import { RestoresWhole } from './restores-whole.ts';
 
@@ -25,7 +25,7 @@ export interface RestoreHost {
   /** Returns the true date. */
   wall(): number;
   /** Returns the options of the last release. */
-  options(): SimulatedServiceOptions;
+  options(boot: Boot): SimulatedServiceOptions;
   step(what: string, work: () => Promise<unknown>): Promise<void>;
   until(condition: () => boolean | Promise<boolean>): Promise<void>;
 }
@@ -38,6 +38,8 @@ const OUT = '/restored';
  */
 export class Restores {
   readonly checker: RestoresWhole;
+  /** Whether the restored members suffer faults while they start. */
+  hasFaults = false;
   readonly #run: SimulatedRun;
   readonly #host: RestoreHost;
   readonly #sources: RestoreSource[] = [];
@@ -157,17 +159,41 @@ export class Restores {
       this.#start(id, folderOf(disk, `${OUT}/${id}/raft`, SERVICE_DIRECTORY)),
     );
     this.#client ??= this.#start('lasting-client', null);
+    if (this.hasFaults) await this.#disturb(members);
     for (const member of members) {
       const service = await this.#whenReady(member);
       report(checker.name, await checker.checkToken(service));
       report(checker.name, await checker.checkData(service, due));
     }
-    await checker.work(await this.#whenReady(this.#client));
+    const client = await this.#whenReady(this.#client);
+    // A write that is sent before the client has noticed the new cluster rightly ends with an unknown outcome.
+    report(checker.name, await checker.checkData(client, due));
+    await checker.work(client);
     await Promise.all(members.map((member) => member.stop()));
   }
 
+  /** Cuts the power or the links of members, often before they have read their new directories to the end. */
+  async #disturb(members: readonly ServiceInstance[]): Promise<void> {
+    const { simulation, cluster } = this.#run;
+    const random = simulation.random.stream(`faults after ${this.#started.length} starts`);
+    const wait = (): Promise<void> =>
+      simulation.sleep(random.integer(1, pick(random, [20_000, 200_000, 1_500_000])));
+    for (let faults = random.integer(1, 5); faults > 0; faults -= 1) {
+      await wait();
+      const victims = random.chance(300) ? members : [pick(random, members)];
+      const isPartition = random.chance(300);
+      const heal = cluster.network.cut(
+        isPartition ? victims.flatMap(({ id }) => members.map((to) => ({ from: id, to: to.id }))) : [],
+      );
+      if (!isPartition) for (const victim of victims) victim.kill(true);
+      await wait();
+      heal();
+      for (const victim of victims) victim.start();
+    }
+  }
+
   async #whenReady(instance: ServiceInstance): Promise<Service> {
-    await this.#host.until(async () => (await instance.running?.service.readiness())?.ok === true);
+    await this.#host.until(() => instance.isReady());
     return (instance.running as Running).service;
   }
 
@@ -179,18 +205,29 @@ export class Restores {
     const hardware = new Hardware({ simulation, name, random: simulation.random.stream(`disk of ${name}`) });
     if (disk !== null) hardware.replaceDisk(disk);
     const role = disk === null && { clientOn: members[0] as NodeId };
-    const instance = new ServiceInstance(
-      { id, members, hardware, network, sqlFiles: new SqlFiles(), ...role },
+    const instance = new ServiceInstance<unknown>(
       {
-        optionsOf: this.#host.options,
-        onReady: () => {},
-        onEnded: () => {},
-        handleLoss: () => false,
-        onProblem: (message) => report(this.checker.name, `after a restore, ${message}`),
+        id,
+        name,
+        members,
+        hardware,
+        network,
+        wiring: () => cluster.wiring,
+        sqlFiles: new SqlFiles(),
+        ...role,
+      },
+      null,
+      {
+        load: async (_, boot) => ({
+          options: this.#host.options(boot),
+          app: () => {},
+          onFailed: (error) =>
+            report(this.checker.name, `after a restore, the service on ${id} failed: ${messageOf(error)}`),
+        }),
       },
     );
     this.#started.push(instance);
-    instance.onProcessStart(new SimulatedProcess(simulation, name));
+    instance.start();
     return instance;
   }
 }

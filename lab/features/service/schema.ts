@@ -13,6 +13,7 @@ const INITIAL = `CREATE TABLE accounts (${ACCOUNT});
   CREATE TABLE transfers (position INTEGER PRIMARY KEY, name, kind, source REFERENCES accounts ON DELETE CASCADE, target,
     amount, time DEFAULT (unixepoch('subsec') * 1000), token DEFAULT (hex(randomblob(8))));
   CREATE TABLE tally (number, token);
+  CREATE TABLE registers (key TEXT PRIMARY KEY, value);
   CREATE TABLE migration_runs (number);
   CREATE VIRTUAL TABLE search USING fts5 (name); ${TRIGGER}`;
 /** This rebuilds the parent table of the transfers, and so would delete them if foreign keys stayed on. */

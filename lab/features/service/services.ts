@@ -1,14 +1,10 @@
 import type { NodeStatus } from '../../../src/common/status/node-status.ts';
+import type { Observation } from '../../../src/node/base/observation.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
+import type { ServiceGroup } from '../../../src/service/options.ts';
 import { SqlClient } from '../../../src/sqlite/index.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
-import { CheckerSet } from '../../checkers/checker-set.ts';
-import { DurableBeforeSend } from '../../checkers/durability/durable-before-send.ts';
-import { ElectionSafety } from '../../checkers/raft/election-safety.ts';
-import { LeaderCompleteness } from '../../checkers/raft/leader-completeness.ts';
-import { LogMatching } from '../../checkers/raft/log-matching.ts';
-import { NoFalseAlarm } from '../../checkers/raft/no-false-alarm.ts';
 import { effective, type FaultHandle, skipped, type Targets } from '../../faults/active-fault.ts';
 import { type FeatureFault, hasFault } from '../../scenario/fault-traits.ts';
 import type { ServiceRelease, ServiceSpec } from '../../scenario/feature-specs.ts';
@@ -18,15 +14,13 @@ import type { StartingProcess } from '../../world/simulated/cluster-extension.ts
 import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { Extension, SimulatedRun } from '../../world/simulated/extension.ts';
-import type {
-  ServiceMachine,
-  SimulatedServiceOptions,
-} from '../../world/simulated/service/service-process.ts';
-import { SqlFiles } from '../../world/simulated/service/sql-files.ts';
+import type { Boot, Running } from '../../world/simulated/service/instance.ts';
+import type { SimulatedServiceOptions } from '../../world/simulated/service/service-process.ts';
 import { DataLosses, LOSS_HANDLED_WITHIN_MS } from './data-losses.ts';
-import { type Running, ServiceInstance } from './instance.ts';
+import { Deployment, type Instance } from './deployment.ts';
 import { JobWorkload } from './job-workload.ts';
 import { MigrationsOnce } from './migrations-once.ts';
+import { ObservedGroup } from './observed-group.ts';
 import type { ServiceDriver, ServiceRun } from './parts/contract.ts';
 import { serviceParts } from './parts/list.ts';
 import { Restores } from './restores.ts';
@@ -34,21 +28,20 @@ import { migrationsOf } from './schema.ts';
 import { findSqlDriver } from './sql-driver.ts';
 import { SqlSerializable } from './sql-serializable.ts';
 import { SqlWorkload } from './sql-workload.ts';
+import { ServiceSubject } from './subject.ts';
 
 const TTL_MS = 1500;
-/** A deploy goes on with the next instance after this time, even if the last one is not ready. */
-const READY_WITHIN_MS = 1500;
 /** The limit for each step after the faults. A job that has lost its company waits for 30 leases. */
 const STEP_WITHIN_MS = 60_000;
 const POLL_US = 50_000;
 
 /** Runs an instance of a service on each machine, carries out the deploys, and checks the service after the faults. */
 export class Services implements Extension {
+  readonly subject: ServiceSubject | undefined;
   readonly #run: SimulatedRun;
   readonly #spec: ServiceSpec;
   readonly #driver: string | null;
-  /** The members, followed by the clients. */
-  readonly #instances: readonly ServiceInstance[];
+  readonly #deployment: Deployment;
   readonly #sql: SqlWorkload;
   readonly #jobs: JobWorkload;
   readonly #serializable: SqlSerializable;
@@ -59,15 +52,11 @@ export class Services implements Extension {
       'After the faults, every instance of the service is ready, serves calls, agrees with the others, and closes completely.',
     hasExamined: false,
   };
-  readonly #raftCheckers = new Map(['default', 'sql'].map((group) => [group, raftCheckers()]));
+  readonly #groups: readonly ObservedGroup[];
   readonly #restores: Restores;
   readonly #parts: readonly ServiceDriver[];
   readonly #losses: DataLosses;
-  /** The groups that have committed an entry. */
-  readonly #committed = new Set<string>();
   readonly #allMigrations = new Set<number>();
-  /** Resolves when the latest deploy has ended. Deploys take turns. */
-  #deploys: Promise<void> = Promise.resolve();
 
   constructor(run: SimulatedRun, spec: ServiceSpec) {
     const { simulation, cluster, scenario } = run;
@@ -83,7 +72,9 @@ export class Services implements Extension {
     this.#sql = new SqlWorkload(run, wall);
     this.#jobs = new JobWorkload(hasTrueDates ? wall : () => Number.POSITIVE_INFINITY);
     this.#serializable = new SqlSerializable(hasTrueDates);
-    this.#migrations = new MigrationsOnce(cluster.bootstrapIds);
+    this.#migrations = new MigrationsOnce(() =>
+      cluster.bootstrapIds.filter((id) => !this.subject?.leavers.has(id)),
+    );
     const context: ServiceRun = {
       run,
       spec,
@@ -96,18 +87,39 @@ export class Services implements Extension {
     this.#parts = serviceParts.flatMap((part) => part.simulate?.(context) ?? []);
     this.#restores = new Restores(run, {
       ...context,
-      options: () => this.#optionsOf({ migrations: [...this.#allMigrations], renamed: false }),
+      options: (boot) => this.#optionsOf({ migrations: [...this.#allMigrations], renamed: false }, boot),
     });
-    this.#instances = [
-      ...cluster.bootstrapIds.map((id) => this.#createInstance(id)),
-      ...Array.from({ length: spec.clients ?? 0 }, (_, number) => this.#createClient(number)),
-    ];
+    const groups = { default: true, sql: context.hasSql, machine: spec.machine };
+    this.#groups = (['default', 'sql', 'machine'] as const)
+      .filter((group) => groups[group])
+      .map((group) => new ObservedGroup(run, group));
+    this.#deployment = new Deployment(context, {
+      load: ({ id, release }, boot) => {
+        this.#migrations.onStart(id, release.migrations);
+        return { options: this.#optionsOf(release, boot), app: (running) => this.#startWorkloads(running) };
+      },
+      observe: (id, group, observation) => this.#onObservation(id, group, observation),
+      onEnded: (replica, power) => {
+        if (spec.alone) cluster.ended(replica);
+        for (const group of this.#groups)
+          group.observe({ atMs: cluster.nowMs, replica, kind: 'crashed', power });
+      },
+      explains: (id, error) =>
+        this.#losses.handle(id, error) || this.#parts.some((part) => part.explains?.(id, error)),
+    });
+    this.subject = spec.alone ? new ServiceSubject(context, this.#deployment, this.#groups) : undefined;
   }
 
   drive(): GroupDriver {
     const restores = hasFault(this.#run.scenario, 'restore') ? [this.#restores.checker] : [];
+    const isStarting = (): boolean =>
+      this.subject !== undefined && this.#running.length < this.#instances.length;
     return {
+      get whyNotReady() {
+        return isStarting() ? 'the service did not start' : null;
+      },
       checkers: [
+        ...(this.#group(this.subject?.group)?.listedCheckers ?? []),
         this.#recovers,
         this.#jobs,
         this.#serializable,
@@ -123,13 +135,22 @@ export class Services implements Extension {
   }
 
   onProcessStart({ machine, process }: StartingProcess): undefined {
-    for (const instance of this.#instances) if (instance.runsOn === machine) instance.onProcessStart(process);
+    this.#deployment.onProcessStart(machine, process);
+  }
+
+  leaderOf(group: string): NodeId | null {
+    // Without a driver, the clients call `default` instead of `sql`.
+    return (this.#group(group) ?? this.#group('default'))?.view.leader() ?? null;
+  }
+
+  explainsStop(): boolean {
+    return this.subject !== undefined;
   }
 
   observe(world: WorldObservation): void {
     if (world.kind === 'replica' || world.kind === 'crashed') return;
     if (world.kind === 'rolled-back') this.#losses.onRolledBack(world.replica);
-    for (const group of this.#groups) this.#check(group, world);
+    for (const group of this.#groups) group.observe(world);
   }
 
   sample(): void {
@@ -137,20 +158,20 @@ export class Services implements Extension {
   }
 
   onWiped(machine: NodeId): void {
-    this.#instanceOn(machine)?.sqlFiles.delete();
+    this.#deployment.memberOn(machine).sqlFiles.delete();
   }
 
   copyFiles(machine: NodeId): (() => void) | undefined {
-    return this.#instanceOn(machine)?.sqlFiles.copy();
+    return this.#deployment.memberOn(machine).sqlFiles.copy();
   }
 
   hasCommitted(): boolean {
-    return this.#groups.every((group) => this.#committed.has(group));
+    return this.#groups.every((group) => group.hasCommitted);
   }
 
   statusesOfOwnGroups(): NodeStatus[][] {
     return this.#groups.map((group) =>
-      this.#instances.flatMap(({ host }) => host?.nodes.get(group)?.status() ?? []),
+      this.#instances.flatMap(({ host }) => host?.nodes.get(group.name)?.status() ?? []),
     );
   }
 
@@ -161,36 +182,64 @@ export class Services implements Extension {
     }
     const { on } = targets;
     if (fault.kind === 'writer') return this.#injectIntoWriters(fault.action, on);
-    if (fault.kind === 'restore') return this.#takeForRestore(fault.source, on);
+    if (fault.kind === 'restore') return this.#takeForRestore(fault, on);
     if (fault.kind === 'delete-directory') return this.#deleteDirectories(on);
     if (fault.kind !== 'deploy') return undefined;
     for (const number of fault.migrations) this.#allMigrations.add(number);
-    const instances = this.#instances.filter(({ runsOn }) => on.includes(runsOn));
+    const instances = this.#instances.filter(({ runsOn }) => fault.on.kind === 'all' || on.includes(runsOn));
     // A doubtful file would hold back the initial migration too, without which the workload has no tables.
     const hasTables = this.#instances.some(
       ({ host }) => host?.nodes.get('sql')?.status().versions.migrations?.applied.length,
     );
     const release = hasTables ? fault : { ...fault, doubtful: undefined };
-    this.#deploys = this.#deploys.then(() => this.#roll(instances, release, fault.losesDatabase));
+    void this.#deployment.roll(instances, release, fault.losesDatabase);
     return effective();
   }
 
-  /** The last deploy has the migrations of all releases, as if their branches had been merged, so each must then run. */
   async heal(): Promise<void> {
-    const migrations = [...this.#allMigrations];
-    const hasSql = this.#driver !== null;
     this.#sql.stop();
     for (const part of this.#parts) await part.heal?.();
     if (this.#losses.hasDeleted)
       await this.#step('notice a deleted directory', () =>
         this.#run.simulation.sleep(LOSS_HANDLED_WITHIN_MS * 1000),
       );
-    await this.#step('finish its deploys', () => this.#deploys);
+    await this.#step('finish its deploys', () =>
+      Promise.all([this.#deployment.deploys, this.subject?.change]),
+    );
+    if (this.subject === undefined) await this.#checkAndClose();
+  }
+
+  /** A service that runs alone must first have served the scenario's clients to the end. */
+  async finish(): Promise<void> {
+    if (this.subject === undefined) return;
+    this.subject.stopMeasuring();
+    await this.#checkAndClose();
+  }
+
+  dispose(): void {
+    for (const instance of this.#deployment.all) instance.dispose();
+    this.#restores.dispose();
+  }
+
+  /** The last deploy has the migrations of all releases, as if their branches had been merged, so each must then run. */
+  async #checkAndClose(): Promise<void> {
+    const migrations = [...this.#allMigrations];
+    const hasSql = this.#driver !== null;
     await this.#step('answer all SQL calls', () => this.#until(() => this.#sql.isIdle));
+    for (const removed of this.#deployment.all.filter(
+      (one) => one.boot !== null && !this.#instances.includes(one),
+    ))
+      await this.#step(
+        `fail the readiness probe of the removed member ${removed.id}, and close it`,
+        async () => {
+          await this.#until(async () => !(await removed.isReady()));
+          await removed.stop();
+        },
+      );
     await this.#awaitReadiness();
     if (hasSql) await this.#step('read its migrations', () => this.#checkMigrations([]));
     await this.#step('finish the last deploy', () =>
-      this.#roll(this.#instances, { migrations, renamed: false }, false),
+      this.#deployment.roll(this.#instances, { migrations, renamed: false }, false),
     );
     await this.#awaitReadiness();
     const { nowMs } = this.#run.cluster;
@@ -207,19 +256,18 @@ export class Services implements Extension {
     this.#recovers.hasExamined = !this.#run.isOver();
   }
 
-  dispose(): void {
-    for (const instance of this.#instances) instance.dispose();
-    this.#restores.dispose();
-  }
-
   #deleteDirectories(on: readonly NodeId[]): FaultHandle {
-    const ready = on.filter((id) => this.#instanceOn(id)?.running);
+    const ready = on.filter((id) => this.#deployment.memberOn(id).running);
     for (const id of ready) this.#losses.deleteDirectory(id);
     return ready.length > 0 ? effective() : skipped('no member was ready');
   }
 
   /** A client instance takes the backup if the machines have one. */
-  #takeForRestore(source: 'backup' | 'survivor' | 'memory', on: readonly NodeId[]): FaultHandle {
+  #takeForRestore(
+    { source, faults }: Extract<FeatureFault, { kind: 'restore' }>,
+    on: readonly NodeId[],
+  ): FaultHandle {
+    this.#restores.hasFaults ||= faults === true;
     if (source === 'memory') return this.#restores.planLastCopy();
     const ready = this.#instances.filter(({ runsOn, running }) => on.includes(runsOn) && running !== null);
     if (source === 'backup') return this.#restores.backUp(ready.at(-1)?.running ?? undefined);
@@ -239,63 +287,18 @@ export class Services implements Extension {
     return { ...effective(), whyNoEffect: () => (hadEffect() ? null : 'no write was tried afterwards') };
   }
 
-  get #groups(): string[] {
-    return this.#driver === null ? ['default'] : ['default', 'sql'];
+  get #instances(): Instance[] {
+    return this.#deployment.instances;
   }
 
-  #instanceOn(machine: NodeId): ServiceInstance | undefined {
-    return this.#instances.find(({ id }) => id === machine);
+  #group(name: string | undefined): ObservedGroup | undefined {
+    return this.#groups.find((group) => group.name === name);
   }
 
-  #createInstance(id: NodeId): ServiceInstance {
-    const { cluster, report } = this.#run;
-    const machine: ServiceMachine = {
-      id,
-      members: cluster.bootstrapIds,
-      hardware: cluster.machine(id),
-      network: cluster.network,
-      sqlFiles: new SqlFiles(),
-      observe: (group, observation) => {
-        if (observation.kind === 'step' && observation.state.commitIndex > 1) this.#committed.add(group);
-        this.#check(group, { atMs: cluster.nowMs, replica: id, kind: 'replica', observation });
-        for (const part of this.#parts) part.observe?.(id, group, observation);
-      },
-    };
-    return new ServiceInstance(machine, {
-      optionsOf: (release) => {
-        this.#migrations.onStart(id, release.migrations);
-        return this.#optionsOf(release);
-      },
-      onReady: (running) => this.#startWorkloads(running),
-      onEnded: (power) => {
-        for (const group of this.#raftCheckers.keys())
-          this.#check(group, { atMs: cluster.nowMs, replica: id, kind: 'crashed', power });
-      },
-      handleLoss: (error) => this.#losses.handle(id, error),
-      onProblem: (message) => report('no-failure', message),
-    });
-  }
-
-  #createClient(number: number): ServiceInstance {
-    const { cluster, report } = this.#run;
-    const { bootstrapIds: members, network } = cluster;
-    const clientOn = members[number % members.length] as NodeId;
-    const hardware = cluster.machine(clientOn);
-    const machine = {
-      id: `client-${number + 1}`,
-      clientOn,
-      members,
-      hardware,
-      network,
-      sqlFiles: new SqlFiles(),
-    };
-    return new ServiceInstance(machine, {
-      optionsOf: (release) => this.#optionsOf(release),
-      onReady: (running) => this.#startWorkloads(running),
-      onEnded: () => {},
-      handleLoss: () => false,
-      onProblem: (message) => report('no-failure', message),
-    });
+  #onObservation(replica: NodeId, group: ServiceGroup, observation: Observation): void {
+    if (group === this.subject?.group) this.subject.observe(replica, observation);
+    this.#group(group)?.observe({ atMs: this.#run.cluster.nowMs, replica, kind: 'replica', observation });
+    for (const part of this.#parts) part.observe?.(replica, group, observation);
   }
 
   #startWorkloads(running: Running): void {
@@ -304,11 +307,12 @@ export class Services implements Extension {
     for (const part of this.#parts) part.onReady?.(running);
   }
 
-  #optionsOf(release: ServiceRelease): SimulatedServiceOptions {
+  #optionsOf(release: ServiceRelease, { threads }: Boot): SimulatedServiceOptions {
     const cluster = { ...this.#run.scenario.cluster, hooks: undefined };
     const driver = this.#driver;
     const options: SimulatedServiceOptions = {
       coordinator: { ttlMs: TTL_MS },
+      onGroupFailure: this.#spec.isolate ? 'isolate' : 'stop',
       storage: storageSettings(cluster),
       node: { requestTimeoutMs: 3000, sessionWindow: 3 },
       module: { node: () => nodeSettings(cluster) },
@@ -322,24 +326,7 @@ export class Services implements Extension {
               client: this.#sql.drawClientOptions(),
             },
     };
-    return this.#parts.reduce((changed, part) => part.options?.(changed) ?? changed, options);
-  }
-
-  #check(group: string, observation: WorldObservation): void {
-    const violation = this.#raftCheckers.get(group)?.observe(observation);
-    if (violation)
-      this.#run.report(violation.checker, `in the service's group ${group}, ${violation.message}`);
-  }
-
-  async #roll(
-    instances: readonly ServiceInstance[],
-    release: ServiceRelease,
-    losesDatabase: boolean,
-  ): Promise<void> {
-    for (const instance of instances) {
-      await instance.deploy(release, losesDatabase);
-      await this.#until(() => instance.running !== null, READY_WITHIN_MS);
-    }
+    return this.#parts.reduce((changed, part) => part.options?.(changed, threads) ?? changed, options);
   }
 
   /** Runs the simulation until `work` has ended, and reports a violation if it fails or takes too long. */
@@ -372,9 +359,7 @@ export class Services implements Extension {
 
   async #awaitReadiness(): Promise<void> {
     for (const instance of this.#instances)
-      await this.#step(`become ready on ${instance.id}`, () =>
-        this.#until(async () => (await instance.running?.service.readiness())?.ok === true),
-      );
+      await this.#step(`become ready on ${instance.id}`, () => this.#until(() => instance.isReady()));
   }
 
   get #running(): Running[] {
@@ -423,16 +408,7 @@ export class Services implements Extension {
   async #close(): Promise<void> {
     for (const instance of this.#instances) {
       const timers = await instance.stop();
-      if (timers > 0) throw new Error(`${timers} timers are still pending on ${instance.id}`);
+      if (timers) throw new Error(`${timers} timers are still pending on ${instance.id}`);
     }
   }
 }
-
-const raftCheckers = (): CheckerSet =>
-  new CheckerSet([
-    new DurableBeforeSend(),
-    new ElectionSafety(),
-    new LogMatching(),
-    new LeaderCompleteness(),
-    new NoFalseAlarm(),
-  ]);

@@ -1,10 +1,14 @@
 import { z } from 'zod';
-import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
 import type { Fault } from '../../scenario/scenario.ts';
-import { flag, integer, keyword, section, selector } from '../../scenario/settings.ts';
+import { flag, integer, keyword, replicaIds, section, selector } from '../../scenario/settings.ts';
 import { serviceParts } from './parts/list.ts';
 
 export const service = section({
+  alone: flag()
+    .optional()
+    .describe(
+      "Runs the service in place of the key-value cluster. The workload's clients then call its instances, and selectors, the report and `expect` refer to its group `sql`, or to `default` without SQL. Default: false.",
+    ),
   sql: flag().default(true).describe('Whether the instances have an SQL database, and make transfers in it.'),
   jobs: flag().default(true).describe('Whether the instances share a scheduled job.'),
   clients: integer(0, 9)
@@ -12,12 +16,15 @@ export const service = section({
     .describe(
       'The number of further instances with the role `client`, which take turns on the machines. Default: 0.',
     ),
+  'clients-on': replicaIds()
+    .optional()
+    .describe('The machines of those clients, which may be spares. Default: those of the first members.'),
+  isolate: flag().optional().describe('Starts the instances with `onGroupFailure: isolate`. Default: false.'),
   ...Object.fromEntries(serviceParts.flatMap(({ settings = {} }) => Object.entries(settings))),
 })
+  .transform(({ 'clients-on': clientsOn, ...rest }) => ({ ...rest, ...(clientsOn && { clientsOn }) }))
   .optional()
-  .describe(
-    'Each process also runs an instance of a service, as `start()` creates it. Only in the simulator.',
-  );
+  .describe('Each machine runs an instance of a service, as `start()` creates it. Only in the simulator.');
 
 const deploy = section({
   on: selector.describe('The instances that are restarted, one after another.'),
@@ -62,6 +69,11 @@ const restore = section({
     .describe(
       "`backup` calls `cluster.backup`. `survivor` copies a member's directory, for `kontiki recover`. `memory` waits until the faults have ended, deletes the directories of all running members, and then takes a backup.",
     ),
+  faults: flag()
+    .optional()
+    .describe(
+      'Whether the restored members of this run suffer power cuts and partitions while they start. Default: false.',
+    ),
 })
   .transform((step): Fault => ({ kind: 'restore', ...step }))
   .describe(
@@ -81,26 +93,3 @@ export const steps = {
   'delete-directory': deleteDirectory.optional(),
   ...Object.fromEntries(serviceParts.flatMap((part) => Object.entries(part.steps ?? {}))),
 };
-
-/** These settings bypass the links of the service, or observe all nodes and files of a process. */
-const excludedSettings = [
-  ['cluster', 'groups'],
-  ['cluster', 'spares'],
-  ['network', 'tcp'],
-] as const;
-/** After these steps, an operator would have to change the members of the service too. */
-const excludedFaults: readonly Fault['kind'][] = ['membership', 'drill'];
-
-export function findConflicts({ written, timeline }: PartialScenario): Contradiction[] {
-  const pathsOf = (isMeant: (fault: Fault) => boolean): Contradiction['path'][] =>
-    timeline.filter(({ step }) => isMeant(step.fault)).map(({ faultPath }) => faultPath);
-  if (written.workload.service === undefined)
-    return pathsOf(({ kind }) => kind in steps).map((path) => ({
-      path,
-      expected: 'this only with `workload.service`',
-    }));
-  return [
-    ...excludedSettings.filter(([part, key]) => written[part][key] !== undefined),
-    ...pathsOf((fault) => excludedFaults.includes(fault.kind)),
-  ].map((path) => ({ path, expected: 'this only without `workload.service`' }));
-}

@@ -5,9 +5,9 @@ import { SqlClient, type SqlClientOptions } from '../../../src/sqlite/index.ts';
 import { pick } from '../../generators/families.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
+import type { Running } from '../../world/simulated/service/instance.ts';
 import { serviceAddress } from '../../world/simulated/service/service-process.ts';
 import { Bank } from './bank.ts';
-import type { Running } from './instance.ts';
 import { Tally } from './tally.ts';
 
 const EXTERNAL_CLIENTS = 2;
@@ -83,7 +83,11 @@ export class SqlWorkload {
     onlyPolls = false,
   ): Promise<void> {
     const random = this.#random;
-    const think = (): Promise<void> => sleep(clock, random.integer(0, random.chance(5) ? 4000 : 20), signal);
+    // A transaction that is left open blocks all writers, which would count as an outage.
+    const { unavailableAtMostMs, settlesWithinMs } = this.#run.scenario.expect;
+    const idlePerMille = (unavailableAtMostMs ?? settlesWithinMs) === null ? 5 : 0;
+    const think = (): Promise<void> =>
+      sleep(clock, random.integer(0, random.chance(idlePerMille) ? 4000 : 20), signal);
     this.#callers.add(isAlive);
     while (!this.#isStopped && !signal?.aborted) {
       if (onlyPolls) await this.bank.poll(db, random.chance(600) ? 'local query' : 'query', think);

@@ -14,6 +14,7 @@ import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import type { SimulatedNetwork } from '../../world/simulated/network/network.ts';
+import { serviceAddress } from '../../world/simulated/service/service-process.ts';
 import type { ClientPlacement, ClientPlatform, Wiring } from '../../world/simulated/wiring.ts';
 import { FrameCount } from './frame-count.ts';
 import { simulatedResolver } from './name-service.ts';
@@ -103,6 +104,19 @@ export class TcpNetwork implements Wiring {
     return transport;
   }
 
+  dial({ process, clock, sharesLinksOf: machine }: Parameters<Wiring['dial']>[0]): Dial {
+    const { bufferBytes, resetsPerMille } = this.spec;
+    this.#stacks.powerOn(machine);
+    const net = this.#stacks.forProcess({
+      process,
+      machine,
+      bufferBytes,
+      resetsPerMille,
+      resolver: this.#resolverOf(process),
+    });
+    return tcpDial({ clock, tls: null, net, ...dialTiming });
+  }
+
   /** The clients of all groups that have the same number run in one process, and share its connections. */
   clientPlatform({ number, name, machine, breaksPerMille }: ClientPlacement): ClientPlatform {
     const resetsPerMille = Math.max(this.spec.resetsPerMille, breaksPerMille);
@@ -161,7 +175,8 @@ export class TcpNetwork implements Wiring {
     return simulatedResolver({
       process,
       timeoutMs,
-      isUp: (host) => this.#stacks.isListening(tcpAddress(host)),
+      isUp: (host) =>
+        [tcpAddress(host), serviceAddress(host)].some((address) => this.#stacks.isListening(address)),
       onContended: () => this.examined.add(namesIsolated),
       onStarved: (message) => this.#report(namesIsolated, message),
     });

@@ -22,7 +22,7 @@ export const selectorExpected =
 
 /** The syntax of a selector, for the JSON Schema. */
 export const selectorPattern =
-  '^(leader|follower|(one|all|[1-9]\\d*) followers?|minority|majority|(one|[1-9]\\d*) random|all|it|n[1-9]\\d*)$';
+  '^(leader( of (default|sql|machine))?|follower|(one|all|[1-9]\\d*) followers?|minority|majority|(one|[1-9]\\d*) random|all|it|n[1-9]\\d*)$';
 export const replicaIdPattern = '^n[1-9]\\d*$';
 
 const replicaId = new RegExp(replicaIdPattern);
@@ -42,6 +42,7 @@ export function parseSelector(text: string): Parsed<Selector> {
   ) {
     return parsed({ kind: words });
   }
+  if (words.startsWith('leader of ')) return parseLeaderOf(words.slice('leader of '.length));
   if (words === 'follower') return parsed({ kind: 'followers', count: 1 });
   if (/^all followers?$/.test(words)) return parsed({ kind: 'followers', count: 'all' });
   if (replicaId.test(words)) return parsed({ kind: 'ids', ids: [words] });
@@ -56,6 +57,12 @@ export function parseSelector(text: string): Parsed<Selector> {
     return expected(`several ids as a list: [${words.split(/[ ,]+/).join(', ')}]`);
   }
   return expected(selectorExpected + spellingHint(words, selectorWords));
+}
+
+function parseLeaderOf(group: string): Parsed<Selector> {
+  return ['default', 'sql', 'machine'].includes(group)
+    ? parsed({ kind: 'leader', group })
+    : expected("the leader of a service's group: default, sql or machine");
 }
 
 export const partitionShapes = ['bridge', 'ring'] as const;

@@ -240,9 +240,13 @@ export class CheckedCluster implements Stage {
     return this.#first.checkers.finish(this.nowMs);
   }
 
+  finishFeatures(): Promise<void> {
+    return this.#runHooks('finish');
+  }
+
   async checkIdleCluster(): Promise<void> {
     await this.#runHooks('checkAtRest');
-    await this.#checkAtRest();
+    if (this.cluster.subject === undefined) await this.#checkAtRest();
     await this.#runHooks('checkService');
     await this.#runHooks('checkDirectories');
   }
@@ -251,7 +255,9 @@ export class CheckedCluster implements Stage {
     for (const extension of this.#extensions) extension.dispose?.();
   }
 
-  async #runHooks(hook: 'heal' | 'checkAtRest' | 'checkService' | 'checkDirectories'): Promise<void> {
+  async #runHooks(
+    hook: 'heal' | 'finish' | 'checkAtRest' | 'checkService' | 'checkDirectories',
+  ): Promise<void> {
     for (const extension of this.#extensions) if (!this.#isOver) await extension[hook]?.();
   }
 

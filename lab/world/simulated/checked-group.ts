@@ -7,6 +7,7 @@ import type { Checker, Violation, WorldObservation } from '../../checkers/checke
 import { CheckerSet } from '../../checkers/checker-set.ts';
 import { conductCheckers } from '../../checkers/conduct-checkers.ts';
 import { RestartReplay } from '../../checkers/durability/restart-replay.ts';
+import { Linearizability } from '../../checkers/history/linearizability.ts';
 import { AppliedIsAnswered } from '../../checkers/liveness/applied-is-answered.ts';
 import { clusterCheckers, premiseCheckers, replicaCheckers } from '../../checkers/scenario-checkers.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
@@ -108,18 +109,30 @@ export class CheckedGroup<Replicas extends GroupReplicas = GroupReplicas> implem
       clock: this.clock,
       random: simulation.random.stream(clients),
       spec: scenario.workload,
-      target: answers.follow(clientTarget(replicas, scenario.workload.reads)),
+      target: cluster.subject?.target ?? answers.follow(clientTarget(replicas, scenario.workload.reads)),
       connect: (client) => this.connect(client),
     });
     this.drivers = options.createDrivers(this);
-    this.scenarioCheckers = new CheckerSet([
+    const ofReplicas = replicaCheckers(scenario, {
+      pendingRequests: (machine) =>
+        cluster.machine(machine).nodeOf(name)?.metrics().raft_requests_pending ?? 0,
+      diskBytes: (machine) => cluster.machine(machine).diskBytes,
+    });
+    const added = [...checkers, ...this.drivers.flatMap((driver) => driver.checkers ?? [])];
+    this.scenarioCheckers = new CheckerSet(
+      cluster.subject === undefined
+        ? this.#withKvCheckers(ofReplicas, [answers, ...added])
+        : [new Linearizability(this.clients.history), ...ofReplicas, ...added],
+    );
+    this.checkers = this.scenarioCheckers;
+  }
+
+  #withKvCheckers(ofReplicas: readonly Checker[], added: readonly Checker[]): Checker[] {
+    const { name, scenario, cluster } = this.#options;
+    return [
       ...this.drivers.flatMap((driver) => driver.firstCheckers ?? []),
       ...clusterCheckers(scenario, this.clients.history, (machine) => this.stateMachineOf(machine)),
-      ...replicaCheckers(scenario, {
-        pendingRequests: (machine) =>
-          cluster.machine(machine).nodeOf(name)?.metrics().raft_requests_pending ?? 0,
-        diskBytes: (machine) => cluster.machine(machine).diskBytes,
-      }),
+      ...ofReplicas,
       new RestartReplay((machine) =>
         cluster.machine(machine).call(async (node) => {
           await node.read(
@@ -129,13 +142,10 @@ export class CheckedGroup<Replicas extends GroupReplicas = GroupReplicas> implem
           return node.status().appliedIndex;
         }, name),
       ),
-      answers,
-      ...checkers,
-      ...this.drivers.flatMap((driver) => driver.checkers ?? []),
+      ...added,
       ...premiseCheckers(scenario, this.clients.history),
       ...conductCheckers(scenario, (machine) => cluster.machine(machine).nodeOf(name)),
-    ]);
-    this.checkers = this.scenarioCheckers;
+    ];
   }
 
   replaceCheckers(checkers: readonly Checker[]): void {

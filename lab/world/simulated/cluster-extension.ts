@@ -2,17 +2,22 @@ import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import type { AnyGroupOptions, RaftHostOptions } from '../../../src/host/host-options.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import type { StateMachine } from '../../../src/node/base/state-machine.ts';
+import type { RaftNode } from '../../../src/node/raft-node.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { RaftOptions } from '../../../src/raft/options.ts';
 import type { Transport } from '../../../src/transport/contract.ts';
 import type { FaultHandle, Targets } from '../../faults/active-fault.ts';
-import type { Link } from '../../faults/world.ts';
+import type { Link, World } from '../../faults/world.ts';
 import type { FeatureFault } from '../../scenario/fault-traits.ts';
+import type { ClientTarget } from '../../workload/kv-clients.ts';
 import type { SimulatedProcess } from './engine/process.ts';
 import type { Wiring } from './wiring.ts';
 
 /** The hooks through which a feature changes the machines of a simulated cluster, and injects its own faults. */
 export interface ClusterExtension<Command, Result, Query, Answer> {
+  readonly subject?: Subject | undefined;
+  /** Returns the leader of one of the feature's own groups. */
+  leaderOf?(group: GroupId): NodeId | null;
   /** Replaces the default wiring. */
   readonly wiring?: Wiring;
   /** Additional Raft groups. If there are any, each process runs a `RaftHost` instead of a single `RaftNode`. */
@@ -42,6 +47,24 @@ export interface ClusterExtension<Command, Result, Query, Answer> {
   protectStates?(machines: readonly NodeId[]): (() => void) | null;
   /** Whether the feature has caused a replica to stop, or to fail to open. In the latter case its process restarts. */
   explainsStop?(machine: NodeId, error: unknown): boolean;
+}
+
+/** A system that the machines run in place of the key-value replicas. One of its Raft groups stands for the first group. */
+export interface Subject extends Pick<World, 'changeMembership'> {
+  /** Serves the scenario's clients. */
+  readonly target: ClientTarget;
+  /** Called with each new process, instead of `onProcessStart`. `observe` takes the events of that group's replica. */
+  start(
+    machine: NodeId,
+    process: SimulatedProcess,
+    observe: (observation: Observation) => void,
+  ): SubjectProgram;
+}
+
+export interface SubjectProgram {
+  /** Returns the replica, which may be administered but takes no commands of the key-value workload. */
+  node(): RaftNode<unknown, unknown, unknown, unknown> | null;
+  close(): Promise<void>;
 }
 
 export interface StartingProcess {

@@ -8,13 +8,13 @@ import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import type { FaultHandle, Targets } from '../../faults/active-fault.ts';
 import type { Effects } from '../../faults/effects.ts';
-import type { Link, LinkDegradation } from '../../faults/world.ts';
+import type { Link, LinkDegradation, ResolvedChange } from '../../faults/world.ts';
 import type { FeatureFault } from '../../scenario/fault-traits.ts';
 import type { RotPlaces, RotTarget, Scenario } from '../../scenario/scenario.ts';
 import { usesClientProtocol } from '../../workload/external-clients.ts';
 import { Cluster, type Links } from '../cluster.ts';
 import type { MachineHooks, StartupFlags } from '../machine.ts';
-import type { ClusterExtension, GroupOnMachines } from './cluster-extension.ts';
+import type { ClusterExtension, GroupOnMachines, Subject } from './cluster-extension.ts';
 import type { SimulatedProcess } from './engine/process.ts';
 import type { Simulation } from './engine/simulation.ts';
 import { type DiskCopy, withoutFolder } from './hardware.ts';
@@ -110,6 +110,19 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
 
   get wiring(): Wiring {
     return this.extensions.find(({ wiring }) => wiring)?.wiring ?? this.#messageWiring;
+  }
+
+  get subject(): Subject | undefined {
+    return this.extensions.find(({ subject }) => subject)?.subject;
+  }
+
+  leaderOf(group: string): NodeId | null {
+    return this.extensions.find(({ leaderOf }) => leaderOf)?.leaderOf?.(group) ?? null;
+  }
+
+  override changeMembership(change: ResolvedChange, onOver: () => void): void {
+    if (this.subject === undefined) super.changeMembership(change, onOver);
+    else this.subject.changeMembership(change, onOver);
   }
 
   get #groups(): readonly GroupOnMachines<Command, Result, Query, Answer>[] {

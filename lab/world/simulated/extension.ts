@@ -53,6 +53,8 @@ export interface Extension extends ClusterExtension<KvCommand, KvResult, KvQuery
   sample?(): void;
   /** Completes the feature's work once the faults have healed. The time for recovery starts afterwards. */
   heal?(): Promise<void>;
+  /** Called when the clients have stopped and the members agree, before the final checks of the checkers. */
+  finish?(): Promise<void>;
   /** Checks that the feature's resources return to their bounds once the clients have stopped. */
   checkAtRest?(): Promise<void>;
   /** Runs checks that make requests of the cluster, after it has come to rest. */

@@ -18,7 +18,7 @@ import type { Machine, MachineHooks, StartupFlags } from '../machine.ts';
 import { nodeSettings, storageSettings } from '../node-settings.ts';
 import { isRotTarget } from '../rot-target.ts';
 import { Closing } from './closing.ts';
-import type { ClusterExtension, GroupOnMachines } from './cluster-extension.ts';
+import type { ClusterExtension, GroupOnMachines, SubjectProgram } from './cluster-extension.ts';
 import { SimulatedProcess } from './engine/process.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
 import type { Simulation } from './engine/simulation.ts';
@@ -85,6 +85,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
   #hasClockJumped = false;
   #process: SimulatedProcess | null = null;
   #program: Program<Command, Result, Query, Answer> | null = null;
+  #subject: SubjectProgram | undefined;
   #starts = 0;
   #inheritedPaths: ReadonlySet<string> = new Set();
   #rots = 0;
@@ -130,6 +131,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
   }
 
   nodeOf(group: GroupId): RaftNode<Command, Result, Query, Answer> | null {
+    if (this.#subject !== undefined)
+      return this.#subject.node() as RaftNode<Command, Result, Query, Answer> | null;
     return this.#program?.node(group) ?? null;
   }
 
@@ -222,6 +225,14 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     this.#process = process;
     const failuresBefore = this.#injectedFailures;
     this.#failedBeforeStart = this.device.failedOperations;
+    this.#subject = this.#options
+      .extensions()
+      .find(({ subject }) => subject)
+      ?.subject?.start(this.name, process, (observation) => {
+        if (observation.kind === 'write') this.hasWritten = true;
+        this.#options.observe(observation);
+      });
+    if (this.#subject !== undefined) return;
     const groups = this.#groupOptions(process);
     this.groups.attach(process, (group) => this.#program?.reconcile(group));
     this.#program = new Program({
@@ -261,7 +272,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
   }
 
   async close(): Promise<void> {
-    await this.#program?.close();
+    await (this.#subject ?? this.#program)?.close();
   }
 
   /**

@@ -5,7 +5,7 @@ import type { Dial } from '../../../src/transport/client-channel.ts';
 import type { Transport } from '../../../src/transport/contract.ts';
 import { SimulatedClock } from './engine/clock.ts';
 import { SimulatedProcess } from './engine/process.ts';
-import { simulatedDial } from './network/dial.ts';
+import { type DiallingClient, simulatedDial } from './network/dial.ts';
 import type { SimulatedNetwork } from './network/network.ts';
 import { simulatedTransport } from './network/transport.ts';
 
@@ -16,6 +16,8 @@ export interface Wiring {
   /** Returns the address at which the replica on this host listens. */
   addressOf(host: string): string;
   transport(process: SimulatedProcess, clock: Clock, machine: NodeId, address: string): Transport;
+  /** Returns the connections of an existing process. */
+  dial(client: Omit<DiallingClient, 'network'>): Dial;
   clientPlatform(client: ClientPlacement): ClientPlatform;
 }
 
@@ -43,6 +45,7 @@ export function messageWiring(network: SimulatedNetwork): Wiring {
     timersPerPeer: 0,
     addressOf: (host) => host,
     transport: (process, _clock, machine, address) => simulatedTransport(network, process, machine, address),
+    dial: (client) => simulatedDial({ network, ...client }),
     clientPlatform: ({ name, machine, breaksPerMille }) => {
       const process = new SimulatedProcess(simulation, name);
       const clock = new SimulatedClock({ simulation, name }).forProcess(process);

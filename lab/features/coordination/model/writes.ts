@@ -1,4 +1,5 @@
 import type { WriteOptions } from '../../../../src/coordination/key-value.ts';
+import { PUTS_MAX } from '../../../../src/coordination/put-batcher.ts';
 import type { Comparison, Operation, Transaction } from '../../../../src/coordination/transactions.ts';
 import { type Episode, orRefusal } from './episode.ts';
 import { listAll, watch } from './reads.ts';
@@ -6,8 +7,8 @@ import { type Prediction, predict, select } from './store-model.ts';
 
 type Answer = { readonly revision: number } | string;
 
-/** A batch holds 32 puts, and the first put of a burst travels alone. */
-const BURSTS = [32, 33, 34, 66];
+/** The first put of a burst travels alone. */
+const BURSTS = [PUTS_MAX, PUTS_MAX + 1, PUTS_MAX + 2, 2 * PUTS_MAX + 2];
 /** A put of more than 8 KiB is not batched, a batch ends at 16 KiB, and a frame of a snapshot at 64 KiB. */
 const PUT_LENGTHS = [8191, 8192, 8193, 16_384];
 /** An event is indexed from 43 puts or 128 deletions on, and a transaction has at most 128 operations. */

@@ -9,9 +9,9 @@ import type { FeatureFault } from '../../../scenario/fault-traits.ts';
 import type { ServiceSpec } from '../../../scenario/feature-specs.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../../world/simulated/extension.ts';
+import type { Running, ServiceInstance } from '../../../world/simulated/service/instance.ts';
 import type { SimulatedServiceOptions } from '../../../world/simulated/service/service-process.ts';
 import type { Situations } from '../../contract.ts';
-import type { Running, ServiceInstance } from '../instance.ts';
 
 export type { Running, ServiceInstance };
 
@@ -51,12 +51,14 @@ export interface ServiceDriver {
   /** Listed in the report. They get no events: use `observe` and `run.report`, or their `finish`. */
   readonly checkers?: readonly Checker[];
   /** Changes the options with which an instance starts. */
-  options?(options: SimulatedServiceOptions): SimulatedServiceOptions;
+  options?(options: SimulatedServiceOptions, threads: Running['threads']): SimulatedServiceOptions;
   /** Called on the application's thread, each time that `start()` has resolved. */
   onReady?(running: Running): void;
   /** Called at time 0 of the timeline. */
   start?(): void;
   observe?(member: NodeId, group: ServiceGroup, observation: Observation): void;
+  /** Whether one of the part's faults explains why a member has failed. It is then restarted. */
+  explains?(member: NodeId, error: unknown): boolean;
   /** Called every 50 ms of simulated time. */
   sample?(): void;
   /** Returns undefined for the faults of other parts. */

@@ -1,3 +1,4 @@
+import { OutcomeUnknown } from '../../../../src/common/errors.ts';
 import type { RaftHost } from '../../../../src/host/raft-host.ts';
 import { channels, type EventMessage } from '../../../../src/node/base/channels.ts';
 import type { Observation } from '../../../../src/node/base/observation.ts';
@@ -10,9 +11,8 @@ import { fileStorage } from '../../../../src/storage/index.ts';
 import type { Transport } from '../../../../src/transport/contract.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import type { Hardware } from '../hardware.ts';
-import { simulatedDial } from '../network/dial.ts';
 import type { SimulatedNetwork } from '../network/network.ts';
-import { simulatedTransport } from '../network/transport.ts';
+import { messageWiring, type Wiring } from '../wiring.ts';
 import { simulatedChannel } from './ports.ts';
 import type { SqlFiles } from './sql-files.ts';
 import { type EnterThread, SimulatedThread } from './thread.ts';
@@ -20,12 +20,16 @@ import { type EnterThread, SimulatedThread } from './thread.ts';
 /** The machine on which one instance of a service runs. All of it outlives the instance's processes. */
 export interface ServiceMachine {
   readonly id: NodeId;
+  /** Names the processes, and so their random streams. Default: `id`. */
+  readonly name?: string;
   /** The ids of all members. */
   readonly members: readonly NodeId[];
   /** Makes the instance a client, which uses the links of the machine with this name. */
   readonly clientOn?: NodeId;
   readonly hardware: Hardware;
   readonly network: SimulatedNetwork;
+  /** Default: whole messages on `network`. */
+  readonly wiring?: () => Wiring;
   readonly sqlFiles: SqlFiles;
   readonly enter?: EnterThread;
   readonly observe?: ((group: ServiceGroup, observation: Observation) => void) | undefined;
@@ -34,7 +38,7 @@ export interface ServiceMachine {
 /** The options of `start` that do not depend on the machine. */
 export type SimulatedServiceOptions = Pick<
   ServiceOptions,
-  'sql' | 'node' | 'coordinator' | 'storage' | 'logger'
+  'sql' | 'node' | 'coordinator' | 'storage' | 'logger' | 'onGroupFailure'
 > & {
   readonly module?: MemberModule | undefined;
 };
@@ -62,6 +66,9 @@ export class ServiceProcess {
   /** The path of the member's messages to the application. Pause it to hold back the answers to calls. */
   readonly answers: SimulatedThread;
   readonly #machine: ServiceMachine;
+  readonly #wiring: Wiring;
+  /** Rejects the calls in progress. */
+  readonly #calls = new Set<(error: Error) => void>();
   #member: Member | null = null;
 
   constructor(machine: ServiceMachine, process: SimulatedProcess) {
@@ -70,11 +77,30 @@ export class ServiceProcess {
       enter,
     } = machine;
     this.#machine = machine;
+    this.#wiring = machine.wiring?.() ?? messageWiring(machine.network);
     this.process = process;
     this.app = new SimulatedThread(process, 'app', clock, enter);
     this.worker = new SimulatedThread(process, 'worker', clock, enter);
     this.answers = new SimulatedThread(this.app, 'answers', clock);
     process.onKill(() => machine.sqlFiles.onKilled());
+    process.onKill(() => {
+      for (const reject of this.#calls) reject(new OutcomeUnknown(`the process of ${machine.id} died`));
+    });
+  }
+
+  get machine(): ServiceMachine {
+    return this.#machine;
+  }
+
+  /** Runs `work` for a caller outside the process, whose connection breaks if the process dies. */
+  call<Result>(work: () => Promise<Result>, thread = this.app): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.#calls.add(reject);
+      void thread
+        .run(work)
+        .then(resolve, reject)
+        .then(() => this.#calls.delete(reject));
+    });
   }
 
   /** Null until the member has opened its host. */
@@ -84,13 +110,12 @@ export class ServiceProcess {
 
   /** Does what `start` of `kontiki/service` does. Call it once, on the application's thread. */
   start<Value>({ module = {}, ...options }: SimulatedServiceOptions): Promise<Service<Value>> {
-    const { id, members, clientOn, network } = this.#machine;
+    const { id, members, clientOn } = this.#machine;
     const platform: ServicePlatform = {
       clock: this.app.clock,
       random: this.app.random.stream('clients'),
       variables: clientOn === undefined ? {} : { KONTIKI_ROLE: 'client' },
-      dial: simulatedDial({
-        network,
+      dial: this.#wiring.dial({
         process: this.app,
         clock: this.app.clock,
         sharesLinksOf: clientOn ?? id,
@@ -134,7 +159,7 @@ export class ServiceProcess {
   }
 
   #memberPlatform(): MemberPlatform {
-    const { id, hardware, network, sqlFiles } = this.#machine;
+    const { id, hardware, sqlFiles } = this.#machine;
     const { worker } = this;
     return {
       host: { clock: worker.clock, random: worker.random.stream('host') },
@@ -142,10 +167,12 @@ export class ServiceProcess {
       fileStorage: (options) =>
         fileStorage({ ...options, directory: SERVICE_DIRECTORY, platform: hardware.platformFor(worker) }),
       sqlDatabase: (options) => sqlFiles.open(worker, options),
-      transport: () =>
-        Object.assign(simulatedTransport(network, worker, id, serviceAddress(id)), {
-          foundBy: async (address: string) => (address === serviceAddress(id) ? 'others' : 'nobody'),
-        } satisfies Partial<Transport>),
+      transport: () => {
+        const transport = this.#wiring.transport(worker, worker.clock, id, serviceAddress(id));
+        const foundBy: Transport['foundBy'] = async (address) =>
+          address === serviceAddress(id) ? 'others' : 'nobody';
+        return transport.foundBy === undefined ? Object.assign(transport, { foundBy }) : transport;
+      },
       subscribe(listener) {
         // All simulated threads share the real thread's channel.
         const onMessage = (message: unknown): void => {

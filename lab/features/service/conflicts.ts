@@ -1,0 +1,95 @@
+import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
+import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
+import type { Fault } from '../../scenario/scenario.ts';
+import { steps } from './settings.ts';
+
+type Paths = Contradiction['path'][];
+
+/** These settings and steps concern only the key-value cluster. */
+const OF_KV_CLUSTER = ['hooks', 'persistence', 'failover'];
+const OF_KV_WORKLOAD = [
+  'calls',
+  'coordination',
+  'placement',
+  'sessions',
+  'outside',
+  'local-reads',
+  'long-queries',
+  'reads',
+];
+
+export function findConflicts({
+  written,
+  timeline,
+  replicas,
+  spares,
+  expect,
+}: PartialScenario): Contradiction[] {
+  const faults = (isMeant: (fault: Fault) => boolean): Paths =>
+    timeline.filter(({ step }) => isMeant(step.fault)).map(({ faultPath }) => faultPath);
+  const settings = (part: keyof typeof written, keys: readonly string[]): Paths =>
+    keys.filter((key) => written[part][key] !== undefined).map((key) => [part, key]);
+  const refuse = (expected: string, ...paths: Paths[]): Contradiction[] =>
+    paths.flat().map((path) => ({ path, expected }));
+  if (written.workload.service === undefined)
+    return refuse(
+      'this only with `workload.service`',
+      faults((fault) => fault.kind in steps || groupsIn(fault).length > 0),
+    );
+
+  const { alone, sql = true, machine, 'clients-on': clientsOn = [] } = Object(written.workload.service);
+  const has: Record<string, unknown> = { default: true, sql, machine };
+  const isMachine = (id: unknown): boolean =>
+    replicas === null ||
+    spares === null ||
+    idsUpTo(replicas + spares).includes(String(id).trim().toLowerCase());
+  const always = [
+    ...refuse(
+      'this only without `workload.service`',
+      settings('cluster', ['groups']),
+      faults(({ kind }) => kind === 'drill'),
+    ),
+    ...refuse(
+      'the leader of a group that the service has',
+      faults((fault) => groupsIn(fault).some((group) => !has[group])),
+    ),
+    ...refuse(
+      'replicas or spares of the cluster',
+      [clientsOn].flat().every(isMachine) ? [] : [['workload', 'service', 'clients-on']],
+    ),
+  ];
+  if (alone !== true)
+    return [
+      ...always,
+      ...refuse(
+        'this only without `workload.service`, or with its setting `alone`',
+        settings('cluster', ['spares']),
+        settings('network', ['tcp']),
+        faults(({ kind }) => kind === 'membership'),
+      ),
+    ];
+  return [
+    ...always,
+    ...refuse(
+      'this only without `workload.service.alone`',
+      settings('cluster', OF_KV_CLUSTER),
+      settings('workload', OF_KV_WORKLOAD),
+      Object(written.network.tcp)['stalled-clients'] ? [['network', 'tcp', 'stalled-clients']] : [],
+      expect?.telemetry ? [['expect', 'telemetry']] : [],
+      faults(
+        (fault) =>
+          (fault.kind === 'crash' && fault.moves === true) ||
+          (fault.kind === 'wipe' && fault.joins === true) ||
+          ['upgrade', 'consistency'].includes(fault.kind),
+      ),
+    ),
+    ...refuse(
+      'this only with `workload.service.machine`',
+      faults(({ kind }) => kind === 'state-machine' && !machine),
+    ),
+  ];
+}
+
+/** Returns the groups that the selectors of a fault name. */
+const groupsIn = (fault: Fault): string[] =>
+  Object.values(fault).flatMap((value) => (value?.kind === 'leader' ? (value.group ?? []) : []));
