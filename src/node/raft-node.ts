@@ -308,6 +308,7 @@ export class RaftNode<Command, Result, Query, Answer>
     const { replica } = this.#parts;
     replica.refuseWhenStopped();
     const problems = validateVersion('version', version);
+    problems.push(...validateVersion('commandFormat', options.commandFormat ?? 1));
     for (const name of ['dryRun', 'stamps', 'journal'] as const)
       if (options[name] !== undefined && typeof options[name] !== 'boolean')
         problems.push(`${name}: expected true or false, found ${formatValue(options[name])}`);

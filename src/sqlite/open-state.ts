@@ -23,9 +23,9 @@ export interface Speculation {
   readonly isOpen: boolean;
   run<T>(stamp: Stamp, body: (db: SqlConnection) => T): T;
   /** Runs statements under the rules of queries. They see the changes of `run`. */
-  read<T>(body: (db: SqlConnection) => T): T;
-  /** Makes the checks of the end of a command. @throws CommandRefused */
-  check(): void;
+  read<T>(body: (db: SqlConnection) => T, stamp?: Stamp): T;
+  /** Ends the command and keeps its changes, so that the following statements run as another one. @throws CommandRefused */
+  finish(): void;
   end(): void;
 }
 
@@ -284,12 +284,18 @@ export class OpenState {
         latest = stamp;
         return within(stamp, () => body(connectionOf(() => this.commands)));
       },
-      read: (body) =>
-        within(latest, () => {
+      read: (body, stamp = latest) =>
+        within(stamp, () => {
           const runner = queryRunner(writer, (error) => this.#fail(error), end);
           return body(connectionOf(() => runner));
         }),
-      check: () => within(latest, () => this.#second.guarded(() => this.#rules.check())),
+      finish: () =>
+        within(latest, () => {
+          this.#second.guarded(this.#finish);
+          this.#own(() => this.#control.release.run());
+          this.#own(() => this.#rules.end());
+          isBegun = false;
+        }),
     };
   }
 

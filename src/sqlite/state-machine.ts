@@ -354,7 +354,7 @@ export class Sqlite<Command, Result, Query, Answer>
     const state = this.#state;
     if (state.library.format === FORMATS.provisional || !hasRows(state.database.writer)) return false;
     // Only an entry gives a database this format.
-    if (state.library.format === FORMATS.secondCommands) return true;
+    if (this.migrator.commandFormat > 1) return true;
     const database = await WalDatabase.open(this.#directory.scratchPath, this.#platform);
     try {
       const fresh = new OpenState(database, () => {});

@@ -199,7 +199,7 @@ describe.runIf(isSupported)('a command under the second rules', () => {
     const speculation = (driven.machine as Sqlite<never, never, never, never>).speculate();
     const rows = speculation.run(stamp, (db) => db.prepare(sql).all());
     expect(speculation.read((db) => db.prepare('SELECT * FROM t').all())).toEqual(rows);
-    speculation.check();
+    speculation.finish();
     expect(driven.apply(sql)).toEqual(rows);
     expect(speculation.isOpen).toBe(false);
   });

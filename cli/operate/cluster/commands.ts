@@ -217,6 +217,7 @@ export const upgrade = {
     '--dry-run': 'check the members and try the migration, but activate nothing',
     '--stamps': 'also activate stamps, and with SQLite the second rules',
     '--journal': 'start the journal of migrations of sqlDatabase; needs no version',
+    '--command-format <n>': 'activate a command format of sqlDatabase; needs no version',
     ...connectionParameters,
   },
   help: `
@@ -229,6 +230,9 @@ If the state machine can try its migration, the leader does so first, also with
 A database that Kontiki 0.3.0 created knows only how many migrations it has had.
 --journal records the members' files as those migrations, and lists them. Check
 that list with --dry-run first. Afterwards, 0.3.0 can no longer run as a member.
+
+A database that 0.4.0 created needs --command-format 3 for shared commits.
+Afterwards, 0.4.0 can run as a client, but no longer as a member.
 ${operationHelp}`,
 } as const satisfies CommandDefinition;
 

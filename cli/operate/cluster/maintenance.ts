@@ -12,7 +12,7 @@ import { type SavedBackup, withBackupFile } from './backup-file.ts';
 import type { backup, check, repair, snapshot, transferLeader, upgrade } from './commands.ts';
 import { divergenceOf, inGroup, withGroup } from './diagnosis.ts';
 import { formatBytes } from './formats.ts';
-import { startJournal } from './migrations.ts';
+import { activateFormat, startJournal } from './migrations.ts';
 import { advisedGroup } from './service-scope.ts';
 
 export function transferLeaderCommand(
@@ -139,7 +139,13 @@ export function repairCommand(args: ArgumentsOf<typeof repair>, env: CliEnvironm
 
 export function upgradeCommand(args: ArgumentsOf<typeof upgrade>, env: CliEnvironment): Promise<ExitCode> {
   const problems: string[] = [];
-  if (args.version === undefined && !args.journal) problems.push("missing required argument 'version'");
+  const format =
+    args.commandFormat === undefined
+      ? undefined
+      : integerOption('--command-format', args.commandFormat, 1, VERSION_MAX, problems);
+  if (format !== undefined && args.journal) problems.push('run --journal first, and then --command-format');
+  if (args.version === undefined && !args.journal && args.commandFormat === undefined)
+    problems.push("missing required argument 'version'");
   const version =
     args.version === undefined ? undefined : integerOption('version', args.version, 1, VERSION_MAX, problems);
   return adminCommand(
@@ -149,6 +155,8 @@ export function upgradeCommand(args: ArgumentsOf<typeof upgrade>, env: CliEnviro
     async (admin, context) => {
       const { output, signal } = context;
       const { dryRun = false } = args;
+      if (format !== undefined)
+        return activateFormat(admin, context, version, { commandFormat: format, dryRun });
       if (args.journal || version === undefined) return startJournal(admin, context, version, dryRun);
       output.step(`${dryRun ? 'trying' : 'activating'} version ${version}`);
       await admin.activateVersion(version, { signal, dryRun, stamps: args.stamps });

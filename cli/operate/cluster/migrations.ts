@@ -62,6 +62,23 @@ export async function startJournal(
   return exitCode.ok;
 }
 
+/** `kontiki upgrade --command-format`. The version defaults to the active one. */
+export async function activateFormat(
+  admin: Admin,
+  context: ClusterContext,
+  wanted: number | undefined,
+  options: { readonly commandFormat: number; readonly dryRun: boolean },
+): Promise<ExitCode> {
+  const { commandFormat, dryRun } = options;
+  const version = wanted ?? (await listOf(admin, context))?.version;
+  if (version === undefined) return unavailable(context);
+  context.output.step(`${dryRun ? 'checking' : 'activating'} command format ${commandFormat}`);
+  await admin.activateVersion(version, { signal: context.signal, ...options });
+  const outcome = dryRun ? 'passed the dry run. Nothing was changed' : 'is active';
+  context.output.result({ version, ...options }, [`Command format ${commandFormat} ${outcome}.`]);
+  return exitCode.ok;
+}
+
 async function listOf(admin: Admin, { connection, signal }: ClusterContext): Promise<MigrationList | null> {
   const view = clusterViewOf(
     await admin.status({ signal, timeoutMs: connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS }),

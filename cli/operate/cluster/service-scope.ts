@@ -19,6 +19,7 @@ export type Scope = 'all' | 'sql' | 'default-with-notes' | 'default';
 export interface ScopeArguments {
   readonly service?: boolean | undefined;
   readonly journal?: boolean | undefined;
+  readonly commandFormat?: string | undefined;
   readonly stamps?: boolean | undefined;
 }
 
@@ -34,7 +35,11 @@ export interface Scoped {
 export function scopeOf(command: string, args: ScopeArguments): Scope {
   if (command === 'status') return 'default-with-notes';
   if (command === 'backup' || (command.startsWith('member ') && command !== 'member list')) return 'all';
-  return command === 'migrations' || command === 'sql-export' || args.journal || args.stamps
+  return command === 'migrations' ||
+    command === 'sql-export' ||
+    args.journal ||
+    args.stamps ||
+    args.commandFormat
     ? 'sql'
     : 'default';
 }

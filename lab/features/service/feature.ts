@@ -27,8 +27,8 @@ export const serviceFeature: Feature = {
         'this.matches.some((at) => at > this.pending[0])',
       ],
     },
-    'src/sqlite/database/client/client.js': {
-      'a write waits for a transaction': 'while (results === null) {',
+    'src/sqlite/database/client/plain-writes.js': {
+      'a write waits for a transaction': 'for (let attempt = 0; results === null; attempt += 1) {',
     },
   }),
   whatIsLeftOut: () =>

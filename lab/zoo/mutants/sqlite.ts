@@ -114,7 +114,14 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
     source: 'docs/internals/decisions/0028-the-leader-tries-writes.md',
     testOnly: true,
     file: 'src/sqlite/database/writer/substitutes.js',
-    edits: [{ find: 'refusingStatement(failure);', plant: "['DELETE FROM tally WHERE 0', []];" }],
+    edits: [
+      { find: 'format.refusedStatement(failure);', plant: "['DELETE FROM tally WHERE 0', []];" },
+      { find: 'format.refusal(failure, ticket, true)', plant: "['commit', ticket, []]" },
+      {
+        find: 'format.refusal(failure, ticket, false)',
+        plant: "['write', ticket, sql.statements.map(() => statement)]",
+      },
+    ],
   },
   {
     name: 'sql-write-ignores-the-lock',

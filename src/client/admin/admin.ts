@@ -41,6 +41,8 @@ export interface AdminActivationOptions extends RequestOptions {
   readonly stamps?: boolean | undefined;
   /** Starts the journal of a `sqlDatabase` that has none. The version must then be the active one. Default: false. */
   readonly journal?: boolean | undefined;
+  /** Also activates this command format of `sqlDatabase`. Format 3 rules out a return to 0.4.0. Default: the active one. */
+  readonly commandFormat?: number | undefined;
 }
 
 export interface AdminMemberOptions extends RequestOptions {
@@ -170,11 +172,18 @@ export class Admin implements AsyncDisposable {
 
   /** Switches the cluster to a later version of the state machine. The timeout is doubled if the migration is tried. */
   async activateVersion(version: number, options: AdminActivationOptions = {}): Promise<void> {
-    assertOptions(options, { dryRun: unchecked, stamps: unchecked, journal: unchecked, ...requestOptions });
+    assertOptions(options, {
+      dryRun: unchecked,
+      stamps: unchecked,
+      journal: unchecked,
+      commandFormat: unchecked,
+      ...requestOptions,
+    });
     // Earlier releases refuse these arguments, so they are sent only if they are needed.
     const dryRun = (options.dryRun ?? false) === false ? {} : { dryRun: options.dryRun };
     const stamps = (options.stamps ?? false) === false ? {} : { stamps: options.stamps };
     const journal = (options.journal ?? false) === false ? {} : { journal: options.journal };
+    const format = options.commandFormat === undefined ? {} : { commandFormat: options.commandFormat };
     let latest: NodeId = '';
     const trials = new Map<NodeId, { readonly retryOf: unknown }>();
     const plan: CallPlan = {
@@ -183,14 +192,15 @@ export class Admin implements AsyncDisposable {
       doublesTimeout: true,
       arguments: (_before, on) => {
         latest = on;
-        return { version, ...dryRun, ...stamps, ...journal, ...trials.get(on) };
+        return { version, ...dryRun, ...stamps, ...journal, ...format, ...trials.get(on) };
       },
     };
     try {
       for await (const retryOf of this.#caller.call(plan, options)) trials.set(latest, { retryOf });
     } catch (error) {
       const lacking =
-        error instanceof InvalidOptions && /(stamps|journal): no such option/.exec(error.message)?.[1];
+        error instanceof InvalidOptions &&
+        /(stamps|journal|commandFormat): no such option/.exec(error.message)?.[1];
       if (lacking) {
         const why = `the leader, ${latest}, runs a release of Kontiki that has no ${lacking}: upgrade every member first`;
         throw new ActivationRefused(why, [latest], { reason: 'unsupported-version' });

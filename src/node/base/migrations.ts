@@ -33,6 +33,7 @@ export interface StepActivation {
   readonly to: number;
   readonly index: Index;
   readonly stamp: Stamp;
+  readonly commandFormat: number;
   /** True for the first activation of a new cluster, which no command precedes. */
   readonly isFirst: boolean;
 }
@@ -41,9 +42,11 @@ export interface StepActivation {
 export interface MigrationView {
   /** The plan in the active command format. */
   readonly plan: MigrationPlan;
-  /** The plan of an activation that switches to the next command format, if one is possible. */
+  /** The plan of an activation that switches to command format 2, if one is possible. */
   readonly next: MigrationPlan | null;
-  /** Whether `next` is taken without an operator's request, provided that all members support it. */
+  /** Like `next`, for the latest command format if that is a later one. It differs from format 2 only in its commands. */
+  readonly latest: MigrationPlan | null;
+  /** Whether `latest` or `next` is taken without an operator's request, provided that all members support it. */
   readonly prefersNext: boolean;
   /** For each command format from 1 on, the highest version that this member can run. */
   readonly accepted: readonly number[];
@@ -69,6 +72,8 @@ export interface MigrationPlan {
   readonly adopted: readonly PlannedStep[];
   /** Whether an activation has something to record even if it runs no step, such as a new name. */
   readonly hasUpdates: boolean;
+  /** Whether an activation changes the command format of a database that has its journal already. */
+  readonly changesFormat?: boolean;
   /** Why no pending step may run. */
   readonly obstacle: string | null;
 }

@@ -244,7 +244,12 @@ export class AppliedVersions {
     let step = { from: this.#active.stateMachine, to: stateMachine, index, term };
     try {
       if (stamp && commandFormat !== undefined)
-        return await this.migrations?.activate({ ...step, stamp, isFirst: !this.#active.stamped });
+        return await this.migrations?.activate({
+          ...step,
+          stamp,
+          commandFormat,
+          isFirst: !this.#active.stamped,
+        });
       if (stamp) await this.#hooks.stamps?.activated?.({ ...step, stamp });
       for (let from = this.#stateVersion; from < stateMachine; from += 1) {
         step = { from, to: from + 1, index, term };

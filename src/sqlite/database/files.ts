@@ -97,13 +97,13 @@ export async function importWith(write: typeof writeNewCluster, options: ImportO
         () => ({ identities: [], origin: 'imported', source: null }) as const,
       );
       state.writeOwn((writer) => writeJournal(writer, { steps, aliases: [] }, 1, 0));
-      state.setFormat(FORMATS.secondCommands);
+      state.setFormat(FORMATS.thirdCommands);
       await state.commit(null);
       const versions = {
         format: TABLES_FORMAT,
         stateMachine: version,
         stamped: true,
-        commandFormat: 2,
+        commandFormat: 3,
         index: 1,
       } as const;
       const head = { timeMs: 0, timeStepMaxMs: 0, resultBytesMax: 0, sessions: [], versions };

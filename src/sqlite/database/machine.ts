@@ -47,7 +47,7 @@ export function sqlDatabaseOn(platform: DatabasePlatform, options: SqlDatabaseOp
     },
     apply(command: SqlCommand, meta: ApplyMeta) {
       const outcome = state.apply(command, meta);
-      const wasTried = state.host !== null && state.status.view.plan.commandFormat > 1;
+      const wasTried = state.host !== null && state.format.isTried;
       // A command whose outcome is known at once has at most small statements, whose functions all exist.
       if (!wasTried || !(outcome instanceof Promise)) return outcome;
       const precedesStart = Number(meta.stamp?.time) < startedAt;
@@ -83,7 +83,7 @@ function hooksOf(state: ReplicaState): StateMachineHooks {
     digestIsConcurrent: true,
     querySignal: true,
     // Only the statements of a transaction can keep a replica from applying its entries.
-    longQueries: (query) => query?.[0] === 'step',
+    longQueries: (query) => query?.[0] === 'step' || query?.[0] === 'step-turn',
     persistence: {
       open: () => state.open(),
       stage: (commit) => stream.endEntry(commit, state.lock.takeChange()),

@@ -27,6 +27,18 @@ export type TransactionWrite = readonly [statement: WireStatement, hasFailed: bo
 /** Statements that are left out if the query `unless` returns a row. */
 export type MigrationStep = readonly [statements: readonly WireStatement[], unless: WireStatement | null];
 
+/**
+ * The place of a transaction among those that run under one ticket. They are numbered from 0, and the predecessor is the
+ * latest earlier one that has writes to commit.
+ */
+export type Turn = readonly [number: number, predecessor: number | null];
+
+/** Which caller a commit gives the lock to: the next in the queue, its successor, or the writes that are sent with it. */
+export type NextHolder = 'queue' | 'successor' | 'writes';
+
+/** The leader appends this in the place of a command that it refuses, or without a ticket in the place of a statement. */
+export type Refusal = readonly ['refuse', Ticket | null, Failure];
+
 /** A command of `sqlDatabase`. Use a `SqlClient` instead of building one. */
 export type SqlCommand =
   /** These two return their results, or null if a transaction holds the lock. They give up the ticket. */
@@ -36,7 +48,11 @@ export type SqlCommand =
   | readonly ['each', Ticket | null, readonly WireStatement[]]
   /** Returns an empty array, or null if the transaction has lost the lock. */
   | readonly ['commit', Ticket, readonly TransactionWrite[]]
-  /** Returns the new ticket, and whether it has the lock already. */
+  /** Like `commit`, from format 3 on. It also returns null unless its predecessor was the last to commit under the ticket. */
+  | readonly ['commit-turn', Ticket, readonly TransactionWrite[], Turn, NextHolder]
+  /** From format 3 on. It fails with the `Failure`, and gives up the ticket. */
+  | Refusal
+  /** Returns the new ticket, whether it has the lock already, and from format 3 on the time of the command's stamp. */
   | readonly [kind: 'lock', isTransaction: boolean]
   | readonly ['renew' | 'unlock', Ticket];
 
@@ -50,6 +66,17 @@ export type SqlQuery =
   | readonly ['direct']
   /** Answers true once the ticket has the lock, and false if it has expired. */
   | readonly ['wait', Ticket]
+  /** For a transaction in format 3. In place of true, it answers with the time at which the ticket got the lock. */
+  | readonly ['wait', Ticket, 'time']
+  /** Like `step`, after the writes of the predecessors. Without a statement, it makes the checks of a commit. */
+  | readonly [
+      kind: 'step-turn',
+      ticket: Ticket,
+      statement: WireStatement | null,
+      position: number,
+      writes: readonly TransactionWrite[] | null,
+      turn: Turn,
+    ]
   /** Runs a statement after `position` writes. Answers 'unknown' if the replica lacks them, and null as `read` does. */
   | readonly [
       kind: 'step',
@@ -67,6 +94,8 @@ export interface Failure {
   readonly statementIndex?: number | undefined;
   /** Which statement of a script has failed. Commands report it from format 2 on. */
   readonly inScript?: readonly [position: number, offset: number];
+  /** Set if the statement has not run, because the leader has put a `Refusal` in its place. */
+  readonly isRefusal?: true;
 }
 
 export type Answer = readonly WireResult[] | Failure;
@@ -78,6 +107,22 @@ export interface EachAnswer {
   readonly slow: readonly number[];
 }
 
+/** The differences between the command formats of `sqlDatabase`. Each accepts the commands of the earlier ones. */
+export interface CommandFormat {
+  /** Whether a command that `decodeCommand` knows exists in this format. */
+  has(command: SqlCommand): boolean;
+  /** Whether the result of `lock` has a time, from which clients learn that they may send `commit-turn`. */
+  readonly hasTurns: boolean;
+  /** Whether a failure names its statement in a script, and counts statements across the steps of a migration. */
+  readonly locatesFailures: boolean;
+  /** Whether every leader has tried the commands. */
+  readonly isTried: boolean;
+  /** Returns a command that fails, and gives up the ticket. */
+  refusal(failure: Failure, ticket: Ticket | null, isCommit: boolean): SqlCommand;
+  /** Returns the replacement for one statement of `each`, or for a write whose failure its transaction has caught. */
+  refusedStatement(failure: Failure): WireStatement;
+}
+
 /**
  * A client that has a timeout of its own appends it to a command that runs statements, and to the query `step`. Only the
  * time limit of a trial depends on it, and every release ignores it otherwise.
@@ -86,8 +131,36 @@ export function withTimeout<Message extends SqlCommand | SqlQuery>(
   message: Message,
   timeoutMs: number | undefined,
 ): Message {
-  const runsInWriter = message.length > 2 && message[0] !== 'read';
+  const runsInWriter = message.length > 2 && message[0] !== 'read' && message[0] !== 'wait';
   return timeoutMs === undefined || !runsInWriter ? message : ([...message, timeoutMs] as unknown as Message);
+}
+
+/** Returns `commit` if that has the same meaning, because every format has it. */
+export function commitCommand(
+  ticket: Ticket,
+  writes: readonly TransactionWrite[],
+  turn: Turn,
+  next: NextHolder,
+): SqlCommand {
+  return turn[0] === 0 && next === 'queue'
+    ? ['commit', ticket, writes]
+    : ['commit-turn', ticket, writes, turn, next];
+}
+
+/** The ticket under which a commit gives the lock to `writes`. A write that overtakes the commit must not give up the commit's. */
+export function ticketForWrites(ticket: Ticket): Ticket {
+  return `${ticket}+`;
+}
+
+/** Returns the failure of a `Refusal` that stands in the place of a statement, or null. */
+export function refusalAt(statement: readonly unknown[]): Failure | null {
+  const [kind, ticket, failure] = statement;
+  return kind === 'refuse' && ticket === null && isFailure(failure) ? failure : null;
+}
+
+export function isFailure(value: unknown): value is Failure {
+  const { message, code, rawCode } = Object(value);
+  return typeof message === 'string' && typeof code === 'string' && typeof rawCode === 'number';
 }
 
 /** A ticket that was not renewed for this long is removed by the next command of another caller. */

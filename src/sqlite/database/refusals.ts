@@ -1,15 +1,15 @@
-// The refusals of trials and of limits. They travel as text, because that reaches the clients of every release.
+// The refusals of trials and of limits. Those that a query throws travel as text, as all did before command format 3.
 import type { ChildExit, WorkLimits } from '../../platform/processes.ts';
-import type { Failure, WireResult, WireStatement } from './protocol.ts';
+import type { Failure, WireResult } from './protocol.ts';
 
 const RAW_CODES = { ERROR: 1, BUSY: 5, INTERRUPT: 9, IOERR: 10, TOOBIG: 18 } as const;
-const PREFIX = 'refused before its commit';
+export const PREFIX = 'refused before its commit';
 const REFUSAL = new RegExp(
   `^(?:no such table: |the query failed: )?${PREFIX} \\((\\w+)(?: at ([\\d,]+))?\\): (.*)$`,
   's',
 );
 const MISSING_FUNCTION = /(no such|unknown|wrong number of arguments to) function/;
-const MESSAGE_LENGTH_MAX = 500;
+export const MESSAGE_LENGTH_MAX = 500;
 
 /** The replica decodes and encodes a result in one piece, on its own thread. */
 const RESULT_BYTES_MAX = 16 * 1024 * 1024;
@@ -58,7 +58,7 @@ export function refusalOfSize(results: readonly (WireResult | Failure)[]): Failu
 export function refusalOfMissingFunction(failure: Failure): Failure | null {
   const isMissing = failure.code.startsWith('SQLITE_ERROR') && MISSING_FUNCTION.test(failure.message);
   // The failure of a substitute quotes the original one.
-  if (!isMissing || refusalIn(failure.message) !== null) return null;
+  if (!isMissing || failure.isRefusal || refusalIn(failure.message) !== null) return null;
   return { ...failure, ...refusal('ERROR', failure.message) };
 }
 
@@ -75,13 +75,4 @@ export function refusalIn(message: string): Failure | null {
   if (place === undefined) return failure;
   const [statementIndex, position = 0, offset] = place.split(',').map(Number);
   return { ...failure, statementIndex, ...(offset !== undefined && { inScript: [position, offset] }) };
-}
-
-/** Returns a statement that every release refuses with this text, as the name of a missing table. */
-export function refusingStatement(failure: Failure): WireStatement {
-  return [`DELETE FROM "${textOf(failure).replaceAll('"', "'").replace(/\p{C}/gu, ' ')}"`, []];
-}
-
-export function isRefusingStatement([sql]: WireStatement): boolean {
-  return sql.startsWith(`DELETE FROM "${PREFIX} `) && /^[^"]*"[^"]*"$/.test(sql);
 }

@@ -14,11 +14,12 @@ import type { Connect } from '../driver.ts';
 import { StateDirectory } from '../files/state-directory.ts';
 import { stepsOf } from '../migrations/folder.ts';
 import { restoredState, type SqlitePlatform } from '../state-machine.ts';
-import { decide, decodeCommand, type Work } from './commands.ts';
+import { commandFormatOf } from './command-format.ts';
+import { decide, decodeCommand, keepsLock, type Work } from './commands.ts';
 import { DatabaseWatch } from './database-watch.ts';
 import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
 import { queryLimits, type SqlDatabaseOptions, writeLimits } from './options.ts';
-import type { Ticket } from './protocol.ts';
+import type { CommandFormat, Ticket } from './protocol.ts';
 import { QueryPool } from './queries/query-pool.ts';
 import { WriteLock } from './write-lock.ts';
 import { ConfirmedFunctions } from './writer/confirmed-functions.ts';
@@ -123,6 +124,10 @@ export class ReplicaState {
     this.trials = new WriteTrials(this, clock);
   }
 
+  get format(): CommandFormat {
+    return commandFormatOf(this.status.view.plan.commandFormat);
+  }
+
   limitsFor(timeoutMs: number | undefined): WorkLimits {
     return writeLimits(this.#options, timeoutMs ?? this.host?.requestTimeoutMs ?? Number.POSITIVE_INFINITY);
   }
@@ -143,12 +148,14 @@ export class ReplicaState {
   }
 
   apply(value: unknown, meta: ApplyMeta): unknown {
-    const command = decodeCommand(value);
+    const command = decodeCommand(value, this.format);
     if (command === null) throw new CommandRefused('the command is not one of sqlDatabase: use a SqlClient');
     const holder = this.lock.firstTicket;
-    const decision = decide(command, meta, this.lock);
+    const decision = decide(command, meta, this.lock, this.format);
     if (holder !== undefined && holder !== this.lock.firstTicket) this.#onHandedOver();
-    return 'result' in decision ? decision.result : this.stream.run(decision);
+    if (command.kind === 'refuse') throw new CommandRefused(command.failure.message, command.failure);
+    if ('result' in decision) return decision.result;
+    return keepsLock(decision.sql) ? this.#runKeptCommit(decision) : this.stream.run(decision);
   }
 
   /** Without a node, the error of a later commit could reach no caller. */
@@ -251,6 +258,15 @@ export class ReplicaState {
     );
   }
 
+  async #runKeptCommit(work: Work): Promise<unknown> {
+    try {
+      return await this.stream.run(work);
+    } catch (error) {
+      this.lock.onKeptCommitFailed();
+      throw error;
+    }
+  }
+
   /** A follower would learn only from the next heartbeat that its caller has the lock, and all writes would wait for that. */
   #onHandedOver(): void {
     const next = this.lock.firstTicket;
@@ -296,7 +312,7 @@ export class ReplicaState {
     const upcoming: (Work & { readonly bytes: number })[] = [];
     let total = 0;
     for (const { command: value, meta, bytes } of (this.lock.isEmpty && this.host?.upcoming()) || []) {
-      const command = decodeCommand(value);
+      const command = decodeCommand(value, this.format);
       total += bytes;
       if (command?.kind !== 'run' || command.sql.kind === 'commit' || total > UPCOMING_BYTES_MAX) break;
       if (upcoming.push({ sql: command.sql, meta, bytes }) >= this.stream.upcomingMax) break;

@@ -13,7 +13,7 @@ export const NO_RESULT: WireResult = [[], [], [], 0, null];
 export function runStatements(
   db: SqlConnection,
   statements: readonly WireStatement[],
-  commandFormat = 1,
+  locatesInScripts = false,
   firstIndex = 0,
 ): WireResult[] {
   return statements.map((statement, position) => {
@@ -21,7 +21,7 @@ export function runStatements(
       return runStatement(db, statement);
     } catch (error) {
       const failure = { ...failureOf(error), statementIndex: firstIndex + position };
-      const refused = commandFormat === 1 ? undefined : refusedStatements.get(error as Error);
+      const refused = locatesInScripts ? refusedStatements.get(error as Error) : undefined;
       const inScript = refused && { inScript: [refused.position, refused.statement.start] };
       throw new CommandRefused(failure.message, { ...failure, ...inScript });
     }

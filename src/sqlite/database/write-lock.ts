@@ -1,5 +1,5 @@
 import type { Stamp } from '../../node/base/state-machine.ts';
-import { LEASE_MS, type Ticket } from './protocol.ts';
+import { LEASE_MS, type NextHolder, type Ticket, type Turn, ticketForWrites } from './protocol.ts';
 
 interface Place {
   readonly ticket: Ticket;
@@ -7,6 +7,8 @@ interface Place {
   renewedAt: number;
   /** The stamp of the command at which a transaction got the lock. */
   granted?: Stamp;
+  /** Present once a commit has kept the lock. */
+  lastCommit?: number | 'failed';
 }
 
 /**
@@ -18,6 +20,10 @@ interface Place {
  * returns. So if its ticket is still first at its commit, no SQL command was applied since the transaction began, and
  * its writes replay on the state that it has seen. Time decides only when a ticket leaves, and every replica takes
  * that time from the log, so wrong clocks and late renewals can only make a transaction fail.
+ *
+ * **Why that holds for shared commits.** Several transactions then run under one ticket, each on the writes of its
+ * predecessors. A commit runs only if the last SQL command was the successful commit of the predecessor that it names,
+ * so by induction it replays on the state that it has seen. Any other commit gives up the ticket, as a substitute does.
  */
 export class WriteLock {
   #places: Place[];
@@ -34,6 +40,11 @@ export class WriteLock {
 
   get firstTicket(): Ticket | undefined {
     return this.#places[0]?.ticket;
+  }
+
+  /** The number of the last transaction that has committed under the first ticket. */
+  get lastCommit(): number | 'failed' | null {
+    return this.#places[0]?.lastCommit ?? null;
   }
 
   copy(): WriteLock {
@@ -72,6 +83,27 @@ export class WriteLock {
   leave(ticket: unknown): void {
     if (!this.#places.some((place) => place.ticket === ticket)) return;
     this.#places = this.#places.filter((place) => place.ticket !== ticket);
+    this.#isChanged = true;
+  }
+
+  /** Called when the commit of the transaction that holds the lock is about to run. */
+  onCommit([number]: Turn, next: NextHolder): void {
+    const [first] = this.#places;
+    if (first === undefined) return;
+    this.#isChanged = true;
+    if (next === 'successor') first.lastCommit = number;
+    else if (next === 'queue') this.leave(first.ticket);
+    else
+      this.#places[0] = {
+        ticket: ticketForWrites(first.ticket),
+        isTransaction: false,
+        renewedAt: first.renewedAt,
+      };
+  }
+
+  /** The ticket stays, because a trial works out from the commands alone which plain writes will run. */
+  onKeptCommitFailed(): void {
+    (this.#places[0] as Place).lastCommit = 'failed';
     this.#isChanged = true;
   }
 

@@ -8,10 +8,32 @@ import { EMPTY_BLOB } from '../rules/sql-runner.ts';
 /**
  * The version of the database's format. `PRAGMA user_version` is taken: it counts the user's migrations. A
  * `provisional` database has applied no command. Its initial steps need the second rules, and run again once the log
- * has a stamp for them. `secondCommands` has the second rules and command format 2.
+ * has a stamp for them. `secondCommands` has the second rules and command format 2, and `thirdCommands` format 3.
  */
-export const FORMATS = { firstRules: 1, secondRules: 2, provisional: 3, secondCommands: 4 } as const;
+export const FORMATS = {
+  firstRules: 1,
+  secondRules: 2,
+  provisional: 3,
+  secondCommands: 4,
+  thirdCommands: 5,
+} as const;
 export type Format = (typeof FORMATS)[keyof typeof FORMATS];
+
+const BY_COMMAND_FORMAT: readonly Format[] = [
+  FORMATS.secondRules,
+  FORMATS.secondCommands,
+  FORMATS.thirdCommands,
+];
+export const LATEST_COMMAND_FORMAT: number = BY_COMMAND_FORMAT.length;
+
+export function commandFormatIn(format: Format): number {
+  return Math.max(1, BY_COMMAND_FORMAT.indexOf(format) + 1);
+}
+
+/** Returns the format of a database that has activated stamps and this command format. */
+export function formatFor(commandFormat: number): Format {
+  return BY_COMMAND_FORMAT[commandFormat - 1] as Format;
+}
 
 /** The tables that hold Kontiki's position and records beside the user's data. */
 export class LibraryState {
@@ -89,7 +111,7 @@ function checkFormat(connection: DriverConnection): Format {
   const found = prepare(connection, 'SELECT version FROM kontiki_format').get()?.version;
   if (typeof found !== 'bigint' || found < 1n)
     throw new StateDamaged('the SQLite database has lost the version of its format');
-  const supported = FORMATS.secondCommands;
+  const supported = FORMATS.thirdCommands;
   if (found > supported) throw unsupportedFormat('the SQLite database', { found, supported });
   return Number(found) as Format;
 }

@@ -6,7 +6,7 @@ import { messageOf } from '../../platform/thrown-value.ts';
 import type { ContentPart } from '../../storage/library-format.ts';
 import { connectionOf, type SqlConnection, synchronous } from '../connection.ts';
 import type { Connect } from '../driver.ts';
-import { FORMATS } from '../files/library-state.ts';
+import { commandFormatIn, FORMATS, formatFor } from '../files/library-state.ts';
 import { type OpenState, PROVISIONAL_STAMP } from '../open-state.ts';
 import {
   discardParts,
@@ -82,7 +82,7 @@ export class Migrator implements MigrationHooks {
   onOpened(): void {
     this.#waitingSteps.clear();
     this.#firstStamp = undefined;
-    this.#commandFormat = this.#state.library.format === FORMATS.secondCommands ? 2 : 1;
+    this.#commandFormat = commandFormatIn(this.#state.library.format);
     this.#refresh();
   }
 
@@ -176,7 +176,7 @@ export class Migrator implements MigrationHooks {
   }
 
   async activate(activation: StepActivation): Promise<void> {
-    this.#commandFormat = 2;
+    this.#commandFormat = activation.commandFormat;
     if (this.#settings.mayHaveJournal) return this.#runLogged(activation);
     // The leader's database was empty, and its trial has run all steps with this stamp.
     await this.onActivated(activation.isFirst ? { ...activation, from: 0 } : activation);
@@ -202,7 +202,7 @@ export class Migrator implements MigrationHooks {
       await this.#createSchema(first - 1, this.#firstStamp);
       for (let step = first; step <= to; step += 1) this.#runOwn(step, steps.get(step));
     } else this.migrateTo(to, stamp);
-    state.setFormat(this.#commandFormat === 1 ? FORMATS.secondRules : FORMATS.secondCommands);
+    state.setFormat(formatFor(this.#commandFormat));
     steps.clear();
     this.#refresh();
   }
@@ -219,7 +219,7 @@ export class Migrator implements MigrationHooks {
       discardParts(writer);
     });
     state.setVersion((this.#facts.journal?.length ?? 0) + change.steps.length);
-    state.setFormat(FORMATS.secondCommands);
+    state.setFormat(formatFor(this.#commandFormat));
     this.#refresh();
   }
 
@@ -302,7 +302,7 @@ export class Migrator implements MigrationHooks {
 
   #refresh(): void {
     const { library, version, database } = this.#state;
-    const hasJournal = this.#settings.mayHaveJournal && library.format === FORMATS.secondCommands;
+    const hasJournal = this.#settings.mayHaveJournal && commandFormatIn(library.format) > 1;
     this.#facts = {
       format: library.format,
       version,

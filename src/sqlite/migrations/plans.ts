@@ -44,7 +44,11 @@ export function fingerprintOf(step: Step, at: number, list: readonly Step[]): st
 }
 
 /** With a journal, every step that it does not know is pending, wherever it sorts. */
-export function journalOutlook(journal: readonly AppliedStep[], steps: readonly Step[]): Outlook {
+export function journalOutlook(
+  journal: readonly AppliedStep[],
+  steps: readonly Step[],
+  commandFormat = 2,
+): Outlook {
   const comparison = new Comparison(journal, steps);
   const { aliases } = comparison;
   const pending = comparison.pending.map((at) => ({ ...(steps[at] as Step), at }));
@@ -53,7 +57,7 @@ export function journalOutlook(journal: readonly AppliedStep[], steps: readonly 
     return { name: labelOf(step, at), fingerprint: fingerprintOf(step, at, steps) };
   };
   const plan = {
-    commandFormat: 2,
+    commandFormat,
     applied: journal.length,
     required: 0,
     listed: steps.length,

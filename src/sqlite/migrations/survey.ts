@@ -1,6 +1,6 @@
-import type { MigrationView } from '../../node/base/migrations.ts';
+import type { MigrationPlan, MigrationView } from '../../node/base/migrations.ts';
 import { VERSION_MAX } from '../../storage/library-format.ts';
-import { FORMATS, type Format } from '../files/library-state.ts';
+import { commandFormatIn, FORMATS, type Format, LATEST_COMMAND_FORMAT } from '../files/library-state.ts';
 import type { JournalRow } from './journal.ts';
 import {
   adoptionOutlook,
@@ -45,11 +45,11 @@ export class Survey {
     this.#facts = facts;
     this.#member = member;
     const { format, journal, version } = facts;
-    const commandFormat = format === FORMATS.secondCommands ? 2 : 1;
+    const commandFormat = commandFormatIn(format);
     this.active =
       journal === null
         ? this.#positional(commandFormat, Math.max(version, member.versionMin))
-        : journalOutlook(journal, member.steps.current);
+        : journalOutlook(journal, member.steps.current, commandFormat);
     this.next = this.#nextOutlook();
     this.view = this.#viewOf();
   }
@@ -85,12 +85,19 @@ export class Survey {
     return keepsPositions && !areReadAlike(steps, version) ? this.#positional(2, version) : null;
   }
 
+  /** Only a database that has a journal, or is about to be created with one, can take the latest format. */
+  #latestPlan(): MigrationPlan | null {
+    const { plan } = this.expected;
+    if (!this.#member.mayHaveJournal || plan.commandFormat !== 2) return null;
+    return { ...plan, commandFormat: LATEST_COMMAND_FORMAT, changesFormat: this.#facts.journal !== null };
+  }
+
   #viewOf(): MigrationView {
     const { steps, mayHaveJournal } = this.#member;
     const { version, journal } = this.#facts;
     // The commands of `sqlDatabase` do not depend on the schema, so it also runs on one that is later than its steps.
     const accepted = mayHaveJournal
-      ? [Math.max(steps.original.length, version), VERSION_MAX]
+      ? [Math.max(steps.original.length, version), VERSION_MAX, VERSION_MAX]
       : [steps.original.length, steps.current.length];
     const offered = [...accepted];
     // Leaders of 0.3.0 compare no fingerprints, but they respect the highest version that a member offers.
@@ -101,6 +108,7 @@ export class Survey {
     return {
       plan: this.active.plan,
       next: this.next?.plan ?? null,
+      latest: this.#latestPlan(),
       prefersNext: this.expected === this.next,
       accepted,
       offered,

@@ -81,7 +81,7 @@ it('a typo that its trial has missed does not stop the cluster', () =>
     await cluster.deploy([FIRST]);
     const trial = vi
       .spyOn(WriteTrials.prototype, 'try')
-      .mockResolvedValueOnce({ hasPassed: true, usesSeed: false });
+      .mockResolvedValueOnce({ passed: 1, substitutes: new Map(), usesSeed: false });
     onTestFinished(() => trial.mockRestore());
     await expect(cluster.client().execute(CALL)).rejects.toThrow('no such function');
     expect(trial).toHaveBeenCalledOnce();

@@ -94,6 +94,51 @@ it('gives the commands of the first format their recorded results', async () => 
   expect(text).toBe(String(await goldenFile('sql-database/commands-1.txt', () => text)));
 });
 
+it.each([2, 3])(
+  'gives the commands of format 3 their recorded results in format %i',
+  async (commandFormat) => {
+    const machine = sqlDatabase({ directory: temporaryFolder(), driver });
+    const { persistence, [Symbol.for('kontiki.migrations')]: migrations } = machine[hooks];
+    migrations.attach(() => {});
+    await persistence.open();
+    onTestFinished(() => persistence.close());
+    const stampOf = (index: number) => ({ time: index, seed: 'a' });
+    const endEntry = (index: number) =>
+      persistence.commit({ position: { index, term: 1, cluster: 'c' }, records: new Map() });
+    await migrations.store({ isFirst: true, bytes: await migrations.prepare(0, stampOf(1)) });
+    await migrations.activate({ from: 1, to: 1, index: 1, stamp: stampOf(1), commandFormat, isFirst: true });
+    endEntry(1);
+    const insert = ["INSERT INTO t VALUES (random(), unixepoch('subsec'))", []];
+    const writes = [[insert, false]];
+    const full = { message: 'no "room"', code: 'SQLITE_FULL', rawCode: 13 };
+    const log = [
+      ['write', null, [['CREATE TABLE t (v, at)', null]]],
+      ...Array(4).fill(['lock', true]),
+      ['commit-turn', '3.a', writes, [0, null], 'successor'],
+      ['write', null, [insert]],
+      ['commit-turn', '3.a', [[['refuse', null, full], true], ...writes], [2, 0], 'writes'],
+      ['each', '3.a+', [['refuse', null, full], insert]],
+      ['commit-turn', '4.a', writes, [1, 0], 'successor'],
+      ['commit-turn', '5.a', [[['DELETE FROM missing', []], false]], [0, null], 'successor'],
+      ['commit-turn', '5.a', writes, [1, 0], 'queue'],
+      ['refuse', '6.a', full],
+      ['refuse', null, 'no failure'],
+      ['write', null, [['SELECT * FROM t ORDER BY rowid', []]]],
+    ];
+    const lines = [];
+    for (const [at, command] of log.entries()) {
+      const index = at + 2;
+      const apply = async () => machine.apply(command, { index, term: 1, version: 1, stamp: stampOf(index) });
+      const result = await apply().catch(({ name, message, details }) => ({ name, message, details }));
+      endEntry(index);
+      const line = [command, result, await machine[hooks].digest()];
+      lines.push(JSON.stringify(line, (_, value) => (typeof value === 'bigint' ? `${value}n` : value)));
+    }
+    const text = lines.join('\n');
+    expect(text).toBe(String(await goldenFile(`sql-database/commands-${commandFormat}.txt`, () => text)));
+  },
+);
+
 it('shows a query process the writes that follow a restore', async () => {
   const { first, client, restart } = await sqlCluster({ migrations: ['CREATE TABLE t (v)'] });
   await client().execute('INSERT INTO t VALUES (0)');

@@ -18,6 +18,8 @@ export interface ActivationOptions extends RequestOptions {
   readonly stamps?: boolean | undefined;
   /** Starts the journal of a `sqlDatabase` that has none. The version must then be the active one. Default: false. */
   readonly journal?: boolean | undefined;
+  /** Also activates this command format of `sqlDatabase`. Format 3 rules out a return to 0.4.0. Default: the active one. */
+  readonly commandFormat?: number | undefined;
   /** Called when the leader begins to hold back commands for the trial of the migration. */
   readonly onTrial?: (() => void) | undefined;
 }

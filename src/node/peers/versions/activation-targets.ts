@@ -4,7 +4,7 @@ import { type MigrationPlan, stepsUpTo } from '../../base/migrations.ts';
 import type { AppliedVersions } from '../../state/applied-versions.ts';
 import { whyUnsupported } from '../../state/support.ts';
 import type { Features } from '../negotiation/feature-report.ts';
-import type { ActivationRequest } from './activation-request.ts';
+import type { ActivationOptions, ActivationRequest } from './activation-request.ts';
 import { lacksStep, supportIn, supportInFormat } from './reported-support.ts';
 
 /** An activation that a leader works toward. */
@@ -23,6 +23,8 @@ export function sameTarget(a: Target | null | undefined, b: Target): boolean {
 /** Returns the beginning of a message about a target that was not reached. */
 export function notReached({ version, plan }: Target): string {
   const [first, ...others] = plan === undefined ? [] : stepsUpTo(plan, version);
+  if (first === undefined && plan?.changesFormat)
+    return `command format ${plan.commandFormat} was not activated`;
   if (first === undefined)
     return plan?.hasUpdates
       ? 'the journal of migrations was not written'
@@ -48,7 +50,7 @@ export class ActivationTargets {
     return {
       version,
       stamped: options.stamps === true || this.#isStamped,
-      plan: this.#plan(options.journal),
+      plan: this.#plan(options),
     };
   }
 
@@ -103,7 +105,9 @@ export class ActivationTargets {
     const { active } = this.#versions;
     const { plan, version } = this.of(call);
     if (version !== active.stateMachine || (call.options.stamps === true && !active.stamped)) return false;
-    return plan === undefined || (!plan.hasUpdates && stepsUpTo(plan, version).length === 0);
+    return (
+      plan === undefined || (!plan.hasUpdates && !plan.changesFormat && stepsUpTo(plan, version).length === 0)
+    );
   }
 
   /** Returns the error of a call that this leader refuses without asking the members, or null. */
@@ -119,14 +123,16 @@ export class ActivationTargets {
     if (version < active)
       return refusal('older-version', `version ${active} is active, and versions never decrease`);
     const whyNoJournal = call.options.journal === true ? this.#whyNoJournal(version) : null;
-    if (whyNoJournal !== null) return refusal('unsupported-version', whyNoJournal);
+    const whyNoFormat = whyNoJournal ?? this.#whyNoFormat(call.options.commandFormat, plan);
+    if (whyNoFormat !== null) return refusal('unsupported-version', whyNoFormat);
     if (plan === undefined) return null;
     const highest = Math.max(1, plan.applied + plan.pending.length);
     if (version > highest && plan.commandFormat > 1)
       return refusal('unsupported-version', `${leader} lacks migration ${highest + 1}`, [leader]);
     if (plan.obstacle !== null && version > plan.applied) return refusal('migration-failed', plan.obstacle);
     // The caller has counted its files, and would take a success to mean that all of them are applied.
-    if (version !== plan.listed || version >= highest || call.options.journal) return null;
+    if (version !== plan.listed || version >= highest || call.options.journal || call.options.commandFormat)
+      return null;
     const why = `the journal also counts migrations whose files were removed, so the pending ones end at version ${highest}`;
     return refusal('migration-failed', plan.obstacle ?? why);
   }
@@ -142,13 +148,25 @@ export class ActivationTargets {
     return version === active ? null : `the journal must begin at the active version, which is ${active}`;
   }
 
-  /** A new cluster keeps the first command format if a member lacks the next one. */
-  #plan(wantsJournal = false): MigrationPlan | undefined {
+  #whyNoFormat(wanted: number | undefined, plan: MigrationPlan | undefined): string | null {
+    if (wanted === undefined || wanted <= (plan?.commandFormat ?? 1)) return null;
+    const journal = this.#versions.migrations?.view().status.journal ?? 'unsupported';
+    if (journal === 'unsupported') return 'only sqlDatabase has a command format to activate';
+    return journal === 'inactive'
+      ? `command format ${wanted} needs the journal: run \`kontiki upgrade --journal\` first`
+      : `the leader does not support command format ${wanted}`;
+  }
+
+  /** A new cluster gets the latest command format that all its members have. */
+  #plan({ journal, commandFormat }: ActivationOptions = {}): MigrationPlan | undefined {
     const view = this.#versions.migrations?.view();
-    if (!view?.next) return view?.plan;
-    const { next, plan, prefersNext } = view;
-    const hasFormat = (features: Features): boolean => supportInFormat(features, next.commandFormat) !== null;
-    return wantsJournal || (prefersNext && this.#reports().every(hasFormat)) ? next : plan;
+    if (view === undefined) return undefined;
+    const { latest, next, plan, prefersNext } = view;
+    const isPreferred = (one: MigrationPlan): boolean =>
+      prefersNext &&
+      this.#reports().every((features) => supportInFormat(features, one.commandFormat) !== null);
+    if (latest !== null && (commandFormat === latest.commandFormat || isPreferred(latest))) return latest;
+    return next !== null && (journal || isPreferred(next)) ? next : plan;
   }
 
   /** Whether the next activation has stamps. A new cluster does without optional ones if a member lacks them. */

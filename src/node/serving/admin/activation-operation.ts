@@ -12,7 +12,7 @@ const latestTrials = new WeakMap<object, { readonly id: string; outcome(): Promi
  * repeats the call with that id as `retryOf`, and gets the trial's result instead of causing another trial.
  */
 export async function activateVersion({ node, parts }: AdminTarget, call: AdminCall): Promise<void> {
-  const { version, dryRun, stamps, journal, retryOf } = call.arguments;
+  const { version, dryRun, stamps, journal, commandFormat, retryOf } = call.arguments;
   const latest = latestTrials.get(node);
   if (latest !== undefined && latest.id === retryOf) {
     try {
@@ -32,6 +32,7 @@ export async function activateVersion({ node, parts }: AdminTarget, call: AdminC
     dryRun: dryRun as boolean,
     stamps: stamps as boolean,
     journal: journal as boolean,
+    commandFormat: commandFormat as number,
     onTrial,
   });
   return outcome;

@@ -35,7 +35,7 @@ export function groupOperations(targetOf: (call: AdminCall) => AdminTarget): Adm
     },
     activateVersion: {
       isAudited: true,
-      parameters: ['version', 'dryRun', 'stamps', 'journal', 'retryOf'],
+      parameters: ['version', 'dryRun', 'stamps', 'journal', 'commandFormat', 'retryOf'],
       run: (call) => activateVersion(targetOf(call), call),
     },
     snapshot: {

@@ -11,7 +11,7 @@ import {
   type OptionTable,
 } from '../../../raft/option-validation.ts';
 import { type ParsedStatement, statementsOf } from '../../rules/sql-text.ts';
-import type { Answer, SqlCommand, Ticket, WireResult, WireStatement } from '../protocol.ts';
+import type { Answer, WireResult, WireStatement } from '../protocol.ts';
 import {
   decodeResult,
   encodeStatement,
@@ -28,7 +28,10 @@ import { migrationSteps } from './client-migrations.ts';
 import { ClusterLink, resultsOf, type SqlCluster } from './cluster-link.ts';
 import { DirectReads, directAccess } from './direct-reads.ts';
 import { locatedInBatch, locatedInScript } from './failed-statement.ts';
+import { LockHold } from './lock-hold.ts';
+import { type CommandWith, PlainWrites } from './plain-writes.ts';
 import { ReadGroups } from './read-groups.ts';
+import { SharedCommits } from './shared-commits.ts';
 import { readOnly, type SqlTransaction, Transaction } from './transaction.ts';
 import { WriteGroups } from './write-groups.ts';
 
@@ -43,6 +46,11 @@ export interface SqlClientOptions {
   readonly idleTimeoutMs?: number | undefined;
   /** The timeout of each request to the cluster. Default: the `requestTimeoutMs` of the node or client. */
   readonly timeoutMs?: number | undefined;
+  /**
+   * Lets the transactions that wait in this client share a commit. A transaction may then read rows that are not committed
+   * yet, so act on its results only once `commit()` or `rollback()` has resolved. See docs/guide/sql.md. Default: false.
+   */
+  readonly sharedCommits?: boolean | undefined;
   /** Replaces the clock, for example in a simulation. */
   readonly platform?: { readonly clock?: Clock | undefined } | undefined;
 }
@@ -61,6 +69,7 @@ const clientOptions: OptionTable<SqlClientOptions> = {
   busyTimeoutMs: aDuration,
   idleTimeoutMs: aDuration,
   timeoutMs: aDuration,
+  sharedCommits: expecting('true or false', (value) => typeof value === 'boolean'),
   platform: expecting('an object', isOptions),
 };
 
@@ -74,6 +83,8 @@ export class SqlClient {
   closed = false;
   readonly #link: ClusterLink;
   readonly #options: SqlClientOptions;
+  readonly #writes: PlainWrites;
+  readonly #shared: SharedCommits | null;
   readonly #groups: WriteGroups;
   readonly #reads: ReadGroups;
   readonly #direct: DirectReads | null;
@@ -91,8 +102,10 @@ export class SqlClient {
     const access = directAccess.get(cluster);
     this.#direct = access === undefined ? null : new DirectReads(this.#link, access);
     this.#reads = new ReadGroups(this.#link, this.#direct);
+    this.#writes = new PlainWrites(this.#link, options.busyTimeoutMs ?? BUSY_TIMEOUT_MS);
+    this.#shared = options.sharedCommits ? new SharedCommits(this.#link, this.#writes) : null;
     this.#groups = new WriteGroups(this.#link.clock, (statements) =>
-      this.#propose((ticket) => ['each', ticket, statements]),
+      this.#writes.propose((ticket) => ['each', ticket, statements]),
     );
   }
 
@@ -166,9 +179,13 @@ export class SqlClient {
       busyTimeoutMs = BUSY_TIMEOUT_MS,
       idleTimeoutMs = 2 * busyTimeoutMs,
     } = this.#options;
-    const held = await this.#link.lock(true, this.#link.clock.now() + busyTimeoutMs);
+    const deadline = this.#link.clock.now() + busyTimeoutMs;
+    const hold =
+      this.#shared === null
+        ? new LockHold(this.#link, await this.#link.lock(true, deadline), this.#writes)
+        : await this.#shared.wait(deadline);
     const onEnded = (): void => void this.#transactions.delete(transaction);
-    const transaction = new Transaction(this.#link, held, { intMode, idleTimeoutMs, isReadOnly, onEnded });
+    const transaction = new Transaction(this.#link, hold, { intMode, idleTimeoutMs, isReadOnly, onEnded });
     this.#transactions.add(transaction);
     if (this.closed) transaction.close();
     return transaction;
@@ -207,21 +224,9 @@ export class SqlClient {
     return this.#decode(resultsOf(await answer));
   }
 
-  async #write(commandWith: (ticket: Ticket | null) => SqlCommand): Promise<ResultSet[]> {
+  async #write(commandWith: CommandWith): Promise<ResultSet[]> {
     this.#assertOpen();
-    return this.#decode(await this.#groups.track(this.#propose<WireResult[]>(commandWith)));
-  }
-
-  /** A write takes a ticket only after it has met a transaction, so it usually costs one command. */
-  async #propose<Results>(commandWith: (ticket: Ticket | null) => SqlCommand): Promise<Results> {
-    let results = await this.#link.propose<Results | null>(commandWith(null));
-    let deadline: number | undefined;
-    while (results === null) {
-      deadline ??= this.#link.clock.now() + (this.#options.busyTimeoutMs ?? BUSY_TIMEOUT_MS);
-      const held = await this.#link.lock(false, deadline);
-      results = await this.#link.propose<Results | null>(commandWith(held.ticket)).finally(held.forget);
-    }
-    return results;
+    return this.#decode(await this.#groups.track(this.#writes.propose<WireResult[]>(commandWith)));
   }
 
   #decode(results: readonly WireResult[]): ResultSet[] {

@@ -15,6 +15,7 @@ import {
 } from '../protocol.ts';
 import { failureOf } from '../run-statements.ts';
 import { SqlError } from '../statements.ts';
+import { TicketLimit } from './ticket-limit.ts';
 
 /** A `RaftNode` that runs `sqlDatabase`, or a client of such nodes. */
 export interface SqlCluster {
@@ -27,6 +28,10 @@ export interface SqlCluster {
 /** A place in the queue of the write lock, which is renewed until `forget` or `release` is called. */
 export interface HeldTicket {
   readonly ticket: Ticket;
+  /** Whether the cluster has the command `commit-turn`. */
+  readonly hasTurns: boolean;
+  /** A reading of the client's clock that precedes the stamp with which the ticket got the lock. */
+  readonly grantedAfter: number;
   /** Lets the next caller of this client take a ticket. Its command then shares a disk write with the holder's commit. */
   makeRoom(): void;
   forget(): void;
@@ -35,11 +40,6 @@ export interface HeldTicket {
 }
 
 const RENEW_MS = LEASE_MS / 4;
-/**
- * The most tickets of one client. Its other callers wait for one locally, because each ticket is renewed by commands
- * that store the whole queue, and the renewals of a thousand would leave no time for anything else.
- */
-const TICKETS_MAX = 8;
 
 /** Sends the commands and queries of a `SqlClient`. Each command is applied once, however often it is sent. */
 export class ClusterLink {
@@ -49,11 +49,11 @@ export class ClusterLink {
   /** A session limits its commands in flight, so many concurrent callers on a node need several. */
   #sessions: ClientSession<SqlCommand, unknown>[] = [];
   #opening: Promise<unknown> | null = null;
-  #tickets = 0;
-  readonly #waiting = new Set<() => void>();
+  readonly #tickets: TicketLimit;
 
   constructor(cluster: SqlCluster, clock: Clock, timeoutMs: number | undefined) {
     this.clock = clock;
+    this.#tickets = new TicketLimit(clock);
     this.#cluster = cluster;
     this.#options = { timeoutMs, forward: true };
   }
@@ -97,18 +97,27 @@ export class ClusterLink {
    */
   async lock(isTransaction: boolean, deadline: number): Promise<HeldTicket> {
     do {
-      if (!(await this.#enter(deadline))) break;
-      const [ticket, isGranted] = await this.propose<[Ticket, boolean]>(['lock', isTransaction]).catch(
-        (error: unknown) => {
-          this.#leave();
-          throw error;
-        },
-      );
-      const held = this.#keep(ticket);
+      if (isTransaction && !(await this.#tickets.enter(deadline))) break;
+      const sentAt = this.clock.now();
+      const [ticket, isGranted, time] = await this.propose<[Ticket, boolean, number?]>([
+        'lock',
+        isTransaction,
+      ]).catch((error: unknown) => {
+        if (isTransaction) this.#tickets.leave();
+        throw error;
+      });
+      const held = {
+        ...this.#keep(ticket, isTransaction),
+        hasTurns: time !== undefined,
+        grantedAfter: sentAt,
+      };
       if (isGranted) return held;
       try {
         const timeoutMs = Math.max(1, Math.ceil(deadline - this.clock.now()));
-        if (await this.read(['wait', ticket], { consistency: 'local', timeoutMs })) return held;
+        const query: SqlQuery = isTransaction && held.hasTurns ? ['wait', ticket, 'time'] : ['wait', ticket];
+        const granted = await this.read<boolean | number>(query, { consistency: 'local', timeoutMs });
+        if (typeof granted === 'number') held.grantedAfter += Math.max(0, granted - Number(time));
+        if (granted !== false) return held;
         held.forget();
       } catch (error) {
         void held.release();
@@ -116,8 +125,7 @@ export class ClusterLink {
         throw error;
       }
     } while (this.clock.now() < deadline);
-    const message = 'database is locked: a transaction held the write lock for longer than busyTimeoutMs';
-    throw new SqlError({ message, code: 'SQLITE_BUSY', rawCode: 5 });
+    throw busy();
   }
 
   /** Closes the idle sessions. The others expire. */
@@ -126,32 +134,7 @@ export class ClusterLink {
       if (session.unanswered.length === 0) session.close(this.#options).catch(() => {});
   }
 
-  /** Waits until the caller may take a ticket. Gives false at the deadline. */
-  #enter(deadline: number): Promise<boolean> {
-    return new Promise((resolve) => {
-      const timer = new Timer(this.clock);
-      const admit = (): void => {
-        this.#waiting.delete(admit);
-        timer.stop();
-        this.#tickets += 1;
-        resolve(true);
-      };
-      if (this.#tickets < TICKETS_MAX) return admit();
-      this.#waiting.add(admit);
-      timer.start(Math.max(0, deadline - this.clock.now()), () => {
-        this.#waiting.delete(admit);
-        resolve(false);
-      });
-    });
-  }
-
-  #leave(): void {
-    this.#tickets -= 1;
-    const [admit] = this.#waiting;
-    admit?.();
-  }
-
-  #keep(ticket: Ticket): HeldTicket {
+  #keep(ticket: Ticket, isTransaction: boolean): Omit<HeldTicket, 'hasTurns' | 'grantedAfter'> {
     const timer = new Timer(this.clock);
     const send = (kind: 'renew' | 'unlock'): Promise<void> =>
       this.propose<void>([kind, ticket]).catch(() => {});
@@ -161,9 +144,9 @@ export class ClusterLink {
         void send('renew');
       });
     renewLater();
-    let isCounted = true;
+    let isCounted = isTransaction;
     const makeRoom = (): void => {
-      if (isCounted) this.#leave();
+      if (isCounted) this.#tickets.leave();
       isCounted = false;
     };
     const forget = (): void => {
@@ -191,6 +174,11 @@ export class ClusterLink {
         }) ?? null;
     return this.#opening ?? undefined;
   }
+}
+
+export function busy(): SqlError {
+  const message = 'database is locked: a transaction held the write lock for longer than busyTimeoutMs';
+  return new SqlError({ message, code: 'SQLITE_BUSY', rawCode: 5 });
 }
 
 export function resultsOf(answer: Answer): readonly WireResult[] {

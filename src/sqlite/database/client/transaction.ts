@@ -2,7 +2,7 @@ import { knownToBeLong } from '../../../common/requests/read-options.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
 import { statementsOf } from '../../rules/sql-text.ts';
-import type { Answer, TransactionWrite, WireResult, WireStatement } from '../protocol.ts';
+import type { Answer, SqlQuery, TransactionWrite, Turn, WireResult, WireStatement } from '../protocol.ts';
 import { refusalIn } from '../refusals.ts';
 import {
   decodeResult,
@@ -15,8 +15,9 @@ import {
   roleOf,
   SqlError,
 } from '../statements.ts';
-import { type ClusterLink, type HeldTicket, resultsOf } from './cluster-link.ts';
+import { type ClusterLink, resultsOf } from './cluster-link.ts';
 import { locatedInBatch, locatedInScript } from './failed-statement.ts';
+import { conflict, isOutcomeKnown, type LockHold, type Verdict } from './lock-hold.ts';
 
 /** An interactive transaction, as in `@libsql/client`. It holds the write lock until it ends. */
 export interface SqlTransaction {
@@ -27,7 +28,11 @@ export interface SqlTransaction {
   executeMultiple(sql: string): Promise<void>;
   /** @throws SqlError if nothing was written, or OutcomeUnknown if the transaction may have been committed. */
   commit(): Promise<void>;
-  /** Does nothing if the transaction has ended. */
+  /**
+   * Does nothing if the transaction has ended.
+   *
+   * @throws SqlError or OutcomeUnknown, only with `sharedCommits`, if the transaction may have read rows that were not committed.
+   */
   rollback(): Promise<void>;
   close(): void;
 }
@@ -45,17 +50,22 @@ const STEP = { ...LOCAL, [knownToBeLong]: true } as const;
 /** A transaction keeps its writes, so that it can continue on another replica, and proposes them as one command. */
 export class Transaction implements SqlTransaction {
   readonly #link: ClusterLink;
-  readonly #held: HeldTicket;
+  readonly #hold: LockHold;
+  readonly #turn: Turn;
+  readonly #predecessors: Verdict;
   readonly #settings: TransactionSettings;
   readonly #idleTimer: Timer;
   readonly #writes: TransactionWrite[] = [];
   /** Settles when the latest call has ended. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #lastCall: Promise<unknown> = Promise.resolve();
   #whyClosed: string | null = null;
+  #hasCalledCommit = false;
 
-  constructor(link: ClusterLink, held: HeldTicket, settings: TransactionSettings) {
+  constructor(link: ClusterLink, hold: LockHold, settings: TransactionSettings) {
     this.#link = link;
-    this.#held = held;
+    this.#hold = hold;
+    this.#turn = hold.turn;
+    this.#predecessors = hold.verdict;
     this.#settings = settings;
     this.#idleTimer = new Timer(link.clock);
     this.#startIdleTimer();
@@ -85,25 +95,22 @@ export class Transaction implements SqlTransaction {
   }
 
   commit(): Promise<void> {
-    return this.#inTurn(async () => {
-      if (this.#writes.length === 0) return this.#abandon('it was committed');
-      this.#end('commit() was called');
-      this.#held.makeRoom();
-      try {
-        const result = await this.#link.propose(['commit', this.#held.ticket, this.#writes]);
-        if (result === null) throw conflict();
-      } catch (error) {
-        // A commit that was not applied, for example because it is too large, still has the lock.
-        if (!(error instanceof SqlError)) void this.#held.release();
-        throw error;
-      } finally {
-        this.#held.forget();
+    return this.#inOrder(async () => {
+      this.#hasCalledCommit = true;
+      if (this.#writes.length === 0) {
+        await this.#abandon('it was committed');
+        return this.#confirmReads();
       }
+      this.#end('commit() was called');
+      const { hasSuccessor } = this.#hold;
+      if (hasSuccessor) await this.#check();
+      await this.#hold.commit(this.#writes, hasSuccessor);
     });
   }
 
   async rollback(): Promise<void> {
     await this.#abandon('it was rolled back');
+    if (!this.#hasCalledCommit) await this.#confirmReads();
   }
 
   close(): void {
@@ -114,7 +121,7 @@ export class Transaction implements SqlTransaction {
     statements: readonly WireStatement[],
     locate: (error: unknown, position: number) => unknown,
   ): Promise<ResultSet[]> {
-    return this.#inTurn(async () => {
+    return this.#inOrder(async () => {
       const results: ResultSet[] = [];
       try {
         for (const statement of statements) results.push(await this.#run(statement));
@@ -131,37 +138,78 @@ export class Transaction implements SqlTransaction {
     if (role === 'transaction') throw misuse('end a transaction with commit() or rollback()');
     if (role === 'connection') throw misuse('a transaction cannot turn foreign keys off: use migrate()');
     if (role === 'write' && this.#settings.isReadOnly) throw readOnly();
-    let answer: Answer | null = null;
-    try {
-      answer = await this.#send(statement, role === 'query');
-    } catch (error) {
-      const refusal = refusalIn(messageOf(error));
-      throw refusal === null ? error : new SqlError(refusal);
-    } finally {
-      // Without an answer it is not known what the statement did, so the transaction cannot continue.
-      if (answer === null) void this.#abandon('one of its statements was interrupted');
-    }
-    if (answer === null) throw conflict();
+    const answer = await this.#ask(statement, role === 'query');
     if (role !== 'query') this.#writes.push([statement, 'code' in answer]);
     return decodeResult(resultsOf(answer)[0] as WireResult, this.#settings.intMode);
   }
 
-  async #send(statement: WireStatement, isQuery: boolean): Promise<Answer | null> {
-    const [{ ticket }, writes] = [this.#held, this.#writes];
-    // Until its first write, a transaction sees the committed state, and so can read under the time limit.
-    if (isQuery && writes.length === 0) return this.#link.read(['read', ticket, [statement]], LOCAL);
-    const step = ['step', ticket, statement, writes.length] as const;
-    const answer = await this.#link.read<Answer | null | 'unknown'>([...step, null], STEP);
-    return answer === 'unknown' ? this.#link.read([...step, writes], STEP) : answer;
+  /** Makes the checks of the commit in advance, so that a violated constraint does not fail the successors too. */
+  async #check(): Promise<void> {
+    const answer = await this.#ask(null, false);
+    if (!('code' in answer)) return;
+    void this.#hold.skip();
+    throw new SqlError(answer);
   }
 
-  #inTurn<T>(call: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(() => {
+  async #ask(statement: WireStatement | null, isQuery: boolean): Promise<Answer> {
+    try {
+      const answer = await this.#send(statement, isQuery);
+      if (answer === null) throw conflict();
+      return answer;
+    } catch (error) {
+      // Without an answer it is not known what the statement did, so the transaction cannot continue.
+      if (this.#hold.turn === this.#turn) this.#hold.abort();
+      void this.#abandon('one of its statements was interrupted');
+      const refusal = refusalIn(messageOf(error));
+      throw refusal === null ? error : new SqlError(refusal);
+    }
+  }
+
+  async #send(statement: WireStatement | null, isQuery: boolean): Promise<Answer | null> {
+    const [{ ticket, isConfirmed }, writes, turn] = [this.#hold, this.#writes, this.#turn];
+    // Until its first write, a transaction sees the committed state, and so can read under the time limit.
+    if (statement !== null && isQuery && writes.length === 0 && isConfirmed) {
+      const answer = await this.#link.read<Answer | null>(['read', ticket, [statement]], LOCAL);
+      // If the transaction was rolled back meanwhile, the query may have seen a successor's commit.
+      return this.#hold.turn === turn ? answer : null;
+    }
+    const step = (sent: readonly TransactionWrite[] | null): SqlQuery =>
+      turn[0] === 0 && statement !== null
+        ? ['step', ticket, statement, writes.length, sent]
+        : ['step-turn', ticket, statement, writes.length, sent, turn];
+    const answer = await this.#link.read<Answer | null | 'unknown'>(step(null), STEP);
+    if (answer !== 'unknown') return answer;
+    // Another replica or a new writer gets the writes of the predecessors from the log.
+    this.#hold.flush();
+    await this.#confirmReads();
+    const again = await this.#link.read<Answer | null | 'unknown'>(step(writes), STEP);
+    return again === 'unknown' ? null : again;
+  }
+
+  /** Waits until the predecessors have committed. Until then, the rows that this transaction has read may never exist. */
+  async #confirmReads(): Promise<void> {
+    const error = await this.#predecessors;
+    if (error === null) return;
+    void this.#abandon('an earlier transaction that shared its commit has failed');
+    throw error;
+  }
+
+  /** An error can be caused by the rows of a predecessor, and the caller may act on it. */
+  readonly #onError = async (error: unknown): Promise<never> => {
+    this.#hold.flush();
+    if (isOutcomeKnown(error)) await this.#confirmReads();
+    throw error;
+  };
+
+  #inOrder<T>(call: () => Promise<T>): Promise<T> {
+    const result = this.#lastCall.then(() => {
       this.#assertOpen();
       this.#idleTimer.stop();
-      return call().finally(() => this.#startIdleTimer());
+      return call()
+        .catch(this.#onError)
+        .finally(() => this.#startIdleTimer());
     });
-    this.#turn = result.catch(() => {});
+    this.#lastCall = result.catch(() => {});
     return result;
   }
 
@@ -184,7 +232,7 @@ export class Transaction implements SqlTransaction {
   #abandon(why: string): Promise<void> | undefined {
     if (this.closed) return;
     this.#end(why);
-    return this.#held.release();
+    return this.#hold.skip();
   }
 
   #end(why: string): void {
@@ -196,8 +244,3 @@ export class Transaction implements SqlTransaction {
 
 export const readOnly = (): SqlError =>
   new SqlError({ message: 'attempt to write in read mode', code: 'SQLITE_READONLY', rawCode: 8 });
-
-function conflict(): SqlError {
-  const message = 'the transaction has lost the write lock, and has written nothing: run it again';
-  return new SqlError({ message, code: 'SQLITE_BUSY_SNAPSHOT', rawCode: 517 });
-}

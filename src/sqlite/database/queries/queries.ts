@@ -1,7 +1,7 @@
 import type { QueryContext } from '../../../node/base/state-machine.ts';
 import { onAbort } from '../../../platform/on-abort.ts';
 import { decodeQuery, type Query, type TransactionStep } from '../commands.ts';
-import type { Answer, EachAnswer, Ticket } from '../protocol.ts';
+import type { Answer, EachAnswer } from '../protocol.ts';
 import { refusalAfter, textOf } from '../refusals.ts';
 import type { ReplicaState } from '../replica-state.ts';
 import { isQuery } from '../statements.ts';
@@ -25,7 +25,7 @@ export class Queries {
       case 'direct':
         return this.#state.pool.acceptDirect();
       case 'wait':
-        return this.#wait(query.ticket, context?.signal);
+        return this.#wait(query, context?.signal);
       case 'each':
         return this.#run(
           query.statements.map((statement) => [statement]),
@@ -39,7 +39,10 @@ export class Queries {
     }
   }
 
-  async #wait(ticket: Ticket, signal: AbortSignal | undefined): Promise<boolean> {
+  async #wait(
+    { ticket, wantsTime }: Extract<Query, { kind: 'wait' }>,
+    signal: AbortSignal | undefined,
+  ): Promise<boolean | number> {
     const { awaitedTickets } = this.#state;
     let isGranted: boolean | null = false;
     awaitedTickets.add(ticket);
@@ -49,9 +52,10 @@ export class Queries {
       return isGranted !== false;
     }, signal);
     awaitedTickets.delete(ticket);
+    const granted = this.#state.lock.stampOf(ticket);
     // The transaction's first statement needs the earlier writes committed, which can happen while this answer travels.
-    if (this.#state.lock.stampOf(ticket) !== undefined) this.#state.stream.whenVisible()?.catch(() => {});
-    return Boolean(isGranted);
+    if (granted !== undefined) this.#state.stream.whenVisible()?.catch(() => {});
+    return wantsTime ? (granted?.time ?? false) : Boolean(isGranted);
   }
 
   async #read(
@@ -86,13 +90,13 @@ export class Queries {
   /** The writer gets the statement before any later entry, so it runs on the state in which the ticket has the lock. */
   async #step(step: TransactionStep): Promise<Answer | 'unknown' | null> {
     const state = this.#state;
-    const granted = state.lock.stampOf(step.ticket);
-    if (granted === undefined) return null;
+    const [stamp, { lastCommit }] = [state.lock.stampOf(step.ticket), state.lock];
+    if (stamp === undefined || lastCommit === 'failed') return null;
     const limits = state.limitsFor(step.timeoutMs);
     state.servedTicket = step.ticket;
     state.stream.settleData();
     try {
-      return await state.link.ask('step', step, granted, limits);
+      return await state.link.ask('step', step, { stamp, lastCommit }, limits);
     } catch (error) {
       if (!(error instanceof WriterDied)) throw error;
       // The client then sends all its writes again, but only once.
@@ -102,7 +106,7 @@ export class Queries {
       state.host?.emit('write-refused', {
         message: `a statement of a transaction was stopped: ${failure.message}`,
       });
-      if (isQuery(step.statement[0])) return failure;
+      if (step.statement === null || isQuery(step.statement[0])) return failure;
       // A `Failure` would not end the transaction, whose commit would then run this write after all.
       throw new Error(textOf(failure));
     }

@@ -2,8 +2,15 @@ import { CommandRefused } from '../../../common/errors.ts';
 import type { Stamp } from '../../../node/base/state-machine.ts';
 import type { SqlConnection } from '../../connection.ts';
 import type { Sqlite } from '../../state-machine.ts';
+import { commandFormatOf } from '../command-format.ts';
 import { stampAt, type Work } from '../commands.ts';
-import type { Failure, MigrationStep, TransactionWrite, WireResult } from '../protocol.ts';
+import {
+  type Failure,
+  type MigrationStep,
+  refusalAt,
+  type TransactionWrite,
+  type WireResult,
+} from '../protocol.ts';
 import { failureOf, NO_RESULT, runStatement, runStatements } from '../run-statements.ts';
 import { type PackedError, packError } from './messages.ts';
 
@@ -33,6 +40,7 @@ export function runWork(engine: Engine, work: Work, onFailure?: OnFailure): Outc
 
 /** Returns the failure of a write that has also failed in its transaction, or null. */
 export function replay(db: SqlConnection, [statement, hasFailed]: TransactionWrite): Failure | null {
+  if (hasFailed && refusalAt(statement) !== null) return null;
   try {
     runStatement(db, statement);
     return null;
@@ -43,14 +51,16 @@ export function replay(db: SqlConnection, [statement, hasFailed]: TransactionWri
 }
 
 function resultsOf(engine: Engine, { sql, meta, granted }: Work, onFailure: OnFailure | undefined): unknown {
-  const { commandFormat } = engine.migrator;
+  const { locatesFailures } = commandFormatOf(engine.migrator.commandFormat);
   switch (sql.kind) {
     case 'write':
-      return engine.apply((db) => runStatements(db, sql.statements, commandFormat), meta);
+      return engine.apply((db) => runStatements(db, sql.statements, locatesFailures), meta);
     case 'migrate':
-      return engine.apply((db) => migrate(db, sql.steps, commandFormat), meta);
+      return engine.apply((db) => migrate(db, sql.steps, locatesFailures), meta);
     case 'each':
       return sql.statements.map((statement, position) => {
+        const refused = refusalAt(statement);
+        if (refused !== null) return { ...refused, isRefusal: true };
         try {
           const stamp = stampAt(meta.stamp as Stamp, sql.first + position);
           return engine.apply((db) => runStatement(db, statement), { ...meta, stamp });
@@ -72,15 +82,14 @@ function resultsOf(engine: Engine, { sql, meta, granted }: Work, onFailure: OnFa
   }
 }
 
-function migrate(db: SqlConnection, steps: readonly MigrationStep[], commandFormat: number): WireResult[] {
+function migrate(db: SqlConnection, steps: readonly MigrationStep[], locatesFailures: boolean): WireResult[] {
   db.exec('PRAGMA foreign_keys = OFF');
   let count = 0;
   return steps.flatMap(([statements, unless]) => {
-    // In format 1, a failure counts the statements from the beginning of its step.
-    const firstIndex = commandFormat === 1 ? 0 : count;
+    const firstIndex = locatesFailures ? count : 0;
     count += statements.length;
     return unless !== null && runStatement(db, unless)[2].length > 0
       ? statements.map(() => NO_RESULT)
-      : runStatements(db, statements, commandFormat, firstIndex);
+      : runStatements(db, statements, locatesFailures, firstIndex);
   });
 }

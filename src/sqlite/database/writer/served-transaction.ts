@@ -1,54 +1,116 @@
 import type { Stamp } from '../../../node/base/state-machine.ts';
 import type { SqlConnection } from '../../connection.ts';
 import type { Speculation } from '../../open-state.ts';
-import { stampAt, type TransactionStep } from '../commands.ts';
-import type { Answer, Ticket, TransactionWrite } from '../protocol.ts';
+import { stampAt, stampOfTurn, type TransactionStep } from '../commands.ts';
+import type { Answer, Ticket, TransactionWrite, Turn, WireStatement } from '../protocol.ts';
 import { refusalOfSize, textOf } from '../refusals.ts';
 import { failureOf, runStatement } from '../run-statements.ts';
 import { isQuery } from '../statements.ts';
 import { type Engine, replay } from './run-work.ts';
 
-/** Runs the statements of the transaction that holds the write lock, in a speculation. */
+/** The state of the write lock in which a step runs. */
+export interface Grant {
+  readonly stamp: Stamp;
+  /** The last transaction under this ticket whose writes the database has. */
+  readonly lastCommit: number | null;
+}
+
+interface Served {
+  readonly turn: Turn;
+  readonly stamp: Stamp;
+  readonly writes: TransactionWrite[];
+}
+
+/** Runs the statements of the transactions that hold the write lock, in a speculation that no other read can see. */
 export class ServedTransaction {
   readonly #engine: Engine;
   #ticket: Ticket | null = null;
-  #writes: TransactionWrite[] = [];
+  #current: Served | null = null;
+  /** The transactions under the ticket that have passed the checks of a commit, by their numbers. */
+  readonly #finished = new Map<number, Served>();
+  /** While it is open, it holds the transactions up to `#predecessor`, and then the writes of `#current`. */
   #speculation: Speculation | null = null;
+  #predecessor: number | null = null;
+  #reads = 0;
 
   constructor(engine: Engine) {
     this.#engine = engine;
   }
 
-  /** Continues the speculation, or builds it again if a snapshot or a digest has rolled it back. */
-  step({ ticket, statement, position, writes }: TransactionStep, granted: Stamp): Answer | 'unknown' {
-    if (writes !== null || position === 0) {
-      this.#ticket = ticket;
-      this.#writes = [...(writes ?? [])];
-      this.#speculation = null;
-    }
+  /** Continues the speculation, or builds it again if an entry, a trial, a snapshot or a digest has rolled it back. */
+  step(step: TransactionStep, grant: Grant): Answer | 'unknown' {
+    const { ticket, turn, statement, position, writes } = step;
+    if (writes !== null || position === 0) this.#begin(step, grant);
+    const current = this.#current;
     // A statement that was resent finds itself among the writes, and so starts again too.
-    if (this.#ticket !== ticket || this.#writes.length !== position) return 'unknown';
-    const speculation = this.#speculation?.isOpen ? this.#speculation : this.#rebuild(granted);
+    if (this.#ticket !== ticket || current?.turn[0] !== turn[0] || current.writes.length !== position)
+      return 'unknown';
+    const speculation = this.#speculation?.isOpen ? this.#speculation : this.#rebuild(current, grant);
+    if (speculation === null) return 'unknown';
+    return statement === null
+      ? this.#finish(speculation, current)
+      : this.#run(speculation, current, statement);
+  }
+
+  #begin({ ticket, turn, writes }: TransactionStep, grant: Grant): void {
+    const hasAbandonedWrites = (this.#current?.writes.length ?? 0) > 0;
+    if (ticket !== this.#ticket) this.#finished.clear();
+    if (ticket !== this.#ticket || turn[1] !== this.#predecessor || hasAbandonedWrites || writes !== null)
+      this.#speculation = null;
+    this.#ticket = ticket;
+    this.#predecessor = turn[1];
+    this.#current = { turn, stamp: stampOfTurn(grant.stamp, turn), writes: [...(writes ?? [])] };
+  }
+
+  #run(speculation: Speculation, { stamp, writes }: Served, statement: WireStatement): Answer {
     const isRead = isQuery(statement[0]);
     const run = (db: SqlConnection): Answer => [runStatement(db, statement)];
     let answer: Answer;
     try {
-      answer = isRead ? speculation.read(run) : speculation.run(stampAt(granted, position), run);
+      // A read is never replayed, so any seed will do that no other statement has.
+      answer = isRead
+        ? speculation.read(run, stampAt(stamp, -2 - this.#reads++))
+        : speculation.run(stampAt(stamp, writes.length), run);
     } catch (error) {
       answer = failureOf(error);
     }
     const tooLarge = 'code' in answer ? null : refusalOfSize(answer);
     if (isRead) return tooLarge ?? answer;
-    this.#writes.push([statement, 'code' in answer]);
+    writes.push([statement, 'code' in answer]);
     // A `Failure` would not end the transaction, whose commit would then run this statement after all.
     if (tooLarge !== null) throw new Error(textOf(tooLarge));
     return answer;
   }
 
-  #rebuild(granted: Stamp): Speculation {
+  /** Checks the deferred constraints and drops the temporary tables, as the commit will. */
+  #finish(speculation: Speculation, current: Served): Answer {
+    try {
+      speculation.finish();
+    } catch (error) {
+      speculation.end();
+      return failureOf(error);
+    }
+    this.#finished.set(current.turn[0], current);
+    this.#predecessor = current.turn[0];
+    this.#current = null;
+    return [];
+  }
+
+  /** Returns null if a predecessor is neither in the database nor known here. */
+  #rebuild(current: Served, { lastCommit }: Grant): Speculation | null {
+    const chain = [current];
+    for (let number = current.turn[1]; number !== lastCommit; ) {
+      const earlier = number === null ? undefined : this.#finished.get(number);
+      if (earlier === undefined) return null;
+      chain.unshift(earlier);
+      number = earlier.turn[1];
+    }
     const speculation = this.#engine.speculate();
-    for (const [position, write] of this.#writes.entries())
-      speculation.run(stampAt(granted, position), (db) => replay(db, write));
+    for (const served of chain) {
+      for (const [position, write] of served.writes.entries())
+        speculation.run(stampAt(served.stamp, position), (db) => replay(db, write));
+      if (served !== current) speculation.finish();
+    }
     this.#speculation = speculation;
     return speculation;
   }

@@ -1,7 +1,17 @@
 // The commands that a leader appends in place of those that it does not admit. See `CommandTrials`.
+
+import { isRefusingStatement } from '../../legacy/command-formats.ts';
 import { type Command, decodeCommand, statementsIn, type Work } from '../commands.ts';
-import { type Failure, type SqlCommand, type Ticket, withTimeout } from '../protocol.ts';
-import { isRefusingStatement, refusingStatement } from '../refusals.ts';
+import {
+  type CommandFormat,
+  commitCommand,
+  type Failure,
+  refusalAt,
+  type SqlCommand,
+  type Ticket,
+  type WireStatement,
+  withTimeout,
+} from '../protocol.ts';
 
 /** A command, and the part of it that is refused. In a group, that is the statements of some of its callers. */
 export interface Refused {
@@ -12,13 +22,13 @@ export interface Refused {
 export function isSubstitute(value: unknown): boolean {
   const command = decodeCommand(value);
   return command?.kind === 'run'
-    ? statementsIn(command.sql).some(isRefusingStatement)
-    : command?.kind === 'unlock';
+    ? statementsIn(command.sql).some(isRefused)
+    : command?.kind === 'unlock' || command?.kind === 'refuse';
 }
 
 /** Whether work only reports a refusal, and so needs no trial. */
 export function isRefusal({ sql }: Work): boolean {
-  return sql.kind !== 'migrate' && statementsIn(sql).every(isRefusingStatement);
+  return sql.kind !== 'migrate' && statementsIn(sql).every(isRefused);
 }
 
 /** Returns a command with the answer of a held write lock, after which every client sends its write again. */
@@ -26,27 +36,37 @@ export function postponementOf({ command }: Refused): unknown {
   return ['unlock', command.ticket];
 }
 
-/** The substitute gives up the same ticket as the command would have. */
+/** The substitute gives up the same ticket as the command would have. It ends a shared hold, so the successors fail too. */
 export function substituteFor(
   { command: { sql, ticket, timeoutMs }, work }: Refused,
   failure: Failure,
+  format: CommandFormat,
 ): SqlCommand {
-  const statement = refusingStatement(failure);
+  const statement = format.refusedStatement(failure);
   if (sql.kind === 'commit') {
     // A transaction that has caught the failure of a statement still commits. A script can have run in part.
     const { statementIndex = -1 } = failure;
     const [failed, isCaught] = sql.writes[statementIndex] ?? [];
     if (isCaught && failed?.[1] !== null)
       return withTimeout(
-        ['commit', ticket as Ticket, sql.writes.with(statementIndex, [statement, true])],
+        commitCommand(
+          ticket as Ticket,
+          sql.writes.with(statementIndex, [statement, true]),
+          sql.turn,
+          sql.next,
+        ),
         timeoutMs,
       );
-    return ['commit', ticket as Ticket, [[statement, false]]];
+    return format.refusal(failure, ticket, true);
   }
-  if (sql.kind !== 'each' || work.sql.kind !== 'each') return ['write', ticket, [statement]];
+  if (sql.kind !== 'each' || work.sql.kind !== 'each') return format.refusal(failure, ticket, false);
   const [first, end] = [work.sql.first, work.sql.first + work.sql.statements.length];
   const statements = sql.statements.map((old, at) =>
-    at < first || at >= end || isRefusingStatement(old) ? old : statement,
+    at < first || at >= end || isRefused(old) ? old : statement,
   );
   return withTimeout(['each', ticket, statements], timeoutMs);
+}
+
+function isRefused(statement: WireStatement): boolean {
+  return refusalAt(statement) !== null || isRefusingStatement(statement);
 }

@@ -1,6 +1,6 @@
 import type { Candidate } from '../../../node/base/writer.ts';
 import { decide, decodeCommand, type Work } from '../commands.ts';
-import type { Failure } from '../protocol.ts';
+import type { CommandFormat, Failure } from '../protocol.ts';
 import type { WriteLock } from '../write-lock.ts';
 import { isRefusal, postponementOf, type Refused, substituteFor } from './substitutes.ts';
 
@@ -19,8 +19,10 @@ export class TrialPlan {
   pieces: readonly Piece[] = [];
   #candidates: readonly Candidate[];
   readonly #lock: WriteLock;
+  readonly #format: CommandFormat;
 
-  constructor(candidates: readonly Candidate[], lock: WriteLock) {
+  constructor(candidates: readonly Candidate[], lock: WriteLock, format: CommandFormat) {
+    this.#format = format;
     this.#candidates = candidates;
     this.#lock = lock;
     this.#update();
@@ -33,7 +35,7 @@ export class TrialPlan {
   }
 
   refuse(piece: Piece, failure: Failure): void {
-    this.substitutes.set(piece.position, substituteFor(piece, failure));
+    this.substitutes.set(piece.position, substituteFor(piece, failure, this.#format));
     this.#update();
   }
 
@@ -41,7 +43,10 @@ export class TrialPlan {
   refuseRest(from: Piece, failure: Failure): void {
     const rest = this.pieces.slice(this.pieces.indexOf(from)).filter(({ unit }) => unit === from.unit);
     for (const piece of rest.filter(({ position }, at) => position !== rest[at - 1]?.position))
-      this.substitutes.set(piece.position, substituteFor({ ...piece, work: restOfCommand(piece) }, failure));
+      this.substitutes.set(
+        piece.position,
+        substituteFor({ ...piece, work: restOfCommand(piece) }, failure, this.#format),
+      );
     this.#update();
   }
 

@@ -4,7 +4,7 @@ import type { WorkLimits } from '../../../platform/processes.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import { decodeCommand } from '../commands.ts';
 import { TRIAL_SHARE } from '../options.ts';
-import type { Failure } from '../protocol.ts';
+import type { CommandFormat, Failure } from '../protocol.ts';
 import { refusal, refusalAfter } from '../refusals.ts';
 import type { WriteLock } from '../write-lock.ts';
 import type { EntryStream } from './entry-stream.ts';
@@ -17,6 +17,7 @@ export interface TrialParts {
   readonly stream: EntryStream;
   readonly host: WriterHost | null;
   readonly lock: WriteLock;
+  readonly format: CommandFormat;
   limitsFor(timeoutMs: number | undefined): WorkLimits;
 }
 
@@ -55,8 +56,8 @@ export class WriteTrials {
   }
 
   async try(candidates: readonly Candidate[]): Promise<TrialVerdict> {
-    const { stream, lock } = this.#parts;
-    const plan = new TrialPlan(candidates, lock.copy());
+    const { stream, lock, format } = this.#parts;
+    const plan = new TrialPlan(candidates, lock.copy(), format);
     const [endsAt, index] = [this.#clock.now() + TRIAL_MS, stream.idleAt];
     for (let passes = 1; ; passes += 1) {
       const { pieces } = plan;

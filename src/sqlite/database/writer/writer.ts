@@ -11,12 +11,14 @@ import { FORMATS } from '../../files/library-state.ts';
 import { listOf } from '../../migrations/folder.ts';
 import { labelOf, type StepList } from '../../migrations/steps.ts';
 import { Sqlite, type SqlitePlatform } from '../../state-machine.ts';
-import { statementsIn, type TransactionStep, type Work } from '../commands.ts';
+import { keepsLock, statementsIn, type TransactionStep, type Work } from '../commands.ts';
 import type { Answer, Failure } from '../protocol.ts';
 import { refusal, refusalOfMissingFunction, refusalOfSize } from '../refusals.ts';
+import { failureOf } from '../run-statements.ts';
 import { type FunctionNames, functionsCalledBy, functionsOf, weightOf } from './bytecode.ts';
+import { unpackError } from './messages.ts';
 import { type Engine, type Outcome, runWork } from './run-work.ts';
-import { ServedTransaction } from './served-transaction.ts';
+import { type Grant, ServedTransaction } from './served-transaction.ts';
 import { isSmall, SMALL_SQL_LENGTH_MAX, SmallWrites } from './small-writes.ts';
 
 export interface WriterSettings {
@@ -113,7 +115,7 @@ export class Writer {
       stampMode: own.stamps?.mode ?? 'off',
       environment: own.environment?.() ?? '',
       sqliteVersion,
-      isCreated: format === FORMATS.secondRules || format === FORMATS.secondCommands,
+      isCreated: isOpen && format !== FORMATS.firstRules && format !== FORMATS.provisional,
       version: state?.version ?? 0,
       lock: isOpen ? this.#storedLock() : undefined,
     };
@@ -248,7 +250,7 @@ export class Writer {
     };
   }
 
-  step(step: TransactionStep, granted: Stamp, limits: WorkLimits): Answer | 'unknown' {
+  step(step: TransactionStep, granted: Grant, limits: WorkLimits): Answer | 'unknown' {
     return this.#platform.limited(limits, () => this.#transaction.step(step, granted));
   }
 
@@ -314,6 +316,8 @@ export class Writer {
       const outcome = runWork(this.#engine, work, (failure) => {
         missing ??= refusalOfMissingFunction(failure);
       });
+      // The rest of the trial would run the successors of a failed commit, which the replicas will not do.
+      if (!Array.isArray(outcome) && keepsLock(work.sql)) return missing ?? failureOf(unpackError(outcome));
       return missing ?? (Array.isArray(outcome) ? refusalOfSize(outcome) : null);
     } catch (error) {
       return refusal('ERROR', `the write would stop the replicas: ${messageOf(error)}`);
