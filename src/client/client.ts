@@ -64,7 +64,6 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     const onEnded = this.#onEnded;
     this.#settings = settings;
     this.#dispatcher = dispatcher;
-    progressOf.set(this, dispatcher.cluster.progress);
     routeOf.set(this, () => dispatcher.cluster.routeToLeader);
     this.#session = new ManagedSession(dispatcher, codecs.result, timeoutMs, onEnded);
     this.#subscriptions = new RemoteSubscriptions(dispatcher);
@@ -203,7 +202,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     notStartedError: GiveUp,
     priority?: CallLimits['priority'],
   ): CallLimits {
-    if (this.#closing !== null) throw new Closed(stoppedBy.get(this), 'client');
+    if (this.#closing !== null) throw new Closed(this.#settings.stoppedBy?.(), 'client');
     const refused = refusalOf(options, notStartedError) ?? validatePriority(priority);
     if (refused !== null) throw refused;
     const { timeoutMs, signal, pin } = options;
@@ -228,12 +227,6 @@ const CLOSE_WITHIN_MS = 1000;
 
 const readNotStarted: GiveUp = (_isSent, why, interruption) =>
   new ReadFailed(`the call was not started: ${why}`, interruption);
-
-/** The error of the replica whose failure made a service close this client. */
-export const stoppedBy = new WeakMap<object, unknown>();
-
-/** The highest index that each client has seen. A service shares it with the reads that bypass the client. */
-export const progressOf = new WeakMap<object, ClusterView['progress']>();
 
 /** The member to which each client sends its commands: the leader, unless only another member answers. */
 export const routeOf = new WeakMap<object, () => ClusterView['routeToLeader']>();

@@ -13,6 +13,7 @@ import { findObstacle, type Obstacle } from './obstacle.ts';
 import { type LinkOwner, type LinkSettings, ReplicaLink } from './replica-link.ts';
 
 export interface ViewSettings extends LinkSettings {
+  readonly progress?: LinkOwner['progress'] | undefined;
   /** Whether to switch to a cluster that has replaced the client's. Default: false. */
   readonly followsClusterChange?: boolean;
   /** Whether to connect only to the given members, which then forward requests to the leader. Default: false. */
@@ -38,14 +39,7 @@ export class ClusterView {
   readonly #settings: ViewSettings;
   readonly #onChange: () => void;
   readonly #links = new Map<NodeId, ReplicaLink>();
-  readonly #linkOwner: LinkOwner = {
-    seenIndex: 0,
-    onTopologyUpdate: () => {
-      this.#probeIfCutOff();
-      this.#onTopologyUpdate();
-    },
-  };
-  readonly progress: Pick<LinkOwner, 'seenIndex'> = this.#linkOwner;
+  readonly #linkOwner: LinkOwner;
   #identity: ClusterIdentity | null = null;
   #generation = 0;
   #obstacle: Obstacle | null = null;
@@ -64,6 +58,13 @@ export class ClusterView {
     this.#settings = settings;
     this.#choiceTimer = new Timer(settings.clock);
     this.#onChange = onChange;
+    this.#linkOwner = {
+      progress: settings.progress ?? { seenIndex: 0 },
+      onTopologyUpdate: () => {
+        this.#probeIfCutOff();
+        this.#onTopologyUpdate();
+      },
+    };
     this.#syncLinks();
     this.#probeIfCutOff();
   }
@@ -262,7 +263,7 @@ export class ClusterView {
   #switchTo(successor: ClusterIdentity): void {
     this.#identity = successor;
     this.#generation += 1;
-    this.#linkOwner.seenIndex = 0;
+    this.#linkOwner.progress.seenIndex = 0;
     for (const link of this.#links.values()) link.reconnect();
     this.#onTopologyUpdate();
   }
@@ -299,7 +300,7 @@ export class ClusterView {
   /** Dials an address until a replica answers, and then uses the address as if it had been passed with that id. */
   #probe(address: string): void {
     const probe = new ReplicaLink('', this.#settings, {
-      seenIndex: 0,
+      progress: { seenIndex: 0 },
       onTopologyUpdate: () => this.#onTopologyUpdate(),
       onWelcome: (id) => {
         if (!this.#seeds.some((seed) => seed.id === id && seed.address === address))

@@ -111,6 +111,10 @@ export interface ClientSettings<Command, Result, Query, Answer> {
   readonly readConsistency: ReadConsistency | null;
   readonly followsClusterChange: boolean;
   readonly usesOnlySeeds?: boolean;
+  /** Records the highest index that the client has seen. A service shares it with the reads that bypass the client. */
+  readonly progress?: { seenIndex: number } | undefined;
+  /** Returns the error of the replica whose failure made a service close this client. */
+  readonly stoppedBy?: () => unknown;
   readonly reconnectFromMs: number;
   readonly reconnectToMs: number;
   readonly clock: Clock;

@@ -43,7 +43,7 @@ export interface LinkOwner {
    * The highest applied index in any answer from the client's cluster. Links raise it, and send it with every
    * read, so that a `local` read never sees an earlier state than a call that finished before it.
    */
-  seenIndex: Index;
+  readonly progress: { seenIndex: Index };
   /** Called when the replica reports its view of the leader and members, or the connection falls silent, recovers or closes. */
   onTopologyUpdate(): void;
   /** Called with the id of the replica that has accepted the connection. */
@@ -201,7 +201,9 @@ export class ReplicaLink {
    */
   send(request: ClientRequest, timeoutMs: number, handler: ResponseHandler): string | null {
     const id = this.#lastRequest + 1;
-    const appliedIndexMin = isExtendedVersion(this.#welcome?.version) ? this.#owner.seenIndex : undefined;
+    const appliedIndexMin = isExtendedVersion(this.#welcome?.version)
+      ? this.#owner.progress.seenIndex
+      : undefined;
     const isHighPriority = handler.isHighPriority === true && this.notice.takesPriority;
     const message = encodeClientRequest({ id, timeoutMs, appliedIndexMin, isHighPriority }, request);
     const bytesMax = this.#welcome?.messageBytesMax ?? 0;
@@ -315,7 +317,7 @@ export class ReplicaLink {
       for (const shipment of answer.shipments) {
         const subscription = this.#handlers.get(shipment.id);
         if (subscription === undefined) continue;
-        this.#owner.seenIndex = Math.max(this.#owner.seenIndex, answer.appliedIndex);
+        this.#owner.progress.seenIndex = Math.max(this.#owner.progress.seenIndex, answer.appliedIndex);
         subscription.onShipment?.(shipment);
       }
       return;
@@ -325,7 +327,7 @@ export class ReplicaLink {
     this.#handlers.delete(answer.id);
     if (handler === undefined) return;
     const { appliedIndex = 0 } = answer;
-    if (appliedIndex > this.#owner.seenIndex) this.#owner.seenIndex = appliedIndex;
+    if (appliedIndex > this.#owner.progress.seenIndex) this.#owner.progress.seenIndex = appliedIndex;
     handler.onOutcome(answer);
   }
 

@@ -102,8 +102,7 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
     this.elections = new Elections(this.#connection, runner);
     this.jobs = new Jobs({
       connection: this.#connection,
-      // A service counts the calls of `this.locks` as the application's.
-      locks: new Locks(this.#connection, runner),
+      locks: this.locks,
       kv: this.kv,
       requests: new JobRequests(this.#connection),
       runners: this.#jobRunners,

@@ -5,7 +5,7 @@ import type {
   MetricsSource,
   ServiceMetricsSource,
 } from '../adapters/metrics-source.ts';
-import { Client, progressOf, routeOf, stoppedBy } from '../client/client.ts';
+import { Client, routeOf } from '../client/client.ts';
 import { Closed, InvalidOptions } from '../common/errors.ts';
 import { log } from '../common/plain-logger.ts';
 import type { RequestOptions } from '../common/requests/request.ts';
@@ -18,8 +18,7 @@ import { nodeRandom } from '../platform/node-random.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { sleep } from '../platform/timer.ts';
-import { SqlClient } from '../sqlite/database/client/client.ts';
-import { directAccess } from '../sqlite/database/client/direct-reads.ts';
+import { DirectSqlClient, type SqlClient } from '../sqlite/database/client/client.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import { InstanceBackups } from './backup/instance-backups.ts';
 import { type MemberFailed, unpackErrors } from './errors.ts';
@@ -116,10 +115,12 @@ export class Service<Value = unknown, Module = unknown>
   readonly #clock: Clock;
   readonly #member: MemberThread | RemoteMembers;
   readonly #clients = new Map<ServiceGroup, AnyClient>();
+  readonly #stoppedBy = new Map<ServiceGroup, unknown>();
   readonly #calls = new CallCounter();
   readonly #monitor: HealthMonitor;
   readonly #stopLogging: (() => void) | undefined;
   #sql: SqlClient | null = null;
+  #machine: AnyClient | null = null;
   #opened: Opened | null = null;
   #deleteDirectory: (() => void) | null = null;
   #backups: InstanceBackups | null = null;
@@ -185,12 +186,13 @@ export class Service<Value = unknown, Module = unknown>
     this.#monitor = new HealthMonitor(this.id, this.#clock, this.#logger, () => this.#observe());
     this.#stopLogging = platform.logProcessWarnings?.(this.#logger);
     try {
-      this.coordinator = new Coordinator(this.#connect('default'), {
+      const coordinator = new Coordinator<Value>(this.#connect('default'), {
         logger: this.#logger,
         platform,
         ...options.coordinator,
         owner: options.coordinator?.owner ?? platform.processName,
       });
+      this.coordinator = this.#calls.countedCoordinator(coordinator);
     } catch (error) {
       void this.#closeMember();
       throw error;
@@ -202,7 +204,6 @@ export class Service<Value = unknown, Module = unknown>
       elections: this.elections,
       jobs: this.jobs,
     } = this.coordinator);
-    this.#calls.countCoordinator(this.coordinator);
   }
 
   /** The `HOST:PORT` at which the other members and the command line reach this member. It is empty for a client. */
@@ -223,10 +224,9 @@ export class Service<Value = unknown, Module = unknown>
     Query = MachineTypes<Module>['query'],
     Answer = MachineTypes<Module>['answer'],
   >(): Client<Command, Result, Query, Answer> {
-    const client = this.#clients.get('machine');
-    if (client === undefined)
+    if (this.#machine === null)
       throw new InvalidOptions(['module: the service has no module that exports `machine`']);
-    return client as never;
+    return this.#machine as never;
   }
 
   /**
@@ -344,9 +344,7 @@ export class Service<Value = unknown, Module = unknown>
     // The listener stays, because `npm start` repeats a Ctrl-C. It comes first, so that it sees a `once` of the application.
     for (const signal of options.handleSignals ? SIGNALS : [])
       process.prependListener(signal, this.#onSignal);
-    if (settings.sql !== null)
-      this.#sql = new SqlClient(this.#connect('sql'), { platform: this.#platform, ...options.sql?.client });
-    if (this.#sql !== null) this.#calls.countSql(this.#sql);
+    if (settings.sql !== null) this.#sql = this.#calls.countedSql(this.#connectSql());
     if (settings.isTemporary) this.#deleteDirectory = createTemporaryDirectory(settings.directory);
     this.#opened = await this.#member.open(settings, options);
     const { address, groups, hasCodecs } = this.#opened;
@@ -395,15 +393,20 @@ export class Service<Value = unknown, Module = unknown>
     return { ...own, members: remote.members, dial };
   }
 
-  #connect(group: ServiceGroup, codecs: object = {}): AnyClient {
+  #connectSql(): SqlClient {
+    const progress = { seenIndex: 0 };
+    const dial = this.#member instanceof MemberThread ? this.#platform.dialChild : undefined;
+    const options = { platform: this.#platform, ...this.#options.sql?.client };
+    return new DirectSqlClient(this.#connect('sql', {}, progress), options, dial && { dial, progress });
+  }
+
+  #connect(group: ServiceGroup, codecs: object = {}, progress?: AnyClientSettings['progress']): AnyClient {
     const { requestTimeoutMs, pendingRequestsMax } = this.#options.node ?? {};
     const options = { ...codecs, group, requestTimeoutMs, pendingRequestsMax };
-    const client = new Client(this.#member.clientSettings(options, this.id));
-    const [dial, progress] = [this.#platform.dialChild, progressOf.get(client)];
-    if (group === 'sql' && this.#member instanceof MemberThread && dial && progress)
-      directAccess.set(client, { dial, progress });
+    const stoppedBy = (): unknown => this.#stoppedBy.get(group);
+    const client = new Client({ ...this.#member.clientSettings(options, this.id), progress, stoppedBy });
     this.#clients.set(group, client);
-    if (group === 'machine') this.#calls.count(group, client, ['propose', 'read']);
+    if (group === 'machine') this.#machine = this.#calls.counted(group, client, ['propose', 'read']);
     return client;
   }
 
@@ -429,7 +432,7 @@ export class Service<Value = unknown, Module = unknown>
       `the replica of group ${group} has stopped, and its calls fail until ${this.id} is restarted. The other groups keep running: ${messageOf(error)}`,
     );
     const client = this.#clients.get(group) ?? this.#connect(group);
-    stoppedBy.set(client, error);
+    this.#stoppedBy.set(group, error);
     void client.close();
   }
 

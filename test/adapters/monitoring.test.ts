@@ -80,7 +80,7 @@ async function serviceSources() {
   const cluster = await Cluster.ready(['n1']);
   const { coordinator } = cluster.user('n1');
   const calls = new CallCounter();
-  calls.countCoordinator(coordinator);
+  calls.countedCoordinator(coordinator);
   coordinator.jobs.schedule('report', '@daily', () => {});
   return {
     nodes: [...sources, { id: 'n1', group: 'sql', metrics: () => cluster.leader.metrics() }],

@@ -94,7 +94,7 @@ it('waitForLeader dials again soon if the refusal answers a dial that began befo
 
 it('a link that has reconnected before its backoff ended does not dial a second connection', () => {
   const { clock, dials, settings } = setUp();
-  const link = new ReplicaLink('a', settings, { seenIndex: 0, onTopologyUpdate: () => {} });
+  const link = new ReplicaLink('a', settings, { progress: { seenIndex: 0 }, onTopologyUpdate: () => {} });
   link.setAddresses(['a']);
   dials[0]?.closed('cut');
   link.reconnect();

@@ -40,9 +40,8 @@ it('a lasting bad state is logged at growing intervals, and so is its end, but a
 it("each call is counted once, and neither a callback's error nor the work of jobs is a call", async () => {
   const cluster = await Cluster.ready(['n1']);
   const { coordinator } = cluster.user('a');
-  const { kv, locks, jobs } = coordinator;
   const counter = new CallCounter();
-  counter.countCoordinator(coordinator);
+  const { kv, locks, jobs } = counter.countedCoordinator(coordinator);
   jobs.schedule('report', 100, () => {});
   const calls = [
     kv.get('a', { revision: 1e6 }),

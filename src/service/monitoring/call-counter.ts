@@ -42,40 +42,51 @@ class Tally {
  */
 export class CallCounter {
   readonly #tallies = new Map<string, Tally>();
-  /** Set while a counted method runs, because some begin by calling another. */
-  #isInCall = false;
 
-  countCoordinator<Value>({ kv, locks, leases, elections, jobs }: Coordinator<Value>): void {
-    this.count('kv', kv, ['get', 'range', 'list', 'put', 'update', 'delete', 'transaction', 'mirror']);
-    this.count('leases', leases, ['grant', 'get', 'remainingMs', 'revoke']);
-    this.count('elections', elections, ['campaign', 'leader']);
-    this.count('jobs', jobs, ['status', 'run']);
-    this.count('locks', locks, ['query', 'list']);
-    replace(locks, 'request', (request, args) => this.#requestLock(request, args));
-  }
-
-  countSql(sql: SqlClient): void {
-    replace(sql, 'transaction', async (begin, args) => {
-      const transaction = (await begin(...args)) as Awaited<ReturnType<SqlClient['transaction']>>;
-      this.count('sql', transaction, ['execute', 'batch', 'executeMultiple', 'commit']);
-      return transaction;
+  countedCoordinator<Value>(coordinator: Coordinator<Value>): Coordinator<Value> {
+    const { kv, locks, leases, elections, jobs } = coordinator;
+    const request: Method = (...args) => this.#requestLock(methodOf(locks, 'request'), args);
+    return decorated(coordinator, {
+      kv: this.counted('kv', kv, [
+        'get',
+        'range',
+        'list',
+        'put',
+        'update',
+        'delete',
+        'transaction',
+        'mirror',
+      ]),
+      leases: this.counted('leases', leases, ['grant', 'get', 'remainingMs', 'revoke']),
+      elections: this.counted('elections', elections, ['campaign', 'leader']),
+      jobs: this.counted('jobs', jobs, ['status', 'run']),
+      locks: this.counted('locks', decorated(locks, { request }), ['query', 'list']),
     });
-    this.count('sql', sql, ['execute', 'batch', 'migrate', 'executeMultiple', 'transaction']);
   }
 
-  /** Counts the calls of methods that return promises. */
-  count<Target extends object>(api: string, target: Target, methods: readonly (keyof Target)[]): void {
+  countedSql(sql: SqlClient): SqlClient {
+    const transaction: SqlClient['transaction'] = async (mode) =>
+      this.counted('sql', await sql.transaction(mode), ['execute', 'batch', 'executeMultiple', 'commit']);
+    return this.counted('sql', decorated(sql, { transaction }), [
+      'execute',
+      'batch',
+      'migrate',
+      'executeMultiple',
+      'transaction',
+    ]);
+  }
+
+  /** Returns a decorator that counts the calls of methods that return promises. The target's own calls bypass it. */
+  counted<Target extends object>(api: string, target: Target, methods: readonly (keyof Target)[]): Target {
     const tally = this.#tallyOf(api);
-    const counted = (method: Method, args: unknown[]): Promise<unknown> => {
-      if (this.#isInCall) return method(...args);
-      this.#isInCall = true;
-      try {
-        return tally.track(method(...args));
-      } finally {
-        this.#isInCall = false;
-      }
-    };
-    for (const name of methods) replace(target, name, counted);
+    const counting =
+      (method: Method): Method =>
+      (...args) =>
+        tally.track(method(...args));
+    return decorated(
+      target,
+      Object.fromEntries(methods.map((name) => [name, counting(methodOf(target, name))])),
+    );
   }
 
   metrics(): Omit<ServiceMetrics, 'service_ready'> {
@@ -112,15 +123,27 @@ export class CallCounter {
   }
 }
 
-/** Replaces a method of one object, which keeps its class and its identity. */
-function replace<Target extends object>(
+/** Returns an object of the target's class that has these members, and forwards the others. The target is not changed. */
+function decorated<Target extends object>(
   target: Target,
-  name: keyof Target,
-  call: (original: Method, args: unknown[]) => Promise<unknown>,
-): void {
-  const original = (target[name] as Method).bind(target);
-  const value: Method = (...args) => call(original, args);
-  Object.defineProperty(target, name, { value, writable: true, configurable: true });
+  members: Partial<Record<PropertyKey, unknown>>,
+): Target {
+  const prototype = Object.getPrototypeOf(target);
+  const descriptors: PropertyDescriptorMap = {};
+  for (const name of [...Reflect.ownKeys(prototype), ...Object.keys(target)] as (keyof Target)[]) {
+    if (name === 'constructor') continue;
+    const value = members[name] ?? (typeof target[name] === 'function' ? methodOf(target, name) : undefined);
+    const access =
+      value === undefined
+        ? { get: () => target[name], set: (to: unknown) => Reflect.set(target, name, to) }
+        : { value, writable: true };
+    descriptors[name] = { ...access, configurable: true, enumerable: !(name in prototype) };
+  }
+  return Object.create(prototype, descriptors);
+}
+
+function methodOf<Target>(target: Target, name: keyof Target): Method {
+  return (...args) => (target[name] as Method)(...args);
 }
 
 /** Only the codes of Kontiki and SQLite become labels, because an application's errors could have any number of them. */

@@ -1,7 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { ReadFailed, ValueRefused } from '../../../src/common/errors.ts';
 import { SqlClient } from '../../../src/sqlite/database/client/client.ts';
-import { directAccess } from '../../../src/sqlite/database/client/direct-reads.ts';
 import { QueryPool } from '../../../src/sqlite/database/queries/query-pool.ts';
 import { ManualClock } from '../../node/manual-clock.ts';
 
@@ -77,8 +76,7 @@ it('local queries bypass the replica for a short time, and count what they see',
     send: (request) => queueMicrotask(() => owner.onMessage(reply(request))),
     close() {},
   });
-  directAccess.set(cluster, { dial, progress });
-  const db = new SqlClient(cluster, { platform: { clock } });
+  const db = new SqlClient(cluster, { platform: { clock } }, { dial, progress });
   const way = async (consistency = 'local') =>
     (await db.execute({ sql: 'SELECT ?', args: ['replica'], consistency })).rows[0].value;
   expect([await way(), await way(), await way(), await way('lease')]).toEqual([

@@ -26,7 +26,7 @@ import {
 } from '../statements.ts';
 import { migrationSteps } from './client-migrations.ts';
 import { ClusterLink, resultsOf, type SqlCluster } from './cluster-link.ts';
-import { DirectReads, directAccess } from './direct-reads.ts';
+import { type DirectAccess, DirectReads } from './direct-reads.ts';
 import { locatedInBatch, locatedInScript } from './failed-statement.ts';
 import { LockHold } from './lock-hold.ts';
 import { type CommandWith, PlainWrites } from './plain-writes.ts';
@@ -91,7 +91,8 @@ export class SqlClient {
   readonly #transactions = new Set<Transaction>();
 
   /** @param cluster - Any member's `RaftNode`, or the result of `connect`. The client does not close it. */
-  constructor(cluster: SqlCluster, options: SqlClientOptions = {}) {
+  constructor(cluster: SqlCluster, options?: SqlClientOptions);
+  constructor(cluster: SqlCluster, options: SqlClientOptions = {}, access?: DirectAccess) {
     if (typeof cluster?.propose !== 'function')
       throw new InvalidOptions([
         `expected a RaftNode or the result of connect(), found ${formatValue(cluster)}`,
@@ -99,7 +100,6 @@ export class SqlClient {
     assertOptions(options, clientOptions);
     this.#options = options;
     this.#link = new ClusterLink(cluster, options.platform?.clock ?? nodeClock(), options.timeoutMs);
-    const access = directAccess.get(cluster);
     this.#direct = access === undefined ? null : new DirectReads(this.#link, access);
     this.#reads = new ReadGroups(this.#link, this.#direct);
     this.#writes = new PlainWrites(this.#link, options.busyTimeoutMs ?? BUSY_TIMEOUT_MS);
@@ -237,6 +237,13 @@ export class SqlClient {
     if (this.closed) throw new SqlError({ code: 'CLIENT_CLOSED', message: 'the client is closed' });
   }
 }
+
+/** The constructor with the parameter that its public signature leaves out. */
+export const DirectSqlClient: new (
+  cluster: SqlCluster,
+  options: SqlClientOptions,
+  access?: DirectAccess,
+) => SqlClient = SqlClient;
 
 function isReadMode(mode: TransactionMode): boolean {
   const [problem] = aMode('mode', mode, null);

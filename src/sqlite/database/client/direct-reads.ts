@@ -3,7 +3,7 @@ import { Timer } from '../../../platform/timer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { EachAnswer, WireStatement } from '../protocol.ts';
 import type { DirectReply, DirectRequest } from '../queries/messages.ts';
-import type { ClusterLink, SqlCluster } from './cluster-link.ts';
+import type { ClusterLink } from './cluster-link.ts';
 
 /** The means by which the client of a replica in the same process reaches its query processes. */
 export interface DirectAccess {
@@ -11,9 +11,6 @@ export interface DirectAccess {
   /** The client's record of the highest index that its calls have seen. */
   readonly progress: { seenIndex: Index };
 }
-
-/** A service registers the client of its own member here, before it creates a `SqlClient`. */
-export const directAccess = new WeakMap<SqlCluster, DirectAccess>();
 
 /** For how long after the replica has answered a read others may bypass it. */
 const BYPASS_MS = 50;
