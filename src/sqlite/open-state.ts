@@ -6,11 +6,11 @@ import { connectionOf, type SqlConnection } from './connection.ts';
 import { classifyError, type DriverConnection, type DriverStatement, prepare, quoteName } from './driver.ts';
 import { type Format, LibraryState } from './files/library-state.ts';
 import type { WalDatabase } from './files/wal-database.ts';
-import { CascadingDrops } from './rules/cascading-drops.ts';
+import { CascadingDrops } from './legacy/cascading-drops.ts';
+import { whyNotInCommand } from './legacy/first-rules.ts';
 import { Determinism } from './rules/determinism.ts';
 import { SecondRules } from './rules/second-rules.ts';
 import { queryRunner, SqlRunner, unlessRefused } from './rules/sql-runner.ts';
-import { whyNotInCommand } from './rules/statement-rules.ts';
 
 /** The stamp of a schema that is built before the log has one. */
 export const PROVISIONAL_STAMP: Stamp = { time: 0, seed: '' };

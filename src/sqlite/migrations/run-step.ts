@@ -2,13 +2,13 @@ import { CommandRefused, StateMachineFailed } from '../../common/errors.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { SqlConnection } from '../connection.ts';
 import { type Connect, type DriverConnection, quoteName } from '../driver.ts';
+import { whyNotInCommand } from '../legacy/first-rules.ts';
 import { excerptOf, lineAt, type ParsedStatement, statementsOf } from '../rules/sql-text.ts';
 import {
   isIgnored,
   kindOf,
   misspellingIn,
   pragmaOf,
-  whyNotInCommand,
   whyNotUnderSecondRules,
 } from '../rules/statement-rules.ts';
 import { withoutOuterTransaction } from './outer-transaction.ts';

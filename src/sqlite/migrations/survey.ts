@@ -1,15 +1,10 @@
 import type { MigrationPlan, MigrationView } from '../../node/base/migrations.ts';
 import { VERSION_MAX } from '../../storage/library-format.ts';
 import { commandFormatIn, FORMATS, type Format, LATEST_COMMAND_FORMAT } from '../files/library-state.ts';
+import { adoptionOutlook } from '../legacy/journal-adoption.ts';
 import type { JournalRow } from './journal.ts';
-import {
-  adoptionOutlook,
-  fingerprintAt,
-  fingerprintOf,
-  journalOutlook,
-  type Outlook,
-  positionalOutlook,
-} from './plans.ts';
+import { fingerprintOf, journalOutlook, type Outlook } from './plans.ts';
+import { fingerprintAt, positionalOutlook } from './positional-plans.ts';
 import type { RememberedSteps } from './remembered-steps.ts';
 import { areReadAlike, labelOf, type StepList } from './steps.ts';
 

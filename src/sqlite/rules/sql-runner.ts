@@ -10,9 +10,10 @@ import {
   extendedCodeOf,
   lacksCode,
 } from '../driver.ts';
+import { wasSeveral } from '../legacy/first-rules.ts';
 import { type ArrayStatement, convertCells, ExactQueries, plainStatement } from './exact-queries.ts';
 import { sortsByRank } from './ranked-search.ts';
-import { isSymbol, isWord, type ParsedStatement, statementsOf } from './sql-text.ts';
+import { type ParsedStatement, statementsOf } from './sql-text.ts';
 import {
   introspectionOf,
   kindOf,
@@ -263,12 +264,6 @@ export class SqlRunner {
 }
 
 const COUNTS = 'SELECT changes() AS changes, last_insert_rowid() AS lastInsertRowid';
-
-/** The first rules split the body of a temporary trigger at its semicolons, and their refusals must not change. */
-function wasSeveral({ tokens }: ParsedStatement): boolean {
-  if (!isWord(tokens[1], 'temp') && !isWord(tokens[1], 'temporary')) return false;
-  return tokens.some((token, at) => !isSymbol(token, ';') && isSymbol(tokens[at - 1], ';'));
-}
 
 function parse(sql: unknown): Iterable<ParsedStatement> {
   if (typeof sql !== 'string') throw new CommandRefused(`SQL must be a string; found ${formatValue(sql)}`);

@@ -31,32 +31,8 @@ export function whyNotInQuery(tokens: readonly Token[]): string | null {
   return 'a query can run only SELECT, VALUES and EXPLAIN QUERY PLAN';
 }
 
-/** Returns the reason why a command may not run the statement under the first rules, or null if it may. */
-export function whyNotInCommand(tokens: readonly Token[]): string | null {
-  const kind = kindOf(tokens);
-  if (kind === null)
-    return `${tokens[0]?.text.toUpperCase()} is not allowed: a command can only read rows, change rows and change the schema`;
-  if (isWord(tokens[0], 'create') && /^(temp|temporary)$/.test(tokens[1]?.text ?? '')) return TEMP;
-  if (isWord(tokens[0], 'create') && isWord(tokens[1], 'virtual'))
-    return 'CREATE VIRTUAL TABLE is not allowed: the stored content of a virtual table can differ between replicas';
-  const words = outerWordsOf(tokens);
-  if (kind === 'write' && !words.includes('into') && words.includes('limit')) return LIMIT;
-  for (const [position, token] of tokens.entries()) {
-    const next = tokens[position + 1];
-    // Commands share a transaction. These two are the only ways in which one could affect the others.
-    if (isWord(token, 'rollback'))
-      return 'ROLLBACK is not allowed, because it would undo other commands: use ABORT, which refuses this command';
-    if (isWord(token, 'initially') && isWord(next, 'deferred'))
-      return 'INITIALLY DEFERRED is not allowed: a constraint must be checked before the command returns its result';
-    if (token.text === 'temp' && isSymbol(next, '.')) return TEMP;
-    // SQLite accepts a string in place of a name, so strings are checked too.
-    if (RESERVED_NAME.test(token.text)) return reserved(token.text);
-  }
-  return null;
-}
-
 /**
- * Like `whyNotInCommand`, under the second rules, for a statement that has a kind.
+ * Returns the reason why a command may not run a statement that has a kind, or null if it may.
  *
  * @param shadows - The tables in which virtual tables keep their data. Only some drivers protect them.
  */
@@ -101,9 +77,9 @@ export function isIgnored(tokens: readonly Token[]): boolean {
 }
 
 const BEFORE_TABLE = /^(into|update|from|join|table|exists|replace|ignore|abort|fail|rollback)$/;
-const LIMIT =
+export const LIMIT =
   'LIMIT is not allowed in UPDATE and DELETE, because only some builds of SQLite support it: use a subquery';
-const reserved = (name: string): string =>
+export const reserved = (name: string): string =>
   `${name} is not allowed in a command: it is internal, or can differ between replicas`;
 
 /** Returns the name and the value of a `PRAGMA`, in lower case, or null for another statement. */
@@ -145,9 +121,8 @@ export function withoutRollback(sql: string): string {
   return result + sql.slice(copied);
 }
 
-const TEMP = 'TEMP is not allowed: temporary objects are lost when a replica restarts';
-
-const RESERVED_NAME = /^(?:(?:kontiki|sqlite|pragma(?!_table_x?info$))_\w+|dbstat|fts3_tokenizer)$/;
+export const RESERVED_NAME: RegExp =
+  /^(?:(?:kontiki|sqlite|pragma(?!_table_x?info$))_\w+|dbstat|fts3_tokenizer)$/;
 
 /** Returns the keywords and names that are outside all parentheses. */
 export function outerWordsOf(tokens: readonly Token[]): string[] {

@@ -1,6 +1,6 @@
 import { CommandRefused } from '../../common/errors.ts';
 import { type DriverConnection, prepare, quoteName } from '../driver.ts';
-import { isWord, type ParsedStatement } from './sql-text.ts';
+import { isWord, type ParsedStatement } from '../rules/sql-text.ts';
 
 /** The columns whose rows a foreign key deletes or changes when their parent is dropped. */
 const CHILD_KEYS = `SELECT own.name AS child, key."from" AS name, lower(key."table") AS parent
