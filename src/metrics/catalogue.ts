@@ -196,6 +196,17 @@ export const metricCatalogue = {
     unit: 'count',
     help: 'Number of times the process that writes the SQL database ended or could not start.',
   },
+  raft_sql_writer_paused: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'Whether this replica applies no SQL because its disk has no room for a committed write or a snapshot.',
+  },
+  raft_sql_room_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    sometimes: true,
+    help: 'How much one write may enlarge the SQL database, beyond its free pages, on the disks of this replica and a quorum.',
+  },
 
   // ---- versions
   raft_state_machine_version: {

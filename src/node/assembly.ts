@@ -172,6 +172,8 @@ export class NodeParts<Command, Result, Query, Answer> {
       hasLostDirectory: () => this.replica.lost !== null,
       upcoming: () => this.applier.upcoming(),
       announceCommit: () => this.replica.input((_now, core) => core.announceCommit()),
+      room: () => this.replica.running?.budget?.room() ?? null,
+      admitsUntried: (bytes) => this.replica.running?.budget?.admitsUntried(bytes) ?? true,
       lackingFunctions: () => this.replica.running?.functions?.lacking() ?? new Map(),
     });
   }

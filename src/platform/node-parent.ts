@@ -10,7 +10,10 @@ import type { Parent } from './processes.ts';
  */
 export const PIPES = { toChild: 3, toParent: 4, lifeline: 5 } as const;
 /** The characters that a watchdog writes to the lifeline. */
-export const LIFELINE_MARKS = { busy: '.', timeMs: 't', memoryBytes: 'm' } as const;
+export const LIFELINE_MARKS = { busy: '.', timeMs: 't', memoryBytes: 'm', freeBytes: 'f' } as const;
+
+/** The variable that tells SQLite where to create temporary files. */
+export const TEMPORARY_DIRECTORY = process.platform === 'win32' ? 'TMP' : 'SQLITE_TMPDIR';
 
 const INT32_MAX = 2 ** 31 - 1;
 
@@ -20,7 +23,7 @@ const INT32_MAX = 2 ** 31 - 1;
  * The watchdog counts its own samples instead of the clock, so that a paused machine exceeds no limit.
  */
 const WATCHDOG = `
-  const shared = require('node:worker_threads').workerData;
+  const { shared, directory } = require('node:worker_threads').workerData;
   const lifeline = new (require('node:net').Socket)({ fd: ${PIPES.lifeline}, readable: true, writable: true });
   const die = () => process.kill(process.pid, 'SIGKILL');
   lifeline.on('error', die).on('end', die).resume();
@@ -31,6 +34,14 @@ const WATCHDOG = `
     usedUs = user + system;
     if (process.ppid !== ${process.ppid}) die();
   }, 500);
+  const freeBytes = () => {
+    try {
+      const { bavail, bsize } = require('node:fs').statfsSync(directory);
+      return bavail * bsize;
+    } catch {
+      return Infinity;
+    }
+  };
   let work = { count: 0 };
   (function sample() {
     const [count, now] = [Atomics.load(shared, 0), performance.now()];
@@ -42,6 +53,7 @@ const WATCHDOG = `
     work.at = now;
     if (work.ms > shared[1]) lifeline.write('${LIFELINE_MARKS.timeMs}', die);
     else if (rss - work.rss > 1024 * shared[2]) lifeline.write('${LIFELINE_MARKS.memoryBytes}', die);
+    else if (count % 2 !== 0 && work.ms > 0 && freeBytes() < 1024 * shared[3]) lifeline.write('${LIFELINE_MARKS.freeBytes}', die);
     else setTimeout(sample, 20);
   })()`;
 
@@ -50,8 +62,9 @@ const WATCHDOG = `
  * that a terminal or a service manager sends to the whole group, because the parent may still be finishing its requests.
  */
 export function nodeParent(): Parent {
-  const shared = new Int32Array(new SharedArrayBuffer(12));
-  new Worker(WATCHDOG, { eval: true, workerData: shared, env: {}, execArgv: [] }).unref();
+  const shared = new Int32Array(new SharedArrayBuffer(16));
+  const directory = process.env[TEMPORARY_DIRECTORY];
+  new Worker(WATCHDOG, { eval: true, workerData: { shared, directory }, env: {}, execArgv: [] }).unref();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
   const die = (): void => void process.kill(process.pid, 'SIGKILL');
   const input = new Socket({ fd: PIPES.toChild, readable: true, writable: false })
@@ -62,9 +75,10 @@ export function nodeParent(): Parent {
     send: (message) => new Promise((resolve) => output.write(encodeMessage(message), () => resolve())),
     listen: (listener) => void input.on('data', new MessageReader(listener).push),
     acceptDirect,
-    limited({ timeMs, memoryBytes }, work) {
+    limited({ timeMs, memoryBytes, freeBytes = 0 }, work) {
       shared[1] = Math.min(timeMs, INT32_MAX);
       shared[2] = Math.min(memoryBytes / 1024, INT32_MAX);
+      shared[3] = Math.min(freeBytes / 1024, INT32_MAX);
       Atomics.add(shared, 0, 1);
       Atomics.notify(shared, 0);
       try {

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { encodeMessage, MessageReader } from './message-stream.ts';
-import { LIFELINE_MARKS, PIPES } from './node-parent.ts';
+import { LIFELINE_MARKS, PIPES, TEMPORARY_DIRECTORY } from './node-parent.ts';
 import type { Child, ChildExit, ChildOwner, Program, Spawn } from './processes.ts';
 import { messageOf } from './thrown-value.ts';
 
@@ -78,7 +78,7 @@ function startProcess(
     const input = script === undefined ? 'ignore' : 'pipe';
     child = spawn(process.execPath, [...CHILD_FLAGS, ...program], {
       stdio: [input, 'ignore', 'inherit', 'overlapped', 'overlapped', 'overlapped'],
-      env: { ...variables, [process.platform === 'win32' ? 'TMP' : 'SQLITE_TMPDIR']: directory },
+      env: { ...variables, [TEMPORARY_DIRECTORY]: directory },
       windowsHide: true,
     });
     child.on('error', (error) => child?.pid === undefined && onExit(error.message));
@@ -87,7 +87,7 @@ function startProcess(
     for (const each of child.stdio ?? []) each?.on('error', () => {});
     pipe(PIPES.toParent)?.on('data', new MessageReader((message) => owner.onMessage(message)).push);
     pipe(PIPES.lifeline)?.on('data', (marks: Buffer) => {
-      exceeded ??= (['timeMs', 'memoryBytes'] as const).find((limit) =>
+      exceeded ??= (['timeMs', 'memoryBytes', 'freeBytes'] as const).find((limit) =>
         marks.includes(LIFELINE_MARKS[limit]),
       );
       owner.onBusy?.();

@@ -34,6 +34,8 @@ export interface WorkLimits {
   readonly timeMs: number;
   /** The most by which the resident memory may grow. */
   readonly memoryBytes: number;
+  /** The least free space that the work must leave on the disk of the program's directory. */
+  readonly freeBytes?: number | undefined;
 }
 
 /** The child's end. */

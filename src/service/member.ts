@@ -241,7 +241,8 @@ export class Member {
     if (question === 'metrics') return [...nodes].map(([group, node]) => [group, node.metrics()] as const);
     return this.#groups.flatMap((group) => {
       // A lasting failure of an isolated group must not keep the application from starting.
-      if (question === 'obstacles' && this.#stopped?.isReopened(group)) return [];
+      const isPaused = (): boolean => nodes.get(group)?.metrics().raft_sql_writer_paused === 1;
+      if (question === 'obstacles' && (this.#stopped?.isReopened(group) || isPaused())) return [];
       const problem = this.#whyNotReady(group);
       return problem === null ? [] : `group ${group}: ${problem}`;
     });

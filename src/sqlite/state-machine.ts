@@ -55,7 +55,7 @@ export function sqliteStateMachine<Command, Result, Query, Answer>(
   return new Sqlite(options);
 }
 
-export interface SqlitePlatform extends Pick<WalPlatform, 'checkpointBytes'> {
+export interface SqlitePlatform extends Pick<WalPlatform, 'checkpointBytes' | 'warn'> {
   readonly disk?: Disk;
   readonly clock?: Clock;
 }
@@ -87,10 +87,10 @@ export class Sqlite<Command, Result, Query, Answer>
   /** A simulation replaces the platform. Its disk must use real files, because SQLite opens them too. */
   constructor(
     options: SqliteOptions<Command, Result, Query, Answer> & { readonly mayHaveJournal?: boolean },
-    { disk = nodeDisk(), clock = nodeClock(), checkpointBytes }: SqlitePlatform = {},
+    { disk = nodeDisk(), clock = nodeClock(), checkpointBytes, warn }: SqlitePlatform = {},
   ) {
     this.#options = options;
-    this.#platform = { disk, connect: options.connect, checkpointBytes };
+    this.#platform = { disk, connect: options.connect, checkpointBytes, warn };
     this.#clock = clock;
     const { connect, versionMin = 1, mayHaveJournal = false } = options;
     const steps = stepsOf(options.migrations ?? (mayHaveJournal ? undefined : ['']));

@@ -88,6 +88,8 @@ export interface RaftNodeEvents {
   'short-of-memory': [{ readonly member: string; readonly message: string }];
   /** The leader of a `sqlDatabase` has refused a write in its trial, or a member has stopped a statement of a transaction. */
   'write-refused': [{ readonly message: string }];
+  /** The disk has no room for the committed writes of a `sqlDatabase`, so this member applies none until it has. */
+  'writer-paused': [{ readonly message: string }];
   /** The process that writes a `sqlDatabase` has ended or could not start. Another one takes its place. */
   'writer-restarted': [{ readonly cause: string }];
   /** This leader began to transfer leadership to `to`, and accepts no proposals in the meantime. */

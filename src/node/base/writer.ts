@@ -1,10 +1,14 @@
 // The contract between the node and a state machine whose commands run in a process that can be killed. It is not
 // public: only `sqlDatabase` has it.
+import type { RoomSource, SpaceHooks } from './disk-usage.ts';
 import type { Emit } from './events.ts';
 import type { ApplyMeta } from './state-machine.ts';
 
 /** The key of the `WriterHooks` among a state machine's hooks. */
 export const writerHooks: unique symbol = Symbol.for('kontiki.writer');
+
+/** The `code` of an error that says only that the writer has ended during the work, which can therefore be repeated. */
+export const WRITER_RESTARTED = 'WRITER_RESTARTED';
 
 export interface WriterHooks {
   /** Called before the state machine opens. */
@@ -21,6 +25,7 @@ export interface WriterHooks {
   try(candidates: readonly Candidate[]): Promise<TrialVerdict>;
   /** Whether a trial may have put this command in the place of another. */
   isSubstitute(command: unknown): boolean;
+  readonly space: SpaceHooks;
   /** The names of the functions that commands can call on this member. They are known once the state machine is open. */
   readonly functions: {
     readonly all: readonly string[];
@@ -30,7 +35,7 @@ export interface WriterHooks {
   };
 }
 
-export interface WriterHost {
+export interface WriterHost extends RoomSource {
   readonly emit: Emit;
   readonly requestTimeoutMs: number;
   /** Whether the log's files were deleted, so that the state machine may hold the last copy and must stay open. */

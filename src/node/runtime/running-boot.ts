@@ -6,6 +6,7 @@ import type { Instruments } from '../base/instruments.ts';
 import type { BootService } from '../base/service.ts';
 import { ClusterStartup, type ClusterStartupSettings } from '../cluster/cluster-startup.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
+import { DiskBudget, type DiskBudgetParts } from '../peers/disk-budget.ts';
 import { MemoryGuard } from '../peers/memory-guard.ts';
 import { Negotiation } from '../peers/negotiation/negotiation.ts';
 import { SharedFunctions } from '../peers/negotiation/shared-functions.ts';
@@ -34,7 +35,7 @@ import { Services } from './services.ts';
 export interface RunningBootParts extends EffectRunnerParts, VersionAgreementParts, VersionAdmissionParts {
   readonly settings: ClusterStartupSettings & StallLimits & VersionAgreementParts['settings'];
   readonly applier: EffectRunnerParts['applier'];
-  readonly disk: BootService;
+  readonly disk: BootService & DiskBudgetParts['disk'];
   readonly leaderTasks: BootService;
   readonly reads: BootService & VersionAgreementParts['reads'];
   readonly queue: ProposalQueue<unknown, unknown>;
@@ -52,9 +53,10 @@ export class RunningBoot {
   readonly state: RaftState;
   readonly agreement: VersionAgreement;
   readonly admission: VersionAdmission;
-  /** These two are null unless the state machine has a writer. */
+  /** These three are null unless the state machine has a writer. */
   readonly trials: CommandTrials | null;
   readonly functions: SharedFunctions | null;
+  readonly budget: DiskBudget | null;
   readonly memory: MemoryGuard | null;
   readonly time: TimeKeeper;
   readonly reserves: LogReserves;
@@ -93,6 +95,7 @@ export class RunningBoot {
       stampKeeper &&
       new CommandTrials(state, parts, { writer, agreement, stamps: stampKeeper, actions });
     this.functions = writer && new SharedFunctions(state, clock, negotiation, writer.functions);
+    this.budget = writer && new DiskBudget(state, clock, negotiation, writer.space, parts);
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
     const forwardingParts = {
       trials: this.trials,
@@ -123,6 +126,7 @@ export class RunningBoot {
       parts.versions.migrations && new MigrationWarnings(parts.versions.migrations, actions.emit),
       this.memory,
       this.functions,
+      this.budget,
       this.trials,
       timed.isDeclared ? this.time : null,
       parts.disk,

@@ -89,6 +89,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
   );
   node.on('short-of-memory', ({ member, message }) => logger.warn({ member }, message));
   node.on('write-refused', ({ message }) => logger.warn({}, message));
+  node.on('writer-paused', ({ message }) => logger.warn({}, message));
   node.on('writer-restarted', (event) =>
     logger.warn(event, `the SQL writer has ended (${event.cause}), and is restarted`),
   );

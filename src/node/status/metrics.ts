@@ -139,6 +139,8 @@ export function metricsOf(
     raft_short_of_memory: Number(running && replica.running?.memory?.isShort() === true),
     raft_sql_writes_refused_total: counters.writesRefused,
     raft_sql_writer_restarts_total: counters.writerRestarts,
+    raft_sql_writer_paused: Number(running && parts.writer?.space.isPaused === true),
+    raft_sql_room_bytes: replica.running?.budget?.growthBytesMax ?? null,
     raft_state_machine_version: parts.versions.active.stateMachine,
     raft_state_machine_version_max: parts.versions.support.stateMachine.max,
     raft_sessions: sessions.table.size,

@@ -36,6 +36,11 @@ export function* replicaConditions(group: string, metrics: Metrics | undefined):
       text: 'the disk is nearly full, so this member accepts no writes: free some space',
       ended: 'the disk has space again',
     };
+  if (metrics.raft_sql_writer_paused === 1)
+    yield {
+      text: 'this member applies no SQL, because its disk has no room for the database: free some space',
+      ended: 'this member applies SQL again',
+    };
   if (metrics.raft_short_of_memory === 1)
     yield {
       text: 'puts are refused, because a member is short of memory: delete keys, or enlarge its heap',

@@ -126,6 +126,12 @@ function writerHooksOf(state: ReplicaState, options: SqlDatabaseOptions): Writer
     needsNoTrial: (command, bytes) => trials.needsNoTrial(command, bytes),
     try: (candidates) => trials.try(candidates),
     isSubstitute,
+    space: {
+      get isPaused() {
+        return state.space.isPaused;
+      },
+      measure: () => link.ask('measure').catch(() => null),
+    },
     functions,
   };
 }

@@ -2,7 +2,7 @@
 import type { ChildExit, WorkLimits } from '../../platform/processes.ts';
 import type { Failure, WireResult } from './protocol.ts';
 
-const RAW_CODES = { ERROR: 1, BUSY: 5, INTERRUPT: 9, IOERR: 10, TOOBIG: 18 } as const;
+const RAW_CODES = { ERROR: 1, BUSY: 5, INTERRUPT: 9, IOERR: 10, FULL: 13, TOOBIG: 18 } as const;
 export const PREFIX = 'refused before its commit';
 const REFUSAL = new RegExp(
   `^(?:no such table: |the query failed: )?${PREFIX} \\((\\w+)(?: at ([\\d,]+))?\\): (.*)$`,
@@ -28,6 +28,11 @@ export function refusalAfter(
   const option = subject === 'query' ? 'queryTimeoutMs' : 'raise timeoutMs or writeTimeoutMs, or split it up';
   if (exceeded === 'timeMs')
     return refusal('INTERRUPT', `the ${subject} ran for longer than ${limits.timeMs} ms (${option})`);
+  if (exceeded === 'freeBytes')
+    return refusal(
+      'FULL',
+      `the ${subject} was about to fill the disk: change fewer rows at a time, or enlarge the disks`,
+    );
   if (exceeded === undefined) return refusal('INTERRUPT', `the ${subject}'s process has ended (${cause})`);
   return refusal(
     'TOOBIG',

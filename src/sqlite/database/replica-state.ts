@@ -6,7 +6,7 @@ import type { WriterHost } from '../../node/base/writer.ts';
 import { nodeDisk } from '../../platform/files/node-disk.ts';
 import { nodeClock } from '../../platform/node-clock.ts';
 import { spawnProcess } from '../../platform/node-processes.ts';
-import { type Spawn, spawnInThread, type WorkLimits } from '../../platform/processes.ts';
+import { type Spawn, spawnInThread } from '../../platform/processes.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { QuarantinedCopy } from '../../storage/local-files.ts';
@@ -21,6 +21,9 @@ import { DEFAULT_DRIVER, loadDriver } from './driver-module.ts';
 import { queryLimits, type SqlDatabaseOptions, writeLimits } from './options.ts';
 import type { CommandFormat, Ticket } from './protocol.ts';
 import { QueryPool } from './queries/query-pool.ts';
+import { refusalAfter } from './refusals.ts';
+import { SpaceWait } from './space/space-wait.ts';
+import { NoRoom, type WriteLimits, withRoom } from './space/writer-space.ts';
 import { WriteLock } from './write-lock.ts';
 import { ConfirmedFunctions } from './writer/confirmed-functions.ts';
 import { EntryStream } from './writer/entry-stream.ts';
@@ -49,6 +52,7 @@ export class ReplicaState {
   readonly stream: EntryStream;
   readonly pool: QueryPool;
   readonly trials: WriteTrials;
+  readonly space: SpaceWait;
   readonly functions: ConfirmedFunctions;
   /** The checks of the queries that wait. They are called after each commit and restore. */
   readonly waits = new Set<() => void>();
@@ -104,8 +108,12 @@ export class ReplicaState {
       clock,
       spawn,
     });
+    this.space = new SpaceWait(disk, directory, clock, (message) =>
+      this.host?.emit('writer-paused', { message }),
+    );
     this.link = new WriterLink({
       clock,
+      space: this.space,
       writer: () => ({ ...settings, isAttached: this.stopReplica !== null }),
       spawn: (program, owner) => (this.#hasProcess ? spawn : inThread)(program, owner),
       onDied: (cause) => {
@@ -128,8 +136,12 @@ export class ReplicaState {
     return commandFormatOf(this.status.view.plan.commandFormat);
   }
 
-  limitsFor(timeoutMs: number | undefined): WorkLimits {
-    return writeLimits(this.#options, timeoutMs ?? this.host?.requestTimeoutMs ?? Number.POSITIVE_INFINITY);
+  limitsFor(timeoutMs: number | undefined): WriteLimits {
+    const limits = writeLimits(
+      this.#options,
+      timeoutMs ?? this.host?.requestTimeoutMs ?? Number.POSITIVE_INFINITY,
+    );
+    return withRoom(limits, this.host?.room());
   }
 
   async open(): Promise<StoredState | null> {
@@ -179,11 +191,16 @@ export class ReplicaState {
     trial: (settings: TrialSettings) => Promise<Result>,
     attempt = 1,
   ): Promise<Result> {
-    const limits = { timeMs: this.migrationTimeoutMs, memoryBytes: Number.POSITIVE_INFINITY };
+    const limits = withRoom(
+      { timeMs: this.migrationTimeoutMs, memoryBytes: Number.POSITIVE_INFINITY },
+      this.host?.room(),
+    );
     this.stream.settleData();
     try {
       return await trial({ limits, lacking: this.host?.lackingFunctions() ?? new Map() });
     } catch (error) {
+      if (error instanceof WriterDied && error.exit.exceeded === 'freeBytes')
+        throw new NoRoom(refusalAfter(error.exit, 'write', limits).message);
       const isAccident = error instanceof WriterDied && !(error.wasRunning && error.exit.exceeded);
       if (!isAccident || attempt === MIGRATION_ATTEMPTS_MAX) throw error;
       return this.tryMigration(trial, attempt + 1);
@@ -218,7 +235,7 @@ export class ReplicaState {
   async restore(chunks: AsyncIterable<Uint8Array>, meta: RestoreMeta | undefined): Promise<void> {
     const state = restoredState(meta);
     try {
-      const walBytes = await this.#directory.stage(chunks);
+      const walBytes = await this.#directory.stage(chunks, this.space);
       await this.#replace(state.position.index, () =>
         this.link.call('install', [state, walBytes], { repeatWith: [state] }),
       );
@@ -237,6 +254,7 @@ export class ReplicaState {
   }
 
   interrupt(): void {
+    this.space.close(closed());
     if (this.#hasProcess) this.#closeTimer.start(CLOSE_GRACE_MS, () => void this.link.end(closed()));
   }
 
@@ -245,6 +263,7 @@ export class ReplicaState {
     this.#phase = 'closed';
     this.#watch.stop();
     this.stream.close(closed());
+    this.space.close(closed());
     await Promise.all([this.pool.stop(), this.functions.saved]);
     if (hasWriter) await this.link.ask('close').catch(() => {});
     this.#closeTimer.stop();

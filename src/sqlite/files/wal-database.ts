@@ -17,8 +17,8 @@ import { encodeSnapshot, type SnapshotPart } from './snapshot-format.ts';
 const CHECKPOINT_BYTES = 4 * 1024 * 1024;
 /** A snapshot whose first chunk was not read while the WAL grew by this much counts as abandoned. */
 const ABANDONED_BYTES = 16 * CHECKPOINT_BYTES;
-/** The growth of the WAL after which readers that block its checkpoints have to make way. */
-const BLOCKED_BYTES = 4 * CHECKPOINT_BYTES;
+/** Readers have to make way once the WAL has grown by this many checkpoints that they have blocked. */
+const BLOCKED_CHECKPOINTS = 4;
 const WAL_HEADER_BYTES = 32;
 const BUSY_TIMEOUT_MS = 5_000;
 /** Marks a database file as Kontiki's: "Knti". */
@@ -29,6 +29,8 @@ export interface WalPlatform {
   readonly connect: Connect;
   /** A simulation lowers the size of the WAL at which a checkpoint is due. */
   readonly checkpointBytes?: number | undefined;
+  /** Default: `process.emitWarning`. */
+  readonly warn?: ((message: string) => void) | undefined;
 }
 
 /** A connection with an open read transaction. */
@@ -56,6 +58,7 @@ export class WalDatabase {
   readonly #path: string;
   readonly #connect: Connect;
   readonly #disk: Disk;
+  readonly #warn: (message: string) => void;
   readonly #connections = new Set<DriverConnection>();
   readonly #holds = new Set<Hold>();
   /** The file operations and digests in progress, which `close` waits for. */
@@ -74,7 +77,8 @@ export class WalDatabase {
   #tempStore = 'DEFAULT';
   #isClosed = false;
 
-  private constructor(path: string, { disk, connect }: WalPlatform) {
+  private constructor(path: string, { disk, connect, warn = emitWarning }: WalPlatform) {
+    this.#warn = warn;
     this.#disk = disk;
     this.#path = path;
     this.#connect = connect;
@@ -150,7 +154,10 @@ export class WalDatabase {
 
   /** Whether the readers of other processes have kept the WAL from being reused for too long. */
   get isBlocked(): boolean {
-    return this.#holds.size === 0 && this.#remainingBytes > this.#forcedBytes + BLOCKED_BYTES;
+    return (
+      this.#holds.size === 0 &&
+      this.#remainingBytes > this.#forcedBytes + BLOCKED_CHECKPOINTS * this.#size.checkpointBytes
+    );
   }
 
   /** Call it after a commit, once those readers have ended. A reader that is not ours may still block it. */
@@ -185,7 +192,11 @@ export class WalDatabase {
    */
   async vacuum(): Promise<void> {
     const [writer, size] = [this.#writer, this.#size];
-    const fits = await this.#hasSpaceFor(size.vacuumPeakBytes - size.fileBytes - size.walBytes);
+    await this.checkpointIfDue();
+    const snapshotBytes = this.#holds.size === 0 ? 0 : size.databaseBytes;
+    const fits = await this.#hasSpaceFor(
+      size.vacuumPeakBytes + snapshotBytes - size.fileBytes - size.walBytes,
+    );
     try {
       if (!fits) throw new Error('the disk has no room for two more copies of the data');
       const tables = prepare(writer, UNINDEXED_TABLES).all();
@@ -200,7 +211,7 @@ export class WalDatabase {
     } catch (error) {
       if (classifyError(error) === 'damage') throw error;
       attempt(writer, 'ROLLBACK');
-      process.emitWarning(`VACUUM of ${this.#path} failed: ${messageOf(error)}`, { type: 'KontikiWarning' });
+      this.#warn(`VACUUM of ${this.#path} failed: ${messageOf(error)}`);
     }
     this.dropVacuumPlaceholders();
     this.#checkpointAtBytes = 0;
@@ -461,6 +472,10 @@ function hasTemporaryFiles(connection: DriverConnection): boolean {
   }
 }
 
+function emitWarning(message: string): void {
+  process.emitWarning(message, { type: 'KontikiWarning' });
+}
+
 const EXTERNAL_CONTENT = "SELECT 1 FROM sqlite_schema WHERE sql LIKE 'CREATE VIRTUAL TABLE%content%'";
 
 /** Runs SQL that fails if no transaction is open, or whose work the next opening repeats. */
@@ -484,7 +499,7 @@ const writerSettings = (checkpointBytes: number): string => `
   PRAGMA checkpoint_fullfsync = ON;
   PRAGMA wal_autocheckpoint = 0;
   PRAGMA journal_size_limit = ${checkpointBytes};
-  PRAGMA cache_size = -${checkpointBytes / 2048};
+  PRAGMA cache_size = -${Math.ceil(checkpointBytes / 2048)};
   PRAGMA secure_delete = ON;
   PRAGMA foreign_keys = ON;
   PRAGMA trusted_schema = ON`;

@@ -2,6 +2,7 @@ import { ActivationRefused, Closed, messageOf, NotLeader } from '../../../common
 import type { RequestLimits } from '../../../common/requests/request.ts';
 import { backoffMs } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import { codeOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
 import { type MemberId, sameMember } from '../../../raft/identity.ts';
 import type { Index, Position } from '../../../raft/log/entry.ts';
@@ -26,6 +27,9 @@ import { ActivationTargets, notReached, sameTarget, type Target } from './activa
 import { MigrationTrial, type TrialOutcome, type TrialParts } from './migration-trial.ts';
 import { offerSupport, supportIn } from './reported-support.ts';
 import { TrialNotices } from './trial-notices.ts';
+
+const RETRY_MS_MIN = 3000;
+const NO_FAILED_TRIAL = { version: 0, message: '' };
 
 export interface VersionAgreementParts extends TrialParts {
   readonly pending: PendingRequests;
@@ -96,6 +100,8 @@ export class VersionAgreement implements BootService {
   readonly notices: TrialNotices;
   readonly #state: RaftState;
   readonly #clock: Clock;
+  /** Runs while the trial of a migration that did not fit on the disks waits to be repeated. */
+  readonly #retryTimer: Timer;
   readonly #negotiation: Negotiation;
   readonly #parts: VersionAgreementParts;
   readonly #actions: BootActions;
@@ -127,6 +133,7 @@ export class VersionAgreement implements BootService {
     this.#timer = new Timer(clock);
     this.#state = state;
     this.#clock = clock;
+    this.#retryTimer = new Timer(clock);
     this.#negotiation = negotiation;
     this.#parts = parts;
     this.#actions = actions;
@@ -244,6 +251,7 @@ export class VersionAgreement implements BootService {
 
   stop(): void {
     const { stopped } = this.#parts.replica;
+    if (this.#retryTimer.isRunning) this.#parts.versions.failedTrial = NO_FAILED_TRIAL;
     this.#endPoll();
     this.#failAll(stopped === undefined ? new NotLeader(null) : new Closed(stopped));
   }
@@ -369,6 +377,13 @@ export class VersionAgreement implements BootService {
       const error = failure === null ? tooSlow(poll, tookMs, waitMs) : trialFailed(poll, failure.error);
       const calls = this.#callsFor(poll);
       this.#parts.versions.failedTrial = { version, message: error.message };
+      // Space can appear without a deploy. A trial holds all writes, so it is repeated for at most 1% of the time.
+      if (codeOf(failure?.error) === 'SQLITE_FULL')
+        this.#retryTimer.start(Math.max(RETRY_MS_MIN, 100 * tookMs), () => {
+          this.#parts.versions.failedTrial = NO_FAILED_TRIAL;
+          this.#actions.schedule(this);
+          this.#advance();
+        });
       for (const call of calls) call.fail(error);
       if (calls.length === 0) this.#actions.emit('activation-failed', { version, error });
     }

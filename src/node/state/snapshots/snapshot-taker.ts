@@ -1,9 +1,11 @@
+import { codeOf } from '../../../platform/thrown-value.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';
 import { entryBytes } from '../../../raft/log/entry-size.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { SnapshotStorage } from '../../../storage/contract.ts';
 import { SnapshotMismatch } from '../../../storage/errors.ts';
+import { WRITER_RESTARTED } from '../../base/writer.ts';
 import { KEEP_ENTRIES, type SnapshotPolicy } from './snapshot-policy.ts';
 import { SnapshotSource } from './snapshot-source.ts';
 
@@ -17,6 +19,9 @@ export interface SnapshotTakerBoot {
   postponed?(): void;
   storageFailed(error: unknown): void;
 }
+
+/** A snapshot during which the writer has ended this often in a row may be the cause. */
+const INTERRUPTIONS_MAX = 5;
 
 interface SnapshotWaiter {
   resolve(meta: SnapshotMeta | null): void;
@@ -58,6 +63,7 @@ export class SnapshotTaker {
   /** The applied index at which a failed snapshot is retried, or null if no retry is pending. */
   #retryAt: Index | null = null;
   #retryAfterEntries = 1;
+  #interruptions = 0;
   /**
    * The index of the last snapshot that the storage rejected because it already had a later one, or another
    * at that index. A second rejection at this index counts as a failure. Reset when a snapshot succeeds.
@@ -91,6 +97,10 @@ export class SnapshotTaker {
     this.#policy = policy;
     this.#applied = applied;
     this.#failed = failed;
+  }
+
+  get isWriting(): boolean {
+    return this.#writing !== null;
   }
 
   /** Returns the index of the first entry that the log keeps after a snapshot at `index`. */
@@ -332,6 +342,14 @@ export class SnapshotTaker {
    * policy requested is retried automatically.
    */
   #onFailed({ index, isDue, waiters }: Omit<Writing, 'source'>, error: unknown): void {
+    // A write that exceeds its limits ends the writer, and that must not fail a backup.
+    if (codeOf(error) === WRITER_RESTARTED && ++this.#interruptions < INTERRUPTIONS_MAX) {
+      this.#isDue ||= isDue;
+      this.#mustBeFresh = true;
+      this.#waiters.unshift(...waiters);
+      return;
+    }
+    this.#interruptions = 0;
     if (isDue) {
       this.#retryAt = this.#applied().index + this.#retryAfterEntries;
       this.#retryAfterEntries *= 2;
@@ -341,6 +359,7 @@ export class SnapshotTaker {
   }
 
   #resetFailures(): void {
+    this.#interruptions = 0;
     this.#retryAt = null;
     this.#retryAfterEntries = 1;
     this.#supersededAt = null;

@@ -2,6 +2,7 @@
 import { CommandRefused, StateDamaged, StateMachineFailed } from '../../../common/errors.ts';
 import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';
+import { isOutOfSpace } from '../../driver.ts';
 
 /** A call of a method of `Writer`. A message to the writer is a list of them, and the first of all is `start`. */
 export type Request = readonly [
@@ -31,7 +32,13 @@ export function packError(error: unknown): PackedError {
   const name =
     [CommandRefused, StateDamaged, StateMachineFailed].find((known) => error instanceof known)?.name ?? '';
   const { reason, details } = name === '' ? Object() : Object(error);
-  return { name, message: messageOf(error), code: codeOf(error), reason, details };
+  return {
+    name,
+    message: messageOf(error),
+    code: isOutOfSpace(error) ? 'SQLITE_FULL' : codeOf(error),
+    reason,
+    details,
+  };
 }
 
 export function unpackError({ name, message, code, reason, details }: PackedError): Error {

@@ -52,7 +52,11 @@ export class WriteTrials {
 
   needsNoTrial(value: unknown, bytes: number): boolean {
     const command = decodeCommand(value);
-    return command?.kind !== 'run' || isSmall(command.sql, bytes, (sql) => this.small.get(sql));
+    if (command?.kind !== 'run') return true;
+    return (
+      isSmall(command.sql, bytes, (sql) => this.small.get(sql)) &&
+      this.#parts.host?.admitsUntried(bytes) !== false
+    );
   }
 
   async try(candidates: readonly Candidate[]): Promise<TrialVerdict> {

@@ -1,11 +1,13 @@
 import { StateDamaged, StateMachineFailed } from '../../../common/errors.ts';
 import type { StoredState } from '../../../node/base/persistence.ts';
+import { WRITER_RESTARTED } from '../../../node/base/writer.ts';
 import { backoffMs } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Child, ChildExit, Spawn } from '../../../platform/processes.ts';
 import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
+import type { SpaceWait } from '../space/space-wait.ts';
 import { CONCURRENT, type PackedError, type Reply, type Request, unpackError } from './messages.ts';
 import type { Writer, WriterSettings } from './writer.ts';
 
@@ -17,6 +19,7 @@ export interface LinkSettings {
   writer(): WriterSettings;
   readonly spawn: Spawn;
   readonly clock: Clock;
+  readonly space: SpaceWait;
   /** Called when a writer has died. The calls of the next one will not include upcoming commands. */
   onDied(cause: string): void;
   onFailed(error: Error): void;
@@ -38,6 +41,7 @@ interface Call extends CallOptions {
 
 /** The error of a call that was not repeated after the writer's death. */
 export class WriterDied extends Error {
+  readonly code = WRITER_RESTARTED;
   readonly exit: ChildExit;
   /** Whether the writer was running this very call. */
   readonly wasRunning: boolean;
@@ -54,6 +58,7 @@ export const WRITER_MODULE = 'dist/src/sqlite/database/writer-process.js';
 const DEATHS_MAX = 5;
 const RESTART_DELAYS = { fromMs: 50, toMs: 2000 };
 const OPEN_ID = -1;
+const CLOSE_ID = -2;
 
 /**
  * The replica's connection to its writer, which it replaces whenever it dies.
@@ -63,6 +68,9 @@ const OPEN_ID = -1;
  * succeed. The next writer skips those up to its stored position, and runs the rest, with the same results because
  * commands are deterministic. It starts only after the last one has exited, and the lock of the directory excludes the
  * writer of any other parent.
+ *
+ * A writer whose disk is full is replaced in the same way. The next one frees what the failed calls have written, and gets
+ * them again when there may be room.
  */
 export class WriterLink {
   /** Grows while the writer uses the processor. */
@@ -82,6 +90,8 @@ export class WriterLink {
   /** The position that the database must have reached. It is null while the database is damaged or being replaced. */
   #storedIndex: Index | null = null;
   #failedStarts = 0;
+  /** True from a failure for lack of space until the calls are repeated. */
+  #needsSpace = false;
   #deaths: { readonly call: Call | undefined; readonly count: number } = { call: undefined, count: 0 };
   #failure: Error | null = null;
 
@@ -140,6 +150,7 @@ export class WriterLink {
 
   /** Called when the database is known to hold the entries up to `index`, or with null before it is replaced. */
   onStored(index: Index | null): void {
+    if (index !== null && !this.#needsSpace) this.#settings.space.onSucceeded();
     this.#storedIndex = index;
     this.#calls = this.#calls.filter(
       (call) => call.caller !== null || (index !== null && (call.index ?? 0) > index),
@@ -204,10 +215,12 @@ export class WriterLink {
   }
 
   #onReply([kind, id, value]: Reply): void {
-    if (this.#failure !== null) return;
+    if (id === CLOSE_ID) this.#child?.kill();
+    if (id === CLOSE_ID || this.#failure !== null) return;
     const error = kind === 'error' ? unpackError(value as PackedError) : null;
     if (kind === 'warning') process.emitWarning(String(value), { type: 'KontikiWarning' });
     else if (id === OPEN_ID) this.#onOpened(error, value as StoredState | null);
+    else if (error !== null && (this.#needsSpace || this.#isOutOfSpace(id, error))) this.#pause();
     else if (id === 0) this.fail(error);
     else {
       const call = this.#calls.findLast(({ caller }) => caller?.id === id) as Call;
@@ -216,6 +229,40 @@ export class WriterLink {
       call.caller = null;
       if (call.index === undefined) this.#calls.splice(this.#calls.indexOf(call), 1);
     }
+  }
+
+  /** A call that would not be repeated, such as a trial, simply fails. */
+  #isOutOfSpace(id: number, error: Error): boolean {
+    if (codeOf(error) !== 'SQLITE_FULL') return false;
+    return (
+      id === 0 || this.#calls.some(({ caller, repeatWith }) => caller?.id === id && repeatWith !== undefined)
+    );
+  }
+
+  #pause(): void {
+    if (this.#outbox === null) return;
+    this.#needsSpace = true;
+    this.#outbox = null;
+    this.#closeChild();
+  }
+
+  /** Ends the current writer. One on this thread releases its files only if it is asked to. */
+  #closeChild(): void {
+    this.#child?.send([[CLOSE_ID, 'close', []]] satisfies Request[]);
+  }
+
+  #resumeLater(resume: () => void): void {
+    const child = this.#child;
+    this.#settings.space.beforeRetry().then(
+      () => this.#child === child && this.#failure === null && resume(),
+      // The database is being closed, and must not wait for space.
+      (closed: Error) => {
+        if (this.#child !== child) return;
+        this.#failure ??= closed;
+        this.#closeChild();
+        void this.#exited.then(() => this.end(closed));
+      },
+    );
   }
 
   /** Stops the replica, because the database cannot follow the log. */
@@ -238,11 +285,22 @@ export class WriterLink {
       this.#child?.kill();
       return;
     }
+    if (this.#opening === null && codeOf(error) === 'SQLITE_FULL') {
+      this.#needsSpace = true;
+      this.#resumeLater(() => this.#closeChild());
+    } else if (this.#needsSpace) this.#resumeLater(() => this.#resume(error, stored));
+    else this.#resume(error, stored);
+  }
+
+  #resume(error: Error | null, stored: StoredState | null): void {
     const opening = this.#opening;
     const index = error === null ? (stored?.position.index ?? 0) : null;
     this.#opening = null;
     this.#failedStarts = 0;
     this.#outbox = [];
+    // The writer's limit on growth dates from before the wait.
+    if (this.#needsSpace) this.#send([0, 'measure', []]);
+    this.#needsSpace = false;
     if (opening === null) this.#catchUp(error, index ?? 0);
     else {
       this.#storedIndex = index;
@@ -273,8 +331,9 @@ export class WriterLink {
     this.#calls = this.#calls.filter(({ repeatWith }) => repeatWith !== undefined);
     if (running === undefined) this.#failedStarts += Number(!hasOpened);
     else this.#deaths = { call: running, count: this.#deaths.call === running ? this.#deaths.count + 1 : 1 };
+    const cause = this.#needsSpace ? 'the disk is full' : exit.cause;
     if (this.#opening === null)
-      this.#settings.onDied(exit.exceeded ? 'a statement exceeded its limits' : exit.cause);
+      this.#settings.onDied(exit.exceeded ? 'a statement exceeded its limits' : cause);
     this.#restartAfter(exit);
   }
 

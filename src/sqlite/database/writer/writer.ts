@@ -1,8 +1,11 @@
+import type { DiskUsage } from '../../../node/base/disk-usage.ts';
 import type { MigrationView, StepActivation } from '../../../node/base/migrations.ts';
 import type { Persistence, StateCommit, StoredState } from '../../../node/base/persistence.ts';
 import { hooks, type Stamp, type StampHooks } from '../../../node/base/state-machine.ts';
+import { WRITER_RESTARTED } from '../../../node/base/writer.ts';
 import type { Clock } from '../../../platform/clock.ts';
-import type { Parent, WorkLimits } from '../../../platform/processes.ts';
+import { nodeDisk } from '../../../platform/files/node-disk.ts';
+import type { Parent } from '../../../platform/processes.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { ContentPart } from '../../../storage/library-format.ts';
@@ -15,6 +18,7 @@ import { keepsLock, statementsIn, type TransactionStep, type Work } from '../com
 import type { Answer, Failure } from '../protocol.ts';
 import { refusal, refusalOfMissingFunction, refusalOfSize } from '../refusals.ts';
 import { failureOf } from '../run-statements.ts';
+import { NoRoom, type WriteLimits, WriterSpace } from '../space/writer-space.ts';
 import { type FunctionNames, functionsCalledBy, functionsOf, weightOf } from './bytecode.ts';
 import { unpackError } from './messages.ts';
 import { type Engine, type Outcome, runWork } from './run-work.ts';
@@ -49,7 +53,7 @@ export interface WriterStatus {
 }
 
 export interface TrialSettings {
-  readonly limits: WorkLimits;
+  readonly limits: WriteLimits;
   /** Maps the functions that must not be called to a member that lacks them. */
   readonly lacking: ReadonlyMap<string, string>;
 }
@@ -67,6 +71,7 @@ export class Writer {
   readonly #platform: WriterPlatform;
   readonly #steps: StepList | null;
   readonly #transaction: ServedTransaction;
+  readonly #space: WriterSpace;
   readonly #snapshots = new Map<number, AsyncIterator<Uint8Array>>();
   readonly #small = new SmallWrites();
   /** The database and the schema to which `#small` belongs. */
@@ -98,11 +103,12 @@ export class Writer {
     this.#persistence = this.#engine[hooks].persistence as Required<Persistence>;
     this.#platform = platform;
     this.#steps = steps;
+    this.#space = new WriterSpace(this.#engine, platform.disk ?? nodeDisk());
     this.#transaction = new ServedTransaction(this.#engine);
   }
 
   open(isRestart: boolean): Promise<StoredState | null> {
-    return this.#engine.open(isRestart);
+    return this.#engine.open(isRestart).finally(() => this.measure());
   }
 
   /** @param isOpen - False if the database is damaged, or has not been opened. */
@@ -229,7 +235,7 @@ export class Writer {
     if (trial.hasEnded) return 'late';
     const texts = [...new Set(statementsIn(work.sql).map(([text]) => text))];
     const failure = this.#platform.limited(limits, () => {
-      const found = this.#whyLacking(texts, lacking) ?? this.#whyHarmful(work);
+      const found = this.#whyLacking(texts, lacking) ?? this.#whyHarmful(work, texts, limits);
       for (const text of found === null ? texts.slice(0, WEIGHED_MAX) : []) {
         const weight = this.#weigh(text);
         if (weight !== null) trial.weights.set(text, weight);
@@ -237,6 +243,8 @@ export class Writer {
       return found;
     });
     trial.hasEnded = failure !== null;
+    // A snapshot that ends before `endTrial` must not find the local error of this command.
+    if (failure !== null) state.abandon();
     return failure;
   }
 
@@ -250,11 +258,18 @@ export class Writer {
     };
   }
 
-  step(step: TransactionStep, granted: Grant, limits: WorkLimits): Answer | 'unknown' {
-    return this.#platform.limited(limits, () => this.#transaction.step(step, granted));
+  step(step: TransactionStep, granted: Grant, limits: WriteLimits): Answer | 'unknown' {
+    const texts = step.statement === null ? [] : [step.statement[0]];
+    return this.#platform.limited(limits, () =>
+      this.#space.within(limits.room, texts, () => this.#transaction.step(step, granted)),
+    );
   }
 
   // ---- the database as a whole
+
+  measure(): Promise<DiskUsage | null> {
+    return this.#space.measure();
+  }
 
   beginSnapshot(id: number): void {
     this.#snapshots.set(id, this.#engine.snapshot()[Symbol.asyncIterator]());
@@ -262,7 +277,10 @@ export class Writer {
 
   nextChunk(id: number): Promise<IteratorResult<Uint8Array>> {
     const chunks = this.#snapshots.get(id);
-    if (chunks === undefined) throw new Error('the SQL writer was restarted during the snapshot');
+    if (chunks === undefined)
+      throw Object.assign(new Error('the SQL writer was restarted during the snapshot'), {
+        code: WRITER_RESTARTED,
+      });
     return chunks.next();
   }
 
@@ -286,7 +304,7 @@ export class Writer {
 
   install(state: StateCommit, walBytes: number | undefined): Promise<void> {
     this.#storeLock = null;
-    return this.#engine.install(state, walBytes);
+    return this.#engine.install(state, walBytes).finally(() => this.measure());
   }
 
   async empty(how: 'discard' | 'quarantine'): Promise<unknown> {
@@ -310,16 +328,19 @@ export class Writer {
     return this.#small.get(sql) ?? null;
   };
 
-  #whyHarmful(work: Work): Failure | null {
+  #whyHarmful(work: Work, texts: readonly string[], { room }: WriteLimits): Failure | null {
     try {
       let missing: Failure | null = null;
-      const outcome = runWork(this.#engine, work, (failure) => {
-        missing ??= refusalOfMissingFunction(failure);
-      });
+      const outcome = this.#space.within(room, texts, () =>
+        runWork(this.#engine, work, (failure) => {
+          missing ??= refusalOfMissingFunction(failure);
+        }),
+      );
       // The rest of the trial would run the successors of a failed commit, which the replicas will not do.
       if (!Array.isArray(outcome) && keepsLock(work.sql)) return missing ?? failureOf(unpackError(outcome));
       return missing ?? (Array.isArray(outcome) ? refusalOfSize(outcome) : null);
     } catch (error) {
+      if (error instanceof NoRoom) return error.failure;
       return refusal('ERROR', `the write would stop the replicas: ${messageOf(error)}`);
     }
   }
@@ -348,7 +369,7 @@ export class Writer {
       lacking,
     );
     if (failure !== null) throw new Error(failure.message);
-    return this.#platform.limited(limits, trial);
+    return this.#platform.limited(limits, () => this.#space.within(limits.room, [], trial));
   }
 
   #storedLock(): string | undefined {

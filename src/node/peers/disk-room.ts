@@ -1,0 +1,40 @@
+import { bufferOf } from '../../platform/buffer-of.ts';
+import type { DiskRoom, DiskUsage } from '../base/disk-usage.ts';
+
+/** What the storage of the log needs on the same disk. */
+export interface StorageUsage {
+  /** The free space below which the replica may stop accepting entries. */
+  readonly reserveBytes: number;
+  readonly snapshotBytes: number;
+}
+
+/**
+ * Works out how large a member's database may become. The disk must hold it three times: as the file, as the latest
+ * snapshot, and as the next snapshot or a restored copy. New pages need a fourth place in the WAL, until the checkpoint.
+ *
+ * **Why deletes still fit.** A delete is bounded only by `filesBytesMax`. It can therefore use the headroom
+ * and the space of the next snapshot, which growth has left free.
+ */
+export function roomOf(usage: DiskUsage, { reserveBytes, snapshotBytes }: StorageUsage): DiskRoom {
+  const { freeBytes, fileBytes, walBytes, headroomBytes } = usage;
+  const filesBytesMax = Math.max(0, freeBytes + fileBytes + walBytes - reserveBytes);
+  // After a `VACUUM`, the snapshot takes more than its share until it is replaced.
+  const capacity = filesBytesMax + Math.min(snapshotBytes, fileBytes + walBytes);
+  const usable = capacity - Math.min(headroomBytes, capacity / 4);
+  // This solves 3 * size + (size - fileBytes) <= usable.
+  return { filesBytesMax, databaseBytesMax: Math.floor((usable + fileBytes) / 4) };
+}
+
+/** A report is two big-endian doubles. A later release may append more. */
+export function encodeRoom({ databaseBytesMax, filesBytesMax }: DiskRoom): Uint8Array {
+  const body = Buffer.alloc(16);
+  body.writeDoubleBE(databaseBytesMax);
+  body.writeDoubleBE(filesBytesMax, 8);
+  return body;
+}
+
+export function parseRoom(body: Uint8Array): DiskRoom | null {
+  if (body.length < 16) return null;
+  const [databaseBytesMax, filesBytesMax] = [bufferOf(body).readDoubleBE(), bufferOf(body).readDoubleBE(8)];
+  return databaseBytesMax >= 0 && filesBytesMax >= 0 ? { databaseBytesMax, filesBytesMax } : null;
+}
