@@ -146,6 +146,10 @@ export interface ServiceSpec {
   readonly heap?: number | undefined;
   readonly sql: boolean;
   readonly jobs: boolean;
+  /** The sizes of the members' disks, in bytes. Default: unlimited. */
+  readonly disks?: readonly number[] | undefined;
+  /** The size of SQLite's write-ahead log at which a checkpoint is due, in bytes. */
+  readonly checkpoint?: number | undefined;
   /** The number of instances with the role `client`. Default: 0. */
   readonly clients?: number | undefined;
 }

@@ -1,8 +1,9 @@
 import type { Mutant } from '../mutant.ts';
+import { sqlDiskMutants } from './sql-disks.ts';
 
 const DATABASE = 'src/sqlite/files/wal-database.js';
 
-/** Bugs in the SQLite adapter. They are test-only, because SQLite does not write through the simulated disk. */
+/** Bugs in the SQLite adapter. Tests on real files detect them. */
 export const sqliteMutants: readonly Mutant[] = [
   {
     name: 'sqlite-blocked-checkpoint-ignored',
@@ -50,6 +51,7 @@ const STATE = 'src/sqlite/open-state.js';
 
 /** Bugs that the scenarios of `generateService` must detect. `npm run campaign sql` checks that they do. */
 export const sqlDatabaseMutants: readonly Mutant[] = [
+  ...sqlDiskMutants,
   {
     name: 'sql-commit-skips-its-conflict-check',
     description: 'A transaction that has lost the write lock is committed anyway.',

@@ -4,6 +4,7 @@ import { memoryStorage, type Storage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
 import { expect } from 'vitest';
 import { sqliteDriverName as driver } from '../../../bench/support/sqlite-driver.ts';
+import { SimulatedDevice } from '../../../lab/world/simulated/disk/device.ts';
 import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
 import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
@@ -34,6 +35,7 @@ export class Deployments {
   readonly messages: string[] = [];
   readonly thread: SimulatedThread;
   readonly disks = new Map<string, { storage: Storage; files: SqlFiles }>();
+  readonly devices = new Map<string, SimulatedDevice>();
   readonly #network;
 
   private constructor(simulation: Simulation) {
@@ -67,11 +69,18 @@ export class Deployments {
   async deploy(release: Release, ids = this.ids): Promise<void> {
     const isNew = this.nodes.size === 0;
     for (const id of ids) {
-      const node = await this.#restart(id, release);
+      const node = await this.restart(id, release);
       if (!isNew) await node.ready({ timeoutMs: 60_000 });
     }
     await Promise.all([...this.nodes.values()].map((node) => node.ready({ timeoutMs: 60_000 })));
     await this.sleep(5000);
+  }
+
+  /** Sets the size of the disk of a member's database. The first call must precede the member's start. */
+  limitDisk(id: string, bytes: number): void {
+    const { simulation, random } = this.thread;
+    if (!this.devices.has(id)) this.devices.set(id, new SimulatedDevice({ simulation, random, name: id }));
+    this.devices.get(id).resize(bytes);
   }
 
   sleep(ms: number): Promise<void> {
@@ -100,10 +109,14 @@ export class Deployments {
     return (await valuesOf(this.client(), 'SELECT step FROM runs ORDER BY rowid')).flat();
   }
 
-  async #restart(id: string, release: Release): Promise<SqlNode> {
+  async restart(id: string, release: Release): Promise<SqlNode> {
     await this.nodes.get(id)?.close();
     const disk = this.disks.get(id) ?? { storage: memoryStorage(), files: new SqlFiles() };
     this.disks.set(id, disk);
+    if (this.devices.has(id)) {
+      disk.files.storeOn(this.devices.get(id));
+      disk.files.checkpointBytes = 64 * 1024;
+    }
     const migrations = release === undefined || Array.isArray(release) ? release : listOf(stepsIn(release));
     const stateMachine = disk.files.open(this.thread, { driver, ...this.options, directory: id, migrations });
     if (this.isEarlierRelease)

@@ -88,6 +88,7 @@ export class SimulatedDevice {
     }
   });
   #failed = 0;
+  #totalBytes = Number.POSITIVE_INFINITY;
   readonly #usages: (() => number)[] = [];
   /** The capacity limits that the active disk-full faults impose. The smallest applies. */
   readonly #capacities: { readonly bytes: number }[] = [];
@@ -145,14 +146,23 @@ export class SimulatedDevice {
     return addUntilHealed(this.#capacities, { bytes: this.#used() + bytesLeft });
   }
 
+  /** Gives the device a size for good. Unlike `fill`, this is not a fault. */
+  resize(totalBytes: number): void {
+    this.#totalBytes = totalBytes;
+  }
+
+  get isLimited(): boolean {
+    return this.#capacities.length > 0 || Number.isFinite(this.#totalBytes);
+  }
+
   /** The number of free bytes. */
   get freeBytes(): number {
     return this.space.freeBytes;
   }
 
   get space(): DiskSpace {
-    if (this.#capacities.length === 0) return unlimitedSpace;
-    const totalBytes = Math.min(...this.#capacities.map(({ bytes }) => bytes));
+    if (!this.isLimited) return unlimitedSpace;
+    const totalBytes = Math.min(this.#totalBytes, ...this.#capacities.map(({ bytes }) => bytes));
     return { freeBytes: Math.max(0, totalBytes - this.#used()), totalBytes };
   }
 

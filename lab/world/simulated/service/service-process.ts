@@ -82,7 +82,8 @@ export class ServiceProcess {
     this.app = new SimulatedThread(process, 'app', clock, enter);
     this.worker = new SimulatedThread(process, 'worker', clock, enter);
     this.answers = new SimulatedThread(this.app, 'answers', clock);
-    process.onKill(() => machine.sqlFiles.onKilled());
+    machine.sqlFiles.storeOn(machine.hardware.device);
+    process.onKill((power) => machine.sqlFiles.onKilled(power));
     process.onKill(() => {
       for (const reject of this.#calls) reject(new OutcomeUnknown(`the process of ${machine.id} died`));
     });

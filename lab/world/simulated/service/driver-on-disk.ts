@@ -1,0 +1,150 @@
+/**
+ * Infers from the calls of a driver what SQLite does to its files, because that happens in native code. See
+ * docs/internals/sql-disk-model.md for what this cannot see.
+ */
+
+import fs from 'node:fs';
+import { fileSizeOf } from '../../../../src/platform/files/node-file-probes.ts';
+import type { DriverConnection, DriverRow, DriverStatement } from '../../../../src/sqlite/driver.ts';
+import type { SimulatedDevice } from '../disk/device.ts';
+import { PAGE_BYTES, type SqlVolume } from './sql-volume.ts';
+
+/** The disk of a simulated database. */
+export interface SqlDisk {
+  readonly volume: SqlVolume;
+  /** Null if the space is unlimited. */
+  readonly device: SimulatedDevice | null;
+  /** Called when the premise of a safety argument does not hold. */
+  onViolation(message: string): void;
+}
+
+const MAY_WRITE =
+  /^(?!\s*(SELECT|EXPLAIN|PRAGMA|SAVEPOINT|RELEASE|ROLLBACK|BEGIN IMMEDIATE|(COMMIT; )?BEGIN; PRAGMA)\b)/i;
+
+/** Returns a connection whose writes and checkpoints take the space of the simulated disk, and whose syncs it records. */
+export function onDisk(connection: DriverConnection, path: string, disk: SqlDisk): DriverConnection {
+  const model = new ConnectionModel(connection, path, disk);
+  return {
+    function: (...parameters) => connection.function(...parameters),
+    close: () => model.emptying(() => connection.close()),
+    exec: (sql) => model.exec(sql),
+    prepare: (sql) => model.prepare(sql),
+  };
+}
+
+class ConnectionModel {
+  readonly #connection: DriverConnection;
+  readonly #path: string;
+  readonly #disk: SqlDisk;
+  #isReader = false;
+  #syncs = true;
+  /** Whether a write has failed, and the product has not rolled back since. */
+  #hasFailed = false;
+  /** Whether the next checkpoint has pages to copy. At other times, the pin lets it only measure the WAL. */
+  #isCheckpointing = false;
+
+  constructor(connection: DriverConnection, path: string, disk: SqlDisk) {
+    this.#connection = connection;
+    this.#path = path;
+    this.#disk = disk;
+  }
+
+  exec(sql: string): unknown {
+    const run = (): unknown => this.#connection.exec(sql);
+    this.#isReader ||= sql.includes('query_only');
+    if (this.#isReader) return run();
+    if (sql.includes('synchronous = OFF')) this.#syncs = false;
+    if (sql.endsWith('ROLLBACK')) this.#hasFailed = false;
+    if (sql.startsWith('PRAGMA application_id =')) this.#isCheckpointing = true;
+    this.#disk.volume.onChanged();
+    if (sql.includes('wal_checkpoint')) return this.emptying(run);
+    return MAY_WRITE.test(sql) && !sql.includes('COMMIT') ? this.#write(run) : run();
+  }
+
+  prepare(sql: string): unknown {
+    const statement = this.#connection.prepare(sql) as DriverStatement;
+    if (this.#isReader) return statement;
+    if (sql === 'COMMIT') return intercept(statement, (run) => this.#commit(run));
+    if (/^PRAGMA main.wal_checkpoint/.test(sql)) return intercept(statement, (run) => this.#checkpoint(run));
+    if (/^PRAGMA journal_mode/.test(sql)) return intercept(statement, (run) => this.emptying(run));
+    return MAY_WRITE.test(sql) ? intercept(statement, (run) => this.#write(run)) : statement;
+  }
+
+  /** Runs a call that may empty or delete the WAL, before which SQLite syncs the database file. */
+  emptying(run: () => unknown): unknown {
+    const result = run();
+    const { volume } = this.#disk;
+    volume.onChanged();
+    if (this.#syncs && this.#walBytes === 0)
+      for (const path of [this.#path, `${this.#path}-wal`]) volume.sync(path);
+    return result;
+  }
+
+  get #walBytes(): number {
+    return fileSizeOf(`${this.#path}-wal`);
+  }
+
+  /** A statement fails if the pages that it has spilled into the WAL have used up the space. */
+  #write(run: () => unknown): unknown {
+    const { device, volume } = this.#disk;
+    volume.onChanged();
+    if (!device?.isLimited) return run();
+    const before = this.#walBytes;
+    const result = run();
+    if (this.#walBytes > before && !device.fits(1)) this.#failTransaction();
+    return result;
+  }
+
+  /** A commit cannot be undone, so it fails only if not even one page fits. */
+  #commit(run: () => unknown): unknown {
+    const { device, volume, onViolation } = this.#disk;
+    if (this.#hasFailed)
+      onViolation('a transaction was committed after one of its writes had failed for lack of space');
+    if (device?.fits(PAGE_BYTES) === false) this.#failTransaction();
+    this.#isCheckpointing = false;
+    volume.onChanged();
+    return run();
+  }
+
+  /** SQLite syncs the WAL before it copies pages, and the database file after it has copied the last one. */
+  #checkpoint(run: () => unknown): unknown {
+    const { device, volume } = this.#disk;
+    if (this.#isCheckpointing && device?.isLimited) this.#growFile(device);
+    const row = run() as DriverRow;
+    volume.onChanged();
+    if (this.#syncs && Number(row.checkpointed) > 0) {
+      volume.sync(`${this.#path}-wal`);
+      if (row.checkpointed === row.log) volume.sync(this.#path);
+    }
+    return row;
+  }
+
+  /** A checkpoint that does not fit keeps the space that it has taken. */
+  #growFile(device: SimulatedDevice): void {
+    const pages = (this.#connection.prepare('PRAGMA page_count') as DriverStatement).get()?.page_count;
+    const fileBytes = fileSizeOf(this.#path);
+    if (device.fits(Number(pages) * PAGE_BYTES - fileBytes)) return;
+    fs.truncateSync(this.#path, fileBytes + device.freeBytes - (device.freeBytes % PAGE_BYTES));
+    this.#disk.volume.onChanged();
+    throw diskFull();
+  }
+
+  #failTransaction(): never {
+    this.#hasFailed = true;
+    this.#connection.exec('SAVEPOINT simulated; ROLLBACK');
+    throw diskFull();
+  }
+}
+
+function intercept(statement: DriverStatement, around: (run: () => unknown) => unknown): DriverStatement {
+  for (const name of ['run', 'get', 'all'] as const) {
+    const method = statement[name];
+    Object.defineProperty(statement, name, {
+      value: (...values: never[]) => around(() => Reflect.apply(method, statement, values)),
+    });
+  }
+  return statement;
+}
+
+const diskFull = (): Error =>
+  Object.assign(new Error('database or disk is full'), { code: 'ERR_SQLITE_ERROR', errcode: 13 });

@@ -1,0 +1,121 @@
+import { expect, it } from 'vitest';
+import { encodeRoom, parseRoom } from '../../../src/node/peers/disk-room.ts';
+import { Deployments, FIRST } from '../migrations/deployments.ts';
+import { valuesOf } from './sql-cluster.ts';
+
+const MIB = 2 ** 20;
+const SCHEMA = [`${FIRST}; CREATE TABLE bulk (body)`];
+const FULL = { code: 'SQLITE_FULL' };
+const grow = (pages: number) =>
+  `WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < ${pages}) INSERT INTO bulk SELECT zeroblob(4000) FROM s`;
+
+/** Runs a script on members with disks of these sizes in MiB, of which the first leads. */
+const onDisks = (sizes: number[], script: (cluster: Deployments) => Promise<unknown>) =>
+  Deployments.play(async (cluster) => {
+    for (const [at, id] of cluster.ids.entries()) cluster.limitDisk(id, sizes[at] * MIB);
+    await cluster.deploy(SCHEMA);
+    await cluster.lead('n1');
+    await script(cluster);
+  });
+
+it.each([
+  [[2, 9, 9], 'n1'],
+  [[9, 2, 1], 'n2'],
+])('disks of %j MiB refuse a write that %s cannot hold three times, and keep none of it', (sizes, member) =>
+  onDisks(sizes, async (cluster) => {
+    const [db, device] = [cluster.client(), cluster.devices.get('n1')];
+    const { freeBytes } = device;
+    await expect(db.execute(grow(180))).rejects.toThrow(
+      `SQLITE_FULL: the write does not fit: the disk of ${member}`,
+    );
+    expect(freeBytes - device.freeBytes).toBeLessThan(100_000);
+    await db.execute(grow(60));
+    expect(await valuesOf(db, 'SELECT count(*) FROM bulk')).toEqual([[60]]);
+    expect(device.failedOperations).toBe(0);
+  }),
+);
+
+it('the room of a member that is down does not count', () =>
+  onDisks([9, 9, 2], async (cluster) => {
+    await cluster.nodes.get('n2').close();
+    await cluster.sleep(5000);
+    await expect(cluster.client().execute(grow(180))).rejects.toThrow('the disk of n3');
+  }));
+
+it('small inserts stop at the budget, and then use the pages that a delete frees', () =>
+  onDisks([1, 1, 1], async (cluster) => {
+    const db = cluster.client();
+    const insert = () => db.execute('INSERT INTO bulk VALUES (?)', ['x'.repeat(4000)]);
+    const fill = async () => {
+      for (let rows = 0; rows < 80; rows += 1) await insert();
+    };
+    await expect(fill()).rejects.toMatchObject(FULL);
+    cluster.limitDisk('n1', 0.6 * MIB);
+    await cluster.sleep(2000);
+    expect(cluster.leader.metrics().raft_sql_room_bytes).toBe(0);
+    await expect(insert()).rejects.toMatchObject(FULL);
+    await expect(db.execute('VACUUM')).rejects.toMatchObject(FULL);
+    await expect(db.execute('UPDATE bulk SET body = upper(body)')).rejects.toThrow(
+      'change fewer rows at a time',
+    );
+    await db.execute('DELETE FROM bulk WHERE rowid <= 10');
+    await insert();
+    for (const device of cluster.devices.values()) expect(device.failedOperations).toBe(0);
+  }));
+
+it('the statements of a transaction share the budget, also on a follower', () =>
+  onDisks([2, 2, 2], async (cluster) => {
+    const db = cluster.client(cluster.nodes.get('n2'));
+    const transaction = await db.transaction();
+    await transaction.execute(grow(70));
+    await expect(transaction.execute(grow(70))).rejects.toMatchObject(FULL);
+    await expect(transaction.commit()).rejects.toThrow();
+    await db.execute(grow(1));
+    expect(await valuesOf(db, 'SELECT count(*) FROM bulk')).toEqual([[1]]);
+  }));
+
+it('a migration that does not fit runs once the disks are larger', () =>
+  onDisks([2, 2, 2], async (cluster) => {
+    await cluster.deploy([...SCHEMA, grow(180)]);
+    expect(cluster.messages.join()).toContain('does not fit');
+    expect(cluster.status.applied).toHaveLength(1);
+    for (const id of cluster.ids) cluster.limitDisk(id, 9 * MIB);
+    await cluster.sleep(20_000);
+    expect(cluster.status.applied).toHaveLength(2);
+  }));
+
+it('a member without room pauses, keeps its free space, opens again, and resumes', () =>
+  onDisks([9, 9, 1], async (cluster) => {
+    const isPaused = () => cluster.nodes.get('n3').metrics().raft_sql_writer_paused === 1;
+    const events: string[] = [];
+    cluster.nodes.get('n3').on('writer-paused', ({ message }) => events.push(message));
+    await cluster.client().execute(grow(300));
+    await cluster.sleep(20_000);
+    expect(events).toEqual([expect.stringContaining('applies no SQL')]);
+    await cluster.restart('n3', SCHEMA);
+    await cluster.sleep(20_000);
+    expect(isPaused()).toBe(true);
+    expect(cluster.devices.get('n3').freeBytes).toBeGreaterThan(0.8 * MIB);
+    cluster.limitDisk('n3', 9 * MIB);
+    await cluster.sleep(2000);
+    expect(isPaused()).toBe(false);
+    expect(await cluster.runs()).toEqual([]);
+  }));
+
+it('a refused write that ends the writer does not fail a snapshot', () =>
+  onDisks([20, 20, 20], async (cluster) => {
+    const db = cluster.client();
+    await db.execute(grow(800));
+    cluster.disks.get('n1').files.writer.exceedsNext = 'timeMs';
+    const snapshot = cluster.leader.snapshot();
+    await expect(db.execute(grow(1))).rejects.toThrow('SQLITE_INTERRUPT');
+    expect(await snapshot).not.toBeNull();
+  }));
+
+it('a report of room keeps its format, and an invalid one is ignored', () => {
+  const room = { databaseBytesMax: MIB, filesBytesMax: Number.POSITIVE_INFINITY };
+  const golden = Buffer.from('41300000000000007ff0000000000000', 'hex');
+  expect(encodeRoom(room)).toEqual(golden);
+  expect(parseRoom(golden)).toEqual(room);
+  expect([parseRoom(golden.subarray(1)), parseRoom(Buffer.alloc(16, 0xff))]).toEqual([null, null]);
+});
