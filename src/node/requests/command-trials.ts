@@ -152,7 +152,7 @@ export class CommandTrials implements BootService {
     const stamp = newStamp(settings);
     const candidates = candidatesOf(turns, { state, stamp, now: settings.clock.now() }, this.#parts);
     this.#phase = 'trying';
-    const verdict = await writer.try(candidates);
+    const verdict = await writer.try(candidates.filter(({ mustWait }) => !mustWait));
     this.#phase = 'idle';
     if (actions.isOver()) return;
     actions.wake();

@@ -8,7 +8,7 @@ import type { Candidate } from '../base/writer.ts';
 import type { AppliedSessions } from '../sessions/applied-sessions.ts';
 import type { AppliedVersions } from '../state/applied-versions.ts';
 import { stampOfCall } from '../state/time/stamp-table.ts';
-import { commandIn } from '../state/upcoming-commands.ts';
+import { commandIn, type DecodedCommand } from '../state/upcoming-commands.ts';
 
 export interface CandidateParts {
   readonly codec: CommandCodec<unknown>;
@@ -31,6 +31,8 @@ export interface OfferedCandidate extends Candidate {
   readonly offer: Offer;
   /** Its position among the offer's proposals. */
   readonly position: number;
+  /** Whether an earlier proposal may end a session, after which nothing is predictable until it has been applied. */
+  readonly mustWait: boolean;
 }
 
 /** Returns the commands that the state machine would get if the offers were appended now, each after a record of the stamp. */
@@ -43,15 +45,20 @@ export function candidatesOf(
   const executes = sessionFilter(sessions.applied);
   const [term, version] = [state.hardState.term, versions.active.stateMachine];
   let index = state.log.lastIndex;
+  let mayEndSession = false;
   for (const offer of offers) {
+    const followsEnd = mayEndSession;
     index += 1;
     for (const [position, proposal] of offer.proposals.entries()) {
       index += 1;
       const decoded = commandIn(proposal, codec);
-      if (decoded === null || (decoded.record !== null && !executes(decoded.record))) continue;
+      const mustWait = offer.isDivisible ? mayEndSession : followsEnd;
+      mayEndSession ||= endsSessions(decoded, sessions.applied);
+      if (decoded === null || !executes(decoded.record)) continue;
       candidates.push({
         offer,
         position,
+        mustWait,
         command: decoded.command,
         bytes: proposal.payload.length,
         meta: { index, term, version, stamp: stampOfCall(stamp, index) },
@@ -65,9 +72,10 @@ export function candidatesOf(
 }
 
 /** Returns a function that is given the next session commands in order, and says which of them will be executed. */
-function sessionFilter({ table }: AppliedSessions): (record: SessionCommand) => boolean {
+function sessionFilter({ table }: AppliedSessions): (record: SessionCommand | null) => boolean {
   const sessions = new Map<number, { lowestUnanswered: number; readonly executed: Set<number> }>();
   return (record) => {
+    if (record === null) return true;
     const session = sessions.get(record.id.index) ?? { lowestUnanswered: 0, executed: new Set() };
     sessions.set(record.id.index, session);
     session.lowestUnanswered = Math.max(session.lowestUnanswered, record.lowestUnanswered);
@@ -76,4 +84,9 @@ function sessionFilter({ table }: AppliedSessions): (record: SessionCommand) => 
     session.executed.add(record.sequence);
     return true;
   };
+}
+
+/** A proposal without a command closes a session, or opens one and may evict another. A timestamp can make one expire. */
+function endsSessions(decoded: DecodedCommand | null, { table }: AppliedSessions): boolean {
+  return decoded === null || (decoded.record?.stampMs ?? 0) > table.nextExpiryMs;
 }

@@ -9,12 +9,28 @@ import type {
 } from '../../../../src/platform/processes.ts';
 import type { SimulatedThread } from './thread.ts';
 
-/** A simulated child process. It pauses and dies with its parent, and can also die alone. */
+/** Sees each message between a child and its parent as it is sent. */
+export interface ChildTap {
+  toChild(message: never): void;
+  toParent(message: never): void;
+}
+
+/** A real process reports this often that it uses the processor. */
+const BUSY_INTERVAL_MS = 500;
+const watchers = new WeakMap<SimulatedThread, ((child: SimulatedChild) => void)[]>();
+
+/** Calls `watcher` with each child that the thread starts from now on. */
+export function watchChildren(parent: SimulatedThread, watcher: (child: SimulatedChild) => void): void {
+  watchers.set(parent, [...(watchers.get(parent) ?? []), watcher]);
+}
+
+/** A simulated child process. It pauses and dies with its parent, and can also hang or die alone. */
 export class SimulatedChild implements Child {
   readonly parent: Parent;
   /** If set, the next limited work exceeds this limit. Real time cannot decide that, because a run must repeat. */
   exceedsNext: ChildExit['exceeded'];
   hasExceeded = false;
+  readonly taps: ChildTap[] = [];
   readonly #own: SimulatedThread;
   readonly #owner: ChildOwner;
   readonly #toChild: Pipe;
@@ -22,6 +38,11 @@ export class SimulatedChild implements Child {
   #listener: (message: never) => void = () => {};
   #replyDirectly: (message: never) => readonly unknown[] = () => [];
   #connections = 0;
+  /** The simulated time that the work for the next message takes, and its limit. */
+  #costMs = 0;
+  #limitMs = Number.POSITIVE_INFINITY;
+  #hangs = 0;
+  #unreadSinceUs: number | null = null;
 
   constructor(parent: SimulatedThread, own: SimulatedThread, owner: ChildOwner) {
     this.#own = own;
@@ -33,8 +54,16 @@ export class SimulatedChild implements Child {
         // The microtasks of a process outlast its simulated death, and must get no further.
         if (!own.alive) return new Promise(() => {});
         const clone = cloneOf(message);
-        this.#toParent.push(() => owner.onMessage(clone));
-        return new Promise((resolve) => own.schedule(10, 'child', 'input', resolve));
+        for (const tap of this.taps) tap.toParent(clone);
+        const [costMs, limitMs] = [this.#costMs, this.#limitMs];
+        [this.#costMs, this.#limitMs] = [0, Number.POSITIVE_INFINITY];
+        return new Promise((resolve) =>
+          this.#work(Math.min(costMs, limitMs), () => {
+            if (costMs > limitMs) return this.kill('timeMs');
+            this.#toParent.push(() => owner.onMessage(clone));
+            own.schedule(10, 'child', 'input', resolve);
+          }),
+        );
       },
       listen: (listener) => {
         this.#listener = listener;
@@ -45,21 +74,66 @@ export class SimulatedChild implements Child {
       },
       limited: (limits, work) => {
         const result = work();
+        this.#limitMs = limits.timeMs;
         // A migration has no limit on memory, and its limit on time is the operator's.
         if (this.exceedsNext !== undefined && Number.isFinite(limits.memoryBytes))
           this.kill(this.exceedsNext);
         return result;
       },
     };
+    for (const watcher of watchers.get(parent) ?? []) watcher(this);
   }
 
   get isAlive(): boolean {
     return this.#own.alive;
   }
 
+  get isHung(): boolean {
+    return this.isAlive && this.#hangs > 0;
+  }
+
+  /** How long the process has been hanging with a message unread, or in the middle of its work. */
+  get unreadForMs(): number {
+    const { nowUs } = this.#own.simulation;
+    return (nowUs - (this.#unreadSinceUs ?? nowUs)) / 1000;
+  }
+
   send(message: readonly unknown[]): void {
     const clone = cloneOf(message);
-    this.#toChild.push(() => this.#listener(clone));
+    for (const tap of this.taps) tap.toChild(clone);
+    this.#unreadSinceUs ??= this.#own.simulation.nowUs;
+    this.#toChild.push(() => {
+      this.#unreadSinceUs = null;
+      this.#listener(clone);
+    });
+  }
+
+  /** Makes the work for the next message take this much longer. It counts toward the time limit. */
+  spend(ms: number): void {
+    this.#costMs += ms;
+  }
+
+  /** Stops the process, as SIGSTOP would, until the returned function is called. */
+  hang(): () => void {
+    const resume = this.#own.holdPaused();
+    this.#hangs += 1;
+    return () => {
+      this.#hangs -= 1;
+      resume();
+    };
+  }
+
+  #work(ms: number, then: () => void): void {
+    if (ms <= 0) {
+      then();
+      return;
+    }
+    this.#unreadSinceUs ??= this.#own.simulation.nowUs;
+    this.#own.schedule(Math.ceil(1000 * Math.min(ms, BUSY_INTERVAL_MS)), 'child works', 'timer', () => {
+      this.#unreadSinceUs = null;
+      if (ms > BUSY_INTERVAL_MS) this.#toParent.push(() => this.#owner.onBusy?.());
+      this.#work(ms - BUSY_INTERVAL_MS, then);
+    });
   }
 
   /** Connects another thread of the parent, as `DialChild` does. */

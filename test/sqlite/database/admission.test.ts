@@ -1,0 +1,135 @@
+import { SqlClient } from 'kontiki/sqlite';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { followWriters, workDoneBy } from '../../../lab/features/service/parts/writer-calls.ts';
+import { Negotiation } from '../../../src/node/peers/negotiation/negotiation.ts';
+import { PARTIAL_TOPIC } from '../../../src/node/requests/forwarding/partial-answer.ts';
+import { statementsIn } from '../../../src/sqlite/database/commands.ts';
+import { Deployments, FIRST } from '../migrations/deployments.ts';
+
+/** Inserts a number, and takes this much simulated time. */
+const write = (number: number, ms: number) => ({
+  sql: `INSERT INTO runs /* ${ms} ms */ SELECT ?`,
+  args: [number],
+});
+const outcomeOf = (call: Promise<unknown>) =>
+  call.then(
+    () => 'ok',
+    ({ code }) => code,
+  );
+const numbers = (length: number) => Array.from({ length }, (_, number) => number);
+const followerOf = (cluster: Deployments) =>
+  [...cluster.nodes.values()].find((node) => node !== cluster.leader);
+
+const play = (script: (cluster: Deployments) => Promise<unknown>) =>
+  Deployments.play(async (cluster) => {
+    followWriters(cluster.thread, (writer) => ({
+      onResult(call, result) {
+        for (const [text] of workDoneBy(call, result).flatMap(({ sql }) => statementsIn(sql)))
+          writer.spend(Number(/\/\* (\d+) ms/.exec(text)?.[1] ?? 0));
+      },
+    }));
+    await cluster.deploy([FIRST]);
+    await script(cluster);
+  });
+
+describe.each([
+  ['the leader', (cluster: Deployments) => cluster.leader],
+  ['a follower', followerOf],
+])('on %s', (_, memberOf) => {
+  it('a long burst is served in order, and lets another member in', () =>
+    play(async (cluster) => {
+      const db = cluster.client(memberOf(cluster));
+      const other = cluster.client([...cluster.nodes.values()].find((node) => node !== memberOf(cluster)));
+      const burst = Promise.all(numbers(60).map((number) => db.batch([write(number, 50)])));
+      await cluster.sleep(300);
+      await Promise.all([other.execute(write(-1, 0)), burst]);
+      const runs = await cluster.runs();
+      expect(runs.indexOf(-1)).toBeLessThan(20);
+      expect(runs.filter((number) => number !== -1)).toEqual(numbers(60));
+    }));
+
+  it('three times the sustainable rate keeps most of that rate', () =>
+    play(async (cluster) => {
+      const db = cluster.client(memberOf(cluster));
+      const calls = [];
+      for (const number of numbers(450)) {
+        calls.push(outcomeOf(db.batch([write(number, 100)])));
+        await cluster.sleep(67);
+      }
+      const outcomes = await Promise.all(calls);
+      expect(new Set(outcomes)).toContain('KONTIKI_OVERLOADED');
+      expect(outcomes.slice(150).filter((one) => one === 'ok').length).toBeGreaterThan(70);
+      for (const number of await cluster.runs())
+        expect(['ok', 'KONTIKI_OUTCOME_UNKNOWN']).toContain(outcomes[number]);
+    }));
+});
+
+it('a write whose caller leaves during its trial is appended', () =>
+  play(async (cluster) => {
+    const db = new SqlClient(cluster.leader, { timeoutMs: 200, platform: { clock: cluster.thread.clock } });
+    expect(await outcomeOf(db.execute(write(1, 400)))).toBe('KONTIKI_OUTCOME_UNKNOWN');
+    await cluster.sleep(1000);
+    expect(await cluster.runs()).toEqual([1]);
+  }));
+
+it.each(['a group', 'a batch from release 0.4.0'])(
+  'the writes of %s that cannot finish in time get substitutes',
+  (kind) =>
+    play(async (cluster) => {
+      const { supports } = Negotiation.prototype;
+      const spy = vi.spyOn(Negotiation.prototype, 'supports').mockImplementation(function (peer, feature) {
+        return (kind === 'a group' || feature !== PARTIAL_TOPIC) && supports.call(this, peer, feature);
+      });
+      onTestFinished(() => spy.mockRestore());
+      const db = cluster.client(followerOf(cluster));
+      const call = (number: number) =>
+        kind === 'a group' ? db.execute(write(number, 200)) : db.batch([write(number, 200)]);
+      const outcomes = await Promise.all(numbers(50).map((number) => outcomeOf(call(number))));
+      const served = outcomes.indexOf('SQLITE_BUSY');
+      expect(served).toBeGreaterThan(20);
+      expect(outcomes).toEqual(numbers(50).map((number) => (number < served ? 'ok' : 'SQLITE_BUSY')));
+      expect(await cluster.runs()).toEqual(numbers(served));
+    }),
+);
+
+it('a write is tried only after the end of a session that precedes it', () =>
+  play(async (cluster) => {
+    const { leader } = cluster;
+    const [ending, other] = [await leader.session(), await leader.session()];
+    // If the lock were granted, the endless write would be turned away without running.
+    const calls = [
+      ending.close(),
+      ending.propose(['lock', true]),
+      other.propose(['write', null, [[write(1, 1e6).sql, [1]]]]),
+    ];
+    expect(await Promise.all(calls.map(outcomeOf))).toEqual([
+      'ok',
+      'KONTIKI_SESSION_EXPIRED',
+      'KONTIKI_COMMAND_REFUSED',
+    ]);
+  }));
+
+it.each(['a trial', 'a transaction'])('a leader whose writer hangs in %s steps down', (kind) =>
+  play(async (cluster) => {
+    const { leader } = cluster;
+    const db = kind === 'a trial' ? cluster.client() : await cluster.client().transaction();
+    const resume = cluster.disks.get(leader.id).files.writer.hang();
+    const call = outcomeOf(db.execute(write(1, 0)));
+    await cluster.sleep(12_000);
+    expect(cluster.leader.id).not.toBe(leader.id);
+    expect(await call).not.toBe('ok');
+    await cluster.client().execute(write(2, 0));
+    resume();
+    expect(await cluster.runs()).toEqual([2]);
+  }),
+);
+
+it('a leader whose write is merely long keeps leading', () =>
+  play(async (cluster) => {
+    const { leader } = cluster;
+    const { term } = leader.status();
+    await new SqlClient(leader, { timeoutMs: 100_000, platform: { clock: cluster.thread.clock } }).execute(
+      write(1, 30_000),
+    );
+    expect(leader.status()).toMatchObject({ role: 'leader', term });
+  }));
