@@ -8,6 +8,7 @@ import { failoverFeature } from './failover/feature.ts';
 import { hostsFeature } from './hosts/feature.ts';
 import { jobsFeature } from './jobs/feature.ts';
 import { longQueriesFeature } from './long-queries/feature.ts';
+import { overloadFeature } from './overload/feature.ts';
 import { persistenceFeature } from './persistence/feature.ts';
 import { placementFeature } from './placement/feature.ts';
 import { serviceFeature } from './service/feature.ts';
@@ -44,6 +45,7 @@ export const features: readonly Feature[] = [
   longQueriesFeature,
   telemetryFeature,
   placementFeature,
+  overloadFeature,
   serviceFeature,
   slicesFeature,
 ];

@@ -409,6 +409,11 @@ export const sections = {
       .describe(
         'During `workload.overload`, some of the extra operations must be refused as overloaded, and some must be acknowledged.',
       ),
+    'rate-recovers': flag()
+      .default(false)
+      .describe(
+        'If the rate of `workload.overload` or `workload.service.load` was served before the faults, it must be served again within two timeouts of their end. Only in the simulator.',
+      ),
     'membership-within': duration({ positive: true })
       .optional()
       .describe('The maximum time from requesting a membership change until it completes. Default: 20s.'),
@@ -438,6 +443,7 @@ export const sections = {
       memoryBounded: expect['memory-bounded'],
       ...(expect.telemetry ? { telemetry: true } : {}),
       overloadRefused: expect['overload-refused'],
+      ...(expect['rate-recovers'] ? { rateRecovers: true as const } : {}),
       membershipWithinMs: expect['membership-within'] ?? null,
       logAtMost: expect['log-at-most'] ?? null,
       ...(expect['events-at-most'] === undefined ? {} : { eventsAtMost: expect['events-at-most'] }),

@@ -31,6 +31,8 @@ export type FeatureFault = Extract<
       | 'consistency'
       | 'deploy'
       | 'writer'
+      | 'hang'
+      | 'surge'
       | 'restore'
       | 'delete-directory'
       | 'old-volume';
@@ -42,6 +44,9 @@ export function describeFeatureFault(fault: FeatureFault): string {
   if (fault.kind === 'group') return `group ${fault.action}: ${fault.group} on`;
   if (fault.kind === 'drill') return `drill ${fault.action}:`;
   if (fault.kind === 'writer') return `writer: ${fault.action} on`;
+  if (fault.kind === 'hang') return `hang: ${fault.process} on`;
+  if (fault.kind === 'surge')
+    return `surge: ${fault.times} times the rate and ${fault.endlessWrites} endless writes on`;
   if (fault.kind === 'restore') return `restore: ${fault.source} on`;
   if (fault.kind === 'delete-directory') return 'deleted directory:';
   if (fault.kind === 'old-volume') return 'old volume:';

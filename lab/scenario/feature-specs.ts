@@ -134,6 +134,7 @@ export interface PlacementSpec {
 
 /** The settings under `workload.service`. See docs/internals/service-scenarios.md. */
 export interface ServiceSpec {
+  readonly load?: ServiceLoad | undefined;
   /** Whether the service runs in place of the key-value cluster. */
   readonly alone?: boolean | undefined;
   /** The machines of the client instances. */
@@ -161,4 +162,11 @@ export interface ServiceRelease {
   readonly renamed: boolean;
   /** The mistake in a further file, which must never run. */
   readonly doubtful?: 'undo' | 'copy' | 'space' | undefined;
+}
+
+/** SQL writes that arrive at a fixed rate. */
+export interface ServiceLoad {
+  readonly writesPerSecond: number;
+  readonly costMs: number;
+  readonly timeoutMs: number;
 }

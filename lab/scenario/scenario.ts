@@ -342,6 +342,10 @@ export type Fault =
     }
   /** Deletes the storage of a service's running member. */
   | { readonly kind: 'delete-directory'; readonly on: Selector }
+  /** Stops child processes of a service's members. */
+  | { readonly kind: 'hang'; readonly on: Selector; readonly process: 'writer' | 'queries' }
+  /** Adds to the load of a service. */
+  | { readonly kind: 'surge'; readonly on: Selector; readonly times: number; readonly endlessWrites: number }
   /** Kills the SQL writers of the selected instances, at once or at the time limit of their next trial. */
   | { readonly kind: 'writer'; readonly on: Selector; readonly action: 'kill' | 'fail-trial' }
   /** Restarts the selected replicas with other code, or asks them to activate a version. */
@@ -516,6 +520,8 @@ export interface Expectations {
    * overloaded and some are acknowledged.
    */
   readonly overloadRefused: boolean;
+  /** Whether a fixed rate of calls must be served again within two timeouts of the last fault. */
+  readonly rateRecovers?: true;
   /**
    * The maximum time from requesting a membership change until it completes. If null, a default bound
    * applies.

@@ -47,6 +47,8 @@ const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
   deploy: '{on: all, migrations: [20, 30]}',
   writer: '{on: n2, do: kill}',
   'delete-directory': '{on: n2}',
+  hang: '{on: leader of sql}',
+  surge: '{on: all, times: 3}',
   restore: '{on: n1}',
   'state-machine': '{on: leader, latency: 50ms}',
   'transfer-leadership': 'one follower',

@@ -16,6 +16,7 @@ import type { Driver } from '../../world/stage.ts';
 import { clockBoundsOf } from '../coordination/checkers/clock-bounds.ts';
 import { PausableThread } from '../coordination/pausable-thread.ts';
 import { type Attempt, JobOccurrences } from './job-occurrences.ts';
+import { JobVotes } from './job-votes.ts';
 import { ManualRuns, type RunRequest } from './manual-runs.ts';
 
 interface Options {
@@ -42,7 +43,8 @@ const UNREST_MS = 3000;
  * runs the job has a timeout, and some handlers hang. In half, independently, the instances also run it by hand.
  */
 export class JobInstances implements Driver {
-  readonly checkers: readonly [JobOccurrences, ...ManualRuns[]];
+  readonly checkers: readonly [JobOccurrences, JobVotes, ...ManualRuns[]];
+  readonly #votes = new JobVotes();
   readonly #manual: ManualRuns | null;
   /** Whether a manual run from after the faults has yet to end. */
   #awaitsManualRun: boolean;
@@ -73,7 +75,7 @@ export class JobInstances implements Driver {
     const occurrences = new JobOccurrences({ intervalMs: this.#intervalMs, retriesMax });
     this.#manual = random.chance(500) ? new ManualRuns() : null;
     this.#awaitsManualRun = this.#manual !== null;
-    this.checkers = this.#manual === null ? [occurrences] : [occurrences, this.#manual];
+    this.checkers = [occurrences, this.#votes, ...(this.#manual === null ? [] : [this.#manual])];
   }
 
   get whyStillWriting(): string | null {
@@ -117,12 +119,16 @@ export class JobInstances implements Driver {
     const { propose } = cluster;
     let isLastWriteApplied = false;
     cluster.propose = async (command, options) => {
+      this.#votes.onCommand(command, clock.wall() + offsetMs);
       if (command[0] !== 'transaction' || !command[2][0]?.[1].startsWith(JOB_KEY_PREFIX))
         return propose(command, options);
       isLastWriteApplied = false;
       const answer = (await propose(command, options)) as readonly [number, boolean];
       isLastWriteApplied = answer[1];
-      if (answer[1]) this.#isConfirmed = JSON.parse(command[2][0]?.[2] as string).isConfirmed;
+      if (!answer[1]) return answer;
+      const record = JSON.parse(command[2][0]?.[2] as string);
+      this.#isConfirmed = record.isConfirmed;
+      this.#votes.onRecordStored(record, clock.wall());
       return answer;
     };
     const coordinator = new Coordinator(cluster, { ttlMs: spec.ttlMs, platform: { clock: thread.clock } });

@@ -37,13 +37,18 @@ export function findConflicts({
       faults((fault) => fault.kind in steps || groupsIn(fault).length > 0),
     );
 
-  const { alone, sql = true, machine, 'clients-on': clientsOn = [] } = Object(written.workload.service);
+  const { alone, sql = true, machine, load, 'clients-on': clientsOn = [] } = Object(written.workload.service);
   const has: Record<string, unknown> = { default: true, sql, machine };
   const isMachine = (id: unknown): boolean =>
     replicas === null ||
     spares === null ||
     idsUpTo(replicas + spares).includes(String(id).trim().toLowerCase());
   const always = [
+    ...refuse(
+      'this only with `workload.service.load`',
+      faults(({ kind }) => kind === 'surge' && !load),
+    ),
+    ...refuse('this only with `workload.service.sql`', load && !sql ? [['workload', 'service', 'load']] : []),
     ...refuse(
       'this only without `workload.service`',
       settings('cluster', ['groups']),

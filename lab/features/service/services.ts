@@ -128,7 +128,7 @@ export class Services implements Extension {
         ...this.#parts.flatMap(({ checkers = [] }) => checkers),
       ],
       start: () => {
-        if (this.#driver !== null) this.#sql.startExternalClients();
+        if (this.#hasBank) this.#sql.startExternalClients();
         for (const part of this.#parts) part.start?.();
       },
     };
@@ -303,8 +303,13 @@ export class Services implements Extension {
 
   #startWorkloads(running: Running): void {
     if (this.#spec.jobs) this.#jobs.schedule(running);
-    if (this.#driver !== null) this.#sql.startOn(running);
+    if (this.#hasBank) this.#sql.startOn(running);
     for (const part of this.#parts) part.onReady?.(running);
+  }
+
+  /** The bank's transactions can hold the write lock for seconds, during which no rate is served. */
+  get #hasBank(): boolean {
+    return this.#driver !== null && !this.#run.scenario.expect.rateRecovers;
   }
 
   #optionsOf(release: ServiceRelease, { threads }: Boot): SimulatedServiceOptions {

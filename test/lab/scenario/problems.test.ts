@@ -7,7 +7,7 @@ const selectorExpected =
   'or replica ids such as n1 or [n1, n3]';
 const durationExpected = 'a duration with its unit, such as 150ms, 1.5s, 30s or 2m';
 const faultExpected =
-  'exactly one fault: partition, network, disk, clock, crash, close, pause, suspend, wipe, unmount, state-machine, transfer-leadership, membership, group, old-volume, drill, upgrade, consistency, deploy, writer, restore, delete-directory';
+  'exactly one fault: partition, network, disk, clock, crash, close, pause, suspend, wipe, unmount, state-machine, transfer-leadership, membership, group, old-volume, drill, upgrade, consistency, deploy, writer, restore, delete-directory, hang, surge';
 const topLevel = 'name, description, cluster, network, disk, workload, duration, timeline, expect';
 
 /** Returns the lines of the error message for a scenario, without their `f.yaml:` prefix. */
@@ -128,7 +128,7 @@ describe('a validation problem is reported with its position, what was found and
     [
       'a step that is only the name of a fault',
       'duration: 5s\ntimeline: [partition]',
-      '2:12: timeline[0]: found "partition", expected a mapping with any of the keys at, for, every, times, when, burst, partition, network, disk, clock, crash, close, pause, suspend, wipe, unmount, state-machine, transfer-leadership, membership, group, old-volume, drill, upgrade, consistency, deploy, writer, restore, delete-directory',
+      '2:12: timeline[0]: found "partition", expected a mapping with any of the keys at, for, every, times, when, burst, partition, network, disk, clock, crash, close, pause, suspend, wipe, unmount, state-machine, transfer-leadership, membership, group, old-volume, drill, upgrade, consistency, deploy, writer, restore, delete-directory, hang, surge',
     ],
     [
       'a fault with a duration of zero',

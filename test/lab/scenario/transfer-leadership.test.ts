@@ -32,12 +32,12 @@ describe.each(['transfer-leadership', 'hand-over'])('the scenario key %s', (key)
 
 it('a timeline step with both `transfer-leadership` and its deprecated alias `hand-over` is rejected as having two faults', () => {
   expect(() => parseStep('transfer-leadership: n2, hand-over: n2')).toThrow(
-    /expected exactly one fault: .*, state-machine, transfer-leadership, membership, group, old-volume, drill, upgrade, consistency, deploy, writer, restore, delete-directory$/,
+    /expected exactly one fault: .*, state-machine, transfer-leadership, membership, group, old-volume, drill, upgrade, consistency, deploy, writer, restore, delete-directory, hang, surge$/,
   );
 });
 
 it('the error for an unknown key in a timeline step lists `transfer-leadership`, but not its deprecated alias `hand-over`', () => {
   expect(() => parseStep('transfer-leadershp: n2')).toThrow(
-    /state-machine, transfer-leadership, membership, group, old-volume, drill, upgrade, consistency, deploy, writer, restore, delete-directory; did you mean transfer-leadership\?/,
+    /state-machine, transfer-leadership, membership, group, old-volume, drill, upgrade, consistency, deploy, writer, restore, delete-directory, hang, surge; did you mean transfer-leadership\?/,
   );
 });

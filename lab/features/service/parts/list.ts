@@ -1,6 +1,20 @@
+import { backupPremisesPart } from './backup-premises.ts';
 import type { ServicePart } from './contract.ts';
 import { databaseFiles } from './database-files.ts';
+import { hangsPart } from './hangs.ts';
+import { loadPart } from './load.ts';
 import { smallDisks } from './small-disks.ts';
+import { trialPremisesPart } from './trial-premises.ts';
+import { writerPremisesPart } from './writer-premises.ts';
 
 /** The generators and hooks of the parts are called in this order. */
-export const serviceParts: readonly ServicePart[] = [smallDisks, databaseFiles];
+export const serviceParts: readonly ServicePart[] = [
+  trialPremisesPart,
+  writerPremisesPart,
+  backupPremisesPart,
+  hangsPart,
+  smallDisks,
+  databaseFiles,
+  // It replaces whole scenarios, so it must come last.
+  loadPart,
+];

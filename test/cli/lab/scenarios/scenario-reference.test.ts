@@ -8,7 +8,7 @@ it('the scenario reference has a valid example for every kind of fault', () => {
   const examples = [...page.matchAll(/^### (\S+)\n[\s\S]*?```yaml\n([\s\S]*?)```/gm)];
   const faults = examples.map(([, fault = '', example = '']) => {
     const cluster = fault === 'group' ? '{groups: 2}' : '{spares: 1}';
-    const settings = /deploy|writer|restore|delete-directory/.test(fault)
+    const settings = /deploy|writer|restore|delete-directory|hang|surge/.test(fault)
       ? 'workload: {service: {}}'
       : `cluster: ${cluster}`;
     const text = `duration: 9s\n${settings}\n${example}`;

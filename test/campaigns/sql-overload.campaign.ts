@@ -1,0 +1,68 @@
+// Offers three real processes three times the rate that they sustain. It compares rates, so it needs an idle machine.
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts';
+import { endpointsOf } from '../service/support.ts';
+import { temporaryFolder } from '../support/folders.ts';
+
+const ids = ['n1', 'n2', 'n3'];
+const TIMEOUT_MS = 10_000;
+const SCHEMA = `CREATE TABLE users (id INTEGER PRIMARY KEY, name TEXT UNIQUE, n INTEGER);
+  CREATE TABLE posts (id INTEGER PRIMARY KEY, author INTEGER REFERENCES users, text TEXT);
+  WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 10000) INSERT INTO users SELECT i, 'u' || i, 0 FROM c`;
+
+async function launch(options: object) {
+  const child = fork(new URL('sql-overload-instance.mjs', import.meta.url), [JSON.stringify(options)], {
+    execArgv: [],
+  });
+  const exit = once(child, 'exit');
+  onTestFinished(async () => void (await Promise.all([exit, child.kill('SIGKILL')])));
+  await once(child, 'message');
+  return child;
+}
+
+it.each<[string, object]>([
+  ['put', {}],
+  ['insert', {}],
+  ['update', {}],
+  ['scan', {}],
+  ['transaction', {}],
+  ['transaction', { sharedCommits: true }],
+  ['writes', {}],
+])(
+  '%s %j keeps most of its rate under overload, and recovers',
+  { timeout: 240_000 },
+  async (name, client) => {
+    const [root, endpoints] = [temporaryFolder(), (await endpointsOf(...ids)).join()];
+    const sql = { driver, migrations: [SCHEMA], client };
+    const children = await Promise.all(
+      ids.map((id) => launch({ id, endpoints, directory: join(root, id), sql })),
+    );
+    const run = async (load: object) => {
+      for (const child of children) child.send({ name, ...load });
+      const all = (await Promise.all(children.map((child) => once(child, 'message')))).map(
+        ([result]) => result,
+      );
+      return {
+        perSecond: Math.round(all.reduce((sum, one) => sum + one.perSecond, 0)),
+        medianMs: Math.round(Math.max(...all.map((one) => one.medianMs))),
+        rssMiB: Math.round(Math.max(...all.map((one) => one.rss)) / 2 ** 20),
+        errors: all.flatMap((one) => Object.entries(one.errors)).join(' '),
+        holdsLocks: all.every((one) => one.holdsLock),
+      };
+    };
+    const sustained = await run({ callers: 16, ms: 8000 });
+    const each = sustained.perSecond / ids.length;
+    const before = await run({ rate: each / 3, ms: 3000 });
+    const during = await run({ rate: 3 * each, ms: 30_000 });
+    await run({ rate: each / 3, ms: 2 * TIMEOUT_MS });
+    const after = await run({ rate: each / 3, ms: 3000 });
+    console.log(name, JSON.stringify({ client, sustained, before, during, after }));
+    expect(during.perSecond).toBeGreaterThanOrEqual(0.7 * sustained.perSecond);
+    expect(during.rssMiB).toBeLessThan(1024);
+    expect(after).toMatchObject({ errors: '', holdsLocks: true });
+    expect(after.medianMs).toBeLessThanOrEqual(3 * before.medianMs + 10);
+  },
+);
