@@ -1,4 +1,5 @@
 import type { Mutant } from '../mutant.ts';
+import { admissionMutants } from './admission.ts';
 import { sqlDiskMutants } from './sql-disks.ts';
 
 const DATABASE = 'src/sqlite/files/wal-database.js';
@@ -52,6 +53,7 @@ const STATE = 'src/sqlite/open-state.js';
 /** Bugs that the scenarios of `generateService` must detect. `npm run campaign sql` checks that they do. */
 export const sqlDatabaseMutants: readonly Mutant[] = [
   ...sqlDiskMutants,
+  ...admissionMutants,
   {
     name: 'sql-commit-skips-its-conflict-check',
     description: 'A transaction that has lost the write lock is committed anyway.',

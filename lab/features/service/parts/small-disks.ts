@@ -42,8 +42,7 @@ export const smallDisks: ServicePart = {
   },
   generate(random, document) {
     const service = document.workload.service as Settings;
-    const hasOtherLoad = ['overload', 'memory'].some((key) => key in service);
-    if (hasOtherLoad || 'spares' in document.cluster || !random.chance(300)) return document;
+    if ('memory' in service || 'spares' in document.cluster || !random.chance(300)) return document;
     const disks = Array(3).fill(pick(random, ['2MiB', '3MiB']));
     if (random.chance(500)) disks[random.integer(0, 3)] = '1MiB';
     const isNeutral = random.chance(700);

@@ -36,7 +36,7 @@ class TrialPremises implements ServiceDriver {
   readonly #checker = {
     name: 'trial-predicts',
     property:
-      'A committed write that is not small has passed a trial, with the same time and after the same writes.',
+      'A committed write that is not small has passed a trial, with the same time and after the same writes. A substitute stays in the session of its call.',
     hasExamined: false,
     finish: () => this.#findViolation(),
   };
@@ -47,6 +47,7 @@ class TrialPremises implements ServiceDriver {
   readonly #run = new Map<Index, Work>();
   /** A writer can run ahead into a command that its session then finds to be a duplicate. */
   readonly #executed = new Set<Index>();
+  #sessionless: Index | undefined;
   #isOver = false;
 
   options(options: SimulatedServiceOptions, threads: Running['threads']): SimulatedServiceOptions {
@@ -73,8 +74,12 @@ class TrialPremises implements ServiceDriver {
   }
 
   observe(_member: unknown, group: string, observation: Observation): void {
-    if (group === 'sql' && observation.kind === 'applied' && Object(observation.result).kind === 'executed')
-      this.#executed.add(observation.entry.index);
+    if (group !== 'sql') return;
+    if (observation.kind !== 'applied') return;
+    const { entry, result } = observation;
+    // Every client of SQL uses a session, so only a leader can have made a command without one.
+    if (entry.kind === 'command') this.#sessionless ??= entry.index;
+    if (Object(result).kind === 'executed') this.#executed.add(entry.index);
   }
 
   /** A restored service uses the same indexes again. */
@@ -83,6 +88,8 @@ class TrialPremises implements ServiceDriver {
   }
 
   #findViolation(): string | null {
+    if (this.#sessionless !== undefined)
+      return `the substitute in entry ${this.#sessionless} has left the session of its call`;
     const committed = [...this.#run.values()].filter(
       (work) => this.#executed.has(work.meta.index) && !isRefusal(work),
     );
