@@ -9,7 +9,7 @@ const RECORD =
 const ADD = 'UPDATE accounts SET balance = balance + ? WHERE id = ?';
 const SET = 'UPDATE accounts SET balance = ? WHERE id = ?';
 /** The errors of SQL that faults, a shutdown and an empty account explain. */
-const EXPECTED = /^(SQLITE_(BUSY|BUSY_SNAPSHOT|CONSTRAINT_CHECK|INTERRUPT)|(TRANSACTION|CLIENT)_CLOSED)$/;
+const EXPECTED = /^(SQLITE_(BUSY|BUSY_SNAPSHOT|CONSTRAINT_CHECK|FULL|INTERRUPT)|(TRANSACTION|CLIENT)_CLOSED)$/;
 
 const POLL_ROUNDS = 12;
 const WAITS_MAX = 30;
