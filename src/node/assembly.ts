@@ -161,6 +161,8 @@ export class NodeParts<Command, Result, Query, Answer> {
       (index, error) => emit('snapshot-failed', { index, origin: 'taken', error }),
       () => this.versions.migrations?.view().snapshotIndex ?? 0,
     );
+    // The budget of a writer admits a state that a minority has no room to snapshot.
+    this.taker.postponesWhenFull = this.writer !== undefined;
     this.reads = new ReadQueue(this, limits, stateMachine);
     this.consistency = new Consistency(this, options);
     this.subscriptions = new SubscriptionHub(this, options.subscriptionsMax);

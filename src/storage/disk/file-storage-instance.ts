@@ -28,12 +28,13 @@ import { type FloorRecord, writeFloor } from './metadata/floor-file.ts';
 import { HardStateFiles } from './metadata/hard-state-file.ts';
 import { type IdentityRecord, seedOf, writeIdentity } from './metadata/identity-file.ts';
 import { WatermarkFile } from './metadata/watermark-file.ts';
-import { removeSnapshotFolder } from './own-files.ts';
+import { removeSnapshotFolder, removeUnfinishedSnapshots } from './own-files.ts';
 import { bytesIn, isQuarantineName, quarantinedFolders, STORAGE_QUARANTINE } from './quarantined-folders.ts';
 import { FoundLogs } from './recovery/found-logs.ts';
 import { reopenGroupLog } from './recovery/open-log.ts';
 import { type OpenedShard, openShard, shardName } from './recovery/open-shard.ts';
 import { refuseTooManyQuarantines } from './recovery/quarantine.ts';
+import { isDiskFull } from './refusals.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
 import { SpaceWatch } from './space-watch.ts';
 import { keepSpareSpace, releaseSpareSpace } from './spare-space.ts';
@@ -116,6 +117,9 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       return instance;
     } catch (error) {
       await instance.#closeFiles();
+      // A snapshot that has filled the disk is otherwise deleted only after an opening, which it would prevent for good.
+      if (isDiskFull(error))
+        await removeUnfinishedSnapshots(settings.platform.disk, settings.directory).catch(() => {});
       throw error;
     }
   }

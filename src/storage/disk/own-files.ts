@@ -38,6 +38,13 @@ export async function removeSnapshotFolder(disk: Disk, folder: string): Promise<
   else if (left !== null) await disk.syncDirectory(folder);
 }
 
+/** Deletes the files of interrupted snapshots in all logs. No snapshot may be in progress. */
+export async function removeUnfinishedSnapshots(disk: Disk, directory: string): Promise<void> {
+  for (const folder of (await disk.list(directory)).filter((name) => SNAPSHOT_FOLDER.test(name)))
+    for (const name of (await listIfFolder(disk, `${directory}/${folder}`)) ?? [])
+      if (isTempSnapshotName(name)) await disk.remove(`${directory}/${folder}/${name}`);
+}
+
 /** Returns how many other files are left in the folder, or null if there is no such folder. */
 async function removeSnapshots(disk: Disk, folder: string): Promise<number | null> {
   const names = await listIfFolder(disk, folder);

@@ -4,6 +4,7 @@ import { entryBytes } from '../../../raft/log/entry-size.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { SnapshotStorage } from '../../../storage/contract.ts';
+import { isDiskFull } from '../../../storage/disk/refusals.ts';
 import { SnapshotMismatch } from '../../../storage/errors.ts';
 import { WRITER_RESTARTED } from '../../base/writer.ts';
 import { KEEP_ENTRIES, type SnapshotPolicy } from './snapshot-policy.ts';
@@ -44,6 +45,11 @@ interface Writing {
  * number of entries that doubles each time, or when the next one is due.
  */
 export class SnapshotTaker {
+  /**
+   * If true, a snapshot that does not fit is retried like one that the state machine has failed to produce. Reopening the
+   * storage would repeat it at once, and keep the disk full.
+   */
+  postponesWhenFull = false;
   readonly #snapshot: (() => Iterable<Uint8Array> | AsyncIterable<Uint8Array>) | null;
   readonly #policy: SnapshotPolicy;
   readonly #applied: () => { readonly index: Index; readonly midCommand: boolean };
@@ -318,9 +324,10 @@ export class SnapshotTaker {
     const { source, index } = writing;
     // Restoring a later snapshot may close the files that this one was reading, which is no failure.
     const isSuperseded = (boot.core.state.snapshot?.index ?? 0) > index;
-    if (source.failure !== null && !isSuperseded) {
+    const failure = source.failure ?? (this.postponesWhenFull && isDiskFull(error) ? { error } : null);
+    if (failure !== null && !isSuperseded) {
       if (!this.#finishIfCurrent(writing)) return;
-      this.#onFailed(writing, source.failure.error);
+      this.#onFailed(writing, failure.error);
       this.#takeIfPossible();
     } else if (source.failure === null && !(error instanceof SnapshotMismatch)) {
       // The storage failed. Leave `#writing` set: closing the storage calls `end`, which requeues this

@@ -14,6 +14,7 @@ import {
   type SnapshotRange,
 } from '../../snapshot-validation.ts';
 import { encodeRecord } from '../format/record.ts';
+import { isDiskFull } from '../refusals.ts';
 import {
   type ContentChecksums,
   checkSnapshot,
@@ -300,6 +301,7 @@ export class SnapshotFiles implements SnapshotStorage {
     } catch (error) {
       // Delete the temporary file of the failed write. If that fails too, it is deleted at the next open.
       await this.#remove(tempName).catch(() => {});
+      if (isDiskFull(error)) await this.#makeRoom().catch(() => {});
       throw error;
     }
     await this.#syncNames();
@@ -316,11 +318,20 @@ export class SnapshotFiles implements SnapshotStorage {
   }
 
   /**
+   * Deletes the older snapshots that are not held. They are otherwise deleted after the next snapshot, which they may keep
+   * from fitting. The newest one is verified first, and covers all that they do.
+   */
+  async #makeRoom(): Promise<void> {
+    if (this.#deferred !== null) await this.#verifyDeferred(this.#deferred.meta);
+    await this.#prune(true);
+  }
+
+  /**
    * Deletes the snapshots that are no longer needed. Calls run one after another, because two at once could
    * try to delete the same file.
    */
-  #prune(): Promise<void> {
-    this.#pruning = this.#pruning.catch(() => {}).then(() => this.#removeSuperfluous());
+  #prune(isFull = false): Promise<void> {
+    this.#pruning = this.#pruning.catch(() => {}).then(() => this.#removeSuperfluous(isFull));
     return this.#pruning;
   }
 
@@ -328,7 +339,7 @@ export class SnapshotFiles implements SnapshotStorage {
    * Deletes the unneeded snapshots older than the newest verified one, which is durable. Nothing is deleted
    * while the compaction point is beyond the verified snapshot, because a newer one must then exist.
    */
-  async #removeSuperfluous(): Promise<void> {
+  async #removeSuperfluous(isFull: boolean): Promise<void> {
     // Decide what to delete from the newest snapshot already known to be intact. Looking for a newer one
     // would mean reading a whole snapshot to verify it.
     const good = this.#verified;
@@ -336,7 +347,7 @@ export class SnapshotFiles implements SnapshotStorage {
     const newest = snapshotName(good);
     const floor = snapshotName({ index: this.#floor, term: 0 });
     const older = (await this.#names()).filter((name) => name < newest);
-    const kept = [older.find((name) => name >= floor), this.#lastRead];
+    const kept = isFull ? [] : [older.find((name) => name >= floor), this.#lastRead];
     for (const name of older) {
       if (name >= floor && kept.includes(name)) continue;
       const isNamed = (one: { readonly name: string }): boolean => one.name === name;
