@@ -12,7 +12,7 @@ export const sqlDiskMutants: readonly Mutant[] = [
     file: 'src/sqlite/files/database-size.js',
     edits: [
       { find: 'limit(bytesMax) {', plant: 'limit(bytesMax) { return;' },
-      { find: 'if (!this.hasSpilled)', plant: 'if (true)' },
+      { find: 'if (!this.hasSpilled', plant: 'if (true' },
     ],
   },
   {

@@ -56,14 +56,14 @@ export class DatabaseSize {
 
   /** Call it before a trial rolls itself back, so that `takePeakBytes` includes it. */
   notePeak(): void {
-    this.#undonePeakBytes = this.takePeakBytes();
+    this.#undonePeakBytes = this.takePeakBytes(0);
   }
 
-  /** Estimates the most space that the files take if the open transaction is committed. It is 0 unless that has spilled. */
-  takePeakBytes(): number {
+  /** Estimates the most space that the files take if the open transaction is committed. It is 0 unless that has spilled further. */
+  takePeakBytes(earlierWalBytes: number): number {
     const undone = this.#undonePeakBytes;
     this.#undonePeakBytes = 0;
-    if (!this.hasSpilled) return undone;
+    if (!this.hasSpilled || this.walBytes <= earlierWalBytes) return undone;
     // A page in the WAL needs its space again: in the file if it is new, and otherwise in the journal of its savepoint.
     return this.fileBytes + 2 * (this.walBytes + this.checkpointBytes / 2);
   }

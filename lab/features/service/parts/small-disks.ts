@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { codeOf } from '../../../../src/platform/thrown-value.ts';
+import { codeOf, messageOf } from '../../../../src/platform/thrown-value.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { SqlClient } from '../../../../src/sqlite/index.ts';
-import type { Settings } from '../../../generators/document.ts';
+import { hasStep, type Settings } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';
 import { size } from '../../../scenario/settings.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
@@ -42,10 +42,10 @@ export const smallDisks: ServicePart = {
   },
   generate(random, document) {
     const service = document.workload.service as Settings;
-    if ('memory' in service || 'spares' in document.cluster || !random.chance(300)) return document;
+    if ('memory' in service || hasStep(document, 'membership') || !random.chance(300)) return document;
     const disks = Array(3).fill(pick(random, ['2MiB', '3MiB']));
     if (random.chance(500)) disks[random.integer(0, 3)] = '1MiB';
-    const isNeutral = random.chance(700);
+    const isNeutral = random.chance(800);
     return {
       ...document,
       cluster: { ...document.cluster, segment: '16KiB' },
@@ -88,6 +88,10 @@ class SmallDisks implements ServiceDriver {
   }
 
   onReady(running: Running): void {
+    running.threads.host?.nodes.get('sql')?.on('stopped', ({ error }) => {
+      if (/disk is full|ENOSPC/.test(messageOf(error)))
+        this.#report(`${running.service.id} stopped for lack of space, instead of pausing`);
+    });
     void this.#call(running);
   }
 
@@ -138,10 +142,14 @@ class SmallDisks implements ServiceDriver {
 
   #change(db: SqlClient): Promise<unknown> {
     const random = this.#random;
-    const rows = random.integer(1, Math.ceil((pick(random, [0.05, 0.2, 1]) * this.#quorumBytes) / ROW_BYTES));
+    const rows = random.integer(
+      1,
+      Math.ceil((pick(random, [0.1, 0.25, 0.5, 1]) * this.#quorumBytes) / ROW_BYTES),
+    );
     const insert = (): Promise<unknown> =>
       db.execute('INSERT INTO bulk (body) VALUES (?)', ['x'.repeat(1000)]);
     return pick<() => Promise<unknown>>(random, [
+      () => db.execute(GROW, [rows]),
       () => db.execute(GROW, [rows]),
       () => db.execute(GROW, [rows]),
       () => db.migrate([{ sql: GROW, args: [rows] }]),

@@ -71,13 +71,18 @@ export class WriterSpace {
     const { state } = this.#engine;
     const { size } = state.database;
     const onlyDeletes = texts.length > 0 && texts.every((text) => DELETION.test(text));
+    // This work is not to blame for what the earlier work of its trial has asked for.
+    const [walBytes, wantedVacuum] = [size.walBytes, state.wantsVacuum];
     size.limit(onlyDeletes ? this.#ownBytesMax : room.databaseBytesMax);
     try {
       const result = work();
-      const spilledBytes = size.takePeakBytes();
+      const spilledBytes = size.takePeakBytes(walBytes);
       // Only work that makes room may borrow the space of the next snapshot, which a member may be writing.
       const snapshotBytes = spilledBytes === 0 || onlyDeletes ? 0 : size.fileBytes;
-      const peakBytes = Math.max(spilledBytes + snapshotBytes, state.wantsVacuum ? size.vacuumPeakBytes : 0);
+      const peakBytes = Math.max(
+        spilledBytes + snapshotBytes,
+        state.wantsVacuum && !wantedVacuum ? size.vacuumPeakBytes : 0,
+      );
       if (peakBytes <= room.filesBytesMax) return result;
       state.endSpeculation();
       throw new NoRoom(
