@@ -3,6 +3,7 @@ import { adminFeature, callsFeature } from './calls/feature.ts';
 import type { Feature } from './contract.ts';
 import { coordinationFeature } from './coordination/feature.ts';
 import { modelFeature } from './coordination/model/feature.ts';
+import { distanceFeature } from './distance/feature.ts';
 import { drillsFeature } from './drills/feature.ts';
 import { failoverFeature } from './failover/feature.ts';
 import { hostsFeature } from './hosts/feature.ts';
@@ -48,4 +49,5 @@ export const features: readonly Feature[] = [
   overloadFeature,
   serviceFeature,
   slicesFeature,
+  distanceFeature,
 ];

@@ -161,7 +161,15 @@ export interface ServiceRelease {
   readonly migrations: readonly number[];
   readonly renamed: boolean;
   /** The mistake in a further file, which must never run. */
-  readonly doubtful?: 'undo' | 'copy' | 'space' | undefined;
+  readonly doubtful?:
+    | 'undo'
+    | 'copy'
+    | 'space'
+    | 'failing'
+    | 'time-zone'
+    | 'squash'
+    | 'renumbered'
+    | undefined;
 }
 
 /** SQL writes that arrive at a fixed rate. */

@@ -4,6 +4,9 @@
 /** The key of the `MemoryHooks` among a state machine's hooks. */
 export const memoryHooks: unique symbol = Symbol.for('kontiki.memory');
 
+/** The key under which a simulated platform replaces `oldGeneration`. */
+export const simulatedHeap: unique symbol = Symbol.for('kontiki.heap');
+
 export interface MemoryHooks {
   /** Estimates the memory that the state takes, in bytes. It is about the same on all members. */
   size(): number;

@@ -16,7 +16,7 @@ interface Put {
 /** A small batch lets the next one be on its way while this one is applied. */
 export const PUTS_MAX = 64;
 /** The limit for the lengths of the keys and values in one batch. */
-const LENGTH_MAX = 32 * 1024;
+export const LENGTH_MAX = 32 * 1024;
 /** No encoded batch is larger: a character takes at most three bytes. */
 const BYTES_MAX = 4 * LENGTH_MAX;
 /** Callers whose answers arrived together resume a few microtasks apart. */

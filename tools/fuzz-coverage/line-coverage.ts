@@ -11,6 +11,9 @@ const THRESHOLDS: Readonly<Record<string, number>> = {
   'src/client': 90,
   'src/storage': 80,
   'src/transport': 80,
+  'src/service': 80,
+  'src/sqlite/database': 80,
+  'src/sqlite/migrations': 80,
 };
 
 /** The code that no simulated run can execute. docs/internals/fuzzing.md lists the same files. */
@@ -20,6 +23,7 @@ const EXCLUDED: readonly RegExp[] = [
   // These files call the operating system or OpenSSL directly, and the simulator replaces or omits them.
   /^src\/platform\/(files\/)?(node-[\w-]+|mapped-tables|leveldb\/[\w-]+)\.ts$/,
   /^src\/transport\/tcp\/(open-socket|tls\/(tls|tls-watch|tls-credentials|credentials-key|x509))\.ts$/,
+  /^src\/service\/(real-time|serve-member|temporary-directory|backup\/save-file|monitoring\/(default-logger|process-warnings))\.ts$/,
 ];
 
 export interface FileCoverage {
@@ -71,7 +75,7 @@ export function folderTable(files: readonly FileCoverage[]): { text: string; isM
   addRow('total', counted);
   addRow('excluded', files.filter(isExcluded));
   const text = rows.map(([name = '', ...cells]) =>
-    (name.padEnd(14) + cells.map((cell) => cell.padStart(14)).join('')).trimEnd(),
+    (name.padEnd(21) + cells.map((cell) => cell.padStart(14)).join('')).trimEnd(),
   );
   return { text: `${text.join('\n')}\n`, isMet };
 }

@@ -1,5 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
+import type { Feature } from '../../lab/features/contract.ts';
 import { bucketOf } from '../../lab/fuzz/bucket.ts';
 import { runCampaign } from '../../lab/fuzz/campaign.ts';
 import type { CandidateOutcome } from '../../lab/fuzz/run-candidate.ts';
@@ -14,6 +15,8 @@ export interface FuzzStage extends Stage {
   readonly seed: number;
   /** The number of runs of the general campaign. */
   readonly runs: number;
+  /** If set, that campaign focuses on this feature, and is the only one. */
+  readonly focus?: Feature | undefined;
   /** The number of runs that focus on each feature. */
   readonly focusRuns: number;
   readonly coreRuns: number;
@@ -94,13 +97,15 @@ async function fuzzBaseline(stage: FuzzStage): Promise<BaselineRun[]> {
     stage.onProgress(`fuzzing the unmodified code: ${baseline.length} runs`);
     return round.map(({ outcome }) => outcome);
   };
-  // The cheapest runs come first, so that they kill most mutants.
-  const coreSeeds = Array.from({ length: stage.coreRuns }, (_, at) => stage.seed * 1_000_000 + at);
-  await runAll(inBatches(coreSeeds, CORE_BATCH).map((batch) => ({ coreSeeds: batch })));
   const campaign = { pool: { runAll }, shouldStop: () => false };
-  for (const [at, focus] of focusable.entries())
-    await runCampaign({ ...campaign, seed: stage.seed * 1_000 + at, runsMax: stage.focusRuns, focus });
-  await runCampaign({ ...campaign, seed: stage.seed, runsMax: stage.runs });
+  if (stage.focus === undefined) {
+    // The cheapest runs come first, so that they kill most mutants.
+    const coreSeeds = Array.from({ length: stage.coreRuns }, (_, at) => stage.seed * 1_000_000 + at);
+    await runAll(inBatches(coreSeeds, CORE_BATCH).map((batch) => ({ coreSeeds: batch })));
+    for (const [at, focus] of focusable.entries())
+      await runCampaign({ ...campaign, seed: stage.seed * 1_000 + at, runsMax: stage.focusRuns, focus });
+  }
+  await runCampaign({ ...campaign, seed: stage.seed, runsMax: stage.runs, focus: stage.focus });
   for (const kind of failures) stage.onIgnored(kind);
   return baseline;
 }

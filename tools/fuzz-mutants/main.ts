@@ -4,7 +4,9 @@ import { type CliEnvironment, untilInterrupted } from '../../cli/environment.ts'
 import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
 import { integerOption, invalidOption, JOBS_MAX, SEED_MAX } from '../../cli/option-values.ts';
 import { ProgressLine } from '../../cli/progress-line.ts';
+import type { Feature } from '../../lab/features/contract.ts';
 import { buildDigest } from '../../lab/fuzz/build-digest.ts';
+import { focusable } from '../../lab/fuzz/situations.ts';
 import { packageFolder } from '../../src/tooling/package.ts';
 import { formatCount, formatCounted } from '../../src/tooling/quantities.ts';
 import { readBuiltFiles } from '../built-files.ts';
@@ -29,6 +31,8 @@ const definition = {
       help: 'number of general fuzzer runs; the other fuzzers get a share in proportion',
       default: '300',
     },
+    '--focus <feature>':
+      'make all of those runs focus on one feature, such as service, and run no other fuzzer',
     '--tests <which>': {
       help: 'layers (the fast tests of the mutated layers), all, related (only the files closest to the mutant) or none',
       default: 'layers',
@@ -67,6 +71,7 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
   );
   if (!['layers', 'all', 'related', 'none'].includes(args.tests))
     problems.push(invalidOption('--tests', args.tests, 'layers, all, related or none'));
+  const focus = focusNamed(args.focus, problems);
   if (problems.length > 0) return refuseInput(env, definition, problems);
 
   const paths = args.paths.length === 0 ? DEFAULT_PATHS : args.paths;
@@ -76,7 +81,11 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
   const sample = sampleOf(all, size, seed);
   const build = buildDigest();
   const folder = args.results ?? join('.kontiki', 'mutants', `${build}-${seed}`);
-  const results = new Results(folder, `build ${build}, --seed ${seed} --runs ${runs}`, env);
+  const results = new Results(
+    folder,
+    `build ${build}, --seed ${seed} --runs ${runs}${focus ? ` --focus ${focus.name}` : ''}`,
+    env,
+  );
   const verdicts = results.read(sample, problems);
   if (args.list !== true && problems.length === 0) results.prepare(problems);
   if (problems.length > 0) return refuseInput(env, definition, problems);
@@ -118,7 +127,7 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
         const unfuzzed = sample.filter((mutant) => !verdicts.has(mutant));
         const shares = { runs, focusRuns: Math.round(runs / 30), coreRuns: 10 * runs };
         if (unfuzzed.length > 0)
-          await killByFuzzing(unfuzzed, { ...stage, ...shares, seed, run: runners.run });
+          await killByFuzzing(unfuzzed, { ...stage, ...shares, seed, focus, run: runners.run });
         runners.close();
         const survivors = (): GeneratedMutant[] =>
           sample.filter((mutant) => verdicts.get(mutant)?.killedBy === null);
@@ -154,4 +163,11 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
   env.print(formatSummary(verdicts, sample.length));
   if (code === exitCode.interrupted) env.printError('Interrupted. Run the same command to resume.\n');
   return code;
+}
+
+function focusNamed(name: string | undefined, problems: string[]): Feature | undefined {
+  const feature = focusable.find((one) => one.name === name);
+  if (name !== undefined && feature === undefined)
+    problems.push(invalidOption('--focus', name, `one of ${focusable.map((one) => one.name).join(', ')}`));
+  return feature;
 }

@@ -9,7 +9,8 @@ const RECORD =
 const ADD = 'UPDATE accounts SET balance = balance + ? WHERE id = ?';
 const SET = 'UPDATE accounts SET balance = ? WHERE id = ?';
 /** The errors of SQL that faults, a shutdown and an empty account explain. */
-const EXPECTED = /^(SQLITE_(BUSY|BUSY_SNAPSHOT|CONSTRAINT_CHECK|FULL|INTERRUPT)|(TRANSACTION|CLIENT)_CLOSED)$/;
+const EXPECTED =
+  /^(SQLITE_(BUSY|BUSY_SNAPSHOT|CONSTRAINT_CHECK|FULL|INTERRUPT)|(TRANSACTION|CLIENT)_CLOSED)$/;
 
 const POLL_ROUNDS = 12;
 const WAITS_MAX = 30;
@@ -86,7 +87,7 @@ export class Bank {
       this.#clientFloors.set(db, Math.max(this.#clientFloors.get(db) ?? 0, position));
     } catch (error) {
       const { outcomeKnown, name, reason = '', code, extendedCode = code } = Object(error);
-      if (outcomeKnown === undefined && !EXPECTED.test(extendedCode)) throw error;
+      if (!isExplained(error)) throw error;
       if (outcomeKnown !== false) call.outcome = outcomeKnown ? `${name} ${reason}` : extendedCode;
     }
     return call;
@@ -162,6 +163,12 @@ export class Bank {
     await think();
     await (call.kind === 'rollback' ? transaction.rollback() : transaction.commit());
   }
+}
+
+/** Whether a call may fail with this error in a correct service. */
+export function isExplained(error: unknown): boolean {
+  const { outcomeKnown, code, extendedCode = code } = Object(error);
+  return outcomeKnown !== undefined || EXPECTED.test(extendedCode);
 }
 
 function recordOf(

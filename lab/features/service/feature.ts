@@ -19,7 +19,8 @@ export const serviceFeature: Feature = {
     random.chance(10) ? { ...generateService(random), name: document.name } : document,
   isUsed: ({ workload }) => 'service' in workload,
   excludes: 'all',
-  focusPerMille: 25,
+  // A service run costs as much as four or five others, so this is a third of the processor time.
+  focusPerMille: 95,
   situations: withThoseOfParts({
     'src/sqlite/migrations/comparison.js': {
       'a pending migration sorts before an applied one': [

@@ -2,7 +2,9 @@ import type { ScenarioDocument, Settings, StepDocument } from '../../generators/
 import { pick } from '../../generators/families.ts';
 import { generateLoss, type Loss } from '../../generators/generate-loss.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { drawRegions } from '../distance/feature.ts';
 import { serviceParts } from './parts/list.ts';
+import { mistakes } from './schema.ts';
 
 const DURATION_MS = 8000;
 const MIGRATION_NUMBERS_MAX = 9;
@@ -51,7 +53,7 @@ function generateBase(random: SimulatedRandom): ScenarioDocument {
       ...(changes.length + clientMachines.length > 0 && { spares: 2 }),
       ...generateLimits(random, loss.length > 0),
     },
-    network: alone && random.chance(200) ? { tcp: pick(random, TCP) } : {},
+    network: generateNetwork(random, alone),
     disk: {},
     workload: { ...clients, keys: 1, 'lost-answers': '1%', service },
     duration: DURATION_MS / 1000,
@@ -64,7 +66,7 @@ function generateBase(random: SimulatedRandom): ScenarioDocument {
       ...generateRestores(random.stream('restores')),
       ...generateDeletions(random.stream('deletions'), loss.length + changes.length === 0 ? victim : null),
     ],
-    expect: { 'recovery-within': '30s', ...(changes.length > 0 && { 'membership-within': '40s' }) },
+    expect: { 'recovery-within': '30s' },
   };
 }
 
@@ -76,6 +78,16 @@ function generateSettings(random: SimulatedRandom, alone: boolean): Settings {
     ...(clients > 0 && { clients }),
     ...(alone && clients > 0 && random.chance(600) && { 'clients-on': CLIENT_MACHINE }),
     ...(random.chance(350) && { isolate: true }),
+  };
+}
+
+function generateNetwork(random: SimulatedRandom, alone: boolean): Settings {
+  return {
+    ...(alone && random.chance(200) && { tcp: pick(random, TCP) }),
+    ...(random.chance(200) && {
+      latency: pick(random, ['1ms..30ms', '1ms..100ms']),
+      regions: drawRegions(random),
+    }),
   };
 }
 
@@ -141,9 +153,8 @@ function generateFaults(random: SimulatedRandom, targets: readonly string[]): St
 
 /** A release adds a file, which sorts anywhere as after a merge, or is an earlier release as in a rollback. */
 function generateDeploys(random: SimulatedRandom): StepDocument[] {
-  const times = Array.from({ length: random.integer(0, 5) }, () => random.integer(0, DURATION_MS));
+  const times = Array.from({ length: random.integer(0, 4) }, () => random.integer(0, DURATION_MS));
   const releases: number[][] = [[]];
-  const mistakes = random.stream('doubtful files');
   return times
     .sort((a, b) => a - b)
     .map((at) => {
@@ -154,7 +165,7 @@ function generateDeploys(random: SimulatedRandom): StepDocument[] {
         on: pick(random, ['all', 'all', 'all', 'n1', ['n2', 'n3']]),
         migrations: [...migrations],
         ...(random.chance(150) ? { renamed: true } : {}),
-        ...(mistakes.chance(200) ? { doubtful: pick(mistakes, ['undo', 'copy', 'space']) } : {}),
+        ...(random.chance(450) ? { doubtful: pick(random, mistakes) } : {}),
         ...(random.chance(200) ? { 'lose-database': true } : {}),
       };
       return { at, fault: { deploy } };

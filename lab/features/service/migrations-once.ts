@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Checker } from '../../checkers/checker.ts';
-import { DOUBTFUL } from './schema.ts';
+import { DOUBTFUL, SEED } from './schema.ts';
 
 /**
  * Checks the rows that the migrations themselves write, without reading Kontiki's journal.
@@ -34,7 +34,8 @@ export class MigrationsOnce implements Checker {
     for (const [position, number] of runs.entries()) {
       if (runs.indexOf(number) < position) return `migration ${number} ran twice`;
       const lacking = this.#members().find((id) => !this.#holders.get(number)?.has(id));
-      if (lacking !== undefined) return `migration ${number} ran although ${lacking} had never been given it`;
+      if (lacking !== undefined && number !== SEED)
+        return `migration ${number} ran although ${lacking} had never been given it`;
     }
     const missing = due.find((number) => !runs.includes(number));
     return missing === undefined ? null : `migration ${missing} did not run although every member has it`;

@@ -24,28 +24,73 @@ const REBUILD = `CREATE TABLE rebuilt (${ACCOUNT}, opened DEFAULT CURRENT_TIMEST
 /** The number that a doubtful file records if it runs. */
 export const DOUBTFUL = 0;
 const UNDO = '\n-- Rollback\nDROP TABLE IF EXISTS draft';
-const DOUBTFUL_FILES = {
-  undo: ['005_draft.sql', UNDO],
-  copy: ['000_initial copy.sql', ''],
-  space: ['005_draft.sql', 'CREATE TABLE draft (\u00a0name)'],
-} as const;
+/** The number that the second of the initial files records. */
+export const SEED = -1;
+export const INITIAL_FILES = 2;
 
-/** Returns the migrations of a release, as if read from a folder. Each records that it has run, and could run twice. */
-export function migrationsOf({ migrations, renamed, doubtful }: ServiceRelease): readonly string[] {
-  const files = new Map([['000_initial.sql', INITIAL]]);
+const record = (number: number): string => `INSERT INTO migration_runs VALUES (${number});`;
+const NEVER = record(DOUBTFUL);
+
+/** The texts of a folder's files by their names. Null deletes a file. */
+type Files = Record<string, string | null>;
+
+const MISTAKES: Readonly<Record<NonNullable<ServiceRelease['doubtful']>, Files>> = {
+  undo: { '005_draft.sql': `${NEVER}${UNDO}` },
+  copy: { '000_initial copy.sql': NEVER },
+  space: { '005_draft.sql': `${NEVER} CREATE TABLE draft (\u00a0name)` },
+  failing: { '005_draft.sql': `${NEVER} UPDATE accounts SET balance = -1` },
+  'time-zone': { '005_draft.sql': `${NEVER} CREATE TABLE zoned (at DEFAULT (datetime('now', 'localtime')))` },
+  squash: { '000_seed.sql': null, '000_squash.sql': `${record(SEED)} ${NEVER}` },
+  renumbered: { '000_seed.sql': NEVER, '999_seed.sql': record(SEED) },
+};
+export const mistakes = Object.keys(MISTAKES) as (keyof typeof MISTAKES)[];
+
+/** What each tool adds to a folder with these files. None of it may run. */
+const LAYOUTS: readonly ((names: readonly string[]) => Files)[] = [
+  () => ({ '000_seed_down.sql': NEVER, '000_undo_all.sql': NEVER, '001_script.js': '' }),
+  () => ({
+    '000_initial.sql': `-- +goose Up\n${INITIAL};\n-- +goose Down\n${NEVER}`,
+    '000_seed.down.sql': NEVER,
+  }),
+  () => ({
+    '000_initial.sql': `-- migrate:up\n${INITIAL};\n-- migrate:down\n${NEVER}`,
+    '.hidden.sql': NEVER,
+  }),
+  (names) => ({
+    'meta/_journal.json': JSON.stringify({
+      entries: names.map((name) => ({ tag: name.replace('.sql', '') })),
+    }),
+    '001_unlisted.sql': NEVER,
+  }),
+];
+
+/**
+ * Returns the migrations of a release, as if read from a folder. Each records that it has run, and could run twice.
+ *
+ * @param seed - Chooses the tool whose layout the folder has.
+ */
+export function migrationsOf(
+  { migrations, renamed, doubtful }: ServiceRelease,
+  seed: number,
+): readonly string[] {
+  const files: Files = {
+    '000_initial.sql': INITIAL,
+    '000_seed.sql': record(SEED),
+    ...(doubtful && MISTAKES[doubtful]),
+  };
   for (const number of migrations) {
     const prefix = String(number).padStart(3, '0');
-    const name = `${prefix}_${renamed ? 'renamed' : 'step'}.sql`;
-    const sql = `INSERT INTO migration_runs VALUES (${number}); ${number % 2 === 0 ? REBUILD : ''}`;
-    files.set(name, number % 7 === 0 ? `${confirmationsOf(prefix)}${sql};${UNDO}` : sql);
+    const statements = `${record(number)} ${number % 2 === 0 ? REBUILD : ''}`;
+    const sql = number % 6 === 0 ? `COMMIT; ${statements}; BEGIN` : statements;
+    files[`${prefix}_${renamed ? 'renamed' : 'step'}.sql`] =
+      number % 7 === 0 ? `${confirmationsOf(prefix)}${sql};${UNDO}` : sql;
   }
-  if (doubtful !== undefined) {
-    const [name, sql] = DOUBTFUL_FILES[doubtful];
-    files.set(name, `INSERT INTO migration_runs VALUES (${DOUBTFUL}); ${sql}`);
-  }
-  return listOf(
-    stepsInFolder([...files.keys()], (name) => Buffer.from(files.get(name) as string)),
-  ) as string[];
+  const names = (): string[] =>
+    Object.keys(files)
+      .filter((name) => files[name] !== null)
+      .sort();
+  Object.assign(files, LAYOUTS.at(seed % LAYOUTS.length)?.(names()));
+  return listOf(stepsInFolder(names(), (name) => Buffer.from(files[name] as string))) as string[];
 }
 
 /** Confirms both names of a file, so that a rename leaves its text unchanged. */

@@ -24,7 +24,7 @@ import { ObservedGroup } from './observed-group.ts';
 import type { ServiceDriver, ServiceRun } from './parts/contract.ts';
 import { serviceParts } from './parts/list.ts';
 import { Restores } from './restores.ts';
-import { migrationsOf } from './schema.ts';
+import { INITIAL_FILES, migrationsOf } from './schema.ts';
 import { findSqlDriver } from './sql-driver.ts';
 import { SqlSerializable } from './sql-serializable.ts';
 import { SqlWorkload } from './sql-workload.ts';
@@ -189,7 +189,8 @@ export class Services implements Extension {
     const instances = this.#instances.filter(({ runsOn }) => fault.on.kind === 'all' || on.includes(runsOn));
     // A doubtful file would hold back the initial migration too, without which the workload has no tables.
     const hasTables = this.#instances.some(
-      ({ host }) => host?.nodes.get('sql')?.status().versions.migrations?.applied.length,
+      ({ host }) =>
+        (host?.nodes.get('sql')?.status().versions.migrations?.applied.length ?? 0) >= INITIAL_FILES,
     );
     const release = hasTables ? fault : { ...fault, doubtful: undefined };
     void this.#deployment.roll(instances, release, fault.losesDatabase);
@@ -245,9 +246,9 @@ export class Services implements Extension {
     const { nowMs } = this.#run.cluster;
     if (hasSql) await this.#step('apply its migrations', () => this.#checkMigrations(migrations));
     if (hasSql) await this.#step('commit a transaction', () => this.#checkBank());
+    for (const part of this.#parts) await part.check?.();
     if (this.#spec.jobs)
       await this.#step('run its job', () => this.#until(() => this.#jobs.hasFinishedSince(nowMs)));
-    for (const part of this.#parts) await part.check?.();
     await this.#step('agree on its state', () => this.#checkConsistency());
     await this.#restores.takeLastToken(() => this.#running[0] as Running);
     await this.#restores.takeLastCopy(this.#running, (id) => this.#losses.deleteDirectory(id));
@@ -326,7 +327,7 @@ export class Services implements Extension {
           ? undefined
           : {
               driver,
-              migrations: migrationsOf(release),
+              migrations: migrationsOf(release, this.#run.simulation.seed),
               queryProcessesMax: 2,
               client: this.#sql.drawClientOptions(),
             },
@@ -380,7 +381,7 @@ export class Services implements Extension {
     let runs: number[] = [];
     await this.#until(async () => {
       runs = (await db.execute('SELECT number FROM migration_runs')).rows.map((row) => Number(row[0]));
-      return runs.length >= due.length;
+      return due.every((number) => runs.includes(number));
     }, STEP_WITHIN_MS / 3);
     db.close();
     this.#run.report(this.#migrations.name, this.#migrations.check(runs, due));

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { Fault } from '../../scenario/scenario.ts';
 import { flag, integer, keyword, replicaIds, section, selector } from '../../scenario/settings.ts';
 import { serviceParts } from './parts/list.ts';
+import { mistakes } from './schema.ts';
 
 export const service = section({
   alone: flag()
@@ -37,10 +38,10 @@ const deploy = section({
   renamed: flag()
     .default(false)
     .describe('Whether these files have other names, with the same numbers and texts.'),
-  doubtful: keyword(['undo', 'copy', 'space'])
+  doubtful: keyword(mistakes)
     .optional()
     .describe(
-      'Adds a file that must be held back: one with an undo section, a copy, or one with a non-breaking space.',
+      'Adds a file that must be held back: one with an undo section, a copy, one with a non-breaking space, one that fails, one that uses the time zone, a squash under a new name, or one that has taken the name of an applied file.',
     ),
   'lose-database': flag().default(false).describe('Whether the SQLite files are deleted before the start.'),
 })

@@ -116,6 +116,48 @@ export const serviceMutants: readonly Mutant[] = [
     edits: [{ find: 'jumpsBy(tokenFloor - lastToken)', plant: 'jumpsBy(replayed.restoreJump)' }],
   },
   {
+    name: 'service-stays-ready',
+    description: 'An instance that has started always passes its readiness probe.',
+    source: 'docs/guide/service.md: probes and shutdown',
+    testOnly: true,
+    file: 'src/service/service.js',
+    edits: [
+      {
+        find: 'async readiness() {',
+        plant: 'async readiness() { if (this.#isStarted) return healthOf(null);',
+      },
+    ],
+  },
+  {
+    name: 'service-stays-unready',
+    description: 'An instance that has started never passes its readiness probe.',
+    source: 'docs/guide/service.md: probes and shutdown',
+    testOnly: true,
+    file: 'src/service/service.js',
+    edits: [
+      {
+        find: 'async readiness() {',
+        plant: "async readiness() { if (this.#isStarted) return healthOf('busy');",
+      },
+    ],
+  },
+  {
+    name: 'service-ignores-isolate',
+    description: 'The failure of one group closes a service that should isolate it.',
+    source: 'docs/reference/service.md: when a group fails',
+    testOnly: true,
+    file: 'src/service/stopped-groups.js',
+    edits: [{ find: "!isolates || group === 'default'", plant: 'true' }],
+  },
+  {
+    name: 'memory-guard-ignores-peers',
+    description: 'A member admits puts by its own heap alone.',
+    source: 'docs/reference/coordination.md: memory',
+    testOnly: true,
+    file: 'src/node/peers/memory-guard.js',
+    edits: [{ find: 'body.length >= 8', plant: 'false' }],
+  },
+  {
     name: 'service-leaves-its-host-open',
     description: 'A service reports that it has closed while its replicas still run.',
     source: 'docs/guide/service.md: probes and shutdown',

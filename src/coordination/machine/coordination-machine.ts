@@ -1,4 +1,4 @@
-import { memoryHooks } from '../../common/memory-hooks.ts';
+import { memoryHooks, simulatedHeap } from '../../common/memory-hooks.ts';
 import {
   hooks,
   InvalidOptions,
@@ -116,8 +116,9 @@ export class CoordinationMachine
       clusterChanged: (meta) => runSteps(this.#clock, this.#onClusterChanged(meta)),
     };
     // A simulation must not depend on the real heap.
-    if (options.platform?.clock === undefined)
-      Object.assign(this[hooks], { [memoryHooks]: memoryOf(() => this.#state, historyBytes) });
+    const heap = Object(options.platform)[simulatedHeap];
+    if (options.platform?.clock === undefined || heap !== undefined)
+      Object.assign(this[hooks], { [memoryHooks]: memoryOf(() => this.#state, historyBytes, heap) });
   }
 
   apply(command: CoordinationCommand, meta: TimedMeta): unknown {

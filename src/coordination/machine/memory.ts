@@ -13,7 +13,11 @@ const STORE_SHARE = 0.4;
 const FULL_SHARE = 0.92;
 
 /** @param historyBytes - The most that the history of changes keeps alive. */
-export function memoryOf(state: () => State, historyBytes: number): MemoryHooks {
+export function memoryOf(
+  state: () => State,
+  historyBytes: number,
+  heap: typeof oldGeneration = oldGeneration,
+): MemoryHooks {
   const size = (): number => {
     const { keys, leases, locks } = state();
     return keys.memoryBytes + ROW_BYTES * (keys.size + leases.size + locks.size);
@@ -21,7 +25,7 @@ export function memoryOf(state: () => State, historyBytes: number): MemoryHooks 
   return {
     size,
     capacity() {
-      const { limit, used } = oldGeneration();
+      const { limit, used } = heap();
       // The history is limited in bytes of UTF-8, and is taken to hold text like that of the store.
       const { bytes, memoryBytes } = state().keys;
       const history = bytes === 0 ? historyBytes : (historyBytes * memoryBytes) / bytes;

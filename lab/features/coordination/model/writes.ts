@@ -1,5 +1,5 @@
 import type { WriteOptions } from '../../../../src/coordination/key-value.ts';
-import { PUTS_MAX } from '../../../../src/coordination/put-batcher.ts';
+import { LENGTH_MAX, PUTS_MAX } from '../../../../src/coordination/put-batcher.ts';
 import type { Comparison, Operation, Transaction } from '../../../../src/coordination/transactions.ts';
 import { type Episode, orRefusal } from './episode.ts';
 import { listAll, watch } from './reads.ts';
@@ -9,8 +9,8 @@ type Answer = { readonly revision: number } | string;
 
 /** The first put of a burst travels alone. */
 const BURSTS = [PUTS_MAX, PUTS_MAX + 1, PUTS_MAX + 2, 2 * PUTS_MAX + 2];
-/** A put of more than 8 KiB is not batched, a batch ends at 16 KiB, and a frame of a snapshot at 64 KiB. */
-const PUT_LENGTHS = [8191, 8192, 8193, 16_384];
+/** A put of more than a quarter of a batch travels alone, and a frame of a snapshot ends at 64 KiB. */
+const PUT_LENGTHS = [LENGTH_MAX / 4 - 1, LENGTH_MAX / 4, LENGTH_MAX / 4 + 1, 16_384];
 /** An event is indexed from 43 puts or 128 deletions on, and a transaction has at most 128 operations. */
 const TRANSACTION_SIZES = [42, 43, 43, 127, 128, 129];
 const KEY_BYTES = [1024, 1025];

@@ -1,14 +1,22 @@
 import { backupPremisesPart } from './backup-premises.ts';
+import { clientCallsPart } from './client-calls.ts';
 import type { ServicePart } from './contract.ts';
 import { databaseFiles } from './database-files.ts';
 import { hangsPart } from './hangs.ts';
 import { loadPart } from './load.ts';
+import { ownMachinePart } from './own-machine.ts';
+import { probesPart } from './probes.ts';
 import { smallDisks } from './small-disks.ts';
+import { smallHeapPart } from './small-heap.ts';
 import { trialPremisesPart } from './trial-premises.ts';
 import { writerPremisesPart } from './writer-premises.ts';
 
 /** The generators and hooks of the parts are called in this order. */
 export const serviceParts: readonly ServicePart[] = [
+  smallHeapPart,
+  probesPart,
+  ownMachinePart,
+  clientCallsPart,
   trialPremisesPart,
   writerPremisesPart,
   backupPremisesPart,

@@ -42,7 +42,7 @@ export const smallDisks: ServicePart = {
   },
   generate(random, document) {
     const service = document.workload.service as Settings;
-    if ('memory' in service || hasStep(document, 'membership') || !random.chance(300)) return document;
+    if ('heap' in service || hasStep(document, 'membership') || !random.chance(300)) return document;
     const disks = Array(3).fill(pick(random, ['2MiB', '3MiB']));
     if (random.chance(500)) disks[random.integer(0, 3)] = '1MiB';
     const isNeutral = random.chance(800);

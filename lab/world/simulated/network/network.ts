@@ -107,6 +107,12 @@ export class SimulatedNetwork {
     this.#quality = checkQuality(options.quality);
   }
 
+  /** Gives one link a latency of its own. Call it before any fault. */
+  setLatency(link: Link, latency: RangeUs): void {
+    const state = this.#link(link);
+    state.baseline = state.quality = checkQuality({ ...this.#quality, latency });
+  }
+
   /**
    * Partitions these links until the returned function is called. Messages already in flight on them are
    * dropped too.
@@ -156,7 +162,7 @@ export class SimulatedNetwork {
     checkQuality({ ...this.#quality, ...quality });
     const states = links.map((link) => this.#link(link));
     const settle = (state: LinkState): void => {
-      state.quality = Object.assign({}, this.#quality, ...state.overrides.map((one) => one.quality));
+      state.quality = Object.assign({}, state.baseline, ...state.overrides.map((one) => one.quality));
     };
     for (const state of states) {
       state.overrides.push(change);
@@ -348,6 +354,7 @@ export class SimulatedNetwork {
         flaps: 0,
         stalls: 0,
         overrides: [],
+        baseline: this.#quality,
         quality: this.#quality,
         freeAtUs: { data: 0, urgent: 0 },
       };
@@ -374,6 +381,8 @@ interface LinkState {
   /** The number of TCP connections that wait for a retransmission timeout on this link. */
   stalls: number;
   overrides: Override[];
+  /** The quality without faults. */
+  baseline: LinkQuality;
   quality: LinkQuality;
   /**
    * For each of the link's two connections (lanes), one for data and one for priority messages, the time at

@@ -1,4 +1,5 @@
 import { OutcomeUnknown } from '../../../../src/common/errors.ts';
+import { simulatedHeap } from '../../../../src/common/memory-hooks.ts';
 import type { RaftHost } from '../../../../src/host/raft-host.ts';
 import { channels, type EventMessage } from '../../../../src/node/base/channels.ts';
 import type { Observation } from '../../../../src/node/base/observation.ts';
@@ -41,6 +42,8 @@ export type SimulatedServiceOptions = Pick<
   'sql' | 'node' | 'coordinator' | 'storage' | 'logger' | 'onGroupFailure'
 > & {
   readonly module?: MemberModule | undefined;
+  /** Turns the memory guard on. */
+  readonly heapBytes?: number;
 };
 
 /** The member's directory on the simulated disk. */
@@ -110,7 +113,7 @@ export class ServiceProcess {
   }
 
   /** Does what `start` of `kontiki/service` does. Call it once, on the application's thread. */
-  start<Value>({ module = {}, ...options }: SimulatedServiceOptions): Promise<Service<Value>> {
+  start<Value>({ module = {}, heapBytes, ...options }: SimulatedServiceOptions): Promise<Service<Value>> {
     const { id, members, clientOn } = this.#machine;
     const platform: ServicePlatform = {
       clock: this.app.clock,
@@ -128,7 +131,7 @@ export class ServiceProcess {
       channel: () => simulatedChannel(this.answers, this.worker),
       startMember: (port, settings) =>
         void this.worker.run(() => {
-          this.#member = new Member(port, settings, this.#observed(module), this.#memberPlatform());
+          this.#member = new Member(port, settings, this.#observed(module), this.#memberPlatform(heapBytes));
           return this.#member.run();
         }),
     };
@@ -159,11 +162,15 @@ export class ServiceProcess {
     return { ...module, node };
   }
 
-  #memberPlatform(): MemberPlatform {
+  #memberPlatform(heapBytes: number | undefined): MemberPlatform {
     const { id, hardware, sqlFiles } = this.#machine;
     const { worker } = this;
     return {
-      host: { clock: worker.clock, random: worker.random.stream('host') },
+      host: {
+        clock: worker.clock,
+        random: worker.random.stream('host'),
+        ...(heapBytes !== undefined && { [simulatedHeap]: () => ({ limit: heapBytes, used: 0 }) }),
+      },
       // The directory in the options has the form of this operating system's paths.
       fileStorage: (options) =>
         fileStorage({ ...options, directory: SERVICE_DIRECTORY, platform: hardware.platformFor(worker) }),

@@ -1,0 +1,91 @@
+import { parseScenario, runScenario } from 'kontiki/lab';
+import { expect, it } from 'vitest';
+import { mutatedBuild } from '../zoo/mutated-build.ts';
+
+const textOf = (service: string, rest: string): string =>
+  `workload: {clients: 2, operations-per-second: 10, service: {alone: true, jobs: false, ${service}}}\n${rest}`;
+const run = (service: string, rest: string) => runScenario(parseScenario(textOf(service, rest)), { seed: 1 });
+
+it("the report and `expect` describe a service's group sql, and a selector can name another", async () => {
+  const { leaders, injections, violation, longestUnavailableMs } = await run(
+    '',
+    `duration: 3s
+timeline:
+  - {at: 0s, for: 1ms, pause: leader of default}
+  - {at: 100ms, transfer-leadership: one follower}
+  - {at: 700ms, for: 1ms, pause: leader of default}
+  - {at: 1s, for: 1s, pause: leader of sql}
+expect: {unavailable-at-most: 300ms}`,
+  );
+  const [before, successor, after, paused] = injections.map(({ on }) => on[0]);
+  expect(after).toBe(before);
+  expect([paused, leaders[1]?.replica]).toEqual([successor, successor]);
+  expect(longestUnavailableMs).toBeGreaterThan(300);
+  expect(violation?.checker).toBe('unavailable-at-most');
+});
+
+it('a replaced machine returns over TCP, while a client runs on a machine of its own', async () => {
+  const { violation, checkers, injections } = await run(
+    'sql: false, clients: 1, clients-on: n5',
+    `cluster: {spares: 2}
+network: {tcp: {}}
+duration: 5s
+timeline:
+  - {at: 0s, for: 4s, close: n3}
+  - {at: 500ms, membership: {replace: {n3: n4}}}
+  - {at: 1s, for: 1s, partition: n5}`,
+  );
+  expect(violation).toBeNull();
+  expect(injections).toHaveLength(3);
+  expect(checkers.map(({ name }) => name)).toEqual(
+    expect.arrayContaining([
+      'linearizability',
+      'election-safety',
+      'membership',
+      'frames-intact',
+      'service-recovers',
+    ]),
+  );
+});
+
+it.each([
+  [
+    'service-stays-ready',
+    'probes-truthful',
+    'probes: true',
+    'duration: 11s\ntimeline: [{at: 0s, for: 10s, partition: n3}]',
+  ],
+  ['service-stays-unready', 'probes-truthful', 'probes: true', 'duration: 6s'],
+  [
+    'service-ignores-isolate',
+    'no-failure',
+    'machine: true, isolate: true',
+    'duration: 2s\ntimeline: [{at: 0s, state-machine: {on: n3, throw: 1}}]',
+  ],
+  ['memory-guard-ignores-peers', 'memory-guarded', 'heap: 32MiB', 'duration: 1s'],
+])('the mutant %s violates %s', async (mutant, checker, settings, rest) => {
+  const service = `sql: false, ${settings}`;
+  const build = await mutatedBuild(mutant);
+  expect((await run(service, rest)).violation).toBeNull();
+  const { violation } = await build.runScenario(build.parseScenario(textOf(service, rest)), { seed: 1 });
+  expect(violation?.checker).toBe(checker);
+});
+
+it('a leader commits quickly only if a majority is in its region', async () => {
+  const medianMs = async (regions: string): Promise<number> => {
+    const text = `network: {latency: 1ms..100ms, regions: ${regions}}\nworkload: {operations-per-second: 10}\nduration: 2s`;
+    return (await runScenario(parseScenario(text), { seed: 1 })).latencies.medianMs;
+  };
+  expect(await medianMs('[n3]')).toBeLessThan(30);
+  expect(await medianMs('[n2, n3]')).toBeGreaterThan(100);
+});
+
+it.each([
+  ['sql: false', 'timeline: [{at: 0s, crash: leader of sql}]', 'a group that the service has'],
+  ['', 'timeline: [{at: 0s, state-machine: {on: n1, throw: 1}}]', 'only with `workload.service.machine`'],
+  ['clients: 1, clients-on: n4', '', 'replicas or spares'],
+  ['', 'cluster: {failover: {}}', 'only without `workload.service.alone`'],
+  ['', 'network: {regions: [[n1, n2], [n2]]}', 'each in one region'],
+])('a service with {%s} and {%s} is refused', (service, rest, message) => {
+  expect(() => parseScenario(textOf(service, `duration: 1s\n${rest}`))).toThrow(message);
+});
