@@ -21,7 +21,7 @@ const insertTaking = (ms: number): string => `INSERT INTO tally /* takes ${ms} m
 const COST = /\/\* takes ([\d.]+) ms \*\//;
 
 const load = section({
-  'writes-per-second': integer(1, 10_000).describe('The rate of all instances together.'),
+  'writes-per-second': integer(1, 10_000).describe('The rate of all callers together. They run on the client instances, or on the members if there are none.'),
   cost: duration({ positive: true }).describe('How long each write keeps a writer busy, also in its trial.'),
   timeout: duration({ positive: true }).describe('When a caller gives up.'),
 })
@@ -105,7 +105,7 @@ function generateBacklog(random: SimulatedRandom, document: ScenarioDocument): S
       clients: 1,
       'operations-per-second': 1,
       keys: 1,
-      service: { alone: true, jobs: false, clients: pick(random, [0, 0, 1]), load: steady },
+      service: { alone: true, jobs: false, clients: pick(random, [0, 1]), load: steady },
     },
     duration: 10,
     timeline: [{ at: 1500, for: random.integer(2500, 4000), fault }],
@@ -202,9 +202,10 @@ class Load implements ServiceDriver {
       signal,
     } = running;
     while (!this.#isStopped && !signal.aborted) {
+      const instances = this.#context.instances().slice(-(this.#context.spec.clients ?? 0));
+      const machine = instances.find(({ id }) => id === service.id)?.runsOn;
+      if (machine === undefined) return;
       if (this.#originMs !== null) void this.#write(running, this.#spec.costMs);
-      const instances = this.#context.instances();
-      const machine = instances.find(({ id }) => id === service.id)?.runsOn ?? '';
       const times = this.#surges.findLast(({ on }) => on.includes(machine))?.times ?? 1;
       const meanMs = (1000 * instances.length) / (times * this.#spec.writesPerSecond);
       await sleep(app.clock, (meanMs * app.random.integer(50, 151)) / 100, signal);
