@@ -41,8 +41,8 @@ class TrialPremises implements ServiceDriver {
     finish: () => this.#findViolation(),
   };
   readonly checkers: readonly Checker[] = [this.#checker];
-  /** The trials by the seeds of their commands, each of which stands for one stamp and index. */
-  readonly #trials = new Map<string | undefined, Trial>();
+  /** The trial of each statement, by its key and its seed, which stands for one stamp and index. */
+  readonly #trials = new Map<string, Trial>();
   readonly #triedStatements = new Set<string>();
   readonly #run = new Map<Index, Work>();
   /** A writer can run ahead into a command that its session then finds to be a duplicate. */
@@ -99,7 +99,7 @@ class TrialPremises implements ServiceDriver {
       if (!keysOf(work).every((key) => this.#triedStatements.has(key)))
         return `entry ${index} was committed without a trial`;
       // A command that draws no random values may get another index than it had in its trial.
-      const trial = this.#trials.get(stamp?.seed);
+      const trial = this.#trials.get(`${keysOf(work)[0]} ${stamp?.seed}`);
       if (trial === undefined) continue;
       const [tried, found] = [[...trial.passed], indexes].map((all) =>
         all.filter((one) => one > trial.base && one < index).join(', '),
@@ -113,7 +113,7 @@ class TrialPremises implements ServiceDriver {
   #onPassed(work: Work, trial: Trial): void {
     this.#checker.hasExamined = true;
     trial.passed.add(work.meta.index);
-    this.#trials.set(work.meta.stamp?.seed, trial);
+    this.#trials.set(`${keysOf(work)[0]} ${work.meta.stamp?.seed}`, trial);
     for (const key of keysOf(work)) this.#triedStatements.add(key);
   }
 }
