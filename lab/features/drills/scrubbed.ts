@@ -10,7 +10,9 @@ import { whyUnreadable } from './verify-directory.ts';
 const POLL_INTERVAL_MS = 3_000;
 
 /** Whether the scenario damages blocks and nothing else that matters, and scrubs them every few seconds. */
-export function scrubFindsAllRot({ cluster, timeline }: Scenario): boolean {
+export function scrubFindsAllRot({ cluster, timeline, workload }: Scenario): boolean {
+  // The check reads the directory of the key-value replica.
+  if (workload.service?.alone) return false;
   const rots = timeline.flatMap(({ fault }) =>
     'places' in fault && !isRedundant(fault.what) ? [fault] : [],
   );

@@ -19,8 +19,8 @@ export const serviceFeature: Feature = {
     random.chance(10) ? { ...generateService(random), name: document.name } : document,
   isUsed: ({ workload }) => 'service' in workload,
   excludes: 'all',
-  // A service run costs as much as four or five others, so this is a third of the processor time.
-  focusPerMille: 95,
+  // A service run costs as much as five others, so this is a third of the processor time.
+  focusPerMille: 85,
   situations: withThoseOfParts({
     'src/sqlite/migrations/comparison.js': {
       'a pending migration sorts before an applied one': [
