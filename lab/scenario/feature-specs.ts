@@ -151,6 +151,7 @@ export interface ServiceSpec {
   readonly disks?: readonly number[] | undefined;
   /** The size of SQLite's write-ahead log at which a checkpoint is due, in bytes. */
   readonly checkpoint?: number | undefined;
+  readonly 'shared-commits'?: boolean | undefined;
   /** The number of instances with the role `client`. Default: 0. */
   readonly clients?: number | undefined;
 }

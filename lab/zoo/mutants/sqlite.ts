@@ -1,5 +1,6 @@
 import type { Mutant } from '../mutant.ts';
 import { admissionMutants } from './admission.ts';
+import { sharedCommitMutants } from './shared-commits.ts';
 import { sqlDiskMutants } from './sql-disks.ts';
 
 const DATABASE = 'src/sqlite/files/wal-database.js';
@@ -54,6 +55,7 @@ const STATE = 'src/sqlite/open-state.js';
 export const sqlDatabaseMutants: readonly Mutant[] = [
   ...sqlDiskMutants,
   ...admissionMutants,
+  ...sharedCommitMutants,
   {
     name: 'sql-commit-skips-its-conflict-check',
     description: 'A transaction that has lost the write lock is committed anyway.',

@@ -1,6 +1,8 @@
 import { backupPremisesPart } from './backup-premises.ts';
 import { clientCallsPart } from './client-calls.ts';
 import type { ServicePart } from './contract.ts';
+import { sharedCommitsPart } from './shared-commits/part.ts';
+import { sqlArgumentsPart } from './sql-arguments.ts';
 import { databaseFiles } from './database-files.ts';
 import { hangsPart } from './hangs.ts';
 import { loadPart } from './load.ts';
@@ -23,6 +25,8 @@ export const serviceParts: readonly ServicePart[] = [
   hangsPart,
   smallDisks,
   databaseFiles,
+  sharedCommitsPart,
+  sqlArgumentsPart,
   // It replaces whole scenarios, so it must come last.
   loadPart,
 ];

@@ -30,7 +30,7 @@ interface Commit {
 }
 
 /** The longest that a commit waits for later ones, whatever their callers do. */
-const SEND_DELAY_MS = 20;
+export const SEND_DELAY_MS = 20;
 
 /**
  * One hold of the write lock, for one transaction or with `sharedCommits` for several in a row. A successor begins as soon

@@ -9,7 +9,7 @@ interface WaitingTransaction extends Waiter {
 }
 
 /** A hold begins no transaction after this time, so that one client cannot keep the others out. */
-const HOLD_MS = 100;
+export const HOLD_MS = 100;
 
 /** Lets the transactions that wait in one client run one after another under one hold of the write lock. */
 export class SharedCommits {

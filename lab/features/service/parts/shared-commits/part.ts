@@ -1,0 +1,90 @@
+import type { Clock } from '../../../../../src/platform/clock.ts';
+import { sleep } from '../../../../../src/platform/timer.ts';
+import { SqlClient } from '../../../../../src/sqlite/index.ts';
+import { hasFault } from '../../../../scenario/fault-traits.ts';
+import { flag } from '../../../../scenario/settings.ts';
+import type { Running, ServiceDriver, ServicePart, ServiceRun } from '../contract.ts';
+import { Chain } from './chain.ts';
+import { SharedCommitRules } from './checker.ts';
+import { WatchedCluster } from './watched-cluster.ts';
+
+/** `workload.service.shared-commits`: the option `sharedCommits`, and bursts of transactions that make use of it. */
+export const sharedCommitsPart: ServicePart = {
+  name: 'shared commits',
+  settings: {
+    'shared-commits': flag()
+      .optional()
+      .describe(
+        'Whether the instances have `sharedCommits`, and also make bursts of transactions. Default: false.',
+      ),
+  },
+  situations: {
+    'src/sqlite/database/commands.js': {
+      'a commit finds that its predecessor has not succeeded': [
+        'if (granted === undefined || lock.lastCommit !== sql.turn[1])',
+        'granted !== undefined',
+      ],
+    },
+    'src/sqlite/database/writer/served-transaction.js': {
+      'a speculation is rebuilt on uncommitted predecessors': 'chain.unshift(earlier);',
+    },
+  },
+  generate(random, document) {
+    const service = Object(document.workload.service);
+    if (service.sql === false || 'overload' in service || 'memory' in service || !random.chance(400))
+      return document;
+    return {
+      ...document,
+      workload: { ...document.workload, service: { ...service, 'shared-commits': true } },
+    };
+  },
+  simulate: (context) => (context.hasSql && context.spec['shared-commits'] ? drive(context) : undefined),
+};
+
+function drive({ run, wall, instances, step, until }: ServiceRun): ServiceDriver {
+  const random = run.simulation.random.stream('shared commits');
+  const [chain, checker] = [new Chain(random, wall), new SharedCommitRules()];
+  const report = (problem: string | null): void => run.report(checker.name, problem);
+  const callers = new Set<Running>();
+  let isStopped = false;
+  const call = async (db: SqlClient, clock: Clock, running: Running): Promise<void> => {
+    callers.add(running);
+    while (!isStopped && !running.signal.aborted) {
+      await chain.burst(db, clock);
+      await sleep(clock, random.integer(1, 1200), running.signal);
+    }
+    callers.delete(running);
+  };
+  return {
+    checkers: [checker],
+    options: (options) => ({
+      ...options,
+      sql: options.sql && { ...options.sql, client: { ...options.sql.client, sharedCommits: true } },
+    }),
+    onReady(running) {
+      const { app, worker, host } = running.threads;
+      const node = host?.nodes.get('sql');
+      if (node === undefined || random.chance(300)) return void call(running.service.sql, app.clock, running);
+      const cluster = new WatchedCluster(node as never, worker.clock, random, report);
+      const db = new SqlClient(cluster, {
+        sharedCommits: true,
+        timeoutMs: 3000,
+        busyTimeoutMs: 2500,
+        platform: worker,
+      });
+      void worker.run(() => call(db, worker.clock, running).then(() => db.close()));
+    },
+    heal() {
+      isStopped = true;
+      return step('end its shared commits', () =>
+        until(() => ![...callers].some(({ threads }) => threads.app.alive)),
+      );
+    },
+    check: () =>
+      step('read the chain of its shared commits', async () => {
+        const { service, threads } = instances().flatMap(({ running }) => running ?? [])[0] as Running;
+        const rows = await threads.app.run(() => chain.readRows(service.sql));
+        report(checker.check(chain.calls, rows, !hasFault(run.scenario, 'clock')));
+      }),
+  };
+}

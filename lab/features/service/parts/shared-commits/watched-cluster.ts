@@ -1,0 +1,87 @@
+import { OutcomeUnknown, Overloaded } from '../../../../../src/common/errors.ts';
+import type { ReadOptions } from '../../../../../src/common/requests/read-options.ts';
+import type { ProposeOptions } from '../../../../../src/common/requests/request.ts';
+import type { Clock } from '../../../../../src/platform/clock.ts';
+import { sleep } from '../../../../../src/platform/timer.ts';
+import type { SqlCluster } from '../../../../../src/sqlite/database/client/cluster-link.ts';
+import { SEND_DELAY_MS } from '../../../../../src/sqlite/database/client/lock-hold.ts';
+import { HOLD_MS } from '../../../../../src/sqlite/database/client/shared-commits.ts';
+import type { SqlCommand, SqlQuery, Ticket } from '../../../../../src/sqlite/database/protocol.ts';
+import { refusal } from '../../../../../src/sqlite/database/refusals.ts';
+import { pick } from '../../../../generators/families.ts';
+import type { SimulatedRandom } from '../../../../world/simulated/engine/random.ts';
+import { FAILING, OPENING } from './chain.ts';
+
+type Commit = Extract<SqlCommand, { 0: 'commit' | 'commit-turn' }>;
+
+interface Hold {
+  readonly beganAt: number;
+  /** For each commit that was sent, by its number, whether it can succeed. */
+  readonly commits: Map<number, boolean>;
+}
+
+const MISHAPS = ['dropped', 'lost', 'unanswered', 'late', 'refused', 'failing'] as const;
+
+/**
+ * Stands between a `SqlClient` and its replica, and checks the premises of shared commits. It also spoils single commits,
+ * because the faults of a scenario rarely hit one and spare its successors.
+ */
+export class WatchedCluster implements SqlCluster {
+  readonly #node: SqlCluster;
+  readonly #clock: Clock;
+  readonly #random: SimulatedRandom;
+  readonly #report: (problem: string) => void;
+  readonly #holds = new Map<Ticket, Hold>();
+
+  constructor(node: SqlCluster, clock: Clock, random: SimulatedRandom, report: (problem: string) => void) {
+    this.#node = node;
+    this.#clock = clock;
+    this.#random = random;
+    this.#report = report;
+  }
+
+  propose(command: SqlCommand, options?: ProposeOptions): Promise<unknown> {
+    return command[0] === 'commit' || command[0] === 'commit-turn'
+      ? this.#commit(command, options)
+      : this.#node.propose(command, options);
+  }
+
+  read(query: SqlQuery, options?: ReadOptions): Promise<unknown> {
+    if (query[0] === 'read' && query[1] !== null) this.#onBegun(query[1], null);
+    if (query[0] === 'step-turn' && query[2]?.[0] === OPENING && query[4] === null)
+      this.#onBegun(query[1], query[5][1]);
+    return this.#node.read(query, options);
+  }
+
+  #onBegun(ticket: Ticket, predecessor: number | null): void {
+    const now = this.#clock.now();
+    const hold = this.#holds.get(ticket) ?? { beganAt: now, commits: new Map() };
+    this.#holds.set(ticket, hold);
+    if (now - hold.beganAt > HOLD_MS + 1)
+      this.#report(`a client began another transaction after it had held the lock for ${HOLD_MS} ms`);
+    if (predecessor === null) return;
+    this.#clock.setTimer(2 * SEND_DELAY_MS, () => {
+      if (!hold.commits.has(predecessor)) this.#report('a commit waited for the caller of its successor');
+    });
+  }
+
+  async #commit(command: Commit, options: ProposeOptions | undefined): Promise<unknown> {
+    const [, ticket, , ...rest] = command;
+    const [number, predecessor] = command[0] === 'commit' ? [0, null] : command[3];
+    const { commits } = this.#holds.get(ticket) as Hold;
+    const mishap = this.#random.chance(200) ? pick(this.#random, MISHAPS) : null;
+    const isFounded = predecessor === null || commits.get(predecessor) === true;
+    commits.set(number, isFounded && (mishap === null || mishap === 'unanswered' || mishap === 'late'));
+    if (mishap === 'dropped') throw new Overloaded('pending-requests', 'the lab has dropped a commit');
+    if (mishap === 'lost') throw new OutcomeUnknown('the lab has lost a commit');
+    if (mishap === 'late') await sleep(this.#clock, this.#random.integer(1, 30));
+    let sent: unknown = command;
+    if (mishap === 'refused') sent = ['refuse', ticket, refusal('BUSY', 'the lab has refused a commit')];
+    if (mishap === 'failing') sent = [command[0], ticket, [[[FAILING, []], false]], ...rest];
+    const result = await this.#node.propose(sent as SqlCommand, options);
+    if (result !== null && !isFounded)
+      this.#report('a commit ran although its predecessor had not succeeded');
+    if (mishap === 'unanswered') throw new OutcomeUnknown('the lab has lost the answer to a commit');
+    return result;
+  }
+}
