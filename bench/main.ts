@@ -8,6 +8,7 @@ import { benchBuilds } from './builds.ts';
 import { benchBusyApp } from './busy-app.ts';
 import { benchCoordination, COORDINATION_PARTS } from './coordination.ts';
 import { benchDiskState } from './disk-state.ts';
+import { benchDistance } from './distance.ts';
 import { benchGroups } from './groups.ts';
 import { benchGrowth } from './growth.ts';
 import { benchLimits, LIMIT_CASE_NAMES } from './limits.ts';
@@ -46,6 +47,10 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
       await benchDiskState(scratch, each);
   },
   sql: (rounds = 3) => benchSql(scratch, rounds),
+  distance: async (roundTripMs) => {
+    for (const each of roundTripMs === undefined ? [2, 20] : [roundTripMs])
+      await benchDistance(scratch, each, flags);
+  },
   sustained: (gigabytes = 10) => benchSustained(scratch, gigabytes),
   builds: (rounds = 7) => benchBuilds(scratch, flags.other, rounds),
   simulator: () => benchSimulator(),
@@ -59,8 +64,8 @@ const program = new Command('npm run bench --')
   .option('--part <names>', `the parts of coordination: ${COORDINATION_PARTS.join(', ')}`, addTo)
   .option('--case <names>', `the cases of limits: ${LIMIT_CASE_NAMES.join(', ')}`, addTo)
   .option('--heap', 'first allocate two million objects in each process, as an application would')
-  .option('--short', 'run coordination and peers briefly, for rough figures')
-  .option('--other <checkout>', 'the built checkout with which builds and service compare this one')
+  .option('--short', 'run coordination, distance and peers briefly, for rough figures')
+  .option('--other <checkout>', 'the built checkout with which builds, distance and service compare this one')
   .option('--publish', 'write the results of peers into the documentation')
   .option('--from <file>', 'take the results of peers from this file instead of measuring')
   .showHelpAfterError('See `npm run bench -- --help` for usage.')
