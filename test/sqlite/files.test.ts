@@ -353,7 +353,7 @@ describe('the digest', () => {
 describe('format 1', () => {
   const unsupported = {
     reason: 'unsupported-version',
-    message: expect.stringMatching(/(snapshot has format 2|database has format 5)/),
+    message: expect.stringMatching(/(snapshot has format 2|database has format 6)/),
   };
 
   async function example(): Promise<DrivenMachine> {
@@ -399,7 +399,7 @@ describe('format 1', () => {
   });
 
   it('a database of a later format is refused before its other tables are used', async () => {
-    const later = 'UPDATE kontiki_format SET version = 5; ALTER TABLE kontiki_position ADD later';
+    const later = 'UPDATE kontiki_format SET version = 6; ALTER TABLE kontiki_position ADD later';
     const directory = await edited(await example(), later);
     await expect(DrivenMachine.open({ directory })).rejects.toMatchObject(unsupported);
   });
@@ -414,7 +414,7 @@ describe('format 1', () => {
     const laterSnapshot = await bytesOf(source.machine.snapshot());
     laterSnapshot.write('ksqlite2');
     const connection = connectSqlite(join(source.directory, 'state.db'));
-    connection.exec('UPDATE kontiki_format SET version = 5');
+    connection.exec('UPDATE kontiki_format SET version = 6');
     connection.close();
     const target = await withValues(9);
     for (const bytes of [laterSnapshot, await bytesOf(source.machine.snapshot())]) {
