@@ -18,9 +18,11 @@ interface Hold {
   readonly beganAt: number;
   /** For each commit that was sent, by its number, whether it can succeed. */
   readonly commits: Map<number, boolean>;
+  /** Later commits wait for a failing one, because a trial of them all would replace it with a substitute. */
+  failing?: Promise<unknown>;
 }
 
-const MISHAPS = ['dropped', 'lost', 'unanswered', 'late', 'refused', 'failing'] as const;
+const MISHAPS = ['dropped', 'lost', 'unanswered', 'late', 'refused', 'failing', 'failing'] as const;
 
 /**
  * Stands between a `SqlClient` and its replica, and checks the premises of shared commits. It also spoils single commits,
@@ -66,22 +68,28 @@ export class WatchedCluster implements SqlCluster {
   }
 
   async #commit(command: Commit, options: ProposeOptions | undefined): Promise<unknown> {
-    const [, ticket, , ...rest] = command;
+    const [, ticket] = command;
     const [number, predecessor] = command[0] === 'commit' ? [0, null] : command[3];
-    const { commits } = this.#holds.get(ticket) as Hold;
+    const hold = this.#holds.get(ticket) as Hold;
+    const { commits } = hold;
     const mishap = this.#random.chance(200) ? pick(this.#random, MISHAPS) : null;
     const isFounded = predecessor === null || commits.get(predecessor) === true;
     commits.set(number, isFounded && (mishap === null || mishap === 'unanswered' || mishap === 'late'));
     if (mishap === 'dropped') throw new Overloaded('pending-requests', 'the lab has dropped a commit');
     if (mishap === 'lost') throw new OutcomeUnknown('the lab has lost a commit');
     if (mishap === 'late') await sleep(this.#clock, this.#random.integer(1, 30));
-    let sent: unknown = command;
-    if (mishap === 'refused') sent = ['refuse', ticket, refusal('BUSY', 'the lab has refused a commit')];
-    if (mishap === 'failing') sent = [command[0], ticket, [[[FAILING, []], false]], ...rest];
-    const result = await this.#node.propose(sent as SqlCommand, options);
+    if (hold.failing !== undefined) await hold.failing;
+    const outcome = this.#node.propose(spoiled(command, mishap), options);
+    if (mishap === 'failing') hold.failing = outcome.catch(() => {});
+    const result = await outcome;
     if (result !== null && !isFounded)
       this.#report('a commit ran although its predecessor had not succeeded');
     if (mishap === 'unanswered') throw new OutcomeUnknown('the lab has lost the answer to a commit');
     return result;
   }
+}
+
+function spoiled(command: Commit, mishap: (typeof MISHAPS)[number] | null): SqlCommand {
+  if (mishap === 'refused') return ['refuse', command[1], refusal('BUSY', 'the lab has refused a commit')];
+  return mishap === 'failing' ? (command.with(2, [[[FAILING, []], false]]) as unknown as Commit) : command;
 }
