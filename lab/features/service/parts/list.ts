@@ -1,15 +1,15 @@
 import { backupPremisesPart } from './backup-premises.ts';
 import { clientCallsPart } from './client-calls.ts';
 import type { ServicePart } from './contract.ts';
-import { sharedCommitsPart } from './shared-commits/part.ts';
-import { sqlArgumentsPart } from './sql-arguments.ts';
 import { databaseFiles } from './database-files.ts';
 import { hangsPart } from './hangs.ts';
 import { loadPart } from './load.ts';
 import { ownMachinePart } from './own-machine.ts';
 import { probesPart } from './probes.ts';
+import { sharedCommitsPart } from './shared-commits/part.ts';
 import { smallDisks } from './small-disks.ts';
 import { smallHeapPart } from './small-heap.ts';
+import { sqlArgumentsPart } from './sql-arguments.ts';
 import { trialPremisesPart } from './trial-premises.ts';
 import { writerPremisesPart } from './writer-premises.ts';
 

@@ -31,8 +31,7 @@ export const sharedCommitsPart: ServicePart = {
   },
   generate(random, document) {
     const service = Object(document.workload.service);
-    if (service.sql === false || 'overload' in service || 'memory' in service || !random.chance(400))
-      return document;
+    if (service.sql === false || !random.chance(400)) return document;
     return {
       ...document,
       workload: { ...document.workload, service: { ...service, 'shared-commits': true } },

@@ -22,7 +22,7 @@ interface Hold {
   failing?: Promise<unknown>;
 }
 
-const MISHAPS = ['dropped', 'lost', 'unanswered', 'late', 'refused', 'failing', 'failing'] as const;
+const MISHAPS = ['dropped', 'lost', 'lost', 'unanswered', 'late', 'refused', 'failing', 'failing'] as const;
 
 /**
  * Stands between a `SqlClient` and its replica, and checks the premises of shared commits. It also spoils single commits,
@@ -72,7 +72,7 @@ export class WatchedCluster implements SqlCluster {
     const [number, predecessor] = command[0] === 'commit' ? [0, null] : command[3];
     const hold = this.#holds.get(ticket) as Hold;
     const { commits } = hold;
-    const mishap = this.#random.chance(200) ? pick(this.#random, MISHAPS) : null;
+    const mishap = this.#random.chance(250) ? pick(this.#random, MISHAPS) : null;
     const isFounded = predecessor === null || commits.get(predecessor) === true;
     commits.set(number, isFounded && (mishap === null || mishap === 'unanswered' || mishap === 'late'));
     if (mishap === 'dropped') throw new Overloaded('pending-requests', 'the lab has dropped a commit');
