@@ -1,5 +1,6 @@
 import type { Clock } from '../../../../../src/platform/clock.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
+import { ClusterLink } from '../../../../../src/sqlite/database/client/cluster-link.ts';
 import { SqlClient } from '../../../../../src/sqlite/index.ts';
 import { hasFault } from '../../../../scenario/fault-traits.ts';
 import { flag } from '../../../../scenario/settings.ts';
@@ -64,14 +65,15 @@ function drive({ run, wall, instances, step, until }: ServiceRun): ServiceDriver
       const { app, worker, host } = running.threads;
       const node = host?.nodes.get('sql');
       if (node === undefined || random.chance(300)) return void call(running.service.sql, app.clock, running);
-      const cluster = new WatchedCluster(node as never, worker.clock, random, report);
+      const link = new ClusterLink(node as never, worker.clock, 3000);
+      const cluster = new WatchedCluster(link, random, report);
       const db = new SqlClient(cluster, {
         sharedCommits: true,
         timeoutMs: 3000,
         busyTimeoutMs: 2500,
         platform: worker,
       });
-      void worker.run(() => call(db, worker.clock, running).then(() => db.close()));
+      void worker.run(() => call(db, worker.clock, running).then(() => link.close()));
     },
     heal() {
       isStopped = true;

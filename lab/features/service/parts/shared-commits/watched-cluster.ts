@@ -1,9 +1,8 @@
 import { OutcomeUnknown, Overloaded } from '../../../../../src/common/errors.ts';
 import type { ReadOptions } from '../../../../../src/common/requests/read-options.ts';
-import type { ProposeOptions } from '../../../../../src/common/requests/request.ts';
 import type { Clock } from '../../../../../src/platform/clock.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
-import type { SqlCluster } from '../../../../../src/sqlite/database/client/cluster-link.ts';
+import type { ClusterLink, SqlCluster } from '../../../../../src/sqlite/database/client/cluster-link.ts';
 import { SEND_DELAY_MS } from '../../../../../src/sqlite/database/client/lock-hold.ts';
 import { HOLD_MS } from '../../../../../src/sqlite/database/client/shared-commits.ts';
 import type { SqlCommand, SqlQuery, Ticket } from '../../../../../src/sqlite/database/protocol.ts';
@@ -29,30 +28,30 @@ const MISHAPS = ['dropped', 'lost', 'lost', 'unanswered', 'late', 'refused', 'fa
  * because the faults of a scenario rarely hit one and spare its successors.
  */
 export class WatchedCluster implements SqlCluster {
-  readonly #node: SqlCluster;
+  readonly #link: ClusterLink;
   readonly #clock: Clock;
   readonly #random: SimulatedRandom;
   readonly #report: (problem: string) => void;
   readonly #holds = new Map<Ticket, Hold>();
 
-  constructor(node: SqlCluster, clock: Clock, random: SimulatedRandom, report: (problem: string) => void) {
-    this.#node = node;
-    this.#clock = clock;
+  constructor(link: ClusterLink, random: SimulatedRandom, report: (problem: string) => void) {
+    this.#link = link;
+    this.#clock = link.clock;
     this.#random = random;
     this.#report = report;
   }
 
-  propose(command: SqlCommand, options?: ProposeOptions): Promise<unknown> {
+  propose(command: SqlCommand): Promise<unknown> {
     return command[0] === 'commit' || command[0] === 'commit-turn'
-      ? this.#commit(command, options)
-      : this.#node.propose(command, options);
+      ? this.#commit(command)
+      : this.#link.propose(command);
   }
 
-  read(query: SqlQuery, options?: ReadOptions): Promise<unknown> {
+  read(query: SqlQuery, options: ReadOptions = {}): Promise<unknown> {
     if (query[0] === 'read' && query[1] !== null) this.#onBegun(query[1], null);
     if (query[0] === 'step-turn' && query[2]?.[0] === OPENING && query[4] === null)
       this.#onBegun(query[1], query[5][1]);
-    return this.#node.read(query, options);
+    return this.#link.read(query, options);
   }
 
   #onBegun(ticket: Ticket, predecessor: number | null): void {
@@ -67,7 +66,7 @@ export class WatchedCluster implements SqlCluster {
     });
   }
 
-  async #commit(command: Commit, options: ProposeOptions | undefined): Promise<unknown> {
+  async #commit(command: Commit): Promise<unknown> {
     const [, ticket] = command;
     const [number, predecessor] = command[0] === 'commit' ? [0, null] : command[3];
     const hold = this.#holds.get(ticket) as Hold;
@@ -79,7 +78,7 @@ export class WatchedCluster implements SqlCluster {
     if (mishap === 'lost') throw new OutcomeUnknown('the lab has lost a commit');
     if (mishap === 'late') await sleep(this.#clock, this.#random.integer(1, 30));
     if (hold.failing !== undefined) await hold.failing;
-    const outcome = this.#node.propose(spoiled(command, mishap), options);
+    const outcome = this.#link.propose(spoiled(command, mishap));
     if (mishap === 'failing') hold.failing = outcome.catch(() => {});
     const result = await outcome;
     if (result !== null && !isFounded)
