@@ -53,7 +53,7 @@ const WATCHDOG = `
     work.at = now;
     if (work.ms > shared[1]) lifeline.write('${LIFELINE_MARKS.timeMs}', die);
     else if (rss - work.rss > 1024 * shared[2]) lifeline.write('${LIFELINE_MARKS.memoryBytes}', die);
-    else if (count % 2 !== 0 && work.ms > 0 && freeBytes() < 1024 * shared[3]) lifeline.write('${LIFELINE_MARKS.freeBytes}', die);
+    else if (count % 2 !== 0 && work.ms > 0 && freeBytes() < 65536 * shared[3]) lifeline.write('${LIFELINE_MARKS.freeBytes}', die);
     else setTimeout(sample, 20);
   })()`;
 
@@ -78,7 +78,7 @@ export function nodeParent(): Parent {
     limited({ timeMs, memoryBytes, freeBytes = 0 }, work) {
       shared[1] = Math.min(timeMs, INT32_MAX);
       shared[2] = Math.min(memoryBytes / 1024, INT32_MAX);
-      shared[3] = Math.min(freeBytes / 1024, INT32_MAX);
+      shared[3] = Math.min(freeBytes / 65536, INT32_MAX);
       Atomics.add(shared, 0, 1);
       Atomics.notify(shared, 0);
       try {
