@@ -6,6 +6,7 @@ import { hangsPart } from './hangs.ts';
 import { loadPart } from './load.ts';
 import { ownMachinePart } from './own-machine.ts';
 import { probesPart } from './probes.ts';
+import { readPremisesPart } from './read-premises.ts';
 import { sharedCommitsPart } from './shared-commits/part.ts';
 import { smallDisks } from './small-disks.ts';
 import { smallHeapPart } from './small-heap.ts';
@@ -22,6 +23,7 @@ export const serviceParts: readonly ServicePart[] = [
   trialPremisesPart,
   writerPremisesPart,
   backupPremisesPart,
+  readPremisesPart,
   hangsPart,
   smallDisks,
   databaseFiles,

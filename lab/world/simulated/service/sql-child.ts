@@ -12,7 +12,9 @@ import type { SimulatedThread } from './thread.ts';
 /** Sees each message between a child and its parent as it is sent. */
 export interface ChildTap {
   toChild(message: never): void;
-  toParent(message: never): void;
+  toParent?(message: never): void;
+  /** Called when the child has served a direct connection. */
+  direct?(request: never, reply: never): void;
 }
 
 /** A real process reports this often that it uses the processor. */
@@ -54,7 +56,7 @@ export class SimulatedChild implements Child {
         // The microtasks of a process outlast its simulated death, and must get no further.
         if (!own.alive) return new Promise(() => {});
         const clone = cloneOf(message);
-        for (const tap of this.taps) tap.toParent(clone);
+        for (const tap of this.taps) tap.toParent?.(clone);
         const [costMs, limitMs] = [this.#costMs, this.#limitMs];
         [this.#costMs, this.#limitMs] = [0, Number.POSITIVE_INFINITY];
         return new Promise((resolve) =>
@@ -144,6 +146,7 @@ export class SimulatedChild implements Child {
     const close = (): void => toThread.push(owner.onClosed);
     const serve = (message: never): void => {
       const reply = cloneOf(this.#replyDirectly(message));
+      for (const tap of this.taps) tap.direct?.(message, reply);
       if (own.alive) toThread.push(() => owner.onMessage(reply));
     };
     if (own.alive) own.onKill(close);
