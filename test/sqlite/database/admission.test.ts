@@ -133,3 +133,18 @@ it('a leader whose write is merely long keeps leading', () =>
     );
     expect(leader.status()).toMatchObject({ role: 'leader', term });
   }));
+
+it('updates by key that return rows are tried every time, but applied in few round trips', () =>
+  Deployments.play(async (cluster) => {
+    const methods: string[] = [];
+    followWriters(cluster.thread, () => ({ onCall: ([, method]) => methods.push(method) }));
+    cluster.ids = ['n1'];
+    await cluster.deploy([FIRST]);
+    const db = cluster.client();
+    const update = () => db.execute('UPDATE runs SET step = 1 WHERE rowid = 1 RETURNING *');
+    await update();
+    methods.length = 0;
+    await Promise.all(numbers(20).map(update));
+    expect(methods.filter((method) => method === 'try')).toHaveLength(20);
+    expect(methods.filter((method) => method === 'run').length).toBeLessThan(5);
+  }));

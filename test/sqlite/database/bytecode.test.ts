@@ -38,7 +38,8 @@ it.each([
   'INSERT INTO child VALUES (?)',
   'INSERT INTO parent (v) VALUES (?), (?)',
   'INSERT INTO carts (parent) VALUES (?), (?)',
-])('%s needs no trial', (sql) => {
+  'DELETE FROM t WHERE id = 1 RETURNING *',
+])('%s is small', (sql) => {
   expect(weightOf(db, sql, [])).toBeGreaterThan(0);
 });
 
@@ -47,7 +48,6 @@ it.each([
   'UPDATE t SET name = NULL WHERE n = ?',
   'DELETE FROM pairs WHERE a = ?',
   'UPDATE t SET name = name || name WHERE id = 1',
-  'DELETE FROM t WHERE id = 1 RETURNING *',
   'DELETE FROM t WHERE id IN endless',
   'DELETE FROM parent WHERE id = 1',
   'REPLACE INTO parent VALUES (1, 1)',

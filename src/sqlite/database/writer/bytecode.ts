@@ -88,15 +88,14 @@ export function functionsCalledBy(connection: DriverConnection, script: string):
   return [...names];
 }
 
-/** Without subqueries and joins, no two loops are nested. An update could return a stored value of any size. */
+/** Without subqueries and joins, no two loops are nested. */
 function hasSmallForm(tokens: readonly Token[]): boolean {
   const has = (word: string, from = 0): boolean =>
     tokens.some((token, at) => at >= from && isWord(token, word));
   const lists = tokens.flatMap((token, at) => (isWord(token, 'in') ? [tokens[at + 1]] : []));
   if (kindOf(tokens) !== 'write' || has('select') || has('with') || has('from', 2)) return false;
   if (lists.length > 1 || lists.some((next) => !isSymbol(next, '('))) return false;
-  if (tokens.some(({ text }) => text === 'sqlite_sequence')) return false;
-  return !has('returning') || !(has('update') || has('delete'));
+  return !tokens.some(({ text }) => text === 'sqlite_sequence');
 }
 
 /** A loop may run over the statement's own rows, over the AUTOINCREMENT counters, or to resolve violations of a foreign key. */

@@ -35,3 +35,8 @@ export function isSmall(
     sql.kind !== 'migrate' && statementsIn(sql).every(([text, values]) => values !== null && isLight(text))
   );
 }
+
+/** Whether a small statement may return a stored value, which can have any size. It then needs a trial all the same. */
+export function returnsStoredValues(sql: string): boolean {
+  return /\breturning\b/i.test(sql) && /\b(update|delete)\b/i.test(sql);
+}

@@ -84,7 +84,8 @@ export class WriterLink {
   /** The calls that go with the next message. Null until the writer has opened the database. */
   #outbox: Request[] | null = null;
   #lastId = 0;
-  #isAwaited = false;
+  /** The oldest call without a reply. The replies to later ones must not hide that it hangs. */
+  #awaited: Call | undefined;
   #watcher: ((isAwaited: boolean) => void) | null = null;
   #opening: { resolve(stored: StoredState | null): void; reject(error: unknown): void } | null = null;
   /** The position that the database must have reached. It is null while the database is damaged or being replaced. */
@@ -133,7 +134,7 @@ export class WriterLink {
       const id = ++this.#lastId;
       this.#calls.push({ ...options, method, parameters, caller: { id, resolve, reject } });
       this.#send([id, method, parameters]);
-      if (!this.#isAwaited) this.#reportProgress();
+      if (!this.#awaited) this.#reportProgress();
     });
   }
 
@@ -176,8 +177,8 @@ export class WriterLink {
   }
 
   #reportProgress(): void {
-    this.#isAwaited = this.#calls.findLast(({ caller }) => caller !== null) !== undefined;
-    this.#watcher?.(this.#isAwaited);
+    this.#awaited = this.#calls.find(isUnanswered);
+    this.#watcher?.(this.#awaited !== undefined);
   }
 
   #send(request: Request): void {
@@ -195,7 +196,7 @@ export class WriterLink {
         {
           onMessage: (reply: Reply) => {
             this.#onReply(reply);
-            this.#reportProgress();
+            if (this.#awaited !== this.#calls.find(isUnanswered)) this.#reportProgress();
           },
           onBusy: () => {
             this.progress += 1;
@@ -345,6 +346,8 @@ export class WriterLink {
     else this.#restartTimer.start(delayMs, () => this.#start());
   }
 }
+
+const isUnanswered = ({ caller }: Call): boolean => caller !== null;
 
 function diedRepeatedly(index: Index | undefined, { cause }: ChildExit): Error {
   if (index === undefined) return new Error(`it has died ${DEATHS_MAX} times in a row (${cause})`);

@@ -16,14 +16,14 @@ import { labelOf, type StepList } from '../../migrations/steps.ts';
 import { Sqlite, type SqlitePlatform } from '../../state-machine.ts';
 import { keepsLock, statementsIn, type TransactionStep, type Work } from '../commands.ts';
 import type { Answer, Failure } from '../protocol.ts';
-import { refusal, refusalOfMissingFunction, refusalOfSize } from '../refusals.ts';
+import { refusal, refusalOfMissingFunction, refusalOfSize, sizeOf } from '../refusals.ts';
 import { failureOf } from '../run-statements.ts';
 import { NoRoom, type WriteLimits, WriterSpace } from '../space/writer-space.ts';
 import { type FunctionNames, functionsCalledBy, functionsOf, weightOf } from './bytecode.ts';
 import { unpackError } from './messages.ts';
 import { type Engine, type Outcome, runWork } from './run-work.ts';
 import { type Grant, ServedTransaction } from './served-transaction.ts';
-import { isSmall, SMALL_SQL_LENGTH_MAX, SmallWrites } from './small-writes.ts';
+import { isSmall, returnsStoredValues, SMALL_SQL_LENGTH_MAX, SmallWrites } from './small-writes.ts';
 
 export interface WriterSettings {
   readonly driver: string;
@@ -149,6 +149,8 @@ export class Writer {
     const outcomes = [runWork(this.#engine, work)];
     const mayContinue = upcoming.length > 0 && isSmall(work.sql, 1, this.#weigh);
     for (const next of mayContinue ? upcoming : []) {
+      const last = outcomes.at(-1);
+      if (Array.isArray(last) && sizeOf(last) > RESULT_AHEAD_BYTES_MAX) break;
       if (!isSmall(next.sql, next.bytes, this.#weigh)) break;
       outcomes.push(runWork(this.#engine, next));
     }
@@ -237,7 +239,7 @@ export class Writer {
     const failure = this.#platform.limited(limits, () => {
       const found = this.#whyLacking(texts, lacking) ?? this.#whyHarmful(work, texts, limits);
       for (const text of found === null ? texts.slice(0, WEIGHED_MAX) : []) {
-        const weight = this.#weigh(text);
+        const weight = returnsStoredValues(text) ? null : this.#weigh(text);
         if (weight !== null) trial.weights.set(text, weight);
       }
       return found;
@@ -381,3 +383,5 @@ export class Writer {
 
 /** A command with more different statements than this has its values in their text, and is never sent again. */
 const WEIGHED_MAX = 32;
+/** No command runs ahead after a larger result, because all outcomes travel in one message. */
+const RESULT_AHEAD_BYTES_MAX = 64 * 1024;
