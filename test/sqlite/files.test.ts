@@ -41,6 +41,20 @@ async function bareDatabase() {
 }
 
 describe('opening', () => {
+  it('keeps the size of the page cache that connect() has set', async () => {
+    const connect = (path: string) => {
+      const connection = connectSqlite(path);
+      connection.exec('PRAGMA cache_size = -64000');
+      return connection;
+    };
+    const database = await WalDatabase.open(join(temporaryFolder(), 'state.db'), {
+      disk: nodeDisk(),
+      connect,
+    });
+    onTestFinished(() => database.close());
+    expect(Number(Object(database.writer.prepare('PRAGMA cache_size').get()).cache_size)).toBe(-64000);
+  });
+
   it('a crash keeps the data, the position and the records of the same commit', async () => {
     const driven = await DrivenMachine.open();
     expect([driven.stored, driven.machine.sqliteVersion]).toEqual([null, expect.stringMatching(/^3\./)]);

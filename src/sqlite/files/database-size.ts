@@ -6,7 +6,7 @@ const PAGES_MAX = 0xfffffffe;
 
 /** Measures and limits the disk space of a database in WAL mode. */
 export class DatabaseSize {
-  /** The size of the WAL at which it is copied into the database file. The page cache has half that size. */
+  /** The size of the WAL at which it is copied into the database file. */
   readonly checkpointBytes: number;
   /** The size of the WAL's file after the latest commit or checkpoint. */
   committedWalBytes = 0;
@@ -46,6 +46,11 @@ export class DatabaseSize {
     return (
       databaseBytes + this.walBytes + 2 * (databaseBytes - this.#pragma('freelist_count') * this.#pageBytes)
     );
+  }
+
+  /** `takePeakBytes` cannot see the pages in the cache, and assumes that they take at most half of `checkpointBytes`. */
+  limitCache(): void {
+    this.#writer.exec(`PRAGMA main.cache_size = -${Math.ceil(this.checkpointBytes / 2048)}`);
   }
 
   /** Makes a statement fail with `SQLITE_FULL` if it adds a page beyond this size. */

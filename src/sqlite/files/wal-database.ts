@@ -499,7 +499,6 @@ const writerSettings = (checkpointBytes: number): string => `
   PRAGMA checkpoint_fullfsync = ON;
   PRAGMA wal_autocheckpoint = 0;
   PRAGMA journal_size_limit = ${checkpointBytes};
-  PRAGMA cache_size = -${Math.ceil(checkpointBytes / 2048)};
   PRAGMA secure_delete = ON;
   PRAGMA foreign_keys = ON;
   PRAGMA trusted_schema = ON`;
