@@ -12,7 +12,7 @@ export interface StorageUsage {
  * Works out how large a member's database may become. The disk must hold it three times: as the file, as the latest
  * snapshot, and as the next snapshot or a restored copy. New pages need a fourth place in the WAL, until the checkpoint.
  *
- * **Why deletes still fit.** A delete is bounded only by `filesBytesMax`. It can therefore use the headroom
+ * **Why deletes still fit.** The WAL of a delete is bounded only by `filesBytesMax`. It can therefore use the headroom
  * and the space of the next snapshot, which growth has left free.
  */
 export function roomOf(usage: DiskUsage, { reserveBytes, snapshotBytes }: StorageUsage): DiskRoom {

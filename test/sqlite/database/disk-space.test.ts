@@ -119,3 +119,36 @@ it('a report of room keeps its format, and an invalid one is ignored', () => {
   expect(parseRoom(golden)).toEqual(room);
   expect([parseRoom(golden.subarray(1)), parseRoom(Buffer.alloc(16, 0xff))]).toEqual([null, null]);
 });
+
+it('the trigger of a delete cannot take the space of the next snapshot', () =>
+  onDisks([20, 1, 1], async (cluster) => {
+    const db = cluster.client();
+    await db.execute(
+      'CREATE TRIGGER audit AFTER DELETE ON runs BEGIN INSERT INTO bulk VALUES (zeroblob(20000)); END',
+    );
+    const churn = async () => {
+      for (let rows = 0; rows < 27; rows += 1) {
+        await db.execute('INSERT INTO runs VALUES (1)');
+        await db.execute('DELETE FROM runs');
+      }
+    };
+    await expect(churn()).rejects.toMatchObject(FULL);
+  }));
+
+it('a burst of inserts into a full database is refused at once, and a delete behind it succeeds', () =>
+  onDisks([0.2, 0.2, 0.2], async (cluster) => {
+    const db = cluster.client();
+    const insert = () => db.execute('INSERT INTO bulk VALUES (?)', ['x'.repeat(30)]);
+    await expect(async () => {
+      for (;;) await db.execute('INSERT INTO bulk VALUES (zeroblob(1000))');
+    }).rejects.toMatchObject(FULL);
+    const burst = Array.from({ length: 400 }, () =>
+      insert().then(
+        () => 'ok',
+        ({ code }) => code,
+      ),
+    );
+    await db.execute('DELETE FROM bulk WHERE rowid = 1');
+    expect(new Set(await Promise.all(burst)).add('ok')).toEqual(new Set(['ok', FULL.code]));
+    expect(cluster.leader.metrics().raft_sql_writes_refused_total).toBeLessThan(10);
+  }));

@@ -54,6 +54,7 @@ export class WriterSpace {
       const { fileBytes, walBytes, databaseBytes, checkpointBytes } = size;
       this.#ownBytesMax = fileBytes + GROWTH_SHARE * (freeBytes + walBytes);
       size.limit(this.#ownBytesMax);
+      size.limitCache();
       return { freeBytes, fileBytes, walBytes, databaseBytes, headroomBytes: 3 * checkpointBytes };
     } catch {
       // The database is damaged or being replaced, or the disk cannot report its space.
@@ -73,7 +74,9 @@ export class WriterSpace {
     const onlyDeletes = texts.length > 0 && texts.every((text) => DELETION.test(text));
     // This work is not to blame for what the earlier work of its trial has asked for.
     const [walBytes, wantedVacuum] = [size.walBytes, state.wantsVacuum];
-    size.limit(onlyDeletes ? this.#ownBytesMax : room.databaseBytesMax);
+    // The triggers of deletes can add any number of rows, and the file must still fit beside its next snapshot.
+    const deletionBytesMax = Math.max(room.databaseBytesMax + size.checkpointBytes, room.filesBytesMax / 2);
+    size.limit(onlyDeletes ? Math.min(this.#ownBytesMax, deletionBytesMax) : room.databaseBytesMax);
     try {
       const result = work();
       const spilledBytes = size.takePeakBytes(walBytes);

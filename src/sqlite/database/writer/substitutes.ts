@@ -19,6 +19,13 @@ export interface Refused {
   readonly work: Work;
 }
 
+/**
+ * Each refusal makes the trial of a group start again. After this many, the later statements that are like the refused one
+ * share its refusal. Otherwise a burst of inserts into a full database would keep all other writes out until they time out.
+ */
+const SINGLE_REFUSALS_MAX = 4;
+const INSERTION = /^(insert|replace)/i;
+
 export function isSubstitute(value: unknown): boolean {
   const command = decodeCommand(value);
   return command?.kind === 'run'
@@ -61,10 +68,17 @@ export function substituteFor(
   }
   if (sql.kind !== 'each' || work.sql.kind !== 'each') return format.refusal(failure, ticket, false);
   const [first, end] = [work.sql.first, work.sql.first + work.sql.statements.length];
+  const isShared = sql.statements.filter(isRefused).length >= SINGLE_REFUSALS_MAX;
+  const isAffected = (old: WireStatement, at: number): boolean =>
+    at < end ? at >= first : isShared && failAlike(old, sql.statements[first] as WireStatement, failure);
   const statements = sql.statements.map((old, at) =>
-    at < first || at >= end || isRefused(old) ? old : statement,
+    isAffected(old, at) && !isRefused(old) ? statement : old,
   );
   return withTimeout(['each', ticket, statements], timeoutMs);
+}
+
+function failAlike([one]: WireStatement, [other]: WireStatement, { code }: Failure): boolean {
+  return one === other || (code === 'SQLITE_FULL' && INSERTION.test(one) && INSERTION.test(other));
 }
 
 function isRefused(statement: WireStatement): boolean {
