@@ -76,6 +76,8 @@ export class CommandTrials implements BootService {
   /** At most one batch of each member, in the order of their turns. */
   readonly #waiting = new Map<NodeId, Place>();
   readonly #substitutes = new WeakMap<Proposed, Proposed>();
+  /** For each member, the proposal before which its latest batch was divided, if that has a substitute already. */
+  readonly #returned = new Map<NodeId, Proposed>();
   #phase: 'idle' | 'trying' | 'releasing' = 'idle';
 
   constructor(state: RaftState, parts: CommandTrialParts, collaborators: Collaborators) {
@@ -120,6 +122,7 @@ export class CommandTrials implements BootService {
     for (const place of this.#waiting.values()) {
       const { batch, arrivedAt } = place;
       const taken = batch.take();
+      this.#recallSubstitute(place.source, taken[0]);
       if (taken.length === 0) this.#waiting.delete(place.source);
       else
         turns.push({
@@ -171,6 +174,7 @@ export class CommandTrials implements BootService {
     for (const turn of turns) {
       const isCut = end?.offer === turn;
       if (isCut && (end.position === 0 || !turn.isDivisible)) return;
+      if (isCut) this.#keepSubstitute(turn, end.position);
       const expectedIndex = this.#state.log.lastIndex + 1 + turn.taken.length;
       this.#release(turn.place, isCut ? turn.taken.slice(0, end.position) : turn.taken, stamp);
       // The core can refuse a batch, and the following ones were tried after it.
@@ -188,6 +192,20 @@ export class CommandTrials implements BootService {
     // A batch can need another trial for each refused statement, and the other members must not wait for them all.
     this.#waiting.delete(place.source);
     this.#waiting.set(place.source, place);
+  }
+
+  /** A follower sends the rest of a divided batch again, and a refused statement in it must not get a second trial. */
+  #keepSubstitute({ place: { source }, taken }: Turn, position: number): void {
+    const proposal = taken[position] as Proposed;
+    if (source !== this.#state.self.id && this.#substitutes.has(proposal))
+      this.#returned.set(source, proposal);
+  }
+
+  #recallSubstitute(source: NodeId, first: Proposed | undefined): void {
+    const returned = this.#returned.get(source);
+    this.#returned.delete(source);
+    if (returned && returned.kind === first?.kind && Buffer.compare(returned.payload, first.payload) === 0)
+      this.#substitutes.set(first, this.#substitutes.get(returned) as Proposed);
   }
 
   #currentFormsOf(proposals: readonly Proposed[]): Proposed[] {

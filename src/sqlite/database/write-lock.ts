@@ -1,6 +1,8 @@
 import type { Stamp } from '../../node/base/state-machine.ts';
 import { LEASE_MS, type NextHolder, type Ticket, type Turn, ticketForWrites } from './protocol.ts';
 
+const GRACE_MS = 500;
+
 interface Place {
   readonly ticket: Ticket;
   readonly isTransaction: boolean;
@@ -9,6 +11,8 @@ interface Place {
   granted?: Stamp;
   /** Present once a commit has kept the lock. */
   lastCommit?: number | 'failed';
+  /** Present if the lease has been extended since the last renewal. */
+  isOverdue?: true;
 }
 
 /**
@@ -75,9 +79,20 @@ export class WriteLock {
   /** Renews the ticket of a command, and removes the expired ones. A clock that is set back lets them expire too. */
   renew(ticket: unknown, { time }: Stamp): void {
     for (const place of this.#places) {
-      if (place.ticket === ticket) [place.renewedAt, this.#isChanged] = [time, true];
-      else if (Math.abs(time - place.renewedAt) > LEASE_MS) this.leave(place.ticket);
+      if (place.ticket === ticket) {
+        [place.renewedAt, this.#isChanged] = [time, true];
+        delete place.isOverdue;
+      } else if (Math.abs(time - place.renewedAt) > LEASE_MS) this.#expire(place, time);
     }
+  }
+
+  /**
+   * A shared commit can wait on the leader for a long statement of its successor, and the renewals then wait behind it.
+   * Another member's command may be appended just before them, so such a ticket gets a little more time, once.
+   */
+  #expire(place: Place, time: number): void {
+    if (place.lastCommit === undefined || place.isOverdue) this.leave(place.ticket);
+    else [place.renewedAt, place.isOverdue, this.#isChanged] = [time - LEASE_MS + GRACE_MS, true, true];
   }
 
   leave(ticket: unknown): void {
