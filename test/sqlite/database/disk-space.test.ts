@@ -135,20 +135,22 @@ it('the trigger of a delete cannot take the space of the next snapshot', () =>
     await expect(churn()).rejects.toMatchObject(FULL);
   }));
 
-it('a burst of inserts into a full database is refused at once, and a delete behind it succeeds', () =>
-  onDisks([0.2, 0.2, 0.2], async (cluster) => {
+it('a burst of inserts into a full database is refused in time, and a delete behind it succeeds', () =>
+  onDisks([20, 20, 20], async (cluster) => {
     const db = cluster.client();
     const insert = () => db.execute('INSERT INTO bulk VALUES (?)', ['x'.repeat(30)]);
-    await expect(async () => {
-      for (;;) await db.execute('INSERT INTO bulk VALUES (zeroblob(1000))');
-    }).rejects.toMatchObject(FULL);
-    const burst = Array.from({ length: 400 }, () =>
+    await db.execute(grow(800));
+    cluster.limitDisk('n1', 8 * MIB);
+    await cluster.sleep(2000);
+    const burst = Array.from({ length: 4000 }, () =>
       insert().then(
         () => 'ok',
         ({ code }) => code,
       ),
     );
+    const begunAt = cluster.thread.clock.now();
     await db.execute('DELETE FROM bulk WHERE rowid = 1');
+    expect(cluster.thread.clock.now() - begunAt).toBeLessThan(4000);
     expect(new Set(await Promise.all(burst)).add('ok')).toEqual(new Set(['ok', FULL.code]));
-    expect(cluster.leader.metrics().raft_sql_writes_refused_total).toBeLessThan(10);
+    expect(cluster.leader.metrics().raft_sql_writes_refused_total).toBeLessThan(60);
   }));

@@ -34,6 +34,8 @@ interface Pass {
 export const TRIAL_MS = 100;
 /** After a refusal, a trial starts again without the refused statement. */
 const PASSES_MAX = 16;
+/** Each piece costs a message even if its pass has ended before it, so only the first unit may exceed this number. */
+const PIECES_MAX = 512;
 /** A writer can also be killed from outside, so a write is blamed only when this many have died in a row. */
 const DEATHS_MAX = 3;
 
@@ -64,7 +66,7 @@ export class WriteTrials {
     const plan = new TrialPlan(candidates, lock.copy(), format);
     const [endsAt, index] = [this.#clock.now() + TRIAL_MS, stream.idleAt];
     for (let passes = 1; ; passes += 1) {
-      const { pieces } = plan;
+      const pieces = firstUnitsOf(plan.pieces);
       const { passed, obstacle, usesSeed } = await this.#run(pieces);
       const next = pieces[passed] as Piece;
       // Any other unit that is late can wait for a trial in which it is the first.
@@ -136,6 +138,11 @@ export class WriteTrials {
     this.#parts.host?.emit('write-refused', { message: `a write was refused: ${failure.message}` });
     return failure;
   }
+}
+
+function firstUnitsOf(pieces: readonly Piece[]): Piece[] {
+  const end = pieces[PIECES_MAX]?.unit ?? Number.POSITIVE_INFINITY;
+  return pieces.filter(({ unit }) => unit < end || unit === pieces[0]?.unit);
 }
 
 function tooLate(): Failure {
