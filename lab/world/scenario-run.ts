@@ -97,6 +97,7 @@ export class ScenarioRun<AnyStage extends Stage> {
         this.#timeline.observe(observation);
         options.observe?.(observation);
       },
+      faultTimes: () => this.#faultChangeTimes(),
       measure: (observation) => this.#stalls.observe(observation),
       checkers: [
         ...(scenario.expect.storageReopened ? [storageReopened] : []),

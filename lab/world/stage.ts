@@ -17,6 +17,8 @@ import type { Machine } from './machine.ts';
  * real-process environment that hosts the cluster.
  */
 export interface StageHooks {
+  /** Returns the times at which a fault has started or ended so far. */
+  readonly faultTimes?: () => readonly number[];
   /** Checkers to run in addition to the standard ones. */
   readonly checkers: readonly Checker[];
   /** Called with each event that is observed in a replica or on its machine, as soon as it is available. */

@@ -145,7 +145,7 @@ function exampleOf(schema: Schema): string {
       .map(exampleOf)
       .join(' or ');
   if (schema.items?.enum !== undefined) return `a list of ${exampleOf(schema.items)}`;
-  if (schema.type === 'array') return '`[n1, n3]`';
+  if (schema.type === 'array') return exampleListOf(schema.items ?? {});
   if (schema.type === 'object') return '`{n1: n4}`';
   if (schema.type === 'boolean') return '`true`';
   if (schema.type === 'integer') return numbersOf(schema);
@@ -159,6 +159,12 @@ function exampleOf(schema: Schema): string {
   if (pattern.includes('\\.\\.')) return '`10ms..50ms`';
   if (pattern.includes('ms')) return '`5s`';
   return 'text';
+}
+
+function exampleListOf({ type, pattern, anyOf }: Schema): string {
+  if (type === 'integer') return '`[20, 30]`';
+  if (pattern?.includes('[bB]')) return '`[2MiB, 1MiB]`';
+  return anyOf?.some((one) => one.type === 'array') ? '`[[n1, n2], [n3]]`' : '`[n1, n3]`';
 }
 
 /**

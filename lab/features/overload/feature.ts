@@ -33,20 +33,20 @@ export const overloadFeature: Feature = {
   notOnProcesses: ({ expect }) => ({
     '`expect.rate-recovers`: it is not checked': expect.rateRecovers === true,
   }),
-  simulate({ scenario }) {
+  simulate({ scenario, cluster, faultTimes }) {
     if (!scenario.expect.rateRecovers || scenario.workload.service?.load !== undefined) return undefined;
     return {
       drive(group) {
         if (group.name !== firstGroup) return undefined;
         let originMs = 0;
-        const checker = new RateRecovers(scenario, scenario.workload.timeoutMs, () =>
+        const checker = new RateRecovers(faultTimes, scenario.workload.timeoutMs, () =>
           group.clients.overloadOperations.map(({ calledAtMs, outcome }) => ({
             atMs: calledAtMs - originMs,
             hasSucceeded: outcome?.kind === 'ok',
           })),
         );
         const start = (): void => {
-          originMs = group.clock.now();
+          originMs = group.clock.now() - cluster.nowMs;
         };
         return { checkers: [checker], start };
       },

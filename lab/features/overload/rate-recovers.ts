@@ -1,10 +1,8 @@
 import type { Checker } from '../../checkers/checker.ts';
-import { whyEndsByItself } from '../../scenario/fault-traits.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 
 /** A call that was made at a fixed rate, whether or not earlier ones had ended. */
 export interface Arrival {
-  /** The time of the call on the scenario's timeline. */
+  /** The time of the call on the clock of the simulation. */
   readonly atMs: number;
   readonly hasSucceeded: boolean;
 }
@@ -12,6 +10,8 @@ export interface Arrival {
 const CALLS_MIN = 10;
 /** The share of the calls that must succeed for a rate to count as served. */
 const SERVED_SHARE = 0.9;
+/** The calls of this many timeouts are also judged alone, so that a long run does not hide a late recovery. */
+const FIRST_TIMEOUTS = 3;
 
 /**
  * Detects a metastable failure: a backlog that keeps the cluster from serving its usual load after its cause has gone
@@ -25,36 +25,42 @@ export class RateRecovers implements Checker {
     'A rate that the cluster sustained before the faults is served again within two timeouts of their end.';
   readonly watches = [] as const;
   readonly #arrivals: () => readonly Arrival[];
-  readonly #faultsBeginMs: number;
-  readonly #dueMs: number;
+  readonly #faultTimes: () => readonly number[];
+  readonly #timeoutMs: number;
 
-  constructor({ timeline }: Scenario, timeoutMs: number, arrivals: () => readonly Arrival[]) {
+  constructor(faultTimes: () => readonly number[], timeoutMs: number, arrivals: () => readonly Arrival[]) {
     this.#arrivals = arrivals;
-    // The first fault can also make the calls fail that are in flight.
-    this.#faultsBeginMs = 0.8 * Math.min(...timeline.map(({ atMs }) => atMs));
-    this.#dueMs =
-      Math.max(
-        ...timeline.map(
-          ({ atMs, forMs, fault }) =>
-            atMs + (forMs ?? (whyEndsByItself(fault) ? 0 : Number.POSITIVE_INFINITY)),
-        ),
-      ) +
-      2 * timeoutMs;
+    this.#faultTimes = faultTimes;
+    this.#timeoutMs = timeoutMs;
   }
 
   get hasExamined(): boolean {
-    const before = this.#arrivals().filter(({ atMs }) => atMs < this.#faultsBeginMs);
+    const [arrivals, faultTimes] = [this.#arrivals(), this.#faultTimes()];
+    if (faultTimes.length === 0) return false;
+    const beginMs = Math.min(...faultTimes);
+    const earlier = arrivals.filter(({ atMs }) => atMs < beginMs);
+    // The first fault can also make the calls fail that are in flight.
+    const before = earlier.slice(0, Math.ceil(0.8 * earlier.length));
     return Math.min(before.length, this.#after.length) >= CALLS_MIN && isServed(before);
   }
 
   finish(): string | null {
     const after = this.#after;
-    if (!this.hasExamined || isServed(after)) return null;
-    return `only ${successesIn(after)} of the ${after.length} calls succeeded that began two timeouts or more after the last fault`;
+    if (!this.hasExamined) return null;
+    const untilMs = this.#dueMs + FIRST_TIMEOUTS * this.#timeoutMs;
+    const first = after.filter(({ atMs }, position) => atMs < untilMs || position < CALLS_MIN);
+    const failed = [first, after].find((calls) => !isServed(calls));
+    if (failed === undefined) return null;
+    return `only ${successesIn(failed)} of the first ${failed.length} calls succeeded that began two timeouts or more after the last fault`;
+  }
+
+  get #dueMs(): number {
+    return Math.max(...this.#faultTimes()) + 2 * this.#timeoutMs;
   }
 
   get #after(): Arrival[] {
-    return this.#arrivals().filter(({ atMs }) => atMs >= this.#dueMs);
+    const dueMs = this.#dueMs;
+    return this.#arrivals().filter(({ atMs }) => atMs >= dueMs);
   }
 }
 

@@ -37,7 +37,10 @@ export function findConflicts({
       faults((fault) => fault.kind in steps || groupsIn(fault).length > 0),
     );
 
-  const { alone, sql = true, machine, load, 'clients-on': clientsOn = [] } = Object(written.workload.service);
+  const service = Object(written.workload.service);
+  const ofService = (...keys: string[]): Paths =>
+    keys.filter((key) => service[key]).map((key) => ['workload', 'service', key]);
+  const { alone, sql = true, machine, load, 'clients-on': clientsOn = [] } = service;
   const has: Record<string, unknown> = { default: true, sql, machine };
   const isMachine = (id: unknown): boolean =>
     replicas === null ||
@@ -48,7 +51,14 @@ export function findConflicts({
       'this only with `workload.service.load`',
       faults(({ kind }) => kind === 'surge' && !load),
     ),
-    ...refuse('this only with `workload.service.sql`', load && !sql ? [['workload', 'service', 'load']] : []),
+    ...refuse(
+      'this only with `workload.service.sql`',
+      sql ? [] : ofService('load', 'disks', 'shared-commits'),
+    ),
+    ...refuse(
+      'this only without `workload.service.disks`, which its keys would fill',
+      service.disks ? ofService('heap') : [],
+    ),
     ...refuse(
       'this only without `workload.service`',
       settings('cluster', ['groups']),
@@ -90,6 +100,7 @@ export function findConflicts({
     ),
     ...refuse(
       'this only with `workload.service.machine`',
+      machine ? [] : settings('cluster', ['apply-latency']),
       faults(({ kind }) => kind === 'state-machine' && !machine),
     ),
   ];

@@ -16,7 +16,7 @@ import { LateContact } from './late-contact.ts';
 import { firstGroup } from './program.ts';
 import { whyNotAtRest } from './rest-checks.ts';
 
-export interface CheckedClusterOptions extends Pick<StageHooks, 'measure'> {
+export interface CheckedClusterOptions extends Pick<StageHooks, 'measure' | 'faultTimes'> {
   /** The scenario whose cluster and clients are set up. This class does not inject the scenario's faults. */
   readonly scenario: Scenario;
   readonly seed: number;
@@ -62,6 +62,7 @@ export class CheckedCluster implements Stage {
     endsAtMs,
     observe,
     measure,
+    faultTimes = () => [],
   }: CheckedClusterOptions) {
     this.#observer = observe ?? null;
     this.#measure = measure;
@@ -102,6 +103,7 @@ export class CheckedCluster implements Stage {
       cluster,
       group: (name) => this.#group(name),
       newGroup,
+      faultTimes,
       examined: this.examined,
       report: (checker, message) => this.#report(checker, message),
       runUntil: (atMs, when) => this.runUntil(atMs, when),

@@ -27,6 +27,8 @@ export interface SimulatedRun {
     scenario: Scenario,
     replicas: Replicas,
   ) => CheckedGroup<Replicas>;
+  /** Returns the times at which a fault has started or ended so far. A trigger or an election can delay a step. */
+  readonly faultTimes: () => readonly number[];
   /** Reports a violation that is found now. Does nothing if `message` is null. */
   readonly report: (checker: string, message: string | null) => void;
   /** The features add each of their `properties` once they have had something to judge by it. */

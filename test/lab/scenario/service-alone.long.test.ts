@@ -71,6 +71,28 @@ it.each([
   expect(violation?.checker).toBe(checker);
 });
 
+it.each([
+  ['a hung writer', 'sql: true', '{}', 'hang: {on: n2}'],
+  ['a lost leader', 'sql: false', '{election-timeout: 10s..12s}', 'partition: one follower'],
+])('a member may stay ready until its timeout for %s', async (_, sql, cluster, fault) => {
+  const rest = `cluster: ${cluster}\nduration: 12s\ntimeline: [{at: 1s, for: 11s, ${fault}}]`;
+  expect((await run(`probes: true, ${sql}`, rest)).violation).toBeNull();
+});
+
+it('a surge reaches callers on a spare, and the load does not wait for callers that have crashed', async () => {
+  const { violation, withoutEffect } = await run(
+    'clients: 1, clients-on: n4, load: {writes-per-second: 10, cost: 100ms, timeout: 70s}',
+    `cluster: {spares: 1}
+duration: 2s
+timeline:
+  - {at: 1s, for: 500ms, surge: {on: all, times: 2}}
+  - {at: 1s, for: 500ms, surge: {on: n3, times: 2}}
+  - {at: 1500ms, for: 100ms, crash: n4}`,
+  );
+  expect(violation).toBeNull();
+  expect(withoutEffect).toMatchObject([{ on: ['n3'], why: 'no caller of the load runs there' }]);
+});
+
 it('a leader commits quickly only if a majority is in its region', async () => {
   const medianMs = async (regions: string): Promise<number> => {
     const text = `network: {latency: 1ms..100ms, regions: ${regions}}\nworkload: {operations-per-second: 10}\nduration: 2s`;
@@ -84,6 +106,11 @@ it.each([
   ['sql: false', 'timeline: [{at: 0s, crash: leader of sql}]', 'a group that the service has'],
   ['', 'timeline: [{at: 0s, state-machine: {on: n1, throw: 1}}]', 'only with `workload.service.machine`'],
   ['clients: 1, clients-on: n4', '', 'replicas or spares'],
+  ['disks: []', '', 'at least one size'],
+  ['sql: false, disks: [2MiB]', '', 'only with `workload.service.sql`'],
+  ['heap: 32MiB, disks: [2MiB]', '', 'only without `workload.service.disks`'],
+  ['heap: 1GiB', '', 'at most 128MiB'],
+  ['', 'cluster: {apply-latency: 5ms}', 'only with `workload.service.machine`'],
   ['', 'cluster: {failover: {}}', 'only without `workload.service.alone`'],
   ['', 'network: {regions: [[n1, n2], [n2]]}', 'each in one region'],
 ])('a service with {%s} and {%s} is refused', (service, rest, message) => {

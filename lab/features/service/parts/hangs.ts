@@ -1,7 +1,7 @@
 import { effective, type FaultHandle, healAll, skipped, type Targets } from '../../../faults/active-fault.ts';
 import { pick } from '../../../generators/families.ts';
 import { type FeatureFault, hasFault } from '../../../scenario/fault-traits.ts';
-import type { Fault } from '../../../scenario/scenario.ts';
+import type { Fault, Scenario } from '../../../scenario/scenario.ts';
 import { keyword, section, selector } from '../../../scenario/settings.ts';
 import type { SimulatedServiceOptions } from '../../../world/simulated/service/service-process.ts';
 import { type SimulatedChild, watchChildren } from '../../../world/simulated/service/sql-child.ts';
@@ -47,6 +47,10 @@ export const hangsPart: ServicePart = {
   simulate: (context) => (hasFault(context.run.scenario, 'hang') ? new Hangs(context) : undefined),
 };
 
+/** The time after which a member notices that its writer hangs. */
+export const applyStallMsOf = ({ cluster }: Scenario): number =>
+  cluster.options?.node?.applyStallMs ?? 10 * cluster.electionTimeout.toMs;
+
 class Hangs implements ServiceDriver {
   readonly #yields = {
     name: 'hung-leader-yields',
@@ -91,8 +95,7 @@ class Hangs implements ServiceDriver {
     const [hung, another] = members.filter(({ writer }) => writer?.isHung);
     if (hung === undefined || another !== undefined || members.length < 3 || scenario.timeline.length > 1)
       return;
-    const { options, electionTimeout } = scenario.cluster;
-    const limitMs = (options?.node?.applyStallMs ?? 10 * electionTimeout.toMs) + electionTimeout.toMs;
+    const limitMs = applyStallMsOf(scenario) + scenario.cluster.electionTimeout.toMs;
     if ((hung.writer?.unreadForMs ?? 0) <= limitMs) return;
     this.#yields.hasExamined = true;
     if (hung.host?.nodes.get('sql')?.status().role === 'leader')

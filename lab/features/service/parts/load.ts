@@ -11,7 +11,7 @@ import { addUntilHealed } from '../../../world/holds.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { SimulatedServiceOptions } from '../../../world/simulated/service/service-process.ts';
 import { RateRecovers } from '../../overload/rate-recovers.ts';
-import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract.ts';
+import type { Running, ServiceDriver, ServiceInstance, ServicePart, ServiceRun } from './contract.ts';
 import { followWriters, workDoneBy } from './writer-calls.ts';
 
 /** The other users of the table `tally` stay below this number. */
@@ -21,7 +21,9 @@ const insertTaking = (ms: number): string => `INSERT INTO tally /* takes ${ms} m
 const COST = /\/\* takes ([\d.]+) ms \*\//;
 
 const load = section({
-  'writes-per-second': integer(1, 10_000).describe('The rate of all callers together. They run on the client instances, or on the members if there are none.'),
+  'writes-per-second': integer(1, 10_000).describe(
+    'The rate of all callers together. They run on the client instances, or on the members if there are none.',
+  ),
   cost: duration({ positive: true }).describe('How long each write keeps a writer busy, also in its trial.'),
   timeout: duration({ positive: true }).describe('When a caller gives up.'),
 })
@@ -124,13 +126,14 @@ class Load implements ServiceDriver {
   readonly #spec: ServiceLoad;
   readonly #writes: Write[] = [];
   readonly #surges: { readonly on: readonly string[]; readonly times: number }[] = [];
-  #originMs: number | null = null;
+  /** The writes in progress, and the threads of their callers. */
+  readonly #pending = new Map<Write, Running['threads']['app']>();
+  #hasStarted = false;
   #isStopped = false;
-  #pending = 0;
 
   constructor(context: ServiceRun, spec: ServiceLoad) {
-    const { scenario } = context.run;
-    const checker = new RateRecovers(scenario, spec.timeoutMs, () =>
+    const { scenario, faultTimes } = context.run;
+    const checker = new RateRecovers(faultTimes, spec.timeoutMs, () =>
       this.#writes.map(({ atMs, outcome }) => ({ atMs, hasSucceeded: outcome === 'ok' })),
     );
     this.#context = context;
@@ -155,11 +158,15 @@ class Load implements ServiceDriver {
   }
 
   start(): void {
-    this.#originMs = this.#context.run.cluster.nowMs;
+    this.#hasStarted = true;
   }
 
-  inject(fault: FeatureFault, { on }: Targets): FaultHandle | undefined {
+  inject(fault: FeatureFault, targets: Targets): FaultHandle | undefined {
     if (fault.kind !== 'surge') return undefined;
+    // `all` selects only members, but client instances can run on spares.
+    const on = fault.on.kind === 'all' ? this.#context.run.cluster.machineIds : targets.on;
+    if (fault.endlessWrites === 0 && !this.#callers.some(({ runsOn }) => on.includes(runsOn)))
+      return skipped('no caller of the load runs there');
     const sender = this.#context
       .instances()
       .find(({ runsOn, running }) => running && on.includes(runsOn))?.running;
@@ -174,7 +181,9 @@ class Load implements ServiceDriver {
     const context = this.#context;
     this.#isStopped = true;
     // The calls of an instance that has crashed never end.
-    await context.step('end its load', () => context.until(() => this.#pending === 0, this.#spec.timeoutMs));
+    await context.step('end its load', () =>
+      context.until(() => ![...this.#pending.values()].some(({ alive }) => alive), this.#spec.timeoutMs),
+    );
   }
 
   async check(): Promise<void> {
@@ -195,6 +204,11 @@ class Load implements ServiceDriver {
     });
   }
 
+  /** The client instances, or the members if there are none. */
+  get #callers(): readonly ServiceInstance[] {
+    return this.#context.instances().slice(-(this.#context.spec.clients ?? 0));
+  }
+
   async #keepWriting(running: Running): Promise<void> {
     const {
       service,
@@ -202,10 +216,10 @@ class Load implements ServiceDriver {
       signal,
     } = running;
     while (!this.#isStopped && !signal.aborted) {
-      const instances = this.#context.instances().slice(-(this.#context.spec.clients ?? 0));
+      const instances = this.#callers;
       const machine = instances.find(({ id }) => id === service.id)?.runsOn;
       if (machine === undefined) return;
-      if (this.#originMs !== null) void this.#write(running, this.#spec.costMs);
+      if (this.#hasStarted) void this.#write(running, this.#spec.costMs);
       const times = this.#surges.findLast(({ on }) => on.includes(machine))?.times ?? 1;
       const meanMs = (1000 * instances.length) / (times * this.#spec.writesPerSecond);
       await sleep(app.clock, (meanMs * app.random.integer(50, 151)) / 100, signal);
@@ -215,15 +229,15 @@ class Load implements ServiceDriver {
   /** Concurrent calls of `execute` can share a command, and a `batch` never does. */
   async #write({ service: { sql }, threads: { app } }: Running, costMs: number): Promise<void> {
     const write: Write = {
-      atMs: this.#context.run.cluster.nowMs - (this.#originMs ?? 0),
+      atMs: this.#context.run.cluster.nowMs,
       outcome: 'unknown',
     };
     const statement = { sql: insertTaking(costMs), args: [FIRST_NUMBER + this.#writes.push(write) - 1] };
-    this.#pending += 1;
+    this.#pending.set(write, app);
     write.outcome = await (app.random.chance(700) ? sql.execute(statement) : sql.batch([statement])).then(
       () => 'ok' as const,
       (error: unknown) => (Object(error).outcomeKnown === false ? 'unknown' : 'failed'),
     );
-    this.#pending -= 1;
+    this.#pending.delete(write);
   }
 }

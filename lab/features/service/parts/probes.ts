@@ -7,6 +7,7 @@ import { hasFault } from '../../../scenario/fault-traits.ts';
 import { flag } from '../../../scenario/settings.ts';
 import type { SimulatedServiceOptions } from '../../../world/simulated/service/service-process.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract.ts';
+import { applyStallMsOf } from './hangs.ts';
 import { withSettings } from './with-settings.ts';
 
 const INTERVAL_MS = 500;
@@ -103,8 +104,9 @@ class Probes implements ServiceDriver {
           this.name,
           `${service.id} has been healthy and has served calls since ${rightAtMs} ms, but is not ready: ${reason}`,
         );
+      const isExcused = !ok || isLate || this.#hasUnnoticedHang(threads);
       for (const canary of canaries) {
-        if (!ok || isLate) canary.excusedAtMs = probedAtMs;
+        if (isExcused) canary.excusedAtMs = probedAtMs;
         void this.#call(service, canary, () => !signal.aborted && this.#nowMs - probedAtMs <= GAP_MS_MAX);
       }
       await sleep(threads.app.clock, INTERVAL_MS, signal);
@@ -117,6 +119,18 @@ class Probes implements ServiceDriver {
 
   get #nowMs(): number {
     return this.#context.run.cluster.nowMs;
+  }
+
+  /** A member needs longer to notice a lost leader or a hung disk if the scenario has raised its timeouts. */
+  get #noticesWithinMs(): number {
+    const { electionTimeout, options } = this.#context.run.scenario.cluster;
+    const timeoutMs = Math.max(2 * electionTimeout.toMs, options?.node?.storageStallMs ?? 0);
+    return Math.max(WRONG_MS_MAX, timeoutMs + 2 * INTERVAL_MS);
+  }
+
+  #hasUnnoticedHang({ machine }: Running['threads']): boolean {
+    const { writer } = machine.sqlFiles;
+    return writer?.isHung === true && writer.unreadForMs < applyStallMsOf(this.#context.run.scenario);
   }
 
   #serves({ servedAtMs }: Canary): boolean {
@@ -134,7 +148,7 @@ class Probes implements ServiceDriver {
       canary.servedAtMs = canary.excusedAtMs = this.#nowMs;
       for (const checker of this.checkers) checker.hasExamined = true;
     } catch (error) {
-      const sinceMs = beganMs - WRONG_MS_MAX;
+      const sinceMs = beganMs - this.#noticesWithinMs;
       const hasServed = (other: Canary): boolean =>
         other.group === group && this.#serves(other) && other.servedSinceMs < sinceMs;
       if (canary.excusedAtMs < sinceMs && isProbed() && this.#canaries.some(hasServed))

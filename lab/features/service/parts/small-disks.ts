@@ -23,6 +23,7 @@ export const smallDisks: ServicePart = {
   settings: {
     disks: z
       .array(size('512KiB'), { error: 'a list of sizes, such as [2MiB, 2MiB, 1MiB]' })
+      .min(1, { error: 'at least one size' })
       .optional()
       .describe(
         "The sizes of the first members' disks until the faults end. The instances then grow and shrink a table.",

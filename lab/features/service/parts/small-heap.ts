@@ -16,9 +16,11 @@ export const smallHeapPart: ServicePart = {
   name: 'heap',
   settings: {
     heap: size('32MiB')
+      // A larger store cannot be filled within the time of one step of the final checks.
+      .refine((bytes) => bytes <= 128 * 2 ** 20, { error: 'at most 128MiB' })
       .optional()
       .describe(
-        'The heap of the last initial member. The instances then put keys until the memory guard refuses them.',
+        'The heap of the last initial member, from 32MiB to 128MiB. The instances then put keys until the memory guard refuses them.',
       ),
   },
   generate(random, document) {

@@ -9,7 +9,7 @@ it('the scenario reference has a valid example for every kind of fault', () => {
   const faults = examples.map(([, fault = '', example = '']) => {
     const cluster = fault === 'group' ? '{groups: 2}' : '{spares: 1}';
     const settings = /deploy|writer|restore|delete-directory|hang|surge/.test(fault)
-      ? 'workload: {service: {}}'
+      ? 'workload: {service: {load: {writes-per-second: 1, cost: 1ms, timeout: 1s}}}'
       : `cluster: ${cluster}`;
     const text = `duration: 9s\n${settings}\n${example}`;
     return { fault, step: parseScenario({ file: `${fault}.yaml`, text }).timeline[0] };
