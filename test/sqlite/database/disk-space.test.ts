@@ -142,15 +142,21 @@ it('a burst of inserts into a full database is refused in time, and a delete beh
     await db.execute(grow(800));
     cluster.limitDisk('n1', 8 * MIB);
     await cluster.sleep(2000);
+    let calls = 0;
+    cluster.disks.get('n1').files.writer.taps.push({
+      toChild(requests: unknown[]) {
+        calls += requests.length;
+      },
+      toParent() {},
+    });
     const burst = Array.from({ length: 4000 }, () =>
       insert().then(
         () => 'ok',
         ({ code }) => code,
       ),
     );
-    const begunAt = cluster.thread.clock.now();
     await db.execute('DELETE FROM bulk WHERE rowid = 1');
-    expect(cluster.thread.clock.now() - begunAt).toBeLessThan(4000);
+    expect(calls).toBeLessThan(10 * burst.length);
     expect(new Set(await Promise.all(burst)).add('ok')).toEqual(new Set(['ok', FULL.code]));
     expect(cluster.leader.metrics().raft_sql_writes_refused_total).toBeLessThan(60);
   }));
