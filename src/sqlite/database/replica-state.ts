@@ -211,6 +211,8 @@ export class ReplicaState {
   snapshot(): AsyncIterableIterator<Uint8Array> {
     const id = ++this.#snapshots;
     this.stream.settle();
+    // Only a commit resumes a checkpoint that did not fit, and an idle database makes none. Its error stops the replica.
+    this.stream.commit().catch(() => {});
     const begun = this.link.ask('beginSnapshot', id);
     begun.catch(() => {});
     const end = async (): Promise<IteratorResult<Uint8Array>> => {

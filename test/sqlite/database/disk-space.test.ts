@@ -160,3 +160,16 @@ it('a burst of inserts into a full database is refused in time, and a delete beh
     expect(new Set(await Promise.all(burst)).add('ok')).toEqual(new Set(['ok', FULL.code]));
     expect(cluster.leader.metrics().raft_sql_writes_refused_total).toBeLessThan(60);
   }));
+
+it('an idle member takes a snapshot once its postponed checkpoint fits', () =>
+  onDisks([9, 9, 9], async (cluster) => {
+    const [db, node] = [cluster.client(), cluster.nodes.get('n3')];
+    await db.execute(grow(1));
+    await cluster.sleep(100);
+    const heal = cluster.devices.get('n3').fill(600_000);
+    await db.execute(grow(100));
+    await cluster.sleep(300);
+    await expect(node.snapshot()).rejects.toThrow('no room for a checkpoint');
+    heal();
+    await node.snapshot();
+  }));
