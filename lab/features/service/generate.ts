@@ -153,20 +153,26 @@ function generateFaults(random: SimulatedRandom, targets: readonly string[]): St
 
 /** A release adds a file, which sorts anywhere as after a merge, or is an earlier release as in a rollback. */
 function generateDeploys(random: SimulatedRandom): StepDocument[] {
-  const times = Array.from({ length: random.integer(0, 4) }, () => random.integer(0, DURATION_MS));
+  const times = Array.from({ length: pick(random, [0, 2, 2, 3]) }, () => random.integer(0, DURATION_MS));
   const releases: number[][] = [[]];
   return times
     .sort((a, b) => a - b)
-    .map((at) => {
+    .map((at, position) => {
+      // A merge is a test only if a file with a higher number has been applied.
+      if (position === 0) {
+        const migrations = [random.integer(6, MIGRATION_NUMBERS_MAX + 1)];
+        releases.push(migrations);
+        return { at, fault: { deploy: { on: 'all', migrations } } };
+      }
       const added = [...new Set([...(releases.at(-1) ?? []), random.integer(1, MIGRATION_NUMBERS_MAX + 1)])];
       const migrations = random.chance(800) ? added : pick(random, releases);
       releases.push(migrations);
       const deploy = {
         on: pick(random, ['all', 'all', 'all', 'n1', ['n2', 'n3']]),
         migrations: [...migrations],
-        ...(random.chance(150) ? { renamed: true } : {}),
-        ...(random.chance(450) ? { doubtful: pick(random, mistakes) } : {}),
-        ...(random.chance(200) ? { 'lose-database': true } : {}),
+        ...(random.chance(300) ? { renamed: true } : {}),
+        ...(random.chance(600) ? { doubtful: pick(random, mistakes) } : {}),
+        ...(random.chance(300) ? { 'lose-database': true } : {}),
       };
       return { at, fault: { deploy } };
     });

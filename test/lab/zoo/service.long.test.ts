@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseScenario, runScenario } from '../../../lab/index.ts';
+import { parseScenario, runScenario, type Scenario } from '../../../lab/index.ts';
 import { firstServiceViolation } from './service-search.ts';
 
 // `npm run campaign sql` runs more scenarios, and all mutants.
@@ -7,8 +7,16 @@ it('generated service scenarios pass', async () => {
   expect(await firstServiceViolation(1, 3)).toBeNull();
 });
 
+it('generated service scenarios detect migration-is-known-by-position', async () => {
+  const merges = ({ timeline }: Scenario): boolean =>
+    timeline.some(
+      ({ fault }) => fault.kind === 'deploy' && Number(fault.migrations[1]) < Number(fault.migrations[0]),
+    );
+  const violation = await firstServiceViolation(1, 60, 'migration-is-known-by-position', merges);
+  expect(violation).toContain('migrations-once');
+});
+
 it.each([
-  ['migration-is-known-by-position', 'migrations-once'],
   ['sql-write-ignores-the-lock', 'sql-serializable'],
   ['service-leaves-its-host-open', 'service-recovers'],
 ])('generated service scenarios detect %s', async (mutant, checker) => {
