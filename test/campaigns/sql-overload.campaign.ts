@@ -53,7 +53,9 @@ it.each<[string, object]>([
         holdsLocks: all.every((one) => one.holdsLock),
       };
     };
-    const sustained = await run({ callers: 16, ms: 8000 });
+    // Few callers would not saturate the calls that are batched, and many would time out waiting for the write lock.
+    const callers = { put: 512, insert: 256, update: 128 }[name] ?? 16;
+    const sustained = await run({ callers, ms: 8000 });
     const each = sustained.perSecond / ids.length;
     const before = await run({ rate: each / 3, ms: 3000 });
     const during = await run({ rate: 3 * each, ms: 30_000 });
