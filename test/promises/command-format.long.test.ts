@@ -26,7 +26,9 @@ async function work({ sql }: Service): Promise<unknown[]> {
     sql.executeMultiple(`${COUNT};\n${TYPO}`),
     sql.batch([`${COUNT} RETURNING zeroblob(17000000)`]),
   ];
-  return (await Promise.allSettled(refused)).map(({ reason }) => ({ ...reason, message: reason.message }));
+  return (await Promise.allSettled(refused))
+    .map((outcome) => Object(outcome).reason)
+    .map((reason) => ({ ...reason, message: reason.message }));
 }
 
 it('format 3 waits for the last member of 0.4.0, whose clients keep their errors', async (context) => {
@@ -34,7 +36,7 @@ it('format 3 waits for the last member of 0.4.0, whose clients keep their errors
   const [folder, endpoints] = [temporaryFolder(), await endpointsOf('n1', 'n2')];
   const start = async (library: ServiceLibrary, id?: string): Promise<Service> => {
     const client = { busyTimeoutMs: 60_000, ...(library === current && { sharedCommits: true }) };
-    const own = id === undefined ? { role: 'client' } : { id, directory: join(folder, id) };
+    const own = id === undefined ? { role: 'client' as const } : { id, directory: join(folder, id) };
     const sql = { driver, migrations: ['CREATE TABLE t (v UNIQUE)'], client };
     const node = {
       requestTimeoutMs: 60_000,
@@ -54,7 +56,7 @@ it('format 3 waits for the last member of 0.4.0, whose clients keep their errors
   const upgraded = await start(current, 'n2');
   expect((await upgrade()).out).toContain('Command format 3 is active');
   expect(await Promise.all([work(oldClient), work(newer)])).toEqual([errors, errors]);
-  expect((await oldClient.sql.execute('SELECT count(*) FROM t')).rows[0][0]).toBe(20);
+  expect((await oldClient.sql.execute('SELECT count(*) FROM t')).rows[0]?.[0]).toBe(20);
   await upgraded.close();
   await expect(start(release, 'n2')).rejects.toThrow(/format/);
 });
