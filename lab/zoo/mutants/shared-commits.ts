@@ -121,7 +121,7 @@ export const sharedCommitMutants: readonly Mutant[] = [
     name: 'shared-commit-waits-for-an-idle-caller',
     description: "A commit is not sent while its successor's caller is idle.",
     file: 'src/sqlite/database/client/lock-hold.js',
-    edits: [{ find: 'startIfIdle(SEND_DELAY_MS,', plant: 'startIfIdle(60_000,' }],
+    edits: [{ find: 'start(SEND_DELAY_MS,', plant: 'start(60_000,' }],
   },
   {
     ...common,

@@ -39,6 +39,7 @@ export interface HeldTicket {
   release(): Promise<void>;
 }
 
+const COMMIT_WAIT_MS = 250;
 const RENEW_MS = LEASE_MS / 4;
 
 /** Sends the commands and queries of a `SqlClient`. Each command is applied once, however often it is sent. */
@@ -48,6 +49,7 @@ export class ClusterLink {
   readonly #options: ProposeOptions;
   /** A session limits its commands in flight, so many concurrent callers on a node need several. */
   #sessions: ClientSession<SqlCommand, unknown>[] = [];
+  #hasTurns = false;
   #opening: Promise<unknown> | null = null;
   readonly #tickets: TicketLimit;
 
@@ -111,6 +113,7 @@ export class ClusterLink {
         hasTurns: time !== undefined,
         grantedAfter: sentAt,
       };
+      this.#hasTurns = held.hasTurns;
       if (isGranted) return held;
       try {
         const timeoutMs = Math.max(1, Math.ceil(deadline - this.clock.now()));
@@ -126,6 +129,18 @@ export class ClusterLink {
       }
     } while (this.clock.now() < deadline);
     throw busy();
+  }
+
+  /** Whether a transaction of this client has a ticket, and plain writes could follow its commit. */
+  get expectsCommit(): boolean {
+    return this.#hasTurns && this.#tickets.isInUse;
+  }
+
+  /** Resolves once such a transaction has ended. A slow one is not waited for. */
+  untilCommit(deadline: number): Promise<void> {
+    return this.#tickets.untilOneLeaves(
+      Math.max(0, Math.min(COMMIT_WAIT_MS, (deadline - this.clock.now()) / 4)),
+    );
   }
 
   /** Closes the idle sessions. The others expire. */

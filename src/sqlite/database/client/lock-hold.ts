@@ -29,7 +29,7 @@ interface Commit {
   resolve(result: Promise<unknown>): void;
 }
 
-/** The longest that a commit waits for later ones, whatever their callers do. */
+/** The longest that commits wait for a further one. Each sending costs a sync on every member, and a rebuilt speculation. */
 export const SEND_DELAY_MS = 20;
 
 /**
@@ -90,7 +90,7 @@ export class LockHold {
       },
     );
     if (isChecked && this.hasSuccessor) {
-      this.#sendTimer.startIfIdle(SEND_DELAY_MS, () => this.flush());
+      this.#sendTimer.start(SEND_DELAY_MS, () => this.flush());
       this.#beginAfter(turn[0]);
     } else void this.#end();
     return outcome;

@@ -50,6 +50,9 @@ export class LockQueue<Caller extends Waiter> {
   async #lockRepeatedly(): Promise<void> {
     this.#isLocking = true;
     await new Promise<void>((resolve) => this.#link.clock.endOfTurn(resolve));
+    // Writes that follow a commit of their client need no ticket.
+    if (!this.#isTransaction && this.first && this.#link.expectsCommit)
+      await this.#link.untilCommit(this.first.deadline);
     while (this.#waiting.size > 0) {
       const callers = [...this.#waiting.keys()];
       // In a backlog, the earliest deadline is always too near for a ticket to reach the front.

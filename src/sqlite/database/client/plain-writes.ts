@@ -32,7 +32,7 @@ export class PlainWrites {
   async propose<Results>(commandWith: CommandWith): Promise<Results> {
     const { clock } = this.#link;
     // A long queue must not keep itself alive after the transactions have ended.
-    const joinsOthers = this.#queue.size > 0 && this.#queue.size < TOGETHER_MAX;
+    const joinsOthers = (this.#queue.size > 0 || this.#link.expectsCommit) && this.#queue.size < TOGETHER_MAX;
     let results = joinsOthers ? null : await this.#link.propose(commandWith(null));
     const deadline = clock.now() + this.#busyTimeoutMs;
     for (let attempt = 0; results === null; attempt += 1) {

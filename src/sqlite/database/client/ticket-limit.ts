@@ -6,7 +6,8 @@ interface Waiter extends TimedCall {
   end(isAdmitted: boolean): void;
 }
 
-const TICKETS_MAX = 8;
+/** One ticket has the lock while the next waits for it. More would wait for so long that they need renewals. */
+const TICKETS_MAX = 2;
 
 /**
  * Limits the tickets of one client's transactions. The other callers wait locally, because each ticket is renewed by
@@ -17,12 +18,31 @@ export class TicketLimit {
   readonly #waiting = new Set<Waiter>();
   /** A turn lasts until all tickets have been replaced, which is about as long as a new one waits for the lock. */
   readonly #backlog = new Backlog();
+  readonly #onLeft = new Set<() => void>();
   #newest: Waiter | null = null;
   #taken = 0;
   #returned = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  get isInUse(): boolean {
+    return this.#taken > this.#returned;
+  }
+
+  /** Resolves when a ticket is next given up, or after this time. */
+  untilOneLeaves(waitMaxMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = new Timer(this.#clock);
+      const end = (): void => {
+        this.#onLeft.delete(end);
+        timer.stop();
+        resolve();
+      };
+      this.#onLeft.add(end);
+      timer.start(waitMaxMs, end);
+    });
   }
 
   /** Waits until the caller may take a ticket. Gives false once that could not get the lock before the deadline. */
@@ -46,6 +66,7 @@ export class TicketLimit {
   leave(): void {
     const now = this.#clock.now();
     this.#returned += 1;
+    for (const listener of this.#onLeft) listener();
     if (this.#returned % TICKETS_MAX === 0 || this.#waiting.size === 0)
       this.#backlog.onTurnEnded(now, this.#waiting.size > 0);
     for (const waiter of this.#waiting) {

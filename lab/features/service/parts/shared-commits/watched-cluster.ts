@@ -33,6 +33,7 @@ export class WatchedCluster implements SqlCluster {
   readonly #random: SimulatedRandom;
   readonly #report: (problem: string) => void;
   readonly #holds = new Map<Ticket, Hold>();
+  #lastPredecessor = '';
 
   constructor(link: ClusterLink, random: SimulatedRandom, report: (problem: string) => void) {
     this.#link = link;
@@ -61,8 +62,11 @@ export class WatchedCluster implements SqlCluster {
     if (now - hold.beganAt > HOLD_MS + 1)
       this.#report(`a client began another transaction after it had held the lock for ${HOLD_MS} ms`);
     if (predecessor === null) return;
-    this.#clock.setTimer(2 * SEND_DELAY_MS, () => {
-      if (!hold.commits.has(predecessor)) this.#report('a commit waited for the caller of its successor');
+    this.#lastPredecessor = `${ticket} ${predecessor}`;
+    this.#clock.setTimer(2 * SEND_DELAY_MS + 1, () => {
+      // A further commit begins the wait anew.
+      if (this.#lastPredecessor === `${ticket} ${predecessor}` && !hold.commits.has(predecessor))
+        this.#report('a commit waited for the caller of its successor');
     });
   }
 
