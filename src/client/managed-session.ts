@@ -91,7 +91,7 @@ export class ManagedSession<Result> {
 
   whyNoSequence(): string {
     if (this.#session !== null)
-      return `the session window is full (${this.#session.size} unanswered commands, or 4 MiB of them)`;
+      return `the session window is full (${this.#session.size} unanswered commands, or up to 4 MiB of them)`;
     const failure =
       this.#openFailure === null
         ? ''
@@ -242,6 +242,7 @@ class Proposal<Result> extends ClientCall<Result> {
   readonly #command: Uint8Array;
   #session: SessionWindow | null = null;
   #sequence = 0;
+  #sent: { readonly load: number; readonly at: number } | null = null;
 
   constructor(manager: ManagedSession<Result>, command: Uint8Array, limits: CallLimits) {
     super(manager.dispatcher, limits, manager.onEnded);
@@ -252,6 +253,8 @@ class Proposal<Result> extends ClientCall<Result> {
   enter(session: SessionWindow): void {
     this.#session = session;
     this.#sequence = session.take(this.#command.length);
+    const { load } = session;
+    this.#sent = load === null ? null : { load, at: this.manager.dispatcher.clock.now() };
   }
 
   nextRequest(): ClientRequest | null {
@@ -280,6 +283,9 @@ class Proposal<Result> extends ClientCall<Result> {
   }
 
   protected override onSettled(): void {
+    const sent = this.#sent;
+    if (sent !== null)
+      this.#session?.adapt(sent.load, this.manager.dispatcher.clock.now() - sent.at, this.timeoutMs);
     this.#session?.release(this.#sequence, this.#command.length);
     this.manager.onReleased(this);
   }

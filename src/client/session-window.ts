@@ -5,6 +5,9 @@ import type { SessionId } from '../common/sessions/session-record.ts';
  * out, so this limits how long one client's large commands can delay a high-priority one.
  */
 const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024;
+/** However slow the cluster is, the limit stays above this size. */
+const UNANSWERED_BYTES_MIN = 128 * 1024;
+const TARGET_MS_MIN = 1000;
 
 /**
  * Tracks the sequence numbers of one session: the next one to assign, and the lowest one that still awaits an
@@ -16,6 +19,7 @@ export class SessionWindow {
   /** The `ClusterView.generation` in which the session was opened. */
   readonly generation: number;
   #bytes = 0;
+  #bytesMax = UNANSWERED_BYTES_MAX;
   #next = 1;
   #lowestUnanswered = 1;
   /**
@@ -40,7 +44,23 @@ export class SessionWindow {
   }
 
   get hasRoom(): boolean {
-    return this.#next < this.#lowestUnanswered + this.size && this.#bytes < UNANSWERED_BYTES_MAX;
+    return this.#next < this.#lowestUnanswered + this.size && this.#bytes < this.#bytesMax;
+  }
+
+  /** The size of the unanswered commands, or null if they are too few to show how fast the cluster is. */
+  get load(): number | null {
+    return this.#bytes < UNANSWERED_BYTES_MIN ? null : this.#bytes;
+  }
+
+  /**
+   * Limits the unanswered commands to what the cluster serves in an eighth of a timeout. A command that was sent can no
+   * longer be dropped, so under overload a larger window would fill with commands whose callers have left.
+   *
+   * @param load - The value of `load` when a command was sent, which has now ended after `latencyMs`.
+   */
+  adapt(load: number, latencyMs: number, timeoutMs: number): void {
+    const bytes = (load * Math.max(TARGET_MS_MIN, timeoutMs / 8)) / latencyMs;
+    this.#bytesMax = Math.min(Math.max(bytes, UNANSWERED_BYTES_MIN), UNANSWERED_BYTES_MAX);
   }
 
   /** Returns the sequence number for a command of this size. */

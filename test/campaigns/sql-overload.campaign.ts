@@ -63,7 +63,9 @@ it.each<[string, object]>([
     const after = await run({ rate: each / 3, ms: 3000 });
     console.log(name, JSON.stringify({ client, sustained, before, during, after }));
     expect(during.perSecond).toBeGreaterThanOrEqual(0.7 * sustained.perSecond);
-    expect(during.rssMiB).toBeLessThan(1024);
+    // A call waits for one timeout at most. Without that bound, twice as many would be waiting at the end.
+    const waitingMax = (3 * each * TIMEOUT_MS) / 1000;
+    expect(during.rssMiB).toBeLessThan(before.rssMiB + 256 + (waitingMax * 4096) / 2 ** 20);
     expect(after).toMatchObject({ errors: '', holdsLocks: true });
     expect(after.medianMs).toBeLessThanOrEqual(3 * before.medianMs + 10);
   },

@@ -25,3 +25,12 @@ it('a session window reports the lowest sequence number that is still unanswered
     ),
   );
 });
+
+it('sends only what a slow cluster serves in an eighth of the timeout, and more once it is fast', () => {
+  const window = new SessionWindow({ index: 1, salt: '0'.repeat(16) }, 1024);
+  window.take(1_000_000);
+  window.adapt(2_000_000, 4000, 10_000);
+  expect(window.hasRoom).toBe(false);
+  window.adapt(2_000_000, 2000, 10_000);
+  expect(window.hasRoom).toBe(true);
+});
