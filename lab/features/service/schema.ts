@@ -45,7 +45,7 @@ const MISTAKES: Readonly<Record<NonNullable<ServiceRelease['doubtful']>, Files>>
 };
 export const mistakes = Object.keys(MISTAKES) as (keyof typeof MISTAKES)[];
 
-/** What each tool adds to a folder with these files. None of it may run. */
+/** The extra files that each migration tool adds to a folder. None of them may run. */
 const LAYOUTS: readonly ((names: readonly string[]) => Files)[] = [
   () => ({ '000_seed_down.sql': NEVER, '000_undo_all.sql': NEVER, '001_script.js': '' }),
   () => ({

@@ -1,7 +1,7 @@
 import { bufferOf } from '../../platform/buffer-of.ts';
 import type { DiskRoom, DiskUsage } from '../base/disk-usage.ts';
 
-/** What the storage of the log needs on the same disk. */
+/** The space that the log's storage needs on the same disk. */
 export interface StorageUsage {
   /** The free space below which the replica may stop accepting entries. */
   readonly reserveBytes: number;

@@ -29,7 +29,7 @@ export interface Offer {
 
 export interface OfferedCandidate extends Candidate {
   readonly offer: Offer;
-  /** Its position among the offer's proposals. */
+  /** The candidate's position among the offer's proposals. */
   readonly position: number;
   /** Whether an earlier proposal may end a session, after which nothing is predictable until it has been applied. */
   readonly mustWait: boolean;

@@ -152,7 +152,7 @@ export function ticketForWrites(ticket: Ticket): Ticket {
   return `${ticket}+`;
 }
 
-/** Returns the failure of a `Refusal` that stands in the place of a statement, or null. */
+/** Returns the failure of a `Refusal` that replaces a statement, or null. */
 export function refusalAt(statement: readonly unknown[]): Failure | null {
   const [kind, ticket, failure] = statement;
   return kind === 'refuse' && ticket === null && isFailure(failure) ? failure : null;

@@ -29,6 +29,6 @@ export const serviceParts: readonly ServicePart[] = [
   databaseFiles,
   sharedCommitsPart,
   sqlArgumentsPart,
-  // It replaces whole scenarios, so it must come last.
+  // The load's generator replaces whole scenarios, so it must come last.
   loadPart,
 ];

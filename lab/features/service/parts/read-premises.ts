@@ -8,7 +8,7 @@ import type {
 import { watchChildren } from '../../../world/simulated/service/sql-child.ts';
 import type { Running, ServicePart } from './contract.ts';
 
-/** Its parameter is the simulated time of the call, in microseconds. */
+/** The query's parameter is the simulated time of the call, in microseconds. */
 const PROBE = 'SELECT ? AS called_at';
 
 /** Checks the premises of the arguments in `ReadGroups` and `DirectReads`, from what the query processes are sent. */

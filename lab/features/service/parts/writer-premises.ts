@@ -43,7 +43,7 @@ function followSuccessor(answered: Set<Index>, report: (problem: string) => void
   let owed: Index[] = [];
   return {
     onCall([, method, [first]]) {
-      // A replica that is opened anew, or whose database is replaced, applies its log again.
+      // A replica that is reopened, or whose database is replaced, applies its log again.
       if (method === 'install' || method === 'empty' || (method === 'open' && first === false))
         answered.clear();
       if (method === 'run') owed = owed.filter((index) => index !== (first as Work).meta.index);

@@ -136,7 +136,7 @@ export class ClusterLink {
     return this.#hasTurns && this.#tickets.isInUse;
   }
 
-  /** Resolves once such a transaction has ended. A slow one is not waited for. */
+  /** Resolves when a transaction of this client gives up its ticket, or after `COMMIT_WAIT_MS` at the latest. */
   untilCommit(deadline: number): Promise<void> {
     return this.#tickets.untilOneLeaves(
       Math.max(0, Math.min(COMMIT_WAIT_MS, (deadline - this.clock.now()) / 4)),

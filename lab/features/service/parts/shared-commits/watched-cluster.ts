@@ -64,7 +64,7 @@ export class WatchedCluster implements SqlCluster {
     if (predecessor === null) return;
     this.#lastPredecessor = `${ticket} ${predecessor}`;
     this.#clock.setTimer(2 * SEND_DELAY_MS + 1, () => {
-      // A further commit begins the wait anew.
+      // A further commit restarts the wait.
       if (this.#lastPredecessor === `${ticket} ${predecessor}` && !hold.commits.has(predecessor))
         this.#report('a commit waited for the caller of its successor');
     });
@@ -76,8 +76,11 @@ export class WatchedCluster implements SqlCluster {
     const hold = this.#holds.get(ticket) as Hold;
     const { commits } = hold;
     const mishap = this.#random.chance(250) ? pick(this.#random, MISHAPS) : null;
-    const isFounded = predecessor === null || commits.get(predecessor) === true;
-    commits.set(number, isFounded && (mishap === null || mishap === 'unanswered' || mishap === 'late'));
+    const hasCommittedPredecessor = predecessor === null || commits.get(predecessor) === true;
+    commits.set(
+      number,
+      hasCommittedPredecessor && (mishap === null || mishap === 'unanswered' || mishap === 'late'),
+    );
     if (mishap === 'dropped') throw new Overloaded('pending-requests', 'the lab has dropped a commit');
     if (mishap === 'lost') throw new OutcomeUnknown('the lab has lost a commit');
     if (mishap === 'late') await sleep(this.#clock, this.#random.integer(1, 30));
@@ -85,7 +88,7 @@ export class WatchedCluster implements SqlCluster {
     const outcome = this.#link.propose(spoiled(command, mishap));
     if (mishap === 'failing') hold.failing = outcome.catch(() => {});
     const result = await outcome;
-    if (result !== null && !isFounded)
+    if (result !== null && !hasCommittedPredecessor)
       this.#report('a commit ran although its predecessor had not succeeded');
     if (mishap === 'unanswered') throw new OutcomeUnknown('the lab has lost the answer to a commit');
     return result;
