@@ -76,8 +76,11 @@ export class ApplicationRun {
     const run = this.context;
     const isOver = (): boolean => this.#hasEnded || run.failure !== null;
     while (!isOver() && !this.#isCancelled()) {
-      await run.simulation.run({ when: () => isOver() || run.loads.length > 0, eventsMax: EVENTS_PER_SLICE });
-      for (const load of run.loads.splice(0)) await load();
+      await run.simulation.run({
+        when: () => isOver() || run.realWork.length > 0,
+        eventsMax: EVENTS_PER_SLICE,
+      });
+      for (const work of run.realWork.splice(0)) await work();
     }
   }
 
@@ -185,7 +188,7 @@ export class ApplicationRun {
     if (run.failure !== null) return;
     if (run.successes === 0 && run.plan.faults.length === 0) {
       const why =
-        'none of its calls to `cluster` or `outside` succeeded, and no job completed. Make `app` generate some load';
+        'none of its calls to `cluster`, `fetch` or `outside` succeeded, and no job completed. Make `app` generate some load';
       return run.fail('The application did nothing', new Error(why));
     }
     try {

@@ -1,16 +1,13 @@
 import type { Schedule } from '../../src/coordination/jobs/schedule.ts';
-import { sleep } from '../../src/platform/timer.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { SimulatedThread } from '../world/simulated/service/thread.ts';
-import { type Call, failureOf, type Invocation, invocationOf, placeOf, successOf } from './calls.ts';
+import { type Call, failureOf, type Invocation, outcomeOf, placeOf } from './calls.ts';
 import { isBug } from './errors.ts';
-import type { ApplicationContext } from './options.ts';
 import type { Edge } from './plan.ts';
 import type { RunContext } from './run-context.ts';
+import { callbackContext } from './sandbox/context.ts';
 import type { Tracer } from './traced-service.ts';
 
-const OUTSIDE_LATENCY_MS = { from: 1, to: 20 };
-const OUTSIDE_TIMEOUT_MS = 5000;
 /** A fault during a call occurs within this time, which is about as long as a commit takes. */
 const DURING_US = 4000;
 const FAILURES_PER_EVENT_MAX = 100_000;
@@ -18,8 +15,6 @@ const FAILURES_PER_EVENT_MAX = 100_000;
 /** Records the calls of one process, and stops at their edges for the faults that are due. */
 export class CallTracer implements Tracer {
   readonly pending = new Set<Call>();
-  /** The calls of `outside` whose answers a fault has lost. */
-  readonly unanswered = new Set<Call>();
   /** Whether the application has closed its service, or one of the service's clients. */
   hasClosed = false;
   readonly #run: RunContext;
@@ -48,8 +43,10 @@ export class CallTracer implements Tracer {
     const inject = run.faultAt(call, 'during');
     if (inject !== null) run.simulation.schedule(this.#thread.random.integer(0, DURING_US), 'fault', inject);
     try {
-      const result = await perform(call);
-      call.outcome = successOf(result, run.nowMs);
+      const result = await (call.role === 'callback'
+        ? callbackContext.run(call, perform, call)
+        : perform(call));
+      call.outcome = outcomeOf(call, result, run.nowMs);
       return result;
     } catch (error) {
       this.#onFailure(call, error);
@@ -60,21 +57,15 @@ export class CallTracer implements Tracer {
     }
   }
 
-  readonly outside: ApplicationContext<unknown>['outside'] = (name, effect) =>
-    this.trace(invocationOf('outside', 'outside', [name]), async (call) => {
-      if (typeof name !== 'string' || typeof effect !== 'function')
-        throw new TypeError('outside() expects a name and a function');
-      const { worldThread } = this.#run;
-      const travel = ({ clock, random }: SimulatedThread): Promise<void> =>
-        sleep(clock, random.integer(OUTSIDE_LATENCY_MS.from, OUTSIDE_LATENCY_MS.to));
-      // A request that has been sent arrives even if its sender crashes.
-      const answer = worldThread.run(() => travel(worldThread).then(() => effect()));
-      await answer.catch((error) => this.#failOnBug(error));
-      await travel(this.#thread);
-      if (!this.unanswered.has(call)) return answer;
-      await sleep(this.#thread.clock, OUTSIDE_TIMEOUT_MS);
-      throw Object.assign(new Error(`the request '${name}' timed out`), { code: 'ETIMEDOUT' });
-    });
+  /** Called when the process has ended. */
+  onEnded(): void {
+    for (const call of this.pending)
+      call.outcome ??= {
+        kind: 'unknown',
+        text: 'was cut short by the end of its process',
+        atMs: this.#run.nowMs,
+      };
+  }
 
   onSchedule(name: string, schedule: Schedule): void {
     const { jobs, nowMs } = this.#run;
@@ -114,7 +105,7 @@ export class CallTracer implements Tracer {
   #onFailure(call: Call, error: unknown): void {
     const run = this.#run;
     call.outcome = failureOf(error, run.nowMs);
-    this.#failOnBug(error);
+    if (isBug(error)) run.fail('The application threw', error);
     if (this.#failures.event !== run.simulation.events)
       this.#failures = { event: run.simulation.events, count: 0 };
     if (++this.#failures.count > FAILURES_PER_EVENT_MAX)
@@ -122,9 +113,5 @@ export class CallTracer implements Tracer {
         `The application retries ${placeOf(call)} without a delay, which blocks its event loop`,
         error,
       );
-  }
-
-  #failOnBug(error: unknown): void {
-    if (isBug(error)) this.#run.fail('The application threw', error);
   }
 }

@@ -1,7 +1,9 @@
 import { inspect } from 'node:util';
 import { messageOf } from '../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import { atLineOf, captureStack } from './sandbox/call-site.ts';
+import type { ServiceGroup } from '../../src/service/options.ts';
+import { formatCounted } from '../../src/tooling/quantities.ts';
+import { ownLineOf } from './sandbox/call-site.ts';
 
 /** A call as the application wrote it. */
 export interface Invocation {
@@ -9,17 +11,29 @@ export interface Invocation {
   readonly text: string;
   /** Equal for calls that play the same part, such as `kv.put orders`. It does not depend on line numbers. */
   readonly shape: string;
+  /** Equal for the calls from one place in the code. Faults aim at sites. */
+  readonly site: string;
+  /** The keys, tables or URLs that the call touches. */
+  readonly data: readonly string[];
+  /** The name of the lock that the call requests or, as a callback, holds. */
+  readonly lock?: string;
+  /** The host of a `fetch`, or the name given to `outside`. */
+  readonly destination?: string;
+  /** For the callback of a job, the number of the attempt. */
+  readonly attempt?: number;
   /** A `callback` is a call of Kontiki to the application, which runs a job or holds a lock. */
-  readonly role: 'read' | 'write' | 'outside' | 'callback';
+  readonly role: 'read' | 'write' | 'outside' | 'fetch' | 'callback';
   readonly stack: object;
 }
 
 export interface Call extends Invocation {
   readonly instance: NodeId;
-  /** The number of earlier calls with this shape in the run. */
+  /** The callback in which the call was made. */
+  readonly parent: Call | undefined;
+  /** The number of earlier calls from this site in the run. */
   readonly ordinal: number;
   readonly atMs: number;
-  /** Null while the call is in progress, and for ever if its process died. */
+  /** Null while the call is in progress. */
   outcome: {
     readonly kind: 'ok' | 'failed' | 'unknown';
     readonly text: string;
@@ -28,59 +42,57 @@ export interface Call extends Invocation {
 }
 
 const TEXT_LENGTH_MAX = 70;
-const SHAPE_WORDS = 3;
 
-export function invocationOf(
-  method: string,
-  role: Invocation['role'],
-  given: readonly unknown[],
-): Invocation {
-  const [first, second] = given;
-  const subject: unknown = Object(first).sql ?? first;
-  const shown = method === 'kv.put' ? [subject, second] : given.slice(0, 1).map(() => subject);
-  const { type, kind, op } = Object(subject);
-  const name = [subject, type, kind, op].find((one) => typeof one === 'string') ?? '';
-  // The end of a key, and a word with a digit, are probably ids.
-  const words = name
-    .slice(0, TEXT_LENGTH_MAX)
-    .replace(/[/:].*/s, '')
-    .split(/\s+/)
-    .filter((word) => /^\D+$/.test(word));
-  return {
-    text: `${method}(${shown.map(brief).join(', ')})`,
-    shape: [method, ...words.slice(0, SHAPE_WORDS)].join(' '),
-    role,
-    stack: captureStack(),
-  };
+export const endOf = ({ outcome, atMs }: Call): number => outcome?.atMs ?? atMs;
+
+export function groupOf({ shape }: Call): ServiceGroup {
+  if (/^(sql|transaction)\./.test(shape)) return 'sql';
+  return shape.startsWith('machine.') ? 'machine' : 'default';
 }
 
-export function callbackOf({ text, shape, stack }: Invocation): Invocation {
-  return { text: `the callback of ${text}`, shape: `callback ${shape}`, role: 'callback', stack };
+/** A job gives up after a few attempts by design, so a provider that failed all of them would not show a bug. */
+export function isInJobRetry({ attempt = 1, parent }: Call): boolean {
+  return attempt > 1 || (parent !== undefined && isInJobRetry(parent));
 }
 
-export function successOf(result: unknown, atMs: number): Call['outcome'] {
-  const { value, rows } = Object(result);
+export function outcomeOf({ role, shape }: Call, result: unknown, atMs: number): Call['outcome'] {
+  const { value, rows, columns, rowsAffected, status, headers } = Object(result);
+  if (typeof status === 'number' && (role === 'fetch' || headers !== undefined))
+    return {
+      kind: status >= 500 || status === 429 ? 'failed' : 'ok',
+      text: `returned status ${status}`,
+      atMs,
+    };
+  if (columns?.length === 0)
+    return { kind: 'ok', text: `changed ${formatCounted(rowsAffected, 'row')}`, atMs };
+  const isPlain = result === undefined || shape.startsWith('sql.transaction');
+  return { kind: 'ok', text: isPlain ? 'returned' : `returned ${brief(value ?? rows ?? result)}`, atMs };
+}
+
+export function failureOf(error: unknown, atMs: number): Call['outcome'] {
+  const { name = 'an error', outcomeKnown, cause, code = cause?.code } = Object(error);
+  const isUnknown =
+    outcomeKnown === false || code === 'ETIMEDOUT' || code === 'ECONNRESET' || name === 'TimeoutError';
+  const why =
+    cause === undefined || name !== 'TypeError' ? '' : ` because of ${brief(code ?? messageOf(cause))}`;
   return {
-    kind: 'ok',
-    text: result === undefined ? 'returned' : `returned ${brief(value ?? rows ?? result)}`,
+    kind: isUnknown ? 'unknown' : 'failed',
+    text: `threw ${name}: ${brief(messageOf(error))}${why}`,
     atMs,
   };
 }
 
-export function failureOf(error: unknown, atMs: number): Call['outcome'] {
-  const { name = 'an error', outcomeKnown, code } = Object(error);
-  const kind = outcomeKnown === false || code === 'ETIMEDOUT' ? 'unknown' : 'failed';
-  return { kind, text: `threw ${name}: ${brief(messageOf(error))}`, atMs };
-}
-
 /** For example `kv.put('last', 5) at app.mjs:34`. */
-export const placeOf = ({ text, stack }: Invocation): string => text + atLineOf(stack);
+export function placeOf({ text, stack }: Invocation): string {
+  const line = ownLineOf(stack);
+  return line === null ? text : `${text} at ${line}`;
+}
 
 export const describeCall = (call: Call): string =>
   `${call.instance} ${placeOf(call)} ${call.outcome?.text ?? 'did not return'}`;
 
-function brief(value: unknown): string {
-  const limits = { depth: 1, maxArrayLength: 4, maxStringLength: TEXT_LENGTH_MAX };
+export function brief(value: unknown, lengthMax = TEXT_LENGTH_MAX): string {
+  const limits = { depth: 1, maxArrayLength: 8, maxStringLength: lengthMax };
   const text = inspect(value, { ...limits, breakLength: Number.POSITIVE_INFINITY, compact: true });
-  return text.length > TEXT_LENGTH_MAX ? `${text.slice(0, TEXT_LENGTH_MAX)}…` : text;
+  return text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text;
 }

@@ -19,7 +19,8 @@ export class ApplicationAtFault extends Error {
   }
 }
 
-const FAULT_CODES = /^(ETIMEDOUT|SQLITE_(BUSY|INTERRUPT)|(TRANSACTION|CLIENT|KONTIKI)_CLOSED)/;
+const FAULT_CODES =
+  /^(ETIMEDOUT|ECONNREFUSED|ECONNRESET|SQLITE_(BUSY|INTERRUPT)|(TRANSACTION|CLIENT|KONTIKI)_CLOSED)/;
 const CAUSES_MAX = 8;
 
 /** Whether a correct application must expect this error during a fault. An ORM passes such an error on as `cause`. */
@@ -33,6 +34,8 @@ export function isCausedByFault(error: unknown, depth = 0): boolean {
 
 /** Whether the error is a failed assertion or a programming error, which a retry or a `catch` must not hide. */
 export function isBug(error: unknown): boolean {
-  const { name, matcherResult } = Object(error);
+  const { name, message, cause, matcherResult } = Object(error);
+  // `fetch` reports every failure of the network as a TypeError.
+  if (name === 'TypeError' && (message === 'fetch failed' || isCausedByFault(cause))) return isBug(cause);
   return ['AssertionError', 'TypeError', 'ReferenceError'].includes(name) || matcherResult !== undefined;
 }

@@ -1,9 +1,10 @@
+import { decodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Boot, ServiceInstance } from '../world/simulated/service/instance.ts';
-import { type Call, placeOf } from './calls.ts';
+import { type Call, groupOf, isInJobRetry, placeOf } from './calls.ts';
 import type { AnyRelease, ServiceFaultKind } from './options.ts';
-import { type PlannedFault, pick } from './plan.ts';
-import type { FaultFinder, InjectedFault, RunContext } from './run-context.ts';
+import { isRequestFault, type PlannedFault, pick, type RequestFaultKind } from './plan.ts';
+import type { Disturbance, FaultFinder, InjectedFault, RunContext } from './run-context.ts';
 import type { UserProgram } from './user-program.ts';
 
 interface Target {
@@ -11,13 +12,16 @@ interface Target {
   readonly program: UserProgram;
   readonly instance: ServiceInstance;
   readonly boot: Boot;
+  readonly call: Call | null;
   readonly random: SimulatedRandom;
 }
 
 /** The start of the sentence that describes a fault, and the function that ends it. */
 type Effect = readonly [description: string, heal: () => void];
 
-const effects: Readonly<Record<Exclude<ServiceFaultKind, 'deploy'>, (target: Target) => Effect>> = {
+const effects: Readonly<
+  Record<Exclude<ServiceFaultKind, 'deploy' | RequestFaultKind>, (target: Target) => Effect>
+> = {
   crash({ instance, random }) {
     const power = random.chance(300);
     instance.kill(power);
@@ -28,9 +32,9 @@ const effects: Readonly<Record<Exclude<ServiceFaultKind, 'deploy'>, (target: Tar
     `the event loop of ${instance.id} was blocked`,
     boot.threads.app.holdPaused(),
   ],
-  'lost-answer': ({ instance, boot }) => [
+  'lost-answer': ({ instance, boot, call }) => [
     `the cluster's answers to ${instance.id} were held back`,
-    boot.threads.answers.holdPaused(),
+    call?.role === 'write' ? holdAnswersFromCommand(boot, call) : boot.threads.answers.holdPaused(),
   ],
   partition({ run, instance: { id }, random }) {
     const incoming = run.ids.map((from) => ({ from, to: id }));
@@ -55,6 +59,61 @@ const effects: Readonly<Record<Exclude<ServiceFaultKind, 'deploy'>, (target: Tar
     return [`the clock of ${instance.id} was set ${offset}`, () => clock.jumpWall(-byMs * 1000)];
   },
 };
+
+/** A write may first need other answers, to connect, to open a session or to read. Without them it would have no effect. */
+function holdAnswersFromCommand({ threads }: Boot, call: Call): () => void {
+  let release = (): void => void threads.requestListeners.delete(listener);
+  const listener = (group: string | undefined, message: Uint8Array): void => {
+    if (group !== groupOf(call) || decodeClientRequest(message).request.kind !== 'command') return;
+    release();
+    release = threads.answers.holdPaused();
+  };
+  threads.requestListeners.add(listener);
+  return () => release();
+}
+
+const REQUEST_TIMEOUT_MS = 5000;
+
+/** Returns the course of a request under a fault, and the sentence that describes it. */
+function disturbanceOf(
+  { kind, variant, forMs }: PlannedFault,
+  call: Call,
+  random: SimulatedRandom,
+): readonly [Disturbance, string] {
+  const [id, place] = [call.instance, placeOf(call)];
+  const timeout = { answer: 'ETIMEDOUT', answerAfterMs: REQUEST_TIMEOUT_MS } as const;
+  switch (variant ?? kind) {
+    case 'slow-request':
+      return [{ arrivesAfterMs: forMs }, `${place} from ${id} took ${formatDuration(forMs)} to arrive`];
+    case 'after-timeout':
+      return [
+        { ...timeout, arrivesAfterMs: Math.max(forMs, 2 * REQUEST_TIMEOUT_MS) },
+        `${place} from ${id} timed out, and arrived later`,
+      ];
+    case 'error-response': {
+      const answer = pick(random, [429, 503]);
+      return [
+        { arrivesAfterMs: null, answer },
+        `${id} got status ${answer} for ${place}, which had no effect`,
+      ];
+    }
+    case 'after-effect':
+      return [
+        { arrivesAfterMs: 0, answer: 504 },
+        `${id} got status 504 for ${place}, which had taken effect`,
+      ];
+    case 'reset':
+      return [
+        { arrivesAfterMs: 0, answer: 'ECONNRESET' },
+        `${id} lost its connection after ${place} had taken effect`,
+      ];
+    default: {
+      // The longer wait lets the caller's own signal end a `fetch` first.
+      const answerAfterMs = call.role === 'fetch' ? forMs : REQUEST_TIMEOUT_MS;
+      return [{ ...timeout, arrivesAfterMs: 0, answerAfterMs }, `${id} lost the answer to ${place}`];
+    }
+  }
+}
 
 /** The time between two instances of a rolling deploy, in which both releases serve. */
 const DEPLOY_STEP = { fromUs: 1_000_000, toUs: 3_000_000 };
@@ -82,7 +141,8 @@ export class FaultInjector {
       const { trigger } = fault;
       if (
         'atMs' in trigger ||
-        trigger.shape !== call.shape ||
+        trigger.site !== call.site ||
+        (isRequestFault(fault.kind) && isInJobRetry(call)) ||
         trigger.edge !== edge ||
         trigger.ordinal > call.ordinal
       )
@@ -114,17 +174,36 @@ export class FaultInjector {
       void this.#roll(program, instance.release, random).then(
         record(`a rolling restart began with ${instance.id}${when}`),
       );
-    } else if (fault.kind === 'lost-answer' && call?.role === 'outside') {
-      program.tracer?.unanswered.add(call);
-      record(`${instance.id} lost the answer to ${placeOf(call)}`)();
+    } else if (
+      isRequestFault(fault.kind) ||
+      (fault.kind === 'lost-answer' && call?.destination !== undefined)
+    ) {
+      const [forMs, sentence] = this.#disturb(fault, call as Call, random);
+      run.simulation.schedule(forMs * 1000, 'heal', record(sentence));
     } else {
-      const [description, heal] = effects[fault.kind]({ run, program, instance, boot, random });
+      const [description, heal] = effects[fault.kind]({ run, program, instance, boot, call, random });
       const onHealed = record(`${description} for ${formatDuration(fault.forMs)}${when}`);
       run.simulation.schedule(fault.forMs * 1000, 'heal', () => {
         heal();
         onHealed();
       });
     }
+  }
+
+  /** Injects a fault into a request to the outside, and returns the fault's length and its sentence. */
+  #disturb(fault: PlannedFault, call: Call, random: SimulatedRandom): readonly [number, string] {
+    const { outages, disturbances, nowMs } = this.#run;
+    const { destination, instance } = call;
+    if (fault.kind === 'outage') {
+      outages.set(destination, Math.max(outages.get(destination) ?? 0, nowMs + fault.forMs));
+      return [
+        fault.forMs,
+        `the provider was down for ${formatDuration(fault.forMs)} when ${instance} called ${placeOf(call)}`,
+      ];
+    }
+    const [disturbance, sentence] = disturbanceOf(fault, call, random);
+    disturbances.set(call, disturbance);
+    return [Math.max(disturbance.arrivesAfterMs ?? 0, disturbance.answerAfterMs ?? 0), sentence];
   }
 
   /** Returns the function that records the end of the fault. */

@@ -18,7 +18,8 @@ export interface ApplicationContext<World> {
   readonly world: World;
   /**
    * Makes a request to a system outside the cluster, and resolves with the result of `effect`. The request takes time, and
-   * faults can occur around it. If its answer is lost, it rejects with the code `ETIMEDOUT` although `effect` has run.
+   * faults can occur around it. It can reject with the code `ECONNREFUSED` without running `effect`, or with `ETIMEDOUT`
+   * although `effect` has run or will still run.
    */
   readonly outside: <Result>(name: string, effect: () => Result | PromiseLike<Result>) => Promise<Result>;
   /** Aborts when the instance is to shut down, for a deploy or at the end of the run. The application must then return. */
@@ -49,6 +50,9 @@ export const faultKinds = [
   'clock',
   'lost-answer',
   'deploy',
+  'outage',
+  'slow-request',
+  'error-response',
 ] as const;
 export type ServiceFaultKind = (typeof faultKinds)[number];
 
@@ -56,6 +60,11 @@ export type ServiceFaultKind = (typeof faultKinds)[number];
 export interface ServiceUnderFaultsOptions<World, Value = unknown> extends Release<World, Value> {
   /** Creates the model of all that lies outside the cluster, such as a payment provider. It is called for each run. */
   readonly world?: (() => World) | undefined;
+  /**
+   * Answers the application's calls of the global `fetch`, which get the faults of a network and a provider. Default: the stub
+   * with which the test has replaced `fetch`, if there is one.
+   */
+  readonly fetch?: ((request: Request, world: World) => Response | PromiseLike<Response>) | undefined;
   /** Runs once the faults have ended and the applications have returned. Throwing or returning false fails the test. */
   readonly check?: ((cluster: Service<Value>, world: World) => unknown) | undefined;
   /** The options in which the release that is deployed now differs. Each run starts with it, and has a rolling deploy. */
@@ -66,10 +75,12 @@ export interface ServiceUnderFaultsOptions<World, Value = unknown> extends Relea
   readonly faults?: readonly ServiceFaultKind[] | undefined;
   /** The simulated time within which the faults of a run begin. Default: 15,000. */
   readonly durationMs?: number | undefined;
-  /** The real time for the search. Shrinking a failure takes a few more runs. Default: 3,000, or no limit with `runs`. */
+  /** The real time for the search. Shrinking a failure takes a few more runs. Default: 3,000, or no limit with `runs` or `rounds`. */
   readonly timeMs?: number | undefined;
   /** The number of runs with faults. Default: as many as fit in `timeMs`. */
   readonly runs?: number | undefined;
+  /** The number of full rounds, each of which injects each kind of fault at each call site. `runs` and `timeMs` can end them early. */
+  readonly rounds?: number | undefined;
   /** The same seed gives the same runs. Default: a new seed for each call. */
   readonly seed?: number | undefined;
   /** The string with which a failure's message reproduces it. */
@@ -87,6 +98,8 @@ export interface ServiceUnderFaultsReport {
   readonly faults: number;
   /** The number of the application's calls that succeeded in those runs. */
   readonly calls: number;
+  /** The share of a full round's faults that were injected, from 0 to 1. Absent if a round has no faults. */
+  readonly coverage?: number;
   /** The reasons why the test has shown little. Absent if there are none. They are also emitted as a process warning. */
   readonly warnings?: readonly string[];
 }
@@ -118,6 +131,7 @@ const table: OptionTable<AnyOptions> = {
   ...release,
   app: required(anApplication),
   world: aFunction,
+  fetch: aFunction,
   check: aFunction,
   previous: nested('an object such as { app }', release),
   instances: anInteger(1, 9),
@@ -127,6 +141,7 @@ const table: OptionTable<AnyOptions> = {
   ),
   durationMs: anInteger(1000, 2 ** 31),
   timeMs: aPositiveInteger,
+  rounds: anInteger(1, 1000),
   runs: aPositiveInteger,
   seed: expecting('an integer', Number.isSafeInteger),
   replay: expecting(

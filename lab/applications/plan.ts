@@ -1,8 +1,8 @@
 /**
  * Chooses the faults of each run. The window in which a fault exposes an application's bug is a few milliseconds wide, so
  * faults at random times find almost nothing. A survey therefore first observes the application without faults. Its calls
- * are grouped by shape, so that a rare call gets a fault as often as a frequent one, and the runs work through a shuffled list
- * of the injections that suit each shape.
+ * are grouped by site, so that a rare call gets a fault as often as a frequent one, and the runs work through a shuffled list
+ * of the injections that suit each site.
  */
 
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
@@ -11,13 +11,22 @@ import type { ServiceFaultKind } from './options.ts';
 
 export type Edge = 'before' | 'during' | 'after';
 
+const REQUEST_FAULTS = ['outage', 'slow-request', 'error-response'] as const;
+export type RequestFaultKind = (typeof REQUEST_FAULTS)[number];
+
+/** Whether only a request to the outside can have this kind of fault. */
+export const isRequestFault = (kind: ServiceFaultKind): kind is RequestFaultKind =>
+  REQUEST_FAULTS.some((one) => one === kind);
+
 export interface PlannedFault {
   /** The fault's position in the plan before shrinking. */
   readonly id: number;
   readonly kind: ServiceFaultKind;
-  /** The fault occurs at the first call of the shape that has at least this ordinal, or else at a time. */
+  /** The second form of a `slow-request`, an `error-response` or a `lost-answer`, in that order. */
+  readonly variant?: 'after-timeout' | 'after-effect' | 'reset' | undefined;
+  /** The fault occurs at the first call of the site that has at least this ordinal, or else at a time. */
   readonly trigger:
-    | { readonly shape: string; readonly ordinal: number; readonly edge: Edge }
+    | { readonly site: string; readonly ordinal: number; readonly edge: Edge }
     | { readonly atMs: number };
   readonly forMs: number;
 }
@@ -43,7 +52,24 @@ export interface Survey {
   readonly outlastMs: number;
 }
 
-type Injection = readonly [ServiceFaultKind, Edge];
+type Injection = readonly [ServiceFaultKind, Edge, PlannedFault['variant']?];
+
+/** One injection at one call site. A full round has each target once. */
+interface Target {
+  readonly site: string;
+  readonly injection: Injection;
+  readonly weight: number;
+}
+
+const REQUEST_INJECTIONS: readonly Injection[] = [
+  ['blocked-event-loop', 'before'],
+  ['crash', 'after'],
+  ['lost-answer', 'before'],
+  ['partition', 'after'],
+  ['clock', 'after'],
+  ['outage', 'before'],
+  ['slow-request', 'before', 'after-timeout'],
+];
 
 /**
  * The injections that expose the typical bugs: a stale holder, work that is half done, and a retry of what has succeeded.
@@ -60,93 +86,163 @@ const INJECTIONS: Readonly<Record<Call['role'], readonly Injection[]>> = {
     ['crash', 'after'],
     ['lost-answer', 'before'],
   ],
-  outside: [
-    ['blocked-event-loop', 'before'],
-    ['crash', 'after'],
-    ['lost-answer', 'before'],
-    ['partition', 'after'],
-    ['clock', 'after'],
+  outside: REQUEST_INJECTIONS,
+  fetch: [
+    ...REQUEST_INJECTIONS,
+    ['lost-answer', 'before', 'reset'],
+    ['error-response', 'before'],
+    ['error-response', 'before', 'after-effect'],
   ],
   callback: [
     ['pause', 'during'],
     ['crash', 'after'],
   ],
 };
+/** A full round adds these at each site where the list above lacks them. They find less, so they share runs. */
+const OTHER_INJECTIONS: readonly Injection[] = [
+  ['crash', 'during'],
+  ['pause', 'after'],
+  ['blocked-event-loop', 'after'],
+  ['partition', 'before'],
+  ['disk', 'before'],
+  ['clock', 'before'],
+  ['lost-answer', 'before'],
+  ['deploy', 'during'],
+  ['slow-request', 'before'],
+];
+const OTHERS_PER_RUN = 3;
 const EDGES: readonly Edge[] = ['before', 'during', 'after'];
-/** Each run has this many injections from the list, and half of the runs also have an arbitrary fault. */
+/** Each run of a quick search has this many injections from the list, and half of the runs also have an arbitrary fault. */
 const INJECTIONS_PER_RUN = 2;
 
 export class Planner {
   readonly #survey: Survey;
   readonly #kinds: readonly ServiceFaultKind[];
   readonly #random: SimulatedRandom;
-  readonly #callsByShape = new Map<string, Call[]>();
-  readonly #injections: { readonly shape: string; readonly injection: Injection; readonly weight: number }[];
+  readonly #callsBySite = new Map<string, Call[]>();
+  readonly #typical: Target[] = [];
+  readonly #others: Target[] = [];
 
   constructor(survey: Survey, kinds: readonly ServiceFaultKind[], random: SimulatedRandom) {
     this.#survey = survey;
-    this.#kinds = kinds;
     this.#random = random;
     const { fromMs, toMs } = survey.window;
     for (const call of survey.calls.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)) {
-      if (!this.#callsByShape.has(call.shape)) this.#callsByShape.set(call.shape, []);
-      this.#callsByShape.get(call.shape)?.push(call);
+      if (!this.#callsBySite.has(call.site)) this.#callsBySite.set(call.site, []);
+      this.#callsBySite.get(call.site)?.push(call);
     }
-    this.#injections = [...this.#callsByShape].flatMap(([shape, [first]]) => {
-      const { role } = first as Call;
-      const weight = role === 'write' || role === 'outside' ? 4 : 1;
-      return INJECTIONS[role]
-        .filter(([kind]) => kinds.includes(kind))
-        .map((injection) => ({ shape, injection, weight }));
-    });
+    this.#kinds = kinds.filter((kind) => !isRequestFault(kind) || this.#sitesFor(kind).length > 0);
+    for (const [site, [first]] of this.#callsBySite) {
+      const call = first as Call;
+      const weight = call.role === 'read' || call.role === 'callback' ? 1 : 4;
+      // No fault can follow a call that never ends, such as the callback of a lock that is held for good.
+      const ends = call.outcome !== null && call.outcome.atMs <= toMs;
+      const targetsOf = (injections: readonly Injection[]): Target[] =>
+        injections
+          .filter(([kind]) => kinds.includes(kind) && suits(kind, call))
+          .map(([kind, edge, variant]) => ({
+            site,
+            weight,
+            injection: [kind, edge === 'after' && !ends ? 'during' : edge, variant],
+          }));
+      const typical = INJECTIONS[call.role];
+      this.#typical.push(...targetsOf(typical));
+      this.#others.push(
+        ...targetsOf(
+          OTHER_INJECTIONS.filter(([kind]) => !typical.some(([one, , variant]) => one === kind && !variant)),
+        ),
+      );
+    }
   }
 
   get window(): Window {
     return this.#survey.window;
   }
 
-  /** The number of runs after which each injection of the list has been planned once. */
-  get runsPerRound(): number {
-    return Math.max(1, Math.ceil(this.#injections.length / INJECTIONS_PER_RUN));
+  /** The number of runs after which a quick search has planned each typical injection once. */
+  get runsPerPass(): number {
+    return Math.max(1, Math.ceil(this.#typical.length / INJECTIONS_PER_RUN));
   }
 
-  /** The result depends only on the survey, the seed and `run`. */
+  /** The names of the targets of a full round. See `targetOf`. */
+  get targets(): string[] {
+    return [...this.#typical, ...this.#others].map(({ site, injection }) => nameOf(site, injection));
+  }
+
+  /** Plans a run of a quick search. The result depends only on the survey, the seed and `run`. */
   faultsOf(run: number): PlannedFault[] {
     if (this.#kinds.length === 0) return [];
     const random = this.#random.stream(`run ${run}`);
-    const round = this.#random.stream(`round ${Math.floor(run / this.runsPerRound)}`);
-    const from = (run % this.runsPerRound) * INJECTIONS_PER_RUN;
-    const faults = shuffled(round, this.#injections)
+    const pass = this.#random.stream(`round ${Math.floor(run / this.runsPerPass)}`);
+    const from = (run % this.runsPerPass) * INJECTIONS_PER_RUN;
+    const faults = shuffled(pass, this.#typical)
       .slice(from, from + INJECTIONS_PER_RUN)
-      .map(({ shape, injection: [kind, edge] }) => ({
-        kind,
-        trigger: this.#aim(random, shape, edge),
-        forMs: this.#long(random),
-      }));
+      .map((target) => this.#faultFor(random, target));
     if (faults.length < INJECTIONS_PER_RUN || random.chance(500)) faults.push(this.#arbitrary(random));
     return faults.map((fault, id) => ({ ...fault, id }));
+  }
+
+  /**
+   * Plans the run for one target, which `step` counts through all full rounds. A typical injection gets the run to itself,
+   * because faults hide each other: without a quorum no lease expires, and a crash clears a bad cache.
+   *
+   * @param isMakeUp - Aims at the site's first call, with no other fault. A run with the survey's seed must reach that.
+   */
+  faultsOfStep(step: number, isMakeUp: boolean): PlannedFault[] {
+    const length = this.#typical.length + this.#others.length;
+    const round = this.#random.stream(`full round ${Math.floor(step / length)}`);
+    const random = this.#random.stream(`step ${step}`);
+    const from = step % length;
+    return [...shuffled(round, this.#typical), ...shuffled(round, this.#others)]
+      .slice(from, from + (isMakeUp || from < this.#typical.length ? 1 : OTHERS_PER_RUN))
+      .map((target, id) => {
+        const fault = this.#faultFor(random, target);
+        return { ...fault, id, ...(isMakeUp && { trigger: { ...fault.trigger, ordinal: 0 } }) };
+      });
+  }
+
+  #faultFor(
+    random: SimulatedRandom,
+    { site, injection: [kind, edge, variant] }: Target,
+  ): Omit<PlannedFault, 'id'> {
+    return { kind, variant, trigger: this.#aim(random, site, edge), forMs: this.#long(random) };
+  }
+
+  #sitesFor(kind: ServiceFaultKind): string[] {
+    return [...this.#callsBySite].filter(([, [first]]) => suits(kind, first as Call)).map(([site]) => site);
   }
 
   #arbitrary(random: SimulatedRandom): Omit<PlannedFault, 'id'> {
     const { window, outlastMs } = this.#survey;
     const kind = pick(random, this.#kinds);
-    const shapes = [...this.#callsByShape.keys()];
+    const sites = this.#sitesFor(kind);
     const forMs = random.chance(500) ? this.#long(random) : random.integer(1, outlastMs);
-    if (shapes.length === 0 || random.chance(300))
+    if (!isRequestFault(kind) && (sites.length === 0 || random.chance(300)))
       return { kind, forMs, trigger: { atMs: random.integer(window.fromMs, window.toMs) } };
-    const edge = kind === 'lost-answer' ? 'before' : pick(random, EDGES);
-    return { kind, forMs, trigger: this.#aim(random, pick(random, shapes), edge) };
+    const edge = kind === 'lost-answer' || isRequestFault(kind) ? 'before' : pick(random, EDGES);
+    return { kind, forMs, trigger: this.#aim(random, pick(random, sites), edge) };
   }
 
   /** Prefers early calls, because the application makes fewer calls under faults than in the survey. */
-  #aim(random: SimulatedRandom, shape: string, edge: Edge): PlannedFault['trigger'] {
-    const calls = this.#callsByShape.get(shape) as Call[];
-    return { shape, edge, ordinal: Math.min(pick(random, calls).ordinal, pick(random, calls).ordinal) };
+  #aim(random: SimulatedRandom, site: string, edge: Edge): PlannedFault['trigger'] {
+    const calls = this.#callsBySite.get(site) as Call[];
+    return { site, edge, ordinal: Math.min(pick(random, calls).ordinal, pick(random, calls).ordinal) };
   }
 
   #long(random: SimulatedRandom): number {
     return Math.round((this.#survey.outlastMs * random.integer(130, 190)) / 100);
   }
+}
+
+function suits(kind: ServiceFaultKind, { role }: Call): boolean {
+  return !isRequestFault(kind) || INJECTIONS[role].some(([one]) => one === kind);
+}
+
+const nameOf = (site: string, [kind, edge, variant]: Injection): string => [kind, edge, variant, site].join();
+
+/** Names the target that a fault covers. */
+export function targetOf({ kind, variant, trigger }: PlannedFault): string {
+  return 'site' in trigger ? nameOf(trigger.site, [kind, trigger.edge, variant]) : '';
 }
 
 export const pick = <Item>(random: SimulatedRandom, items: readonly Item[]): Item =>

@@ -11,9 +11,11 @@ import { Simulation } from '../world/simulated/engine/simulation.ts';
 import { SimulatedNetwork } from '../world/simulated/network/network.ts';
 import { SimulatedThread } from '../world/simulated/service/thread.ts';
 import type { Call, Invocation } from './calls.ts';
+import { prepareRequest } from './fetch-handler.ts';
 import type { AnyOptions, ServiceFaultKind } from './options.ts';
 import type { Edge, PlannedFault, RunPlan } from './plan.ts';
-import { enterThread } from './sandbox/context.ts';
+import { callbackContext, enterThread, realWorkOf } from './sandbox/context.ts';
+import { type FetchArguments, fetchRoutes, providerThreads } from './sandbox/fetch.ts';
 import { type Exports, importAfresh } from './sandbox/fresh-modules.ts';
 
 /** The date at which a simulated clock starts by default. */
@@ -31,6 +33,15 @@ export interface InjectedFault {
   readonly sentence: string;
   readonly atMs: number;
   healedAtMs: number | null;
+}
+
+/** The course of a request that a fault has disturbed. */
+export interface Disturbance {
+  /** The extra time until the request takes effect, or null if it never does. */
+  readonly arrivesAfterMs: number | null;
+  /** The code of an error or the HTTP status that the caller gets in place of the answer. */
+  readonly answer?: 'ETIMEDOUT' | 'ECONNREFUSED' | 'ECONNRESET' | number;
+  readonly answerAfterMs?: number;
 }
 
 export interface Failure {
@@ -56,13 +67,18 @@ export class RunContext {
   readonly observe: Observer | undefined;
   /** Runs the effects of `outside`. No fault affects it. */
   readonly worldThread: SimulatedThread;
+  /** Runs the handler of `fetch`. */
+  readonly providerThread: SimulatedThread;
+  readonly disturbances = new Map<Call, Disturbance>();
+  /** The time until which each destination refuses requests. */
+  readonly outages = new Map<string | undefined, number>();
   readonly calls: Call[] = [];
   readonly faults: InjectedFault[] = [];
   readonly notes: { readonly atMs: number; readonly text: string }[] = [];
   /** The jobs, with the time at which each was first scheduled. */
   readonly jobs = new Map<string, { readonly schedule: Schedule; readonly atMs: number }>();
-  /** The modules that must be loaded before the simulation continues. */
-  readonly loads: (() => Promise<void>)[] = [];
+  /** The loading of modules and the computations that must end before the simulation continues. */
+  readonly realWork: (() => Promise<void>)[];
   faultAt: FaultFinder = () => null;
   world: unknown;
   failure: Failure | null = null;
@@ -70,6 +86,7 @@ export class RunContext {
   isEnding = false;
   /** See `Survey.outlastMs`. */
   outlastMs = 0;
+  readonly #fetch: AnyOptions['fetch'];
   readonly #ordinals = new Map<string, number>();
 
   constructor(options: AnyOptions, plan: RunPlan, observe?: Observer) {
@@ -82,12 +99,18 @@ export class RunContext {
     this.ids = idsUpTo(options.instances ?? 3);
     this.observe = observe;
     this.setDate(clock);
-    this.worldThread = new SimulatedThread(
-      new SimulatedProcess(simulation, 'world'),
-      'app',
-      clock,
-      enterThread,
-    );
+    const threadOf = (name: string): SimulatedThread =>
+      new SimulatedThread(new SimulatedProcess(simulation, name), 'app', clock, enterThread);
+    this.worldThread = threadOf('world');
+    this.providerThread = threadOf('provider');
+    this.realWork = realWorkOf(simulation);
+    this.#fetch = options.fetch;
+    providerThreads.add(this.providerThread);
+    // An effect of `outside` has met its faults already.
+    fetchRoutes.set(this.worldThread, (given, stub) => {
+      const prepare = this.fetchHandlerFor(given, stub);
+      return prepare && this.providerThread.run(prepare());
+    });
     this.outlast(options.coordinator?.ttlMs ?? DEFAULT_TIMEOUT_MS);
     this.outlast(options.node?.requestTimeoutMs ?? DEFAULT_TIMEOUT_MS);
   }
@@ -110,11 +133,18 @@ export class RunContext {
   }
 
   addCall(instance: NodeId, invocation: Invocation): Call {
-    const ordinal = this.#ordinals.get(invocation.shape) ?? 0;
-    this.#ordinals.set(invocation.shape, ordinal + 1);
-    const call = { ...invocation, instance, ordinal, atMs: this.nowMs, outcome: null };
+    const ordinal = this.#ordinals.get(invocation.site) ?? 0;
+    this.#ordinals.set(invocation.site, ordinal + 1);
+    const parent = callbackContext.getStore() as Call | undefined;
+    const call = { ...invocation, parent, instance, ordinal, atMs: this.nowMs, outcome: null };
     this.calls.push(call);
     return call;
+  }
+
+  /** Returns a function that builds the request and returns its effect, or null if there is neither a handler nor a stub. */
+  fetchHandlerFor(given: FetchArguments, stub: (() => unknown) | null): (() => () => unknown) | null {
+    const handler = this.#fetch;
+    return handler === undefined ? stub && (() => stub) : () => prepareRequest(given, handler, this.world);
   }
 
   /** Ends the run. Only the first failure is kept. */
@@ -135,7 +165,7 @@ export class RunContext {
   /** Loads the module of an option in real time, between two events. */
   load(option: string, path: string | URL, thread: SimulatedThread): Promise<Exports> {
     return new Promise((resolve) => {
-      this.loads.push(async () => {
+      this.realWork.push(async () => {
         const exports = await importAfresh(path, thread).catch((error) => {
           throw new InvalidOptions([`${option}: cannot load ${path}: ${messageOf(error)}`]);
         });

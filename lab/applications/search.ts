@@ -4,7 +4,7 @@ import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { ApplicationRun, type RunSettings } from './application-run.ts';
 import { type Call, describeCall } from './calls.ts';
 import { type AnyOptions, DURATION_MS, faultKinds, isPath } from './options.ts';
-import { type PlannedFault, Planner, type RunPlan, type Window } from './plan.ts';
+import { type PlannedFault, Planner, type RunPlan, targetOf, type Window } from './plan.ts';
 import { EPOCH_MS, type RunContext } from './run-context.ts';
 import { lineOf } from './sandbox/call-site.ts';
 
@@ -13,12 +13,17 @@ const JOB_LEAD_MS = 5000;
 /** A failure with at most this many faults is simple enough to report. */
 const FEW_FAULTS = 2;
 const OTHER_PLANS_MAX = 5;
+/** The plans of full rounds count from here, so that a `replay` string works with or without the option `rounds`. */
+const FIRST_OF_ROUNDS = 1_000_000;
 
-/** The runs of one seed. Those of the survey have the number 0, and the others count from 1. */
+/** The runs of one seed. Those of the survey have the number 0, and those of a quick search count from 1. */
 export class Search {
   readonly #options: AnyOptions;
   readonly #random: SimulatedRandom;
   readonly #planners: Planner[] = [];
+  /** The last round in which each target was covered. */
+  readonly #covered = new Map<string, number>();
+  #round = 0;
   readonly #surveyed: RunContext[] = [];
 
   constructor(options: AnyOptions, seed: number) {
@@ -27,8 +32,40 @@ export class Search {
   }
 
   /** The number of runs that it takes to plan each typical fault at each of the application's calls. */
-  get runsPerRound(): number {
-    return this.#planners.length * Math.max(...this.#planners.map(({ runsPerRound }) => runsPerRound));
+  get runsPerPass(): number {
+    return this.#planners.length * Math.max(...this.#planners.map(({ runsPerPass }) => runsPerPass));
+  }
+
+  /** The share of a full round that the runs so far have covered, or null if a round has no faults. */
+  get coverage(): number | null {
+    const targets = [...new Set(this.#planners.flatMap(({ targets }) => targets))];
+    return targets.length === 0
+      ? null
+      : targets.filter((name) => this.#covered.has(name)).length / targets.length;
+  }
+
+  /** Call it with each run that has passed, before taking the next plan. */
+  cover({ faults }: RunContext): void {
+    for (const { planned } of faults) if (planned !== null) this.#covered.set(targetOf(planned), this.#round);
+  }
+
+  /** Yields the plans of the full rounds, or else those of a quick search, which has no end. */
+  *plans(): Generator<RunPlan> {
+    const { rounds } = this.#options;
+    if (rounds === undefined || this.coverage === null) {
+      for (let number = 1; number <= (rounds ?? number); number += 1) yield this.planOf(number);
+      return;
+    }
+    for (; this.#round < rounds; this.#round += 1) {
+      for (const [position, { targets }] of this.#planners.entries()) {
+        // Each target has two plans. The second makes up for a run that did not reach the call.
+        const count = 2 * targets.length;
+        for (let index = this.#round * count; index < (this.#round + 1) * count; index += 1) {
+          const plan = this.planOf(FIRST_OF_ROUNDS + index * this.#planners.length + position);
+          if (this.#covered.get(targetOf(plan.faults[0] as PlannedFault)) !== this.#round) yield plan;
+        }
+      }
+    }
   }
 
   /** Observes the application without faults, once for each window. Returns the run that failed, if one did. */
@@ -72,8 +109,12 @@ export class Search {
 
   planOf(number: number): RunPlan {
     const { length } = this.#planners;
-    const planner = this.#planners[(number - 1) % length] as Planner;
-    return this.#planWith(number, planner.window, planner.faultsOf(Math.floor((number - 1) / length)));
+    const offset = number - (number < FIRST_OF_ROUNDS ? 1 : FIRST_OF_ROUNDS);
+    const [planner, index] = [this.#planners[offset % length] as Planner, Math.floor(offset / length)];
+    if (number < FIRST_OF_ROUNDS) return this.#planWith(number, planner.window, planner.faultsOf(index));
+    const isMakeUp = index % 2 === 1;
+    const faults = planner.faultsOfStep(Math.floor(index / 2), isMakeUp);
+    return { ...this.#planWith(isMakeUp ? 0 : number, planner.window, faults), number };
   }
 
   execute(plan: RunPlan, settings?: RunSettings): Promise<ApplicationRun> {
@@ -120,7 +161,7 @@ export class Search {
     const paths = { app, module, 'previous.app': previous?.app, 'previous.module': previous?.module };
     for (const [option, path] of Object.entries(paths))
       if (isPath(path)) void context.load(option, path, context.worldThread);
-    for (const load of context.loads) await load();
+    for (const load of context.realWork) await load();
   }
 
   #learnFrom(run: RunContext): RunContext | null {
@@ -153,7 +194,7 @@ function windowsOfRareJobs({ jobs }: RunContext, durationMs: number): Window[] {
 }
 
 /** Equal for two runs that fail in the same way. Messages are left out, because they contain the run's values. */
-function signatureOf({ failure }: RunContext): string {
+export function signatureOf({ failure }: RunContext): string {
   return failure === null
     ? 'passed'
     : `${failure.heading}: ${Object(failure.error).name} ${lineOf(failure.error)}`;
@@ -162,15 +203,34 @@ function signatureOf({ failure }: RunContext): string {
 /** Describes the first difference between two runs of one plan, or returns null if they were the same. */
 export function differenceBetween(one: RunContext, other: RunContext): string | null {
   const summaryOf = (call: Call | undefined): string => `${call?.atMs} ${call?.text} ${call?.outcome?.text}`;
-  const call = one.calls.find((call, position) => summaryOf(call) !== summaryOf(other.calls[position]));
-  const [world, otherWorld] = [one, other].map((run) => inspect(run.world, { depth: 4 }));
+  const differing = one.calls
+    .map((call, position) => [call, summaryOf(call), summaryOf(other.calls[position])] as const)
+    .filter(([, text, otherText]) => text !== otherText);
+  const [call] = differing.find(([, text, otherText]) => !areEqualButForIds(text, otherText)) ?? [];
+  const [world = '', otherWorld = ''] = [one, other].map((run) => inspect(run.world, { depth: 4 }));
+  // The digest covers the bytes of the ids.
   const isSame =
-    one.simulation.digest() === other.simulation.digest() && signatureOf(one) === signatureOf(other);
-  if (call === undefined && isSame && world === otherWorld) return null;
+    (differing.length > 0
+      ? one.calls.length === other.calls.length
+      : one.simulation.digest() === other.simulation.digest()) && signatureOf(one) === signatureOf(other);
+  if (call === undefined && isSame && areEqualButForIds(world, otherWorld)) return null;
   const part = isSame ? 'in their `world`' : `within ${formatCounted(one.calls.length, 'call')}`;
   return (
     `two runs with the same seed differed ${call === undefined ? part : `first where ${describeCall(call)}`}. The application ` +
     'uses a variable that outlives a run, or a function such as Date.now that was saved before the test began. ' +
     'Give `app` as the path of a module, and keep shared state in `world`'
+  );
+}
+
+/** A package's pool of random ids outlives a run. Other ids make no difference as long as all else stays the same. */
+function areEqualButForIds(one: string, other: string): boolean {
+  const [words = [], others = []] = [one, other].map(
+    (text): string[] => text.match(/[\w-]+…?|[^\s']/g) ?? [],
+  );
+  const areIds = (a: string, b: string): boolean =>
+    a.length === b.length && (a.length >= 6 || a.endsWith('…')) && /[^\d-]/.test(a + b);
+  return (
+    words.length === others.length &&
+    words.every((word, at) => word === others[at] || areIds(word, others[at] as string))
   );
 }

@@ -2,9 +2,9 @@ import { randomInt } from 'node:crypto';
 import { uptime } from 'node:process';
 import { messageOf } from '../../src/platform/thrown-value.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
-import { describeFailure } from './describe-failure.ts';
 import { ApplicationAtFault } from './errors.ts';
-import { FailurePage } from './failure-page.ts';
+import { describeFailure } from './explanation/describe-failure.ts';
+import { FailurePage } from './explanation/failure-page.ts';
 import {
   type AnyOptions,
   type ServiceUnderFaultsOptions,
@@ -14,7 +14,7 @@ import {
 import type { RunContext } from './run-context.ts';
 import { NotSimulated } from './sandbox/real-io.ts';
 import { withSandbox } from './sandbox/sandbox.ts';
-import { differenceBetween, Search } from './search.ts';
+import { differenceBetween, Search, signatureOf } from './search.ts';
 
 /** Test runners time out after 5 s, and a failure must still be shrunk. */
 const TIME_MS = 3000;
@@ -53,7 +53,12 @@ class ApplicationTest {
   readonly #totals = { runs: 0, faults: 0, calls: 0 };
 
   constructor(options: AnyOptions) {
-    const { replay, runs, timeMs = runs === undefined ? TIME_MS : Number.POSITIVE_INFINITY } = options;
+    const {
+      replay,
+      runs,
+      rounds,
+      timeMs = (runs ?? rounds) === undefined ? TIME_MS : Number.POSITIVE_INFINITY,
+    } = options;
     const [seed = options.seed ?? randomInt(2 ** 31), ...replayed] = replay?.split(':').map(Number) ?? [];
     this.#options = options;
     this.#seed = seed;
@@ -66,7 +71,13 @@ class ApplicationTest {
     const failed = await this.#search.survey();
     if (failed !== null) throw await this.#explain(failed);
     const warnings = await (this.#replayed.length > 0 ? this.#replay() : this.#explore());
-    return { seed: this.#seed, ...this.#totals, ...(warnings.length > 0 && { warnings }) };
+    const { coverage } = this.#search;
+    return {
+      seed: this.#seed,
+      ...this.#totals,
+      ...(coverage !== null && { coverage }),
+      ...(warnings.length > 0 && { warnings }),
+    };
   }
 
   /** Returns the warnings, as `#explore` does. */
@@ -86,10 +97,16 @@ class ApplicationTest {
 
   async #explore(): Promise<string[]> {
     const search = this.#search;
-    const nondeterminism = await search.findNondeterminism();
-    for (let number = 1; number <= (this.#options.runs ?? number); number += 1) {
+    const { runs, rounds, timeMs } = this.#options;
+    // The default time is too short to spend any on a second run without faults, until each typical fault has had its turn.
+    const repeatAfter = (runs ?? rounds ?? timeMs) === undefined ? search.runsPerPass : 0;
+    let nondeterminism: string | null = null;
+    let number = 0;
+    for (const plan of search.plans()) {
+      if (number === repeatAfter) nondeterminism = await search.findNondeterminism();
+      if (number++ === runs) break;
       const isCancelled = (): boolean => number > 1 && realNowMs() > this.#deadlineMs;
-      const { context, wasCancelled } = await search.execute(search.planOf(number), { isCancelled });
+      const { context, wasCancelled } = await search.execute(plan, { isCancelled });
       if (context.failure !== null) throw await this.#explain(await search.shrink(context));
       if (wasCancelled) break;
       this.#count(context);
@@ -102,7 +119,9 @@ class ApplicationTest {
   }
 
   /** A run in which the faults kept the application from doing anything has shown nothing. */
-  #count({ successes, faults }: RunContext): void {
+  #count(run: RunContext): void {
+    const { successes, faults } = run;
+    this.#search.cover(run);
     if (successes === 0) return;
     this.#totals.runs += 1;
     this.#totals.faults += faults.length;
@@ -111,29 +130,35 @@ class ApplicationTest {
 
   #shortfalls(): string[] {
     const { runs, faults } = this.#totals;
-    const needed = this.#search.runsPerRound;
-    if (runs < needed)
+    const { coverage, runsPerPass } = this.#search;
+    const isQuick = this.#options.rounds === undefined;
+    if (isQuick ? runs < runsPerPass : (coverage ?? 1) < 1) {
+      const advice = isQuick
+        ? 'set `rounds: 1`, or raise `timeMs` or `runs`'
+        : '`timeMs` or `runs` ended it early, or the application is not repeatable';
       return [
-        `only ${formatCounted(runs, 'run')} passed, and it takes ${needed} to disturb each kind of call: raise \`timeMs\` or \`runs\``,
+        `${formatCounted(runs, 'run')} covered only ${Math.floor(100 * (coverage ?? 0))}% of a full round: ${advice}`,
       ];
+    }
     return faults === 0 && this.#options.faults?.length !== 0 ? ['no fault was injected'] : [];
   }
 
   async #explain(run: RunContext): Promise<ApplicationAtFault> {
-    const cause = run.failure?.error;
     // Real work that could not be prevented is not done a second time.
-    const { replay, advice } =
-      cause instanceof NotSimulated ? { replay: null, advice: [] } : await this.#repeat(run);
-    const faults = run.faults.map(({ sentence }) => sentence);
-    return new ApplicationAtFault([...describeFailure(run), ...advice].join('\n\n'), {
-      cause,
+    const { shown, replay, advice } =
+      run.failure?.error instanceof NotSimulated
+        ? { shown: run, replay: null, advice: [] }
+        : await this.#repeat(run);
+    const faults = shown.faults.map(({ sentence }) => sentence);
+    return new ApplicationAtFault([...describeFailure(shown), ...advice].join('\n\n'), {
+      cause: shown.failure?.error,
       faults,
       replay,
     });
   }
 
   /** Runs a failure again, to learn whether it can be replayed, and to record it for the report. */
-  async #repeat(run: RunContext): Promise<{ replay: string | null; advice: string[] }> {
+  async #repeat(run: RunContext): Promise<{ shown: RunContext; replay: string | null; advice: string[] }> {
     const { html } = this.#options;
     const page = new FailurePage(run);
     const { context: again } = await this.#search.execute(
@@ -141,15 +166,23 @@ class ApplicationTest {
       html === false ? {} : { observe: page.observe },
     );
     const difference = differenceBetween(run, again);
-    if (difference !== null)
-      return { replay: null, advice: [`The failure cannot be replayed, because ${difference}.`] };
-    const replay = [this.#seed, run.plan.number, ...run.plan.faults.map(({ id }) => id)].join(':');
-    const lines = [`To repeat it, add the option replay: '${replay}'`];
+    const replay =
+      difference === null
+        ? [this.#seed, run.plan.number, ...run.plan.faults.map(({ id }) => id)].join(':')
+        : null;
+    const lines = [
+      replay === null
+        ? `The failure cannot be replayed, because ${difference}.`
+        : `To repeat it, add the option replay: '${replay}'`,
+    ];
+    // The message and the report must show the same ids. Raft was recorded only in the repetition.
+    const [shown, shownPage] =
+      signatureOf(again) === signatureOf(run) ? [again, page] : [run, new FailurePage(run)];
     try {
-      if (html !== false) lines.push(`Report: ${page.write(again, this.#seed, replay, html)}`);
+      if (html !== false) lines.push(`Report: ${shownPage.write(shown, this.#seed, replay, html)}`);
     } catch (error) {
       lines.push(`The report could not be written: ${messageOf(error)}`);
     }
-    return { replay, advice: [lines.join('\n')] };
+    return { shown, replay, advice: [lines.join('\n')] };
   }
 }

@@ -2,7 +2,8 @@ import type { JobHandler, JobOptions, Jobs } from '../../src/coordination/index.
 import type { Schedule } from '../../src/coordination/jobs/schedule.ts';
 import { readSchedule } from '../../src/coordination/jobs/schedule-spelling.ts';
 import type { Service } from '../../src/service/service.ts';
-import { callbackOf, type Invocation, invocationOf } from './calls.ts';
+import type { Invocation } from './calls.ts';
+import { callbackOf, invocationOf } from './invocations.ts';
 
 export interface Tracer {
   /** Records a call, and lets faults occur around it. */
@@ -92,7 +93,9 @@ function tracedJobs(jobs: Jobs, tracer: Tracer): Jobs {
   const schedule = (name: string, when: string | number, handler: JobHandler, options: JobOptions = {}) => {
     const invocation = callbackOf(invocationOf('jobs.schedule', 'write', [name]));
     const tracedHandler: JobHandler = (run) =>
-      tracer.isEnding() ? new Promise(() => {}) : tracer.trace(invocation, () => handler(run));
+      tracer.isEnding()
+        ? new Promise(() => {})
+        : tracer.trace({ ...invocation, attempt: run.attempt }, () => handler(run));
     // Faults interrupt jobs all the time, and the default would print a warning for each.
     const { onError = () => {}, timeZone } = options;
     const job = jobs.schedule(name, when, typeof handler === 'function' ? tracedHandler : handler, {

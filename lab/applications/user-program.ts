@@ -12,10 +12,12 @@ import {
 import type { ServiceMachine } from '../world/simulated/service/service-process.ts';
 import { SqlFiles } from '../world/simulated/service/sql-files.ts';
 import { CallTracer } from './call-tracer.ts';
-import { isCausedByFault } from './errors.ts';
+import { isBug, isCausedByFault } from './errors.ts';
 import { type AnyRelease, type Application, isPath } from './options.ts';
+import { OutsideWorld } from './outside-world.ts';
 import type { RunContext } from './run-context.ts';
 import { enterThread } from './sandbox/context.ts';
+import { fetchRoutes } from './sandbox/fetch.ts';
 import { tracedService } from './traced-service.ts';
 
 /** With the default interval, heartbeats would be half of the cost of a run. */
@@ -75,6 +77,8 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
     const { threads } = boot;
     const run = this.#run;
     const tracer = new CallTracer(run, this.instance.id, threads.app);
+    const outsideWorld = new OutsideWorld(run, tracer, threads.app);
+    fetchRoutes.set(threads.app, outsideWorld.fetch);
     this.tracer = tracer;
     const application = isPath(app) ? applicationIn(await run.load('app', app, threads.app)) : app;
     const exports: MemberModule | undefined = isPath(module)
@@ -87,11 +91,14 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
           if (!run.isEnding)
             await application(tracedService(service, tracer), {
               world: run.world,
-              outside: tracer.outside,
+              outside: outsideWorld.outside,
               signal,
             });
         } catch (error) {
-          const isExpected = isCausedByFault(error) && (signal.aborted || run.faults.length > 0);
+          // An application turns a status such as 503 into an error of its own, which has no `cause`.
+          const followsRequest = !isBug(error) && run.nowMs - outsideWorld.disturbedAtMs <= 2 * run.outlastMs;
+          const isExpected =
+            followsRequest || (isCausedByFault(error) && (signal.aborted || run.faults.length > 0));
           if (!isExpected) run.fail('The application threw', error);
           else if (!signal.aborted) this.#exit(boot, error);
         }
@@ -105,6 +112,7 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
   }
 
   onEnded(power: boolean): void {
+    this.tracer?.onEnded();
     this.tracer = null;
     this.#run.observe?.({ atMs: this.#run.nowMs, replica: this.instance.id, kind: 'crashed', power }, null);
   }

@@ -17,20 +17,41 @@ export function captureStack(): object {
   return holder;
 }
 
+/** Identifies the application's two innermost lines on the current stack, because the first is often that of a helper. */
+export function applicationFrames(): string {
+  const { prepareStackTrace } = Error;
+  // This avoids the formatting and the source maps, which would be too slow for every call.
+  Error.prepareStackTrace = (_error, frames) => frames;
+  const frames: NodeJS.CallSite[] | string = Object(captureStack()).stack;
+  Error.prepareStackTrace = prepareStackTrace;
+  if (!Array.isArray(frames)) return '';
+  return frames
+    .map((frame) => ({ path: pathOf(frame.getFileName() ?? 'node:'), line: frame.getLineNumber() }))
+    .filter(({ path }) => !isInternal(path) && !path.includes('node_modules'))
+    .slice(0, 2)
+    .map(({ path, line }) => `${path}:${line}`)
+    .join();
+}
+
 /** Returns the application's innermost line in the stack of an error, as in `app.mjs:34`, or else that of a package. */
 export function lineOf(error: unknown): string | null {
-  const matches = String(Object(error).stack).matchAll(/^\s+at (?:async )?(?:.*? \()?(.+):(\d+):\d+\)?$/gm);
-  const frames = [...matches]
-    .map(([, file = '', line]) => ({
-      path: file.startsWith('file:') ? fileURLToPath(file) : join(file),
-      line,
-    }))
-    .filter(
-      ({ path }) => !path.startsWith('node:') && !OWN_FOLDERS.some((folder) => path.startsWith(folder)),
-    );
-  const frame = frames.find(({ path }) => !path.includes('node_modules')) ?? frames[0];
-  return frame === undefined ? null : `${basename(frame.path)}:${frame.line}`;
+  return ownLineOf(error) ?? framesOf(error)[0]?.line ?? null;
 }
+
+export function ownLineOf(error: unknown): string | null {
+  return framesOf(error).find(({ path }) => !path.includes('node_modules'))?.line ?? null;
+}
+
+function framesOf(error: unknown): { readonly path: string; readonly line: string }[] {
+  const matches = String(Object(error).stack).matchAll(/^\s+at (?:async )?(?:.*? \()?(.+):(\d+):\d+\)?$/gm);
+  return [...matches]
+    .map(([, file = '', line]) => ({ path: pathOf(file), line: `${basename(pathOf(file))}:${line}` }))
+    .filter(({ path }) => !isInternal(path));
+}
+
+const pathOf = (file: string): string => (file.startsWith('file:') ? fileURLToPath(file) : join(file));
+const isInternal = (path: string): boolean =>
+  path.startsWith('node:') || OWN_FOLDERS.some((folder) => path.startsWith(folder));
 
 /** Returns ` at app.mjs:34`, or nothing if the line is unknown. */
 export function atLineOf(error: unknown): string {

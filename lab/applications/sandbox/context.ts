@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 
 /** The simulated thread of the code that is executing. Other code, such as a test runner's, has none. */
@@ -6,6 +7,18 @@ export const threadContext = new AsyncLocalStorage<SimulatedThread | undefined>(
 
 /** The threads for which Node is loading a module, with real I/O. Their simulation waits meanwhile. */
 export const loadingThreads = new WeakSet<SimulatedThread>();
+
+/** The call of the lock's or job's callback in which the code is executing. */
+export const callbackContext = new AsyncLocalStorage<object>();
+
+type RealWork = (() => Promise<void>)[];
+const realWork = new WeakMap<Simulation, RealWork>();
+
+/** Returns the queue of the work in real time that must end before the simulation's next event. */
+export function realWorkOf(simulation: Simulation): RealWork {
+  if (!realWork.has(simulation)) realWork.set(simulation, []);
+  return realWork.get(simulation) as RealWork;
+}
 
 export function enterThread<Result>(thread: SimulatedThread | undefined, callback: () => Result): Result {
   return threadContext.run(thread, callback);

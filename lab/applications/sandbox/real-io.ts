@@ -15,6 +15,7 @@ import net from 'node:net';
 import workerThreads from 'node:worker_threads';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 import { atLineOf, captureStack } from './call-site.ts';
+import { adoptCryptoJob, CRYPTO_JOB } from './computation.ts';
 import { enterThread, loadingThreads, type Patches, threadContext } from './context.ts';
 
 /** The application did something that cannot be simulated. */
@@ -22,7 +23,7 @@ export class NotSimulated extends Error {
   override readonly name = 'NotSimulated';
 }
 
-const USE_OUTSIDE = 'Replace real I/O with outside() and a model in `world`';
+const USE_OUTSIDE = 'Replace real I/O with fetch() or outside(), and a model in `world`';
 const FILE_CHANGES = [
   'writeFile',
   'appendFile',
@@ -60,7 +61,6 @@ export function refuseRealEffects(patches: Patches): void {
       });
     }
   };
-  forbid('', globalThis, ['fetch']);
   forbid('http.', http, ['request', 'get']);
   forbid('https.', https, ['request', 'get']);
   forbid('socket.', net.Socket.prototype, ['connect']);
@@ -126,20 +126,22 @@ export function allowOutput(patches: Patches): void {
 
 export function watchForRealWork(): AsyncHook {
   return createHook({
-    init(_id, type) {
+    init(_id, type, _trigger, resource) {
       if (type === 'PROMISE') return;
       const thread = threadContext.getStore();
-      if (thread !== undefined && !loadingThreads.has(thread)) checkResource(thread, type);
+      if (thread === undefined || loadingThreads.has(thread)) return;
+      if (CRYPTO_JOB.test(type)) adoptCryptoJob(thread, resource);
+      else checkResource(thread, type);
     },
   }).enable();
 }
 
 function checkResource(thread: SimulatedThread, type: string): void {
   const isTimer = type === 'Timeout' || type === 'Immediate';
-  if (!isTimer && type !== 'ZLIB' && type !== 'MESSAGEPORT' && !REAL_WORK.test(type)) return;
+  if (!isTimer && type !== 'MESSAGEPORT' && !REAL_WORK.test(type)) return;
   const { stack } = Object(captureStack());
-  // The synchronous functions of crypto and zlib create resources too, and `node:http` caches its date with a timer.
-  if (/(Sync|syncBufferWrapper|utcDate)\b.*\(node:/.test(stack)) return;
+  // The synchronous functions of crypto create resources too, and `node:http` caches its date with a timer.
+  if (/(Sync|utcDate)\b.*\(node:/.test(stack)) return;
   if (isTimer)
     refuse(
       thread,

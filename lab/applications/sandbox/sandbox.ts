@@ -1,6 +1,8 @@
 import { syncBuiltinESMExports } from 'node:module';
 import { simulateClocks } from './clocks.ts';
-import { Patches, threadContext } from './context.ts';
+import { simulateComputation } from './computation.ts';
+import { callbackContext, Patches, threadContext } from './context.ts';
+import { routeFetch } from './fetch.ts';
 import { simulateRandomness } from './randomness.ts';
 import { allowOutput, ignoreProcessListeners, refuseRealEffects, watchForRealWork } from './real-io.ts';
 import { simulateTimers } from './timers.ts';
@@ -29,6 +31,8 @@ function install(): () => void {
     simulateTimers,
     simulateClocks,
     simulateRandomness,
+    simulateComputation,
+    routeFetch,
     refuseRealEffects,
     ignoreProcessListeners,
     allowOutput,
@@ -39,6 +43,7 @@ function install(): () => void {
   return () => {
     hook.disable();
     threadContext.disable();
+    callbackContext.disable();
     patches.restore();
     syncBuiltinESMExports();
   };

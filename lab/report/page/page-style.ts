@@ -31,6 +31,11 @@ caption { text-align: left; color: var(--faint); } mark { background: var(--faul
 .operations { margin: 0; } .operations figcaption { color: var(--faint); } .operations ol { list-style: none; padding: 0; }
 .operations .track { display: block; position: relative; overflow: hidden; height: 10px; background: var(--field); margin-bottom: .4rem; }
 .operations .bar { position: absolute; height: 10px; min-width: 3px; background: var(--leader); } .operations .open { background: repeating-linear-gradient(135deg, var(--fault) 0 2px, var(--field) 2px 6px); }
+.calls table { width: 100%; table-layout: fixed; } .calls th { position: sticky; top: 0; background: var(--back); } .calls th:first-child { width: 7.5rem; }
+.calls td { overflow-wrap: anywhere; } .calls button { padding: 0 .4rem; } .calls small { display: block; color: var(--faint); }
+.calls div { border-left: 3px solid var(--leader); padding-left: .5rem; } .calls .fault { background: var(--fault-back); font-weight: 600; } .calls .note { background: var(--field); }
+.calls .failed { border-color: var(--fault); } .calls .failed small { color: var(--fault); } .calls .unknown { border-color: var(--bad); } .calls .unknown small { color: var(--bad); }
+#all-calls:not(:checked) ~ table .other { display: none; } #all-calls:checked ~ table .related code { font-weight: 700; }
 .logs small { display: block; color: var(--faint); } .logs .differs { background: var(--fault-back); outline: 2px solid var(--fault); }
 .steps { list-style: none; padding: 0; } .steps button { all: unset; cursor: pointer; white-space: pre-wrap; } .steps button:focus-visible { outline: 3px solid var(--fault); }
 .steps [aria-current] { background: var(--fault-back); font-weight: 600; } pre { overflow-x: auto; background: var(--field); padding: 1rem; }

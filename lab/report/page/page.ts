@@ -50,7 +50,7 @@ function renderRun({ result, recording }: RecordedRun): string {
 <h1>${escapeHtml(`${result.scenario}, seed ${result.seed}`)} ${badge(result)}</h1>
 ${renderViolation(result, timeline)}
 <p>Operations: ${escapeHtml(operationsLine(result.operations))}. ${describeStall(result)}The longest unavailability was ${formatMoment(result.longestUnavailableMs)}. To reproduce: <code>${escapeHtml(again)}</code></p>
-${renderOmissions(result)}${renderEvents(result, timeline)}
+${renderOmissions(result)}${renderApplication(recording)}${renderEvents(result, timeline)}
 <section id="run" tabindex="0" aria-label="Timeline of the run. Arrow keys pan, plus and minus zoom, and comma and full stop go to the previous and next step.">
 <p class="tools">${buttons}</p>
 <canvas role="img" aria-describedby="seen"></canvas>
@@ -64,6 +64,12 @@ ${embedData('timeline', deflateSync(JSON.stringify(timeline)))}
 ${embedData('operations', deflateSync(JSON.stringify(operationLines)))}
 ${blocks.map((block, at) => (block === null ? '' : embedData(`steps-${at}`, block.bytes))).join('\n')}
 <script type="module">${viewerScript()}</script>`;
+}
+
+function renderApplication({ application }: RunRecording): string {
+  return application === null
+    ? ''
+    : application.markup() + element('h2', {}, escapeHtml(`Raft, in the group ${application.group}`));
 }
 
 const buttons = [

@@ -35,6 +35,8 @@ export class RunRecording {
   readonly #lanes = new Map<NodeId, MutableLane>();
   readonly #hasFullState: boolean;
   operations: readonly Operation[] = [];
+  /** For a user's application: the HTML that precedes the timeline, and the group that the timeline shows. */
+  application: { markup(): string; readonly group: string } | null = null;
   describeOperation = (operation: Operation): string =>
     `client ${operation.client} ${describeCall(operation)}`;
 

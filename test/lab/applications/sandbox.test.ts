@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { execFile } from 'node:child_process';
-import crypto, { randomBytes, randomInt, randomUUID, scrypt, scryptSync } from 'node:crypto';
+import crypto, { randomBytes, randomInt, randomUUID, scryptSync } from 'node:crypto';
 import { once } from 'node:events';
 import fs, { readdirSync, writeFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -94,7 +94,6 @@ it('real effects are refused with their line before they happen, even if the err
 
 it.each([
   ['real asynchronous work (FSREQPROMISE)', () => readFile(import.meta.filename)],
-  ['real asynchronous work (SCRYPTREQUEST)', () => scrypt('a', 'b', 8, { N: 2 }, () => {})],
   ['a real timer', () => savedSetTimeout(() => {})],
   [
     'a loop that waits for the clock',

@@ -5,8 +5,9 @@ import { channels, type EventMessage } from '../../../../src/node/base/channels.
 import type { Observation } from '../../../../src/node/base/observation.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { Member } from '../../../../src/service/member.ts';
+import type { ToMember } from '../../../../src/service/messages.ts';
 import type { MemberModule, ServiceGroup, ServiceOptions } from '../../../../src/service/options.ts';
-import type { MemberPlatform, ServicePlatform } from '../../../../src/service/platform.ts';
+import type { MemberPlatform, Port, ServicePlatform } from '../../../../src/service/platform.ts';
 import { type Service, startOn } from '../../../../src/service/service.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
 import type { Transport } from '../../../../src/transport/contract.ts';
@@ -68,6 +69,9 @@ export class ServiceProcess {
   readonly worker: SimulatedThread;
   /** The path of the member's messages to the application. Pause it to hold back the answers to calls. */
   readonly answers: SimulatedThread;
+  /** Called with each request of the client protocol that the application's thread sends to its member. */
+  readonly requestListeners = new Set<(group: string | undefined, request: Uint8Array) => void>();
+  readonly #groups = new WeakMap<Port, string>();
   readonly #machine: ServiceMachine;
   readonly #wiring: Wiring;
   /** Rejects the calls in progress. */
@@ -128,7 +132,7 @@ export class ServiceProcess {
       }),
       processName: this.process.name,
       dialChild: this.#machine.sqlFiles.dialFrom(this.app),
-      channel: () => simulatedChannel(this.answers, this.worker),
+      channel: () => this.#channel(),
       startMember: (port, settings) =>
         void this.worker.run(() => {
           this.#member = new Member(port, settings, this.#observed(module), this.#memberPlatform(heapBytes));
@@ -146,6 +150,18 @@ export class ServiceProcess {
       thread: 'main',
       module,
     });
+  }
+
+  #channel(): ReturnType<ServicePlatform['channel']> {
+    const { port1, port2 } = simulatedChannel(this.answers, this.worker);
+    const post = port1.postMessage.bind(port1);
+    port1.postMessage = (message: ToMember | Uint8Array) => {
+      if (ArrayBuffer.isView(message))
+        for (const listener of this.requestListeners) listener(this.#groups.get(port2), message);
+      else if (message.kind === 'dial') this.#groups.set(message.port, message.group);
+      post(message);
+    };
+    return { port1, port2 };
   }
 
   #observed(module: MemberModule): MemberModule {

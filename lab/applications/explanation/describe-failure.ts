@@ -1,41 +1,41 @@
-import { messageOf } from '../../src/platform/thrown-value.ts';
-import { formatMoment } from '../../src/tooling/quantities.ts';
-import { type Call, describeCall } from './calls.ts';
-import type { Failure, RunContext } from './run-context.ts';
-import { atLineOf } from './sandbox/call-site.ts';
-import { NotSimulated } from './sandbox/real-io.ts';
+import { messageOf } from '../../../src/platform/thrown-value.ts';
+import { formatMoment } from '../../../src/tooling/quantities.ts';
+import { type Call, describeCall, endOf } from '../calls.ts';
+import type { Failure, RunContext } from '../run-context.ts';
+import { atLineOf } from '../sandbox/call-site.ts';
+import { NotSimulated } from '../sandbox/real-io.ts';
+import { describeDeadlock } from './deadlock.ts';
+import { relatedCalls } from './related-calls.ts';
 
-const LAST_CALLS = 4;
-/** The number of calls that are shown after the start of each fault. */
-const CALLS_PER_FAULT = 3;
+const NOTES_MAX = 4;
 
 export function headlineOf({ heading, error }: Failure): string {
   return `${heading}${error instanceof NotSimulated ? '' : atLineOf(error)}: ${messageOf(error).trim()}`;
 }
 
-/** Returns the paragraphs that describe a failed run: what failed, the faults, and the calls around them. */
+/** Returns the paragraphs that describe a failed run: what failed, the faults, and the calls that are related. */
 export function describeFailure(run: RunContext): string[] {
   const faults = run.faults.map(({ atMs, sentence }) => lineAt(atMs, sentence));
   const events = eventsOf(run);
+  const related = relatedCalls(run);
+  const deadlock = describeDeadlock(run.calls);
   const shown = new Set([
-    ...events.slice(-LAST_CALLS),
-    ...events.filter(({ source }) => source === null || run.faults.some(({ call }) => call === source)),
-    ...run.faults.flatMap((fault) =>
-      events.filter(({ atMs }) => atMs >= fault.atMs).slice(0, CALLS_PER_FAULT),
-    ),
+    ...events.filter(({ source }) => source === null).slice(0, NOTES_MAX),
+    ...events.filter(({ source }) => source !== null && related.has(source)),
   ]);
   const calls = events
     .map((event) => (shown.has(event) ? lineAt(event.atMs, event.text()) : '  ...'))
     .filter((line, position, all) => line !== all[position - 1]);
   return [
     headlineOf(run.failure as Failure),
+    ...(deadlock.length === 0 ? [] : [['Deadlock:', ...deadlock].join('\n  ')]),
     faults.length === 0 ? 'No fault is needed.' : ['Faults:', ...faults].join('\n'),
     ...(calls.length === 0 ? [] : [['Calls, in the order in which they ended:', ...calls].join('\n')]),
   ];
 }
 
 interface Event {
-  /** Null for a restart. */
+  /** Null for a note, such as that of a restart. */
   readonly source: Call | null;
   readonly atMs: number;
   /** The text is made on demand, because formatting a stack is slow. */
@@ -47,7 +47,7 @@ export function eventsOf({ calls, notes }: RunContext): Event[] {
   const events = [
     ...calls.toReversed().map((call) => ({
       source: call,
-      atMs: call.outcome?.atMs ?? call.atMs,
+      atMs: endOf(call),
       text: () => describeCall(call),
     })),
     ...notes.map(({ atMs, text }) => ({ source: null, atMs, text: () => text })),

@@ -1,29 +1,30 @@
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import type { ServiceGroup } from '../../src/service/options.ts';
-import { formatPage } from '../report/page/page.ts';
-import { RunRecording } from '../report/page/run-recording.ts';
-import { longestOutage } from '../workload/availability.ts';
-import type { Operation, OperationOutcome } from '../workload/history.ts';
-import { latenciesOf } from '../workload/latencies.ts';
-import type { RunResult } from '../world/results/run-result.ts';
-import { type Call, describeCall } from './calls.ts';
+import type { ServiceGroup } from '../../../src/service/options.ts';
+import { formatPage, type RecordedRun } from '../../report/page/page.ts';
+import { RunRecording } from '../../report/page/run-recording.ts';
+import { longestOutage } from '../../workload/availability.ts';
+import type { Operation, OperationOutcome } from '../../workload/history.ts';
+import { latenciesOf } from '../../workload/latencies.ts';
+import type { RunResult } from '../../world/results/run-result.ts';
+import { type Call, describeCall, groupOf } from '../calls.ts';
+import type { Observer, RunContext } from '../run-context.ts';
+import { renderCalls } from './calls-table.ts';
 import { eventsOf, headlineOf, lineAt } from './describe-failure.ts';
-import type { Failure, Observer, RunContext } from './run-context.ts';
 
 const TRACE_LINES = 1000;
 
-/** The lab's HTML report for a failed run. Its lanes show the replicas of the group that the application used most. */
+/** The lab's HTML report for a run. It shows the calls, and then the replicas of the group that the application used most. */
 export class FailurePage {
   readonly #recording = new RunRecording();
   readonly #group: ServiceGroup;
 
   constructor({ calls }: RunContext) {
-    const isMost = (pattern: RegExp): boolean =>
-      calls.filter(({ shape }) => pattern.test(shape)).length * 2 > calls.length;
-    if (isMost(/^(sql|transaction)\./)) this.#group = 'sql';
-    else this.#group = isMost(/^machine\./) ? 'machine' : 'default';
+    const inCluster = calls.filter(({ destination }) => destination === undefined);
+    const isMost = (group: ServiceGroup): boolean =>
+      inCluster.filter((call) => groupOf(call) === group).length * 2 > inCluster.length;
+    this.#group = (['sql', 'machine'] as const).find(isMost) ?? 'default';
   }
 
   /** Pass this to a repetition of the run. */
@@ -31,16 +32,19 @@ export class FailurePage {
     if (group === null || group === this.#group) this.#recording.observe(observation);
   };
 
-  /** Returns the path of the file. */
-  write(run: RunContext, seed: number, replay: string, file: string | undefined): string {
+  recorded(run: RunContext): RecordedRun {
     const recording = this.#recording;
     recording.operations = run.calls.map((call, id) => operationOf(call, id, run.ids.indexOf(call.instance)));
     recording.describeOperation = ({ id }) => describeCall(run.calls[id] as Call);
-    const result = {
-      ...this.#resultOf(run),
-      seed,
-      again: `serviceUnderFaults({ ...options, replay: '${replay}' })`,
-    };
+    recording.application = { markup: () => renderCalls(run), group: this.#group };
+    return { result: { ...this.#resultOf(run), seed: run.plan.seed }, recording };
+  }
+
+  /** Returns the path of the file. */
+  write(run: RunContext, seed: number, replay: string | null, file: string | undefined): string {
+    const { result: recorded, recording } = this.recorded(run);
+    const option = replay === null ? `seed: ${seed}` : `replay: '${replay}'`;
+    const result = { ...recorded, seed, again: `serviceUnderFaults({ ...options, ${option} })` };
     const path = resolve(file ?? join(mkdtempSync(join(tmpdir(), 'kontiki-report-')), 'failure.html'));
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, formatPage([result], { result, recording }));
@@ -52,11 +56,11 @@ export class FailurePage {
     const { operations } = this.#recording;
     const count = (kind: string): number =>
       operations.filter(({ outcome }) => (outcome?.kind ?? 'unknown') === kind).length;
-    const message = headlineOf(run.failure as Failure);
+    const message = run.failure && headlineOf(run.failure);
     return {
       scenario: 'serviceUnderFaults',
       file: '',
-      verdict: 'violated',
+      verdict: message === null ? 'passed' : 'violated',
       digest: simulation.digest(),
       events: simulation.events,
       virtualMs: nowMs,
@@ -83,9 +87,10 @@ export class FailurePage {
       latencies: latenciesOf(operations),
       longestUnavailableMs: longestOutage(operations, nowMs)?.durationMs ?? 0,
       checkers: [],
-      violation: { checker: 'application', message, sentence: message, atMs: nowMs },
+      violation:
+        message === null ? null : { checker: 'application', message, sentence: message, atMs: nowMs },
       shown: null,
-      trace: eventsOf(run)
+      trace: (message === null ? [] : eventsOf(run))
         .slice(-TRACE_LINES)
         .map(({ atMs, text }) => lineAt(atMs, text())),
     };

@@ -1,0 +1,114 @@
+import { roleOf } from '../../src/sqlite/database/statements.ts';
+import { brief, type Invocation } from './calls.ts';
+import { applicationFrames, captureStack } from './sandbox/call-site.ts';
+import type { FetchArguments } from './sandbox/fetch.ts';
+
+const SHAPE_WORDS = 3;
+const NAME_LENGTH_MAX = 70;
+const DETAIL_LENGTH_MAX = 130;
+const STATEMENTS_SHOWN = 3;
+const TABLE = /\b(?:from|into|update|join)\s+["`]?(?!set\b)(\w+)/gi;
+
+export function invocationOf(
+  method: string,
+  role: Invocation['role'],
+  given: readonly unknown[],
+): Invocation {
+  if (/^(sql|transaction)\.(execute|batch|migrate|query)/.test(method)) return invocationOfSql(method, given);
+  const [subject] = given;
+  const { type, kind, op, prefix } = Object(subject);
+  const name: string = [subject, type, kind, op, prefix].find((one) => typeof one === 'string') ?? '';
+  const shape = shapeOf(method, name);
+  const frames = applicationFrames();
+  // A key or the name of a lock is data, and the same line may use thousands of them.
+  const isKeyed = /^(kv|locks|elections)\./.test(method) && frames !== '';
+  const [part] = method.split('.');
+  return {
+    text: `${method}(${given
+      .slice(0, method === 'kv.put' ? 2 : 1)
+      .map((one) => brief(one))
+      .join(', ')})`,
+    shape,
+    site: `${isKeyed ? method : shape} ${frames}`,
+    data: [part === 'machine' ? part : `${part} ${name}`],
+    role,
+    stack: captureStack(),
+    ...(method === 'locks.request' && { lock: name }),
+  };
+}
+
+function invocationOfSql(method: string, [first, second]: readonly unknown[]): Invocation {
+  const statements = (
+    Array.isArray(first) ? first : [[Object(first).sql ?? first, Object(first).args ?? second]]
+  )
+    .map((one) => (Array.isArray(one) ? one : [Object(one).sql ?? one, Object(one).args]))
+    .map(([sql, args]) => ({ sql: String(sql), args }));
+  const shown = statements.slice(0, STATEMENTS_SHOWN).map(({ sql, args }) => {
+    // An ORM names every column, which would push the table and the condition out of sight.
+    const short = sql
+      .trim()
+      .replace(/\s+/g, ' ')
+      .replace(/^(select) (?:(?! from ).){40,}(?= from )/i, '$1 …');
+    const parts = Object.keys(Object(args)).length === 0 ? [short] : [short, args];
+    return parts.map((part) => brief(part, DETAIL_LENGTH_MAX)).join(', ');
+  });
+  const text = statements[0]?.sql ?? '';
+  // The statements of a transaction have no effect before its commit.
+  const writes =
+    method.startsWith('sql.') &&
+    (method === 'sql.executeMultiple' || statements.some(({ sql }) => roleOf(sql) !== 'query'));
+  return {
+    text: `${method}(${shown.join('; ')}${statements.length > shown.length ? '; …' : ''})`,
+    shape: shapeOf(method, text),
+    // Neither the literals nor the length of a list make it another statement.
+    site: `${method} ${text.replace(/'[^']*'|\bnull\b|[^a-z]/gi, '')} ${applicationFrames()}`,
+    data: [
+      ...new Set(
+        statements.flatMap(({ sql }) => Array.from(sql.matchAll(TABLE), ([, table]) => `table ${table}`)),
+      ),
+    ],
+    role: writes ? 'write' : 'read',
+    stack: captureStack(),
+  };
+}
+
+/** A stub may accept what the real function refuses, such as a relative URL. */
+export function invocationOfFetch([input, init]: FetchArguments): Invocation {
+  const url = String(Object(input).url ?? input);
+  const method = String(init?.method ?? Object(input).method ?? 'GET').toUpperCase();
+  const { host, pathname } = URL.canParse(url) ? new URL(url) : { host: '', pathname: url };
+  const resource = /^(?:\/api|\/v\d+)*\/[a-z_.-]+(?=\/|$)/.exec(pathname)?.[0] ?? '';
+  const shape = `fetch ${method} ${host}${resource}`;
+  const body =
+    typeof init?.body === 'string' || init?.body instanceof URLSearchParams ? [String(init.body)] : [];
+  return {
+    text: `fetch(${[`${method} ${url}`, ...body].map((part) => brief(part, DETAIL_LENGTH_MAX)).join(', ')})`,
+    shape,
+    site: `${shape} ${applicationFrames()}`,
+    data: [`fetch ${host}${pathname}`],
+    destination: host,
+    role: 'fetch',
+    stack: captureStack(),
+  };
+}
+
+export function callbackOf(invocation: Invocation): Invocation {
+  const { text, shape, site } = invocation;
+  return {
+    ...invocation,
+    text: `the callback of ${text}`,
+    shape: `callback ${shape}`,
+    site: `callback ${site}`,
+    role: 'callback',
+  };
+}
+
+/** The end of a key, and a word with a digit, are probably ids. */
+function shapeOf(method: string, name: string): string {
+  const words = name
+    .slice(0, NAME_LENGTH_MAX)
+    .replace(/[/:].*/s, '')
+    .split(/\s+/)
+    .filter((word) => /^\D+$/.test(word));
+  return [method, ...words.slice(0, SHAPE_WORDS)].join(' ');
+}

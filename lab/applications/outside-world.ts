@@ -1,0 +1,105 @@
+import { STATUS_CODES } from 'node:http';
+import { onAbort } from '../../src/platform/on-abort.ts';
+import { sleep } from '../../src/platform/timer.ts';
+import type { SimulatedThread } from '../world/simulated/service/thread.ts';
+import type { CallTracer } from './call-tracer.ts';
+import { type Call, isInJobRetry, placeOf } from './calls.ts';
+import { isBug } from './errors.ts';
+import { invocationOf, invocationOfFetch } from './invocations.ts';
+import type { ApplicationContext } from './options.ts';
+import type { Disturbance, RunContext } from './run-context.ts';
+import type { FetchRoute } from './sandbox/fetch.ts';
+
+const NETWORK_ERRORS = {
+  ETIMEDOUT: 'timed out',
+  ECONNREFUSED: 'was refused',
+  ECONNRESET: 'lost its connection',
+};
+const UNDISTURBED: Disturbance = { arrivesAfterMs: 0 };
+const REFUSED: Disturbance = { arrivesAfterMs: null, answer: 'ECONNREFUSED' };
+const LATENCY_MS = { from: 1, to: 20 };
+
+/** Carries the requests of one process, through `outside` or `fetch`, to the systems outside the cluster. */
+export class OutsideWorld {
+  /** When the latest request that a fault had disturbed ended for its caller. */
+  disturbedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #run: RunContext;
+  readonly #tracer: CallTracer;
+  readonly #thread: SimulatedThread;
+
+  constructor(run: RunContext, tracer: CallTracer, thread: SimulatedThread) {
+    this.#run = run;
+    this.#tracer = tracer;
+    this.#thread = thread;
+  }
+
+  readonly outside: ApplicationContext<unknown>['outside'] = (name, effect) =>
+    this.#tracer.trace({ ...invocationOf('outside', 'outside', [name]), destination: name }, (call) => {
+      if (typeof name !== 'string' || typeof effect !== 'function')
+        throw new TypeError('outside() expects a name and a function');
+      return this.#send(call, effect) as never;
+    });
+
+  readonly fetch: FetchRoute = (given, stub) => {
+    const prepare = this.#run.fetchHandlerFor(given, stub);
+    if (prepare === null) return null;
+    const [input, init] = given;
+    const signal: AbortSignal | undefined = init?.signal ?? Object(input).signal;
+    return this.#tracer.trace(invocationOfFetch(given), (call) => {
+      signal?.throwIfAborted();
+      return this.#send(call, prepare(), signal);
+    });
+  };
+
+  #send(call: Call, effect: () => unknown, signal?: AbortSignal): Promise<unknown> {
+    const run = this.#run;
+    const isDown = run.nowMs < (run.outages.get(call.destination) ?? 0) && !isInJobRetry(call);
+    const course = run.disturbances.get(call) ?? (isDown ? REFUSED : UNDISTURBED);
+    return new Promise((resolve, reject) => {
+      const stopListening = onAbort(signal, reject);
+      void this.#exchange(call, effect, course).then(resolve, reject).then(stopListening);
+    }).finally(() => {
+      if (course !== UNDISTURBED) this.disturbedAtMs = run.nowMs;
+    });
+  }
+
+  async #exchange(call: Call, effect: () => unknown, course: Disturbance): Promise<unknown> {
+    const { arrivesAfterMs, answer, answerAfterMs = 0 } = course;
+    const result = arrivesAfterMs === null ? null : this.#deliver(call, effect, arrivesAfterMs);
+    const handled = result?.catch((error) => isBug(error) && this.#run.fail('The application threw', error));
+    if (answer === undefined || arrivesAfterMs === 0) await handled;
+    await travel(this.#thread, answerAfterMs);
+    if (answer === undefined) return result;
+    if (typeof answer === 'number') return errorResponse(answer);
+    const error = Object.assign(new Error(`the request '${call.destination}' ${NETWORK_ERRORS[answer]}`), {
+      code: answer,
+    });
+    throw call.role === 'fetch' ? new TypeError('fetch failed', { cause: error }) : error;
+  }
+
+  /** A request that has been sent arrives even if its sender aborts it or crashes. */
+  #deliver(call: Call, effect: () => unknown, delayMs: number): Promise<unknown> {
+    const run = this.#run;
+    const thread = call.role === 'fetch' ? run.providerThread : run.worldThread;
+    return thread.run(async () => {
+      await travel(thread, delayMs);
+      if (delayMs > 0)
+        run.notes.push({ atMs: run.nowMs, text: `${call.instance} ${placeOf(call)} arrived only now` });
+      return effect();
+    });
+  }
+}
+
+function travel({ clock, random }: SimulatedThread, extraMs: number): Promise<void> {
+  return sleep(clock, random.integer(LATENCY_MS.from, LATENCY_MS.to) + extraMs);
+}
+
+/** A load balancer answers in plain text, whatever the format of the provider behind it. */
+function errorResponse(status: number): Response {
+  const statusText = STATUS_CODES[status] ?? '';
+  return new Response(statusText, {
+    status,
+    statusText,
+    headers: status === 504 ? {} : { 'retry-after': '1' },
+  });
+}
