@@ -21,8 +21,8 @@ const LATENCY_MS = { from: 1, to: 20 };
 
 /** Carries the requests of one process, through `outside` or `fetch`, to the systems outside the cluster. */
 export class OutsideWorld {
-  /** When the latest request that a fault had disturbed ended for its caller. */
-  disturbedAtMs = Number.NEGATIVE_INFINITY;
+  /** The sites whose latest request a fault has made fail, with the time of that. */
+  readonly #failedAtMs = new Map<string, number>();
   readonly #run: RunContext;
   readonly #tracer: CallTracer;
   readonly #thread: SimulatedThread;
@@ -51,15 +51,26 @@ export class OutsideWorld {
     });
   };
 
+  /**
+   * Whether an error that has no `cause` may still come from a fault. An application throws its own error for a status such
+   * as 503, or when it gives up retrying.
+   */
+  get hasFailedRecently(): boolean {
+    const { nowMs, outlastMs } = this.#run;
+    return [...this.#failedAtMs.values()].some((atMs) => nowMs - atMs <= 2 * outlastMs);
+  }
+
   #send(call: Call, effect: () => unknown, signal?: AbortSignal): Promise<unknown> {
     const run = this.#run;
     const isDown = run.nowMs < (run.outages.get(call.destination) ?? 0) && !isInJobRetry(call);
     const course = run.disturbances.get(call) ?? (isDown ? REFUSED : UNDISTURBED);
+    this.#failedAtMs.delete(call.site);
     return new Promise((resolve, reject) => {
       const stopListening = onAbort(signal, reject);
       void this.#exchange(call, effect, course).then(resolve, reject).then(stopListening);
     }).finally(() => {
-      if (course !== UNDISTURBED) this.disturbedAtMs = run.nowMs;
+      const hasFailed = course.answer !== undefined || (course !== UNDISTURBED && signal?.aborted);
+      if (call.role === 'fetch' ? hasFailed : course === REFUSED) this.#failedAtMs.set(call.site, run.nowMs);
     });
   }
 

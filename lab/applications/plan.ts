@@ -63,6 +63,8 @@ interface Target {
 
 const REQUEST_INJECTIONS: readonly Injection[] = [
   ['blocked-event-loop', 'before'],
+  // The application may have answered its user already.
+  ['crash', 'before'],
   ['crash', 'after'],
   ['lost-answer', 'before'],
   ['partition', 'after'],
@@ -82,6 +84,7 @@ const INJECTIONS: Readonly<Record<Call['role'], readonly Injection[]>> = {
   ],
   write: [
     ['pause', 'before'],
+    ['crash', 'before'],
     ['partition', 'after'],
     ['crash', 'after'],
     ['lost-answer', 'before'],

@@ -203,16 +203,12 @@ export function signatureOf({ failure }: RunContext): string {
 /** Describes the first difference between two runs of one plan, or returns null if they were the same. */
 export function differenceBetween(one: RunContext, other: RunContext): string | null {
   const summaryOf = (call: Call | undefined): string => `${call?.atMs} ${call?.text} ${call?.outcome?.text}`;
-  const differing = one.calls
-    .map((call, position) => [call, summaryOf(call), summaryOf(other.calls[position])] as const)
-    .filter(([, text, otherText]) => text !== otherText);
-  const [call] = differing.find(([, text, otherText]) => !areEqualButForIds(text, otherText)) ?? [];
+  const call = one.calls.find(
+    (call, position) => !areEqualButForIds(summaryOf(call), summaryOf(other.calls[position])),
+  );
   const [world = '', otherWorld = ''] = [one, other].map((run) => inspect(run.world, { depth: 4 }));
-  // The digest covers the bytes of the ids.
-  const isSame =
-    (differing.length > 0
-      ? one.calls.length === other.calls.length
-      : one.simulation.digest() === other.simulation.digest()) && signatureOf(one) === signatureOf(other);
+  // The digests cannot be compared, because they cover the bytes of the ids.
+  const isSame = one.simulation.events === other.simulation.events && signatureOf(one) === signatureOf(other);
   if (call === undefined && isSame && areEqualButForIds(world, otherWorld)) return null;
   const part = isSame ? 'in their `world`' : `within ${formatCounted(one.calls.length, 'call')}`;
   return (

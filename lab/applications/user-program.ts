@@ -95,8 +95,7 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
               signal,
             });
         } catch (error) {
-          // An application turns a status such as 503 into an error of its own, which has no `cause`.
-          const followsRequest = !isBug(error) && run.nowMs - outsideWorld.disturbedAtMs <= 2 * run.outlastMs;
+          const followsRequest = !isBug(error) && outsideWorld.hasFailedRecently;
           const isExpected =
             followsRequest || (isCausedByFault(error) && (signal.aborted || run.faults.length > 0));
           if (!isExpected) run.fail('The application threw', error);

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { execFile } from 'node:child_process';
-import crypto, { randomBytes, randomInt, randomUUID, scryptSync } from 'node:crypto';
+import crypto, { randomBytes, randomInt, randomUUID, scrypt, scryptSync } from 'node:crypto';
 import { once } from 'node:events';
 import fs, { readdirSync, writeFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -10,13 +10,13 @@ import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import timers, { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { gzipSync } from 'node:zlib';
+import zlib, { gzipSync } from 'node:zlib';
 import { serviceUnderFaults } from 'kontiki/lab';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { sqliteDriverName as driver } from '../../../bench/support/sqlite-driver.ts';
 import { temporaryFolder } from '../../support/folders.ts';
+import { SMALL } from './small-runs.ts';
 
-const SMALL = { seed: 1, runs: 1, instances: 1, durationMs: 1000, faults: [], html: false } as const;
 const [savedNow, savedSetTimeout] = [process.hrtime.bigint, setTimeout];
 
 /** Runs an application that stores the result of `produce`. */
@@ -68,6 +68,51 @@ it('synchronous work is allowed', async () => {
     fs.readFileSync(import.meta.filename).length,
   ]);
 });
+
+it('computation on the thread pool has its real results, and takes the same simulated time in each run', async () => {
+  // An application saves these before the test begins.
+  const [derive, gzip, gunzip, brotli] = [scrypt, zlib.gzip, zlib.gunzip, zlib.brotliCompress].map((one) =>
+    promisify(one),
+  );
+  const text = 'ab'.repeat(100_000);
+  const { warnings } = await storing(async () => {
+    const [key, hash, zipped, packed] = await Promise.all([
+      derive('a', 'b', 8, { N: 1024 }),
+      crypto.subtle.digest('SHA-256', Buffer.from(text)),
+      gzip(text),
+      brotli('a'),
+    ]);
+    expect(key).toEqual(scryptSync('a', 'b', 8, { N: 1024 }));
+    expect(Buffer.from(hash)).toEqual(crypto.createHash('sha256').update(text).digest());
+    expect(String(zlib.brotliDecompressSync(packed))).toBe('a');
+    expect(
+      await new Response(new Response(zipped).body?.pipeThrough(new DecompressionStream('gzip'))).text(),
+    ).toBe(text);
+    expect(await gunzip('not gzip').catch(({ code }) => code)).toBe('Z_DATA_ERROR');
+    expect(await crypto.subtle.digest('none', key).catch(({ name }) => name)).toBe('NotSupportedError');
+    return performance.now();
+  });
+  expect(warnings).toBeUndefined();
+});
+
+it.each(['a key', 'a hidden value'])(
+  'ids from a pool that outlives the runs do not prevent a replay, as %s',
+  async (use) => {
+    let pool = Buffer.alloc(0);
+    const test = serviceUnderFaults({
+      ...SMALL,
+      async app({ kv }) {
+        for (let count = 0; count < 20; count += 1) {
+          pool = pool.length > 9 ? pool.subarray(9) : crypto.getRandomValues(Buffer.alloc(9 * 16));
+          const id = pool.toString('base64url', 0, 9);
+          await (use === 'a key' ? kv.put(id, Math.random()) : kv.put('key', [[[id]]]));
+        }
+      },
+      check: () => false,
+    });
+    await expect(test).rejects.toMatchObject({ replay: '1:0' });
+  },
+);
 
 it('real effects are refused with their line before they happen, even if the error is caught', async () => {
   const [folder, onConnection] = [temporaryFolder(), vi.fn()];

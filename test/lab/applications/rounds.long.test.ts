@@ -1,0 +1,58 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { serviceUnderFaults } from 'kontiki/lab';
+import type { Service } from 'kontiki/service';
+import { expect, it } from 'vitest';
+import { sqliteDriverName as driver } from '../../../bench/support/sqlite-driver.ts';
+import { ROUND } from './small-runs.ts';
+
+it('each line is a call site of its own, whatever its keys, and the share of a round is reported', async () => {
+  const options = {
+    ...ROUND,
+    faults: ['crash', 'pause'] as const,
+    async app({ kv }: Service) {
+      for (const name of ['ada', 'bob', 'eve']) await kv.put(name, 1);
+      await kv.put('ada', 2);
+    },
+  };
+  expect(await serviceUnderFaults({ ...options, rounds: 2 })).toMatchObject({ faults: 12, coverage: 1 });
+  expect(await serviceUnderFaults({ ...options, runs: 3 })).toMatchObject({
+    coverage: 0.5,
+    warnings: [expect.stringContaining('50% of a full round')],
+  });
+});
+
+it('a round reaches a call that only one seed makes, and its failure replays without `rounds`', async () => {
+  let rare: number | undefined;
+  const options = {
+    ...ROUND,
+    faults: ['lost-answer'] as const,
+    async app({ kv }: Service) {
+      const drawn = Math.random();
+      rare ??= drawn;
+      if (drawn === rare) await kv.put('rare', 1).catch(() => expect.unreachable());
+    },
+  };
+  const { replay, message } = await serviceUnderFaults(options).catch((thrown) => thrown);
+  expect(message).toContain('were held back');
+  await expect(serviceUnderFaults({ ...options, rounds: undefined, replay })).rejects.toThrow(message);
+});
+
+it.each<[string, (cluster: Service) => Promise<unknown>]>([
+  ['kv.put', ({ kv }) => kv.put('key', 1)],
+  ['kv.update', ({ kv }) => kv.update('key', () => 1)],
+  ['sql.execute', ({ sql }) => sql.execute('INSERT INTO t VALUES (1)')],
+])("an instance's first %s takes effect although its answer is lost", async (_name, write) => {
+  let failures = 0;
+  await serviceUnderFaults({
+    ...ROUND,
+    faults: ['lost-answer'],
+    sql: { driver, migrations: ['CREATE TABLE t (a)'] },
+    app: (cluster) =>
+      sleep(100)
+        .then(() => write(cluster))
+        .catch(() => failures++),
+    check: async ({ kv, sql }) =>
+      Boolean((await kv.get('key')) ?? (await sql.execute('SELECT a FROM t')).rows[0]),
+  });
+  expect(failures).toBe(1);
+});
