@@ -123,7 +123,9 @@ export function runnersIn(folder: string, signal: AbortSignal): Pick<FuzzStage, 
       const answer = await new Promise<RunnerAnswer>((resolve, reject) => {
         child.once('message', (message: RunnerAnswer) => {
           child.removeAllListeners();
-          idle.push(child);
+          // Ending a thread inside SQLite's driver can abort its process later, during the next run.
+          if ('outcome' in message) idle.push(child);
+          else child.kill('SIGKILL');
           resolve(message);
         });
         child.once('exit', () => resolve({ checker: 'a crash', message: 'the process of the run ended' }));

@@ -5,8 +5,8 @@ import type { MutatedRun, runMutated } from './worker.ts';
 
 export type RunnerAnswer = MutatedRun | { readonly checker: string; readonly message: string };
 
-/** About ten times the cost of an average run. */
-const CPU_MS_MAX = 10_000;
+/** About ten times the cost of a run with a service. */
+const CPU_MS_MAX = 40_000;
 
 // This file is the entry point of a process that runs one scenario at a time, on a thread under a watchdog. A
 // thread alone is not enough: if a mutant grows an array without end, V8 aborts the whole process.
