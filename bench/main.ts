@@ -11,6 +11,7 @@ import { benchDiskState } from './disk-state.ts';
 import { benchDistance } from './distance.ts';
 import { benchGroups } from './groups.ts';
 import { benchGrowth } from './growth.ts';
+import { benchJobs } from './jobs.ts';
 import { benchLimits, LIMIT_CASE_NAMES } from './limits.ts';
 import { benchManyGroups } from './many-groups.ts';
 import { benchMemory } from './memory.ts';
@@ -30,6 +31,7 @@ import { benchSustained } from './sustained.ts';
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
 const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>> = {
   service: (rounds = 3) => benchService(scratch, flags.other, rounds),
+  jobs: (count = 1000) => benchJobs(scratch, flags.other, count),
   memory: () => benchMemory(),
   storage: () => benchStorage(scratch),
   peers: (rounds) => benchPeers(scratch, rounds, flags),

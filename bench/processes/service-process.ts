@@ -1,5 +1,7 @@
 // A child process that runs one instance of a service for the `service` benchmark. The parent controls it over IPC.
+
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type { Service, ServiceOptions, start } from 'kontiki/service';
 import { serveParent } from '../support/ipc.ts';
@@ -17,7 +19,14 @@ export type ServiceRequest =
       readonly callers: number;
       readonly seconds: number;
     }
-  | { readonly kind: 'schedule' };
+  | { readonly kind: 'schedule' }
+  | { readonly kind: 'jobs'; readonly count: number; readonly dueAt: number; readonly untilMs: number };
+
+export interface JobBurst {
+  runs: number;
+  lastRunMs: number;
+  longestPutMs: number;
+}
 
 const value = 'x'.repeat(256);
 let service: Service;
@@ -34,9 +43,28 @@ const operations = {
   },
 } satisfies Record<string, () => Promise<unknown>>;
 
+/** Schedules jobs for one second of the day, and writes a key now and then while they run. */
+async function measureJobs({ count, dueAt, untilMs }: ServiceRequest & { kind: 'jobs' }): Promise<JobBurst> {
+  const burst = { runs: 0, lastRunMs: 0, longestPutMs: 0 };
+  const due = new Date(dueAt);
+  const schedule = `${due.getUTCSeconds()} ${due.getUTCMinutes()} ${due.getUTCHours()} * * *`;
+  for (let job = 0; job < count; job += 1)
+    service.jobs.schedule(`job-${job}`, schedule, () => {
+      burst.runs += 1;
+      burst.lastRunMs = Date.now() - dueAt;
+    });
+  for (await sleep(dueAt - 1000 - Date.now()); Date.now() < dueAt + untilMs; await sleep(20)) {
+    const startedAt = performance.now();
+    await operations.put();
+    burst.longestPutMs = Math.max(burst.longestPutMs, performance.now() - startedAt);
+  }
+  return burst;
+}
+
 serveParent(async (request: ServiceRequest) => {
   if (request.kind === 'measure')
     return measureCalls(operations[request.operation], request.callers, request.seconds);
+  if (request.kind === 'jobs') return measureJobs(request);
   if (request.kind === 'schedule') {
     service.jobs.schedule('yearly', '0 3 1 6 *', () => {});
     return {};

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { ServiceOptions } from 'kontiki/service';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
-import type { ServiceOperation, ServiceRequest } from '../processes/service-process.ts';
+import type { JobBurst, ServiceOperation, ServiceRequest } from '../processes/service-process.ts';
 import { callChild, killChild } from './ipc.ts';
 import type { Measured } from './load.ts';
 import { sqliteDriverName } from './sqlite-driver.ts';
@@ -62,6 +62,13 @@ export class ServiceCluster {
 
   async scheduleYearlyJob(): Promise<void> {
     await Promise.all(this.#children.map((child) => callChild(child, { kind: 'schedule' })));
+  }
+
+  /** Schedules jobs on every instance that are due together after `phaseMs`, and watches them for as long again. */
+  measureJobs(count: number, phaseMs: number): Promise<JobBurst[]> {
+    const dueAt = 1000 * Math.ceil((Date.now() + phaseMs) / 1000);
+    const request = { kind: 'jobs', count, dueAt, untilMs: phaseMs } as const;
+    return Promise.all(this.#children.map((child) => callChild<ServiceRequest, JobBurst>(child, request)));
   }
 
   /** Returns a field of /proc/PID/FILE for an instance and its children together, as the mean of the instances. */

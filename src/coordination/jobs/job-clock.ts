@@ -116,7 +116,7 @@ export class JobClock {
    * Publishes a reading, and resolves when the next is due. The previous one is withdrawn only afterwards, because the
    * other clocks would decide without this one in between.
    */
-  publish(progress: JobProgress, signal: AbortSignal): Promise<void> {
+  publish(progress: JobProgress, signal: AbortSignal, onPublished: () => void): Promise<void> {
     const clock = this.#clock;
     const wall = Math.floor(clock.wall());
     const [isBehind, restUntil] = [this.checkBehind(progress.record), this.#restUntil(progress)];
@@ -144,6 +144,7 @@ export class JobClock {
           };
           this.#own = { lease: lock.lease, isBehind, isResting, renew: () => due.abort() };
           previous.then(() => this.afterLock(), reject);
+          onPublished();
           const waitMs = Math.min(dueAt - clock.wall(), READING_TTLS * ttlMs);
           // Readings would pile up in an overloaded cluster if the next did not wait for that withdrawal.
           sleep(clock, Math.max(0, Math.ceil(waitMs)), due.signal)

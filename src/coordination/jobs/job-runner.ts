@@ -2,7 +2,7 @@ import { Closed } from '../../common/errors.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
-import { sleep } from '../../platform/timer.ts';
+import { sleep, Timer } from '../../platform/timer.ts';
 import { type Connection, isTransient, type Pin, unpinned, wasForeign } from '../connection.ts';
 import { CoordinationRefused, LeaseLost } from '../errors.ts';
 import { successor } from '../key-order.ts';
@@ -11,6 +11,7 @@ import { runSteps } from '../machine/work.ts';
 import { type Condition, JOB_KEY_PREFIX, JOB_REQUEST_PREFIX, type Step } from '../protocol.ts';
 import { type ClockContext, JobClock, type JobProgress, READING_TTLS, type Verdict } from './job-clock.ts';
 import { callHandler, type JobHandler } from './job-handler.ts';
+import type { JobPacer } from './job-pacer.ts';
 import type { JobProblem } from './job-problem.ts';
 import {
   afterAttempt,
@@ -38,6 +39,7 @@ export interface JobCounts {
 export interface JobContext extends ClockContext, StatusSources {
   readonly connection: Connection;
   readonly requests: JobRequests;
+  readonly pacer: JobPacer;
   /** The jobs that are scheduled on this coordinator, for its metrics. */
   readonly runners: Map<string, JobRunner>;
   /** Aborts when the coordinator is closed. */
@@ -67,6 +69,8 @@ interface Stored extends JobProgress {
 /** A handler that ends its process must not end every instance for ever. */
 const INTERRUPTIONS_MAX = 10;
 const POLL_MS = 10;
+/** How long a job keeps its turn after it has asked for its lock. A quick run ends within it, and a long one must not hold up other jobs. */
+const TURN_MS = 250;
 const ERROR_LENGTH_MAX = 200;
 
 /**
@@ -118,7 +122,10 @@ export class JobRunner {
   async run(): Promise<void> {
     const stopListening = onAbort(this.#context.closed, () => this.stop());
     this.#context.requests.listen(this.#job.name, () => this.#woken.abort(), this.#stopped.signal);
-    await Promise.all([this.#repeat(() => this.#vote()), this.#repeat(() => this.#advance())]);
+    await Promise.all([
+      this.#repeat((release) => this.#vote(release)),
+      this.#repeat((release) => this.#advance(release)),
+    ]);
     stopListening();
   }
 
@@ -127,12 +134,12 @@ export class JobRunner {
     this.#woken.abort();
   }
 
-  async #repeat(step: () => Promise<void>): Promise<void> {
-    const { connection, ttlMs } = this.#context;
+  async #repeat(step: (release: () => void) => Promise<void>): Promise<void> {
+    const { connection, ttlMs, pacer } = this.#context;
     const { signal } = this.#stopped;
     for (let refusal = ''; !signal.aborted; ) {
       try {
-        await step();
+        await pacer.run(signal, step);
         refusal = '';
       } catch (cause) {
         if (cause instanceof Closed || (cause instanceof LeaseLost && cause.reason === 'closed')) this.stop();
@@ -146,17 +153,25 @@ export class JobRunner {
     }
   }
 
-  async #vote(): Promise<void> {
-    await this.#time.publish(await this.#read(), this.#stopped.signal);
+  async #vote(release: () => void): Promise<void> {
+    await this.#time.publish(await this.#read(), this.#stopped.signal, release);
   }
 
-  async #advance(): Promise<void> {
+  async #advance(release: () => void): Promise<void> {
     const { signal } = this.#stopped;
     this.#woken = new AbortController();
     const stored = await this.#read();
     const verdict = await this.#time.decide(stored, signal);
-    if (verdict === null || !hasWork(stored, verdict)) return this.#wait(stored, verdict !== null);
-    await this.#context.locks.request(jobLockOf(this.#job.name), { signal }, (lock) => this.#claim(lock));
+    if (verdict === null || !hasWork(stored, verdict)) {
+      release();
+      return this.#wait(stored, verdict !== null);
+    }
+    const { connection, locks } = this.#context;
+    const turn = new Timer(connection.clock);
+    turn.start(TURN_MS, release);
+    await locks
+      .request(jobLockOf(this.#job.name), { signal }, (lock) => this.#claim(lock))
+      .finally(() => turn.stop());
     this.#time.afterLock();
   }
 

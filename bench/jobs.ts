@@ -1,0 +1,33 @@
+// Measures how jobs that are due together delay the application's own writes.
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { inScratchDirectory } from './support/scratch-directory.ts';
+import { ServiceCluster } from './support/service-cluster.ts';
+import { row } from './support/table.ts';
+
+export async function benchJobs(scratch: string, other: string | undefined, count: number): Promise<void> {
+  console.log(`${count} jobs that are due together on three members`);
+  row('', 'runs', 'last run', 'longest put');
+  const builds = {
+    this: fileURLToPath(new URL('../..', import.meta.url)),
+    ...(other && { other: resolve(other) }),
+  };
+  for (const [name, build] of Object.entries(builds))
+    await inScratchDirectory({ scratch, name: 'jobs', bytesFree: 2 ** 30 }, async (directory) => {
+      const cluster = new ServiceCluster(build, directory);
+      try {
+        await cluster.startThree();
+        const bursts = await cluster.measureJobs(count, 5000 + 15 * count);
+        const times = (['lastRunMs', 'longestPutMs'] as const).map((field) =>
+          Math.max(...bursts.map((one) => one[field])),
+        );
+        row(
+          name,
+          String(bursts.reduce((sum, { runs }) => sum + runs, 0)),
+          ...times.map((ms) => `${Math.round(ms)} ms`),
+        );
+      } finally {
+        await cluster.close();
+      }
+    });
+}
