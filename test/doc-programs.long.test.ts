@@ -20,7 +20,7 @@ function notRun(blocks: Block[]): Block[] {
   return scripts.filter((block, at) => {
     const reference = block.name === undefined ? null : `/${basename(block.name)}'`;
     const isLoaded = reference !== null && scripts.slice(at + 1).some(({ code }) => code.includes(reference));
-    return !isProgram(block) && !isLoaded && !block.isNext;
+    return !isProgram(block) && !isLoaded && !block.needsFramework;
   });
 }
 

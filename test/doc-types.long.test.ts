@@ -47,8 +47,9 @@ function scriptsOf(page: string): [string, string][] {
 it('the programs of the README and the guide compile under `strict`', () => {
   const files = {
     ...Object.fromEntries(pages.flatMap(scriptsOf)),
-    // The types of Node.js 20 lack SQLite, and one page copies a transport from the examples.
-    'others.d.ts': "declare module 'node:sqlite'; declare module '*/websocket-transport.mjs';",
+    // The types of Node.js 20 lack SQLite, one page copies a transport from the examples, and only a campaign installs Payload.
+    'others.d.ts':
+      "declare module 'node:sqlite'; declare module '*/websocket-transport.mjs'; declare module '@payloadcms/*';",
   };
   expect(typeErrors(files, { noImplicitAny: false, useUnknownInCatchVariables: false })).toBe('');
 });

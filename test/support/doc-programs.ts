@@ -19,8 +19,8 @@ export interface Block {
   readonly output: string[];
   readonly isServer: boolean;
   readonly isSetup: boolean;
-  /** Whether the block is a file of a Next.js project, which the campaign `service` runs. */
-  readonly isNext: boolean;
+  /** Whether the block is a file of a Next.js or Payload project, which the campaign `service` runs. */
+  readonly needsFramework: boolean;
 }
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -39,7 +39,7 @@ export function blocksOf(page: string): Block[] {
       output: [...code.matchAll(/console\.log\(.*; \/\/ (.*)/g)].map(([, line = '']) => line),
       isServer: flags.trim() === 'server',
       isSetup: flags.trim() === 'setup',
-      isNext: flags.trim() === 'next',
+      needsFramework: /^(next|payload)$/.test(flags.trim()),
     };
   });
 }

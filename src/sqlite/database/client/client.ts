@@ -33,6 +33,7 @@ import { type CommandWith, PlainWrites } from './plain-writes.ts';
 import { ReadGroups } from './read-groups.ts';
 import { SharedCommits } from './shared-commits.ts';
 import { readOnly, type SqlTransaction, Transaction } from './transaction.ts';
+import { withUserSchema } from './user-schema.ts';
 import { WriteGroups } from './write-groups.ts';
 
 export interface SqlClientOptions {
@@ -114,7 +115,8 @@ export class SqlClient {
     const encoded = encodeStatement(statement, args);
     if (roleOf(encoded[0]) === 'connection')
       throw misuse(
-        'foreign keys can be off only within one call: use migrate(), batch() or executeMultiple()',
+        'foreign keys can be off only within one call: use migrate(), batch() or executeMultiple(). ' +
+          'For Payload and drizzle-kit, see docs/guide/payload.md',
       );
     if (roleOf(encoded[0]) === 'savepoint') throw misuse('a savepoint needs transaction() or batch()');
     this.#assertOpen();
@@ -219,8 +221,8 @@ export class SqlClient {
     this.#assertOpen();
     const answer =
       statements.length === 1
-        ? this.#reads.read(statements[0] as WireStatement, consistency)
-        : this.#link.read<Answer>(['read', null, statements], { consistency });
+        ? this.#reads.read(withUserSchema(statements[0] as WireStatement), consistency)
+        : this.#link.read<Answer>(['read', null, statements.map(withUserSchema)], { consistency });
     return this.#decode(resultsOf(await answer));
   }
 
