@@ -20,12 +20,14 @@ await build([
   // modules, or a program could have two copies of each class. In the package's `exports`, `module-sync` and
   // `bun` match the runtimes first, and bundlers do not set `node-addons`, the condition that selects this build.
   {
-    input: Object.fromEntries(
-      entryPoints.map((entry) => [
+    input: Object.fromEntries([
+      // The worker loads this too, because Node.js spends more time on linking hundreds of modules than on running them.
+      ['member', './src/service/member.ts'],
+      ...entryPoints.map((entry) => [
         posix.basename(entry.require['node-addons'], '.cjs'),
         entry.default.replace('dist/', '').replace(/\.js$/, '.ts'),
       ]),
-    ),
+    ]),
     platform: 'node',
     external: PACKAGES,
     transform: { target: 'es2023' },
@@ -38,20 +40,6 @@ await build([
       comments: false,
       // Jest refuses `import()` unless it runs with an experimental flag.
       dynamicImportInCjs: false,
-    },
-  },
-  // Node.js spends more time on resolving and linking the member's hundreds of modules than on running them.
-  {
-    input: './src/service/member.ts',
-    platform: 'node',
-    external: PACKAGES,
-    transform: { target: 'es2023' },
-    output: {
-      file: 'dist/src/service/member-bundle.js',
-      format: 'esm',
-      codeSplitting: false,
-      keepNames: true,
-      comments: false,
     },
   },
   // A bundled application has none of Kontiki's files, so the code of its worker and query processes travels as text.

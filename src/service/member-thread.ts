@@ -208,7 +208,8 @@ export class MemberThread {
 function withAdvice(error: unknown): unknown {
   if (!(error instanceof StorageRefused) || error.reason !== 'in-use') return error;
   const advice =
-    'To run a script or a further instance beside a member, set KONTIKI_ROLE=client and KONTIKI_ENDPOINTS. In tests, use `temporary: true`.';
+    'To run a script or a further instance beside a member, set KONTIKI_ROLE=client and KONTIKI_ENDPOINTS. In tests, use `temporary: true`. ' +
+    'Under `pm2 reload`, set `waitForDirectoryMs`.';
   return new StorageRefused('in-use', `${error.message} ${advice}`, { cause: error.cause });
 }
 
@@ -220,8 +221,8 @@ const unavailable = (cause: unknown): MemberFailed =>
   );
 
 /**
- * Returns the URL of the built `member.ts`, or null if this code has been bundled into an application. Its bundle loads
- * much faster, but an application's module must share the separate files, which it may import too.
+ * Returns the URL of the built `member.ts`, or null if this code has been bundled into an application. Its CommonJS
+ * bundle loads much faster, but an application's module must share the separate files, which it may import too.
  */
 function installedEntry({ module }: MemberSettings): string | null {
   try {
@@ -230,7 +231,7 @@ function installedEntry({ module }: MemberSettings): string | null {
     const isInstalled = ['dist/src', 'dist/cjs', 'src'].some((folder) =>
       own.startsWith(join(root, folder) + sep),
     );
-    const bundle = join(root, 'dist/src/service/member-bundle.js');
+    const bundle = join(root, 'dist/cjs/member.cjs');
     const entry = module === null && existsSync(bundle) ? bundle : join(root, 'dist/src/service/member.js');
     return isInstalled ? pathToFileURL(entry).href : null;
   } catch {

@@ -7,10 +7,12 @@ import { ADMIN_CHANNEL } from '../common/admin/protocol.ts';
 import { coordination } from '../coordination/index.ts';
 import { type AnyGroupOptions, MEMBERS_OF_ALL_GROUPS } from '../host/host-options.ts';
 import { controlOf } from '../host/raft-host.ts';
-import { type EventMessage, InvalidOptions, RaftHost, Removed } from '../index.ts';
+import { Closed, type EventMessage, InvalidOptions, RaftHost, Removed } from '../index.ts';
 import { stoppedReplicasOf } from '../metrics/stopped-replicas.ts';
 import { channels } from '../node/base/channels.ts';
 import { hooks as machineHooks } from '../node/base/state-machine.ts';
+import { nodeDisk } from '../platform/files/node-disk.ts';
+import { nodeClock } from '../platform/node-clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { SERVICE_MEMBER } from '../raft/membership/configuration.ts';
 import { readMigrations, sqlDatabase } from '../sqlite/index.ts';
@@ -21,6 +23,7 @@ import type { TransportIdentity } from '../transport/contract.ts';
 import { type Transport, tcpTransport } from '../transport/index.ts';
 import { ServedClients } from '../transport/served-clients.ts';
 import { acceptBackups, acceptOwnBackups, BACKUP_CHANNEL } from './backup/backup-channel.ts';
+import { waitForDirectory } from './directory-wait.ts';
 import { packErrors } from './errors.ts';
 import { type Answers, type FromMember, type Opened, PortChannel, type ToMember } from './messages.ts';
 import { groupsOf, tlsOf } from './module.ts';
@@ -42,6 +45,8 @@ const nodePlatform: MemberPlatform = {
   fileStorage,
   sqlDatabase,
   transport: tcpTransport,
+  waitForDirectory: (settings, waiter) =>
+    waitForDirectory({ clock: nodeClock(), disk: nodeDisk() }, settings, waiter),
   logProcessWarnings: isMainThread ? undefined : logProcessWarnings,
   subscribe(listener) {
     const onMessage = (message: unknown): void => listener(message as EventMessage);
@@ -94,6 +99,7 @@ export class Member {
     const unsubscribe = this.#platform.subscribe(this.#onEvent);
     const stopLogging = this.#platform.logProcessWarnings?.(this.#logger({}));
     try {
+      if (this.#settings.waitForDirectoryMs !== undefined) await this.#waitForDirectory(closeRequested);
       this.#post({ kind: 'opened', ...(await this.#open()) });
       await closeRequested;
     } catch (error) {
@@ -104,6 +110,15 @@ export class Member {
     unsubscribe();
     stopLogging?.();
     this.#post({ kind: 'closed' });
+  }
+
+  async #waitForDirectory(closeRequested: Promise<void>): Promise<void> {
+    const closed = new AbortController();
+    void closeRequested.then(() => closed.abort(new Closed()));
+    await this.#platform.waitForDirectory?.(this.#settings, {
+      signal: closed.signal,
+      warn: this.#logger({}).warn,
+    });
   }
 
   async #open(): Promise<Opened> {

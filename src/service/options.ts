@@ -139,6 +139,11 @@ export interface ServiceOptions {
   readonly logger?: Pick<Logger, 'info' | 'warn' | 'error'> | undefined;
   /** If false, `start` resolves without waiting for the other members. Default: true. */
   readonly waitUntilReady?: boolean | undefined;
+  /**
+   * How long `start` waits for a directory that another process holds. Set it if a supervisor starts the new process
+   * before it stops the old one, as `pm2 reload` does. Default: no wait.
+   */
+  readonly waitForDirectoryMs?: number | undefined;
   /** How long the worker may take to answer `readiness`, `liveness` and `metrics`. Default: 5,000. */
   readonly probeTimeoutMs?: number | undefined;
   /** Closes the service on SIGINT and SIGTERM, and then exits unless the application listens too. Default: false. */
@@ -211,6 +216,7 @@ export const serviceOptions: OptionTable<ServiceOptions> = {
   resourceLimits: anObject,
   logger: withMethods('info', 'warn', 'error'),
   waitUntilReady: aBoolean,
+  waitForDirectoryMs: aPositiveInteger,
   probeTimeoutMs: aPositiveInteger,
   handleSignals: aBoolean,
   signal: withMethods('addEventListener'),

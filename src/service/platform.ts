@@ -6,6 +6,7 @@ import type { sqlDatabase } from '../sqlite/index.ts';
 import type { fileStorage } from '../storage/index.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import type { TlsOptions, Transport } from '../transport/index.ts';
+import type { DirectoryWaiter } from './directory-wait.ts';
 import type { logProcessWarnings } from './monitoring/process-warnings.ts';
 import type { MemberSettings } from './settings.ts';
 
@@ -42,6 +43,8 @@ export interface MemberPlatform {
   readonly host?: { readonly clock: Clock; readonly random: Random };
   /** Absent unless the member has a thread of its own. */
   readonly logProcessWarnings?: typeof logProcessWarnings | undefined;
+  /** Absent in a simulation, where a machine runs one process. */
+  waitForDirectory?(settings: MemberSettings, waiter: DirectoryWaiter): Promise<void>;
   readonly fileStorage: typeof fileStorage;
   readonly sqlDatabase: typeof sqlDatabase;
   transport(options: { readonly listen: string; readonly tls: (() => TlsOptions) | undefined }): Transport;

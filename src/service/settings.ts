@@ -30,6 +30,7 @@ export interface MemberSettings {
   readonly directory: string;
   /** Whether the service has chosen the directory, and deletes it. */
   readonly isTemporary?: boolean | undefined;
+  readonly waitForDirectoryMs?: number | undefined;
   readonly zone: string | undefined;
   readonly certs: Readonly<Record<'ca' | 'cert' | 'key', string>> | null;
   readonly insecure: boolean;
@@ -92,6 +93,7 @@ export function memberSettings(options: ServiceOptions, variables: Variables): M
     ...place,
     role,
     isTemporary: options.temporary,
+    waitForDirectoryMs: options.waitForDirectoryMs,
     members,
     zone: zone?.value,
     certs: certsOf(sources, role === 'client' ? 'client' : place.id),
