@@ -31,6 +31,7 @@ export function nodeEnvironment(): CliEnvironment {
     printError: (text) => stderr.write(text),
     terminalColumns: stderr.isTTY && env.TERM !== 'dumb' ? stderr.columns || 80 : null,
     isOutputTerminal: stdout.isTTY === true && env.TERM !== 'dumb',
+    openInput: () => ({ input: process.stdin, echo: process.stdin.isTTY ? stderr : null }),
     colour: supportsColour(stdout.isTTY === true, env),
     cores: availableParallelism(),
     variables: env,

@@ -31,6 +31,7 @@ import {
   verify,
 } from './operate/offline/commands.ts';
 import { sql, sqlExport, sqlImport } from './operate/sql/commands.ts';
+import { OVERVIEW } from './overview.ts';
 
 /** The code that runs a command. `simulate` runs one scenario in the simulator. */
 type Implementation<Args> = (
@@ -75,7 +76,9 @@ export async function runProgram(
   return code;
 }
 
-/** Defines all commands, in the order of `--help`. `onExit` receives the exit code of the one that runs. */
+const fullHelp = { subcommandTerm: (command: Command): string => command.name() };
+
+/** Defines all commands, in the order of `help --all`. `onExit` receives the exit code of the one that runs. */
 export function defineProgram(
   env: CliEnvironment,
   loadRunner: () => Promise<Runner>,
@@ -83,10 +86,10 @@ export function defineProgram(
   onExit: (code: ExitCode) => void,
 ): Command {
   const program = new Command('kontiki')
-    .description("Kontiki's tools for operators of Raft clusters, and its fault-injection lab.")
+    .description('Operates a Kontiki service or cluster, and tests code under faults.')
     .version(packageVersion(), '-V, --version', 'print the version')
     .helpOption('-h, --help', 'show this help')
-    .configureHelp({ subcommandTerm: (command) => command.name() })
+    .configureHelp(fullHelp)
     .showHelpAfterError('See `kontiki --help` for usage.')
     .exitOverride()
     .configureOutput({
@@ -146,7 +149,7 @@ export function defineProgram(
   add(coordination.locks, async () => (await import('./operate/coordination/locks.ts')).locksCommand);
   add(coordination.jobs, async () => (await import('./operate/coordination/jobs.ts')).jobsCommand);
   add(sql, async () => (await import('./operate/sql/sql.ts')).sqlCommand);
-  add(sqlExport, async () => (await import('./operate/sql/sql.ts')).sqlExportCommand);
+  add(sqlExport, async () => (await import('./operate/sql/import-export.ts')).sqlExportCommand);
   program.commandsGroup('Tools for stopped replicas:');
   add(inspect, async () => (await import('./operate/offline/inspect.ts')).inspectCommand);
   add(verify, async () => (await import('./operate/offline/verify.ts')).verifyCommand);
@@ -155,7 +158,7 @@ export function defineProgram(
   add(recover, async () => (await import('./operate/offline/recover.ts')).recoverCommand);
   add(quarantine, async () => (await import('./operate/offline/quarantine.ts')).quarantineCommand);
   add(adopt, async () => (await import('./operate/offline/adopt.ts')).adoptCommand);
-  add(sqlImport, async () => (await import('./operate/sql/sql.ts')).sqlImportCommand);
+  add(sqlImport, async () => (await import('./operate/sql/import-export.ts')).sqlImportCommand);
   program.commandsGroup('Fault injection:');
   addLab(demo, async () => (await import('./lab/starting/demo.ts')).demoCommand);
   addLab(playground, async () => (await import('./lab/starting/playground.ts')).playgroundCommand);
@@ -177,12 +180,16 @@ export function defineProgram(
   addLab(soak, async () => (await import('./lab/fuzzing/soak.ts')).soakCommand);
   addLab(toxiproxy, async () => (await import('./lab/tools/toxiproxy.ts')).toxiproxyCommand);
   program.commandsGroup('Help:');
-  addCommand(program, help, async ({ command }) => printHelp(program, command));
+  addCommand(program, help, async ({ command, all }) => {
+    if (all) program.configureHelp(fullHelp);
+    printHelp(program, command);
+  });
   add(completion, async () => {
     const { completionCommand } = await import('./lab/tools/completion.ts');
     return ({ shell }) => completionCommand(shell, program, env);
   });
-  return program;
+  // The commands have already inherited the full help.
+  return program.configureHelp({ formatHelp: () => OVERVIEW });
 }
 
 /** Whether stdout must be JSON. It reads the arguments itself, because parsing may have stopped before `--json`. */

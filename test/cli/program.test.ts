@@ -3,11 +3,11 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { Runner } from '../../cli/lab/scenarios/world.ts';
-import { runProgram } from '../../cli/program.ts';
+import { defineProgram, runProgram } from '../../cli/program.ts';
 import { scenarioJsonSchema } from '../../lab/parser/json-schema.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { passedRun } from '../lab/report/run-results.ts';
-import { type Outcome, outcomeOf } from '../support/cli.ts';
+import { noRunner, type Outcome, outcomeOf } from '../support/cli.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { skipOnWindows } from '../windows.ts';
 
@@ -40,10 +40,34 @@ describe('the command line', () => {
   );
 
   it("lists the operators' commands before the lab's", async () => {
-    const { out } = await kontiki('--help');
+    const { out } = await kontiki('help', '--all');
     expect(out.match(/^ {2}(status|recover|demo|run|fuzz)\b/gm)?.join('')).toBe(
       '  status  recover  demo  run  fuzz',
     );
+  });
+
+  it('fits its help on one screen, and names only commands that exist', async () => {
+    const { out } = await kontiki('--help');
+    expect(out).toMatch(/^(.{0,80}\n){1,23}$/);
+    const names = out.match(/(?<=^ {2})\w+, \w+/gm).flatMap((pair) => pair.split(', '));
+    for (const name of names) expect((await kontiki('help', name)).code, name).toBe(0);
+  });
+
+  it('has an example in the help of every command', async () => {
+    const { commands } = defineProgram(
+      testMachine(),
+      noRunner,
+      async () => {},
+      () => {},
+    );
+    const paths = commands.flatMap((one) => [
+      [one.name()],
+      ...one.commands.map((sub) => [one.name(), sub.name()]),
+    ]);
+    for (const path of paths)
+      expect
+        .soft((await kontiki('help', ...path)).out.includes(`\n  kontiki ${path.join(' ')}`), path.join(' '))
+        .toBe(true);
   });
 
   it('prints the package version', async () => {

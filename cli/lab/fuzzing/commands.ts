@@ -83,6 +83,10 @@ export const zoo = {
     '--no-shrink': 'do not shrink the scenario that caught a mutant',
   },
   help: `
+This command tests the lab, while \`kontiki fuzz\` tests the library.
+
+  kontiki zoo half-is-a-majority --campaigns 1
+
 Exit codes:
   0    every campaign caught its mutant
   1    a mutant survived a campaign
@@ -98,6 +102,10 @@ export const soak = {
     '--seed <n>': { help: 'seed for the choice and timing of faults', default: '1' },
   },
   help: `
+This command uses real time, while \`kontiki fuzz\` simulates many short runs.
+
+  kontiki soak --time 1h
+
 Runs three replicas under load, each in its own process with its own data
 directory, connected through proxies, and injects a fault every few seconds.
 At the end, or after Ctrl-C, checks the recorded history and prints each

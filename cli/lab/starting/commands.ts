@@ -3,11 +3,19 @@ import type { CommandDefinition } from '../../command.ts';
 export const demo = {
   name: 'demo',
   description: 'Watch three replicas survive a partition and a crash.',
+  help: `
+The demo narrates one simulated run. To choose the faults, use \`kontiki run\`.
+
+  kontiki demo`,
 } as const satisfies CommandDefinition;
 
 export const playground = {
   name: 'playground',
   description: 'Step through a cluster in your browser, running the real Raft core.',
+  help: `
+You inject each fault by hand. To script them, use \`kontiki run\`.
+
+  kontiki playground`,
 } as const satisfies CommandDefinition;
 
 export const init = {
@@ -18,6 +26,8 @@ export const init = {
     '--template <name>': 'service, counters (the default) or coordination',
   },
   help: `
+  kontiki init shop --template service
+
 Templates:
   service       a Fastify service with a job, flags, a lock and container files;
                 start with this one

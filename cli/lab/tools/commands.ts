@@ -10,6 +10,8 @@ export const toxiproxy = {
     '--seed <n>': 'seed for the random behaviour of injected network faults (toxics)',
   },
   help: `
+  kontiki toxiproxy --config proxies.json
+
 Exit codes:
   2    invalid input
   130  stopped with Ctrl-C`,
@@ -19,8 +21,12 @@ export const help = {
   name: 'help',
   description: 'Show help for a command.',
   parameters: {
-    '[command...]': 'command name, such as `run` or `member add`; omit it to list all commands',
+    '[command...]': 'command name, such as `run` or `member add`',
+    '--all': 'list all commands',
   },
+  help: `
+  kontiki help member add
+  kontiki help --all`,
 } as const satisfies CommandDefinition;
 
 export const completion = {

@@ -46,6 +46,8 @@ Exit codes:
 export const member = {
   name: 'member',
   description: 'List, add, remove, replace, promote or demote members.',
+  help: `
+  kontiki member add n4 --service`,
 } as const satisfies CommandDefinition;
 
 export const memberList = {
@@ -53,6 +55,8 @@ export const memberList = {
   description: 'List the voters and learners, with their addresses.',
   parameters: { ...service, ...connectionParameters },
   help: `
+  kontiki member list --service
+
 Without a leader, the list is the latest one that any member has, and may be
 outdated. \`kontiki status\` shows whether the members are up.
 ${operationHelp}`,
@@ -91,14 +95,18 @@ export const memberAdd = {
     '--learner': 'add them as learners, which receive the log but do not vote',
     ...changeParameters,
   },
-  help: `${newMemberHelp}${changeHelp}`,
+  help: `
+  kontiki member add n4 n5 --service
+${newMemberHelp}${changeHelp}`,
 } as const satisfies CommandDefinition;
 
 export const memberRemove = {
   name: 'member remove',
   description: 'Remove members from the cluster.',
   parameters: { '<ids...>': 'the members to remove; they may be down', ...changeParameters },
-  help: changeHelp,
+  help: `
+  kontiki member remove n5 --service
+${changeHelp}`,
 } as const satisfies CommandDefinition;
 
 export const memberReplace = {
@@ -109,28 +117,36 @@ export const memberReplace = {
     '[by]': 'the new server, as ID or ID=HOST:PORT; omit it if it has the same id',
     ...changeParameters,
   },
-  help: `${newMemberHelp}${changeHelp}`,
+  help: `
+  kontiki member replace n3 n4 --service
+${newMemberHelp}${changeHelp}`,
 } as const satisfies CommandDefinition;
 
 export const memberPromote = {
   name: 'member promote',
   description: 'Turn learners into voters.',
   parameters: { '<ids...>': 'the learners to promote', ...changeParameters },
-  help: changeHelp,
+  help: `
+  kontiki member promote n4 --service
+${changeHelp}`,
 } as const satisfies CommandDefinition;
 
 export const memberDemote = {
   name: 'member demote',
   description: 'Turn voters into learners.',
   parameters: { '<ids...>': 'the voters to demote', ...changeParameters },
-  help: changeHelp,
+  help: `
+  kontiki member demote n4 --service
+${changeHelp}`,
 } as const satisfies CommandDefinition;
 
 export const memberAbort = {
   name: 'member abort',
   description: 'Abort the membership change that is waiting for a server to catch up.',
   parameters: { ...service, ...connectionParameters },
-  help: operationHelp,
+  help: `
+  kontiki member abort --service
+${operationHelp}`,
 } as const satisfies CommandDefinition;
 
 export const transferLeader = {
@@ -140,14 +156,20 @@ export const transferLeader = {
     '[to]': 'the new leader (default: the current leader chooses)',
     ...connectionParameters,
   },
-  help: operationHelp,
+  help: `
+  kontiki transfer-leader n2 --group sql
+${operationHelp}`,
 } as const satisfies CommandDefinition;
 
 export const snapshot = {
   name: 'snapshot',
   description: 'Make a member take a snapshot, so that it can compact its log.',
   parameters: { '--member <id>': 'the member (default: the leader)', ...connectionParameters },
-  help: operationHelp,
+  help: `
+A snapshot stays in the member's directory. To keep a copy, use \`kontiki backup\`.
+
+  kontiki snapshot --member n2 --group sql
+${operationHelp}`,
 } as const satisfies CommandDefinition;
 
 export const backup = {
@@ -179,6 +201,12 @@ export const check = {
   description: 'Compare the states of all members at one log index.',
   parameters: connectionParameters,
   help: `
+This command asks running members whether they agree. For the files of a stopped
+member or a backup, \`kontiki verify\` finds damage, and \`kontiki inspect\` shows
+the contents.
+
+  kontiki check --group sql
+
 Members compare the digest() of their state machines or, without that hook,
 their snapshots. If they differ, use \`kontiki repair\`.
 ${connectionHelp}
@@ -202,6 +230,9 @@ export const repair = {
     ...connectionParameters,
   },
   help: `
+This command corrects one member of a running cluster. \`kontiki restore\` and
+\`kontiki recover\` create a new cluster, from a backup or from surviving members.
+
 Nothing changes until the old state is saved and verified. The member does not
 vote while it restores, so repair one member at a time, while the others are up.
 
@@ -221,6 +252,8 @@ export const upgrade = {
     ...connectionParameters,
   },
   help: `
+  kontiki upgrade 2 --group machine --dry-run
+
 Deploy the new code on every member first. An activation cannot be undone: code
 that lacks the active version can no longer run in the cluster.
 
@@ -239,9 +272,17 @@ ${operationHelp}`,
 export const migrations = {
   name: 'migrations',
   description: 'List the applied and the pending migrations of an SQLite database.',
-  parameters: connectionParameters,
+  parameters: {
+    '--wait': 'wait until every member answers, and no migration is pending',
+    ...connectionParameters,
+  },
   help: `
+  kontiki migrations --wait --timeout 10m
+
 A migration is applied once every member has the same text for it. The list says
 which members differ.
+
+Use --wait after a deploy has restarted the members. It fails at once if the
+leader's trial of a migration has failed. Its default --timeout is 5 minutes.
 ${operationHelp}`,
 } as const satisfies CommandDefinition;

@@ -3,7 +3,7 @@ import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { adminCommand } from './admin-command.ts';
-import type { ClusterContext } from './cluster-command.ts';
+import { type ClusterContext, pause } from './cluster-command.ts';
 import { clusterViewOf } from './cluster-view.ts';
 import type { migrations } from './commands.ts';
 import { withGroup } from './diagnosis.ts';
@@ -25,17 +25,62 @@ interface MigrationList {
   readonly warnings: readonly string[];
 }
 
+interface Survey {
+  readonly list: MigrationList;
+  /** The members that did not answer, or have not applied all that another has. */
+  readonly behind: readonly string[];
+  /** The version whose trial has failed on the leader. */
+  readonly failed: number | undefined;
+}
+
+const WAIT_MS = 300_000;
+const POLL_MS = 500;
+
 /** `kontiki migrations`: lists the applied and the pending migrations. */
 export function migrationsCommand(
   args: ArgumentsOf<typeof migrations>,
   env: CliEnvironment,
 ): Promise<ExitCode> {
   return adminCommand('migrations', args, env, async (admin, context) => {
-    const list = await listOf(admin, context);
-    if (list === null) return unavailable(context);
-    context.output.result(list, [...formatList(list), ...list.warnings.flatMap((warning) => ['', warning])]);
-    return exitCode.ok;
+    const { output, connection } = context;
+    const found = await (args.wait ? waitForMigrations(admin, context) : survey(admin, context));
+    if (found === null) return unavailable(context);
+    const { list, failed } = found;
+    output.result(list, [...formatList(list), ...list.warnings.flatMap((warning) => ['', warning])]);
+    const awaited = args.wait ? awaitedIn(found) : null;
+    if (awaited === null) return exitCode.ok;
+    if (failed === undefined) {
+      output.note(`Timed out while waiting for ${awaited}.`);
+      return exitCode.unavailable;
+    }
+    const advice = `A migration has failed. Correct its file and deploy again, or correct the data and run \`kontiki upgrade ${failed}\`.`;
+    output.note(withGroup(advice, connection.group));
+    return exitCode.degraded;
   });
+}
+
+/** Returns the survey that shows success or a failure, or else the last one before the timeout. */
+async function waitForMigrations(admin: Admin, context: ClusterContext): Promise<Survey | null> {
+  const { clock, connection, output } = context;
+  const deadline = clock.now() + (connection.requestTimeoutMs ?? WAIT_MS);
+  for (let shown: string | null = null; ; await pause(POLL_MS, context)) {
+    const found = await survey(admin, context, STATUS_TIMEOUT_MS);
+    const awaited = found === null ? 'an answer' : awaitedIn(found);
+    if (awaited === null || found?.failed !== undefined || clock.now() >= deadline) return found;
+    if (awaited !== shown) output.step(`waiting for ${awaited}`);
+    shown = awaited;
+  }
+}
+
+/** A member that does not answer may be restarting with a migration that no other member has yet. */
+function awaitedIn({
+  list: {
+    pending: [next],
+  },
+  behind,
+}: Survey): string | null {
+  if (next !== undefined) return `${next.name}: ${describeDifferences(next) || 'every member has it'}`;
+  return behind.length === 0 ? null : `${behind.join(', ')} to answer and catch up`;
 }
 
 /** `kontiki upgrade --journal`: records the applied migrations of a database that only counts them. */
@@ -46,8 +91,8 @@ export async function startJournal(
   dryRun: boolean,
 ): Promise<ExitCode> {
   const { output, signal } = context;
-  const list = await listOf(admin, context);
-  if (list === null) return unavailable(context);
+  const list = (await survey(admin, context))?.list;
+  if (list === undefined) return unavailable(context);
   const version = wanted ?? list.version;
   output.step(`${dryRun ? 'checking' : 'recording'} the applied migrations`);
   await admin.activateVersion(version, { signal, dryRun, journal: true });
@@ -70,7 +115,7 @@ export async function activateFormat(
   options: { readonly commandFormat: number; readonly dryRun: boolean },
 ): Promise<ExitCode> {
   const { commandFormat, dryRun } = options;
-  const version = wanted ?? (await listOf(admin, context))?.version;
+  const version = wanted ?? (await survey(admin, context))?.list.version;
   if (version === undefined) return unavailable(context);
   context.output.step(`${dryRun ? 'checking' : 'activating'} command format ${commandFormat}`);
   await admin.activateVersion(version, { signal: context.signal, ...options });
@@ -79,10 +124,12 @@ export async function activateFormat(
   return exitCode.ok;
 }
 
-async function listOf(admin: Admin, { connection, signal }: ClusterContext): Promise<MigrationList | null> {
-  const view = clusterViewOf(
-    await admin.status({ signal, timeoutMs: connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS }),
-  );
+async function survey(
+  admin: Admin,
+  { connection, signal }: ClusterContext,
+  timeoutMs = connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS,
+): Promise<Survey | null> {
+  const view = clusterViewOf(await admin.status({ signal, timeoutMs }));
   if (view.reference === null) return null;
   const members = view.members.filter(({ membership }) => membership !== 'none');
   const versions = [view.reference, ...members.map(({ status }) => status)].find(
@@ -100,12 +147,13 @@ async function listOf(admin: Admin, { connection, signal }: ClusterContext): Pro
   const warnings = [...failures, ...migrationWarnings(members)].map((text) =>
     withGroup(text, connection.group),
   );
+  const version = versions.active.stateMachine;
   return {
-    version: versions.active.stateMachine,
-    journal,
-    applied,
-    pending: pendingMigrations(members),
-    warnings,
+    list: { version, journal, applied, pending: pendingMigrations(members), warnings },
+    behind: members
+      .filter(({ status }) => status?.versions.migrations?.applied.length !== applied.length)
+      .map(({ id }) => id),
+    failed: view.reference.versions.failedTrial?.version,
   };
 }
 

@@ -59,6 +59,7 @@ export async function checkTarget(
     shared,
     check,
   );
+  if (clusterId !== undefined && api !== 'hosts') clusterId = await pinFor(clusterId, targets, shared, check);
   // A list of all the hosts, or a change of a named one, involves no choice between the sets.
   const needsNoChoice = api === 'hosts' && (!changes || check.isForOneHost) && !clusterId && !overridden;
   if (!allowUnrelatedHosts && needsNoChoice && targets.length > 1 && areDisjoint(targets)) {
@@ -112,6 +113,27 @@ export async function checkTarget(
     return current === undefined ? null : findService(current, shared, check);
   };
   return { ...scoped, findService: findAgain, conflict: conflict?.message ?? null };
+}
+
+/** Each group of a service has its own cluster id, and any of them names the service. Returns that of the command's group. */
+async function pinFor(
+  clusterId: string,
+  targets: readonly Target[],
+  options: ConnectionOptions,
+  check: Check,
+): Promise<string> {
+  const { group: own = 'default' } = options;
+  const isPinned = ({ clusters }: Target): boolean => clusters.has(clusterId);
+  if (targets.length === 0 || targets.some(isPinned) || !SERVICE_GROUPS.includes(own)) return clusterId;
+  for (const group of SERVICE_GROUPS.filter((one) => one !== own)) {
+    const servers = (await askOnce({ ...options, group }, check)).targets
+      .find(isPinned)
+      ?.endpoints.map(keyOf);
+    const sibling = targets.find(({ endpoints }) => endpoints.some((one) => servers?.includes(keyOf(one))));
+    const [id] = sibling?.clusters.keys() ?? [];
+    if (id !== undefined) return id;
+  }
+  return clusterId;
 }
 
 const endpointOf = ({ id, address }: Target['endpoints'][number]): string =>

@@ -21,6 +21,8 @@ const ifRevision = {
 export const kv = {
   name: 'kv',
   description: 'Read, write and watch the keys of a cluster that runs kontiki/coordination.',
+  help: `
+  kontiki kv get --prefix config/`,
 } as const satisfies CommandDefinition;
 
 export const kvGet = {

@@ -24,6 +24,8 @@ ${connectionHelp}`;
 export const hosts = {
   name: 'hosts',
   description: 'Spread the groups of several RaftHosts, or drain or replace a host.',
+  help: `
+  kontiki hosts list`,
 } as const satisfies CommandDefinition;
 
 export const hostsList = {
@@ -31,6 +33,8 @@ export const hostsList = {
   description: 'List the hosts, and the leader and members of every group.',
   parameters: hostParameters,
   help: `
+  kontiki hosts list
+
 The command exits with 1 if a host does not answer or a group has a problem.
 ${connectionHelp}`,
 } as const satisfies CommandDefinition;
@@ -39,7 +43,9 @@ export const hostsBalance = {
   name: 'hosts balance',
   description: 'Spread the leaders evenly over the hosts, without moving any data.',
   parameters: operationParameters,
-  help: operationHelp,
+  help: `
+  kontiki hosts balance
+${operationHelp}`,
 } as const satisfies CommandDefinition;
 
 export const hostsDrain = {
@@ -51,6 +57,8 @@ export const hostsDrain = {
     ...operationParameters,
   },
   help: `
+  kontiki hosts drain h2
+
 Other drains count the host as stopped until it restarts or is released. Then
 run \`kontiki hosts balance\` to give it leaders again. With --replicas, it gets
 no replicas until you run \`kontiki hosts release\`.
@@ -61,7 +69,9 @@ export const hostsRelease = {
   name: 'hosts release',
   description: 'Let a drained host have replicas and leaders again.',
   parameters: { '<host>': 'id of the host', ...operationParameters },
-  help: operationHelp,
+  help: `
+  kontiki hosts release h2
+${operationHelp}`,
 } as const satisfies CommandDefinition;
 
 export const hostsReplicas = {
@@ -73,6 +83,8 @@ export const hostsReplicas = {
     ...operationParameters,
   },
   help: `
+  kontiki hosts replicas 5
+
 Start the new hosts first, and include them in --endpoints. Existing replicas
 stay where they are, so run \`kontiki hosts rebalance\` afterwards.
 ${operationHelp}`,
@@ -87,6 +99,8 @@ export const hostsReplace = {
     ...operationParameters,
   },
   help: `
+  kontiki hosts replace h2 h4
+
 Start the new host first, and include it in --endpoints.
 ${operationHelp}`,
 } as const satisfies CommandDefinition;
@@ -96,6 +110,8 @@ export const hostsRebalance = {
   description: 'Spread the replicas and leaders evenly, and delete the old copies.',
   parameters: operationParameters,
   help: `
+  kontiki hosts rebalance
+
 To use a new host, start it and include it in --endpoints.
 ${operationHelp}`,
 } as const satisfies CommandDefinition;

@@ -29,6 +29,9 @@ export const inspect = {
     '--json': 'print the summary as JSON, or with --entries one line of JSON per entry',
   },
   help: `
+This command shows what files hold. \`kontiki verify\` reports only their damage,
+with an exit code for scripts, and \`kontiki check\` compares running members.
+
 For each directory, prints the replica's identity. For each group, prints the
 term and vote, the range of the log, and its blocks and snapshots. Then lists
 any damage (corrupt or missing data) by shard, block and entries. For the
@@ -63,6 +66,9 @@ export const verify = {
     '--sign <key>': 'print an audit report, signed with the Ed25519 private key in this file; implies --json',
   },
   help: `
+This command finds damage in files. \`kontiki inspect\` shows what they hold, and
+\`kontiki check\` compares the states of running members.
+
 Checks every block, both copies of the term and vote, the other metadata files,
 and every snapshot. Then assesses the directory as a replica would when opening
 it, and also reports lost entries that a snapshot covers. Leftovers of a crash,
@@ -125,6 +131,10 @@ export const restore = {
     },
   },
   help: `
+A restore loses the writes after the backup. If a member's directory survives,
+\`kontiki recover\` may keep more. If only one member of a running cluster has a
+wrong state, use \`kontiki repair\`.
+
 Verifies the entire backup, then writes one data directory for each member.
 Either all directories are created or none. The new cluster gets a new cluster
 id. Start each replica on its directory as usual.
@@ -162,6 +172,10 @@ export const recover = {
       'the confirmation phrase printed at the end of the report; without it nothing is changed',
   },
   help: `
+This command needs a member's directory. With only a backup, use
+\`kontiki restore\`. If only one member of a running cluster has a wrong state,
+use \`kontiki repair\`.
+
 Use this only if a majority of the cluster is permanently lost, or with --omit
 if a committed command never ends. Otherwise start the majority instead, which
 loses no data.

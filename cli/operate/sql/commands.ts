@@ -10,8 +10,8 @@ const driver = {
 
 export const sql = {
   name: 'sql',
-  description: 'Run a statement or a file on a cluster that runs sqlDatabase.',
-  usage: '<statement> | --file <path> [options]',
+  description: 'Run a statement, a script or a prompt on a cluster that runs sqlDatabase.',
+  usage: '[statement | --file <path>] [options]',
   parameters: {
     '[statement]': 'the SQL to run; several statements run atomically',
     '--file <path>': 'run this script atomically, as one command',
@@ -21,8 +21,12 @@ export const sql = {
 Prints the rows of each statement as a table, with text in quotes and blobs in
 hex. A file prints no rows. For a large dump, use \`kontiki sql-import\`.
 
+Without a statement or a file, it runs the script that is piped to it, or gives
+a prompt in a terminal. .tables and .schema [TABLE] describe the database.
+
   kontiki sql "SELECT * FROM notes" --endpoints n1=10.0.0.1:7001
   kontiki sql --file seed.sql
+  sqlite3 copy.sqlite '.dump notes' | kontiki sql
 ${connectionHelp}
 
 Exit codes:

@@ -1,80 +1,82 @@
-import { randomUUID } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { connect } from '../../../src/client/index.ts';
 import { ReadFailed } from '../../../src/common/errors.ts';
-import { writeNewService } from '../../../src/service/backup/new-service.ts';
-import { loadDriver } from '../../../src/sqlite/database/driver-module.ts';
-import { importWith } from '../../../src/sqlite/database/files.ts';
 import { roleOf } from '../../../src/sqlite/database/statements.ts';
 import { doubtAboutSql } from '../../../src/sqlite/files/doubtful-sql.ts';
 import { parseSqlFile } from '../../../src/sqlite/files/sql-file.ts';
-import {
-  exportDatabase,
-  type ResultSet,
-  SqlClient,
-  SqlError,
-  type Value,
-} from '../../../src/sqlite/index.ts';
-import { statementsOf } from '../../../src/sqlite/rules/sql-text.ts';
-import { RecoveryRefused } from '../../../src/storage/errors.ts';
-import { writeNewCluster } from '../../../src/storage/offline/new-cluster.ts';
-import { formatCounted } from '../../../src/tooling/quantities.ts';
+import { SqlClient, SqlError } from '../../../src/sqlite/index.ts';
+import { hasStatements } from '../../../src/sqlite/rules/sql-text.ts';
 import type { ArgumentsOf } from '../../command.ts';
-import { type CliEnvironment, messageOf, refuse } from '../../environment.ts';
+import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { readBytes } from '../../node-environment.ts';
-import { adminCommand } from '../cluster/admin-command.ts';
-import { withBackupFile } from '../cluster/backup-file.ts';
 import { type ClusterContext, clusterCommand } from '../cluster/cluster-command.ts';
 import { CommandFailed, InvalidInput } from '../cluster/failures.ts';
-import { Output, printableJson, table } from '../cluster/output.ts';
-import { formatNewCluster } from '../offline/new-cluster.ts';
-import { offlineCommand } from '../offline/offline-command.ts';
-import { formatNewService, newMembersOf } from '../offline/service.ts';
-import type { sql, sqlExport, sqlImport } from './commands.ts';
+import type { sql } from './commands.ts';
+
+import { runPrompt } from './prompt.ts';
+import { isDotCommand, SqlSession, statementTexts } from './session.ts';
 
 const SCRIPT_BYTES_MAX = 256 * 2 ** 20;
 
-export function sqlCommand(args: ArgumentsOf<typeof sql>, env: CliEnvironment): Promise<ExitCode> {
+export async function sqlCommand(args: ArgumentsOf<typeof sql>, env: CliEnvironment): Promise<ExitCode> {
   const { statement, file } = args;
-  const statements = Array.from(statementsOf(statement ?? ''), ({ text }) => text);
+  const stdin = statement === undefined && file === undefined ? env.openInput?.() : undefined;
+  const piped = stdin?.echo === null ? await readToEnd(stdin.input) : undefined;
+  const sources = [hasStatements(statement ?? ''), file, piped?.length, stdin?.echo].filter(Boolean);
   const problems =
-    (statements.length === 0) === (file === undefined) ? ['expected a statement or --file'] : [];
-  return clusterCommand(
-    'sql',
-    args,
-    env,
-    async (context) => {
-      const { output } = context;
-      // Only a script may have its own BEGIN and COMMIT.
-      const isScript = statements.some((text) => roleOf(text) === 'transaction');
-      const script = file === undefined ? (isScript && statement) || null : readScript(file);
-      const { db, close } = await findDatabase(context);
-      try {
-        let results: ResultSet[] = [];
-        if (script !== null) await db.executeMultiple(script);
-        else
-          results =
-            statements.length === 1
-              ? [await db.execute(statements[0] as string)]
-              : await db.batch(statements);
-        output.result(
-          results.map((result) => result.toJSON()),
-          script === null ? results.flatMap(formatResult) : [`Ran ${file ?? 'the script'}.`],
-        );
-        return exitCode.ok;
-      } catch (error) {
-        if (!(error instanceof SqlError)) throw error;
-        const message = file === undefined ? error.message : `${file}: ${error.message}`;
-        throw new CommandFailed(error.extendedCode, message, { reason: 'sql-failed', cause: error });
-      } finally {
-        await close();
-      }
-    },
-    { problems },
-  );
+    sources.length === 1 ? [] : ['expected a statement or --file, or a script on standard input'];
+  if ((piped?.length ?? 0) > SCRIPT_BYTES_MAX)
+    problems.push('the piped script is larger than 256 MiB: use `kontiki sql-import`');
+  const work = async (context: ClusterContext): Promise<ExitCode> => {
+    const bytes = file === undefined ? piped : readBytes(file, SCRIPT_BYTES_MAX);
+    const text = bytes === undefined ? (statement ?? '') : scriptIn(bytes, file ?? 'stdin');
+    const { db, close } = await findDatabase(context);
+    const session = new SqlSession(db, context.output);
+    try {
+      if (stdin?.echo) await runPrompt(session, { input: stdin.input, echo: stdin.echo }, context);
+      else if (file !== undefined) await session.runScript(text, file);
+      else await runText(session, text, piped !== undefined);
+      return exitCode.ok;
+    } catch (error) {
+      if (!(error instanceof SqlError)) throw error;
+      const message = file === undefined ? error.message : `${file}: ${error.message}`;
+      throw new CommandFailed(error.extendedCode, message, { reason: 'sql-failed', cause: error });
+    } finally {
+      await close();
+    }
+  };
+  return clusterCommand('sql', args, env, work, { problems });
+}
+
+function runText(session: SqlSession, text: string, isPiped: boolean): Promise<void> {
+  if (isDotCommand(text)) return session.describe(text);
+  const statements = statementTexts(text);
+  const roles = statements.map(roleOf);
+  const hasRows = roles.includes('query') || /\breturning\b/i.test(text);
+  // Only a script may have its own BEGIN and COMMIT. Its errors also name their line.
+  const isScript = roles.includes('transaction') || (isPiped && !hasRows);
+  return isScript ? session.runScript(text, 'the script') : session.run(statements);
+}
+
+/** Stops early once the input has passed the limit. */
+async function readToEnd(input: NodeJS.ReadableStream): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let total = 0;
+  for await (const chunk of input) {
+    chunks.push(chunk as Uint8Array);
+    total += chunk.length;
+    if (total > SCRIPT_BYTES_MAX) break;
+  }
+  return Buffer.concat(chunks);
+}
+
+function scriptIn(bytes: Uint8Array, name: string): string {
+  const { sql, problem } = parseSqlFile(bytes);
+  if (sql === undefined) throw new InvalidInput(`${name} ${problem}`);
+  const doubt = doubtAboutSql(basename(name), sql);
+  if (doubt !== null) throw new InvalidInput(`${name} ${doubt}`);
+  return sql;
 }
 
 interface Database {
@@ -125,88 +127,4 @@ async function openDatabase(
     if (!isDatabase) await close();
   }
   return isDatabase ? { db, close } : null;
-}
-
-function readScript(file: string): string {
-  const { sql, problem } = parseSqlFile(readBytes(file, SCRIPT_BYTES_MAX));
-  if (sql === undefined) throw new InvalidInput(`${file} ${problem}`);
-  const doubt = doubtAboutSql(basename(file), sql);
-  if (doubt !== null) throw new InvalidInput(`${file} ${doubt}`);
-  return sql;
-}
-
-function formatResult({ columns, rows, rowsAffected }: ResultSet): string[] {
-  if (columns.length === 0) return [`${formatCounted(rowsAffected, 'row')} changed.`];
-  return table([columns, ...rows.map((row) => Array.from(row, formatValue))]);
-}
-
-function formatValue(value: Value): string {
-  if (value instanceof ArrayBuffer) return `x'${Buffer.from(value).toString('hex')}'`;
-  return typeof value === 'string' ? `'${value.replaceAll("'", "''")}'` : String(value ?? 'NULL');
-}
-
-export async function sqlImportCommand(
-  args: ArgumentsOf<typeof sqlImport>,
-  env: CliEnvironment,
-): Promise<ExitCode> {
-  const { file, out, driver, service = false, group = service ? 'sql' : undefined } = args;
-  const problems = driverProblems(driver);
-  const members = newMembersOf(args.member, service, env, problems);
-  if (service && group !== 'sql') problems.push('--group: a service keeps its database in the group sql');
-  const write: typeof writeNewCluster = service
-    ? (state, layout) => writeNewService(layout, (add) => add(state))
-    : writeNewCluster;
-  if (problems.length > 0) return refuse(env, 'sql-import', problems, 'created');
-  return offlineCommand('sql-import', env, async (signal) => {
-    const cluster = await importWith(write, {
-      file,
-      out,
-      members,
-      group,
-      driver,
-      version: args.migrated === undefined ? undefined : Number(args.migrated),
-      signal,
-    });
-    const layout = { out, backend: 'files', shards: 1 };
-    const text = service
-      ? formatNewService({ groups: [cluster] }, layout)
-      : formatNewCluster(cluster, layout);
-    env.print(args.json ? `${printableJson(cluster)}\n` : text);
-    return exitCode.ok;
-  });
-}
-
-export async function sqlExportCommand(
-  args: ArgumentsOf<typeof sqlExport>,
-  env: CliEnvironment,
-): Promise<ExitCode> {
-  const { file: out, backup, driver } = args;
-  const problems = [...driverProblems(driver), ...(existsSync(out) ? [`${out} already exists`] : [])];
-  if (problems.length > 0) return refuse(env, 'sql-export', problems, 'created');
-  const exportFrom = async (path: string, signal: AbortSignal): Promise<ExitCode> => {
-    await exportDatabase({ backup: path, out, driver, signal });
-    new Output(env, args.json === true).result({ file: out }, [`Wrote ${out}.`]);
-    return exitCode.ok;
-  };
-  if (backup !== undefined) return offlineCommand('sql-export', env, (signal) => exportFrom(backup, signal));
-  return adminCommand('sql-export', args, env, async (admin, context) => {
-    const [path, { signal }] = [`${out}.${randomUUID()}.backup`, context];
-    try {
-      await withBackupFile({ path, overwrite: false }, context, (save) => save(admin.backup({ signal })));
-      return await exportFrom(path, signal);
-    } catch (error) {
-      throw error instanceof RecoveryRefused ? new InvalidInput(error.message) : error;
-    } finally {
-      await rm(path, { force: true });
-    }
-  });
-}
-
-function driverProblems(driver: string): string[] {
-  try {
-    loadDriver(driver);
-    return [];
-  } catch (error) {
-    return [messageOf(error)];
-  }
 }

@@ -1,0 +1,86 @@
+import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { writeNewService } from '../../../src/service/backup/new-service.ts';
+import { loadDriver } from '../../../src/sqlite/database/driver-module.ts';
+import { importWith } from '../../../src/sqlite/database/files.ts';
+import { exportDatabase } from '../../../src/sqlite/index.ts';
+import { RecoveryRefused } from '../../../src/storage/errors.ts';
+import { writeNewCluster } from '../../../src/storage/offline/new-cluster.ts';
+import type { ArgumentsOf } from '../../command.ts';
+import { type CliEnvironment, messageOf, refuse } from '../../environment.ts';
+import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { adminCommand } from '../cluster/admin-command.ts';
+import { withBackupFile } from '../cluster/backup-file.ts';
+import { InvalidInput } from '../cluster/failures.ts';
+import { Output, printableJson } from '../cluster/output.ts';
+import { formatNewCluster } from '../offline/new-cluster.ts';
+import { offlineCommand } from '../offline/offline-command.ts';
+import { formatNewService, newMembersOf } from '../offline/service.ts';
+import type { sqlExport, sqlImport } from './commands.ts';
+
+export async function sqlImportCommand(
+  args: ArgumentsOf<typeof sqlImport>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
+  const { file, out, driver, service = false, group = service ? 'sql' : undefined } = args;
+  const problems = driverProblems(driver);
+  const members = newMembersOf(args.member, service, env, problems);
+  if (service && group !== 'sql') problems.push('--group: a service keeps its database in the group sql');
+  const write: typeof writeNewCluster = service
+    ? (state, layout) => writeNewService(layout, (add) => add(state))
+    : writeNewCluster;
+  if (problems.length > 0) return refuse(env, 'sql-import', problems, 'created');
+  return offlineCommand('sql-import', env, async (signal) => {
+    const cluster = await importWith(write, {
+      file,
+      out,
+      members,
+      group,
+      driver,
+      version: args.migrated === undefined ? undefined : Number(args.migrated),
+      signal,
+    });
+    const layout = { out, backend: 'files', shards: 1 };
+    const text = service
+      ? formatNewService({ groups: [cluster] }, layout)
+      : formatNewCluster(cluster, layout);
+    env.print(args.json ? `${printableJson(cluster)}\n` : text);
+    return exitCode.ok;
+  });
+}
+
+export async function sqlExportCommand(
+  args: ArgumentsOf<typeof sqlExport>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
+  const { file: out, backup, driver } = args;
+  const problems = [...driverProblems(driver), ...(existsSync(out) ? [`${out} already exists`] : [])];
+  if (problems.length > 0) return refuse(env, 'sql-export', problems, 'created');
+  const exportFrom = async (path: string, signal: AbortSignal): Promise<ExitCode> => {
+    await exportDatabase({ backup: path, out, driver, signal });
+    new Output(env, args.json === true).result({ file: out }, [`Wrote ${out}.`]);
+    return exitCode.ok;
+  };
+  if (backup !== undefined) return offlineCommand('sql-export', env, (signal) => exportFrom(backup, signal));
+  return adminCommand('sql-export', args, env, async (admin, context) => {
+    const [path, { signal }] = [`${out}.${randomUUID()}.backup`, context];
+    try {
+      await withBackupFile({ path, overwrite: false }, context, (save) => save(admin.backup({ signal })));
+      return await exportFrom(path, signal);
+    } catch (error) {
+      throw error instanceof RecoveryRefused ? new InvalidInput(error.message) : error;
+    } finally {
+      await rm(path, { force: true });
+    }
+  });
+}
+
+function driverProblems(driver: string): string[] {
+  try {
+    loadDriver(driver);
+    return [];
+  } catch (error) {
+    return [messageOf(error)];
+  }
+}
