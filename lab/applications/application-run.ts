@@ -10,6 +10,7 @@ import { type AnyOptions, DURATION_MS } from './options.ts';
 import type { RunPlan } from './plan.ts';
 import { type Observer, RunContext } from './run-context.ts';
 import { NotSimulated } from './sandbox/real-io.ts';
+import { ScenarioFaults } from './scenario/scenario-faults.ts';
 import { UserProgram } from './user-program.ts';
 
 export interface RunSettings {
@@ -26,6 +27,8 @@ const EVENTS_PER_SLICE = 2000;
 /** Runs the application once with the faults of a plan, lets it recover and return, and then calls `check`. */
 export class ApplicationRun {
   readonly context: RunContext;
+  /** Undefined unless the plan has a scenario. */
+  readonly scenarioFaults: ScenarioFaults | undefined;
   /** Whether the run was abandoned without a verdict. */
   wasCancelled = false;
   readonly #options: AnyOptions;
@@ -35,13 +38,18 @@ export class ApplicationRun {
   #hasEnded = false;
 
   constructor(options: AnyOptions, plan: RunPlan, settings: RunSettings = {}) {
-    const run = new RunContext(options, plan, settings.observe);
+    const observe: Observer = (observation, group) => {
+      this.scenarioFaults?.observe(observation, group);
+      settings.observe?.(observation, group);
+    };
+    const run = new RunContext(options, plan, plan.scenario ? observe : settings.observe);
     const release = { ...options, ...options.previous, app: options.previous?.app ?? options.app };
     this.context = run;
     this.#options = options;
     this.#settings = settings;
     this.#programs = run.ids.map((id) => new UserProgram(run, id, release));
     this.#injector = new FaultInjector(run, this.#programs);
+    this.scenarioFaults = plan.scenario && new ScenarioFaults(plan.scenario, run, this.#programs);
     run.faultAt = this.#injector.faultAt;
   }
 
@@ -97,7 +105,7 @@ export class ApplicationRun {
     if (previous !== undefined)
       run.simulation.schedule(durationMs * 250, 'deploy', () => this.#injector.deploy(this.#options));
     // A fault during a call can begin just after the window.
-    await run.simulation.sleep((run.plan.window.toMs + 10) * 1000);
+    await (this.scenarioFaults?.play() ?? run.simulation.sleep((run.plan.window.toMs + 10) * 1000));
     await this.#recover();
     await this.#stopApplications();
     await this.#restartClosed();

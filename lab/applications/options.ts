@@ -11,6 +11,7 @@ import {
 } from '../../src/raft/option-validation.ts';
 import { isUrl, type ServiceOptions, serviceOptions } from '../../src/service/options.ts';
 import type { Service } from '../../src/service/service.ts';
+import type { Scenario } from '../scenario/scenario.ts';
 
 /** The second argument of an application under `serviceUnderFaults`. */
 export interface ApplicationContext<World> {
@@ -81,6 +82,11 @@ export interface ServiceUnderFaultsOptions<World, Value = unknown> extends Relea
   readonly runs?: number | undefined;
   /** The number of full rounds, each of which injects each kind of fault at each call site. `runs` and `timeMs` can end them early. */
   readonly rounds?: number | undefined;
+  /**
+   * A result of `parseScenario`. Each of the `runs` (default: 1) then has its number of instances and its timeline, and must
+   * meet its `expect`. With `rounds`, full rounds of the timeline's kinds of fault follow.
+   */
+  readonly scenario?: Scenario | undefined;
   /** The same seed gives the same runs. Default: a new seed for each call. */
   readonly seed?: number | undefined;
   /** The string with which a failure's message reproduces it. */
@@ -143,6 +149,10 @@ const table: OptionTable<AnyOptions> = {
   timeMs: aPositiveInteger,
   rounds: anInteger(1, 1000),
   runs: aPositiveInteger,
+  scenario: expecting(
+    'a result of parseScenario',
+    (value) => isOptions(value) && 'durationMs' in value && 'timeline' in value,
+  ),
   seed: expecting('an integer', Number.isSafeInteger),
   replay: expecting(
     "the string from a failure's message, such as '42:7:0'",

@@ -5,6 +5,7 @@
  * of the injections that suit each site.
  */
 
+import type { Scenario } from '../scenario/scenario.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Call } from './calls.ts';
 import type { ServiceFaultKind } from './options.ts';
@@ -43,6 +44,8 @@ export interface RunPlan {
   readonly seed: number;
   readonly window: Window;
   readonly faults: readonly PlannedFault[];
+  /** The run injects this scenario's timeline, and checks its `expect`. */
+  readonly scenario?: Scenario;
 }
 
 export interface Survey {

@@ -25,7 +25,7 @@ export const EPOCH_MS = Date.UTC(2026, 0, 1);
 export type Observer = (observation: WorldObservation, group: ServiceGroup | null) => void;
 
 export interface InjectedFault {
-  /** Null for the deploy that replaces `previous`. */
+  /** Null for the deploy that replaces `previous`, and for a step of a scenario. */
   readonly planned: PlannedFault | null;
   readonly kind: ServiceFaultKind;
   readonly instance: NodeId;

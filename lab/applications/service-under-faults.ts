@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { uptime } from 'node:process';
 import { messageOf } from '../../src/platform/thrown-value.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
+import type { Scenario } from '../scenario/scenario.ts';
 import { ApplicationAtFault } from './errors.ts';
 import { describeFailure } from './explanation/describe-failure.ts';
 import { FailurePage } from './explanation/failure-page.ts';
@@ -14,6 +15,7 @@ import {
 import type { RunContext } from './run-context.ts';
 import { NotSimulated } from './sandbox/real-io.ts';
 import { withSandbox } from './sandbox/sandbox.ts';
+import { timelinePlan, withScenario } from './scenario/scenario-options.ts';
 import { differenceBetween, Search, signatureOf } from './search.ts';
 
 /** Test runners time out after 5 s, and a failure must still be shrunk. */
@@ -31,7 +33,7 @@ export async function serviceUnderFaults<World = undefined, Value = unknown>(
   options: ServiceUnderFaultsOptions<World, Value>,
 ): Promise<ServiceUnderFaultsReport> {
   validate(options as AnyOptions);
-  const report = await withSandbox(() => new ApplicationTest(options as AnyOptions).run());
+  const report = await withSandbox(() => new ApplicationTest(withScenario(options as AnyOptions)).run());
   if (report.warnings !== undefined)
     process.emitWarning(`serviceUnderFaults: ${report.warnings.join('; ')}`, {
       type: 'KontikiWarning',
@@ -70,7 +72,10 @@ class ApplicationTest {
   async run(): Promise<ServiceUnderFaultsReport> {
     const failed = await this.#search.survey();
     if (failed !== null) throw await this.#explain(failed);
-    const warnings = await (this.#replayed.length > 0 ? this.#replay() : this.#explore());
+    const { scenario, rounds } = this.#options;
+    const warnings = scenario === undefined ? [] : await this.#playTimeline(scenario);
+    if (this.#replayed.length > 0) warnings.push(...(await this.#replay()));
+    else if (scenario === undefined || rounds !== undefined) warnings.push(...(await this.#explore()));
     const { coverage } = this.#search;
     return {
       seed: this.#seed,
@@ -78,6 +83,21 @@ class ApplicationTest {
       ...(coverage !== null && { coverage }),
       ...(warnings.length > 0 && { warnings }),
     };
+  }
+
+  /** Each run has the next seed. Returns the warnings. */
+  async #playTimeline(scenario: Scenario): Promise<string[]> {
+    const [replayed] = this.#replayed;
+    const runs = replayed === undefined ? (this.#options.runs ?? 1) : Number(replayed === 0);
+    const warnings = new Set<string>();
+    for (let seed = this.#seed; seed < this.#seed + runs; seed += 1) {
+      const { context, scenarioFaults } = await this.#search.execute(timelinePlan(scenario, seed));
+      if (context.failure !== null) throw await this.#explain(context);
+      const doubt = scenarioFaults?.subjectRun.violation;
+      if (doubt) warnings.add(doubt.message);
+      this.#count(context);
+    }
+    return [...warnings];
   }
 
   /** Returns the warnings, as `#explore` does. */
@@ -104,7 +124,7 @@ class ApplicationTest {
     let number = 0;
     for (const plan of search.plans()) {
       if (number === repeatAfter) nondeterminism = await search.findNondeterminism();
-      if (number++ === runs) break;
+      if (number++ === runs && this.#options.scenario === undefined) break;
       const isCancelled = (): boolean => number > 1 && realNowMs() > this.#deadlineMs;
       const { context, wasCancelled } = await search.execute(plan, { isCancelled });
       if (context.failure !== null) throw await this.#explain(await search.shrink(context));
@@ -168,7 +188,11 @@ class ApplicationTest {
     const difference = differenceBetween(run, again);
     const replay =
       difference === null
-        ? [this.#seed, run.plan.number, ...run.plan.faults.map(({ id }) => id)].join(':')
+        ? [
+            run.plan.scenario ? run.plan.seed : this.#seed,
+            run.plan.number,
+            ...run.plan.faults.map(({ id }) => id),
+          ].join(':')
         : null;
     const lines = [
       replay === null

@@ -11,6 +11,7 @@ import {
 } from '../world/simulated/service/instance.ts';
 import type { ServiceMachine } from '../world/simulated/service/service-process.ts';
 import { SqlFiles } from '../world/simulated/service/sql-files.ts';
+import { GRACE_PERIOD_MS } from '../world/subjects/service-world.ts';
 import { CallTracer } from './call-tracer.ts';
 import { isBug, isCausedByFault } from './errors.ts';
 import { type AnyRelease, type Application, isPath } from './options.ts';
@@ -20,10 +21,8 @@ import { enterThread } from './sandbox/context.ts';
 import { fetchRoutes } from './sandbox/fetch.ts';
 import { tracedService } from './traced-service.ts';
 
-/** With the default interval, heartbeats would be half of the cost of a run. */
+/** With the default interval, heartbeats would be half of the cost of a run. A scenario measures time, so it keeps them. */
 const RAFT = { heartbeatIntervalMs: 250 };
-/** As in Kubernetes, an instance that has not shut down in this time is killed. */
-const GRACE_PERIOD_MS = 30_000;
 
 /** A user's application on one machine. This loads its modules, traces its calls, and judges its failures. */
 export class UserProgram implements ServiceProgram<AnyRelease> {
@@ -85,7 +84,13 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
       ? await run.load('module', module, threads.worker)
       : module;
     return {
-      options: { module: exports, sql, node: { raft: RAFT, ...node }, coordinator, storage },
+      options: {
+        module: exports,
+        sql,
+        node: { raft: run.plan.scenario ? {} : RAFT, ...node },
+        coordinator,
+        storage,
+      },
       app: async ({ service, signal }) => {
         try {
           if (!run.isEnding)

@@ -47,6 +47,7 @@ export function formatVerdict(result: RunResult, style: Style): string {
     ...row('checkers', [checkersLine(result)], style),
     ...row('not checked', namesInLines(result.notChecked ?? []), style),
     ...row('ran', [ranLine(result)], style),
+    ...row('notes', omitMiddle([...(result.notes ?? [])]), style),
     ...row('not supported', result.notExpressed ?? [], style),
     ...row('files kept in', result.kept ? [result.kept] : [], style),
     ...(result.world === undefined ? row('digest', [result.digest], style) : []),

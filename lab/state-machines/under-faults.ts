@@ -1,8 +1,10 @@
 import { emitWarning } from 'node:process';
 import fc from 'fast-check';
 import { takesQueryContext } from '../../src/node/requests/query-context.ts';
-import { type ClusterOutcome, runClusterTrial } from './cluster/cluster-trial.ts';
+import type { RunResult } from '../world/results/run-result.ts';
+import { type ClusterOutcome, playClusterTrial, runClusterTrial } from './cluster/cluster-trial.ts';
 import { RESTARTING } from './cluster/generate-faults.ts';
+import type { ScenarioPlayOptions } from './cluster/scenario-play.ts';
 import { type ClusterSearch, generateTrial, shrinkTrial } from './cluster/search-clusters.ts';
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
 import { StateMachineAtFault } from './fault.ts';
@@ -20,7 +22,7 @@ import { realNow } from './real-clock.ts';
 import { clusterReplay, parseReplay } from './replay.ts';
 import { faultOf, firstTrial, longTrial, searchStandalone } from './standalone/search-standalone.ts';
 import { validateOptions } from './validate-options.ts';
-import { SEQUENCES, warningsOf } from './warnings.ts';
+import { ignoredExpectations, SEQUENCES, sequencesMin, warningsOf } from './warnings.ts';
 
 const TIME_MS = 4_000;
 /** The long test case costs about as much as this many random ones. */
@@ -57,12 +59,31 @@ const QUERIES_REPLAYED = 5;
 export async function underFaults<Machine extends AnyStateMachine>(
   options: UnderFaultsOptions<Machine>,
 ): Promise<UnderFaultsReport> {
-  const untyped = options as unknown as UnderFaultsOptions<AnyStateMachine>;
-  validateOptions(untyped);
-  const subject = new Subject(untyped);
+  return withTrials(options as unknown as UnderFaultsOptions<AnyStateMachine>, (trials) => trials.run());
+}
+
+/**
+ * Runs the `scenario` of the options once, for `kontiki run --machine`. No limit on real time applies, so a seed always
+ * gives the same result.
+ *
+ * @throws StateMachineAtFault if the state machine fails even without a cluster.
+ */
+export function playOnMachine(
+  options: UnderFaultsOptions<AnyStateMachine>,
+  playOptions: ScenarioPlayOptions,
+): Promise<RunResult> {
+  return withTrials({ ...options, timeMs: 2 ** 30 }, (trials) => trials.play(playOptions));
+}
+
+async function withTrials<Result>(
+  options: UnderFaultsOptions<AnyStateMachine>,
+  work: (trials: Trials) => Promise<Result>,
+): Promise<Result> {
+  validateOptions(options);
+  const subject = new Subject(options);
   const restoreGlobals = interceptTimeAndRandomness();
   try {
-    return await new Trials(subject, untyped).run();
+    return await work(new Trials(subject, options));
   } finally {
     await subject.releaseAll();
     restoreGlobals();
@@ -109,13 +130,7 @@ class Trials {
   }
 
   async run(): Promise<UnderFaultsReport> {
-    try {
-      await this.#runPhases();
-    } catch (error) {
-      if (!(error instanceof QueryWaits)) throw error;
-      this.#subject.queriesWait = await doQueriesWaitForCommands(this.#subject, this.#search, error.query);
-      await this.#runPhases();
-    }
+    await this.#allowingWaits(() => this.#runPhases());
     const report = { seed: this.#seed, ...this.#tried };
     const warnings = this.#options.replay === undefined ? this.#warnings() : [];
     if (warnings.length > 0)
@@ -131,6 +146,27 @@ class Trials {
     return warnings.length + uses.length === 0 ? report : { ...report, warnings: [...warnings, ...uses] };
   }
 
+  play(options: ScenarioPlayOptions): Promise<RunResult> {
+    const subject = this.#subject;
+    return this.#allowingWaits(async () => {
+      await this.#searchStandalone(options.seed, undefined, sequencesMin(subject.hasFiles));
+      const result = await playClusterTrial(subject, generateTrial(this.#search, options.seed), options);
+      const refusals = subject.coverage.accepted === 0 ? ['the state machine accepted no command'] : [];
+      return { ...result, notes: [...refusals, ...subject.uses.describe()] };
+    });
+  }
+
+  /** Starts the work again if it turns out that queries wait. */
+  async #allowingWaits<Result>(work: () => Promise<Result>): Promise<Result> {
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof QueryWaits)) throw error;
+      this.#subject.queriesWait = await doQueriesWaitForCommands(this.#subject, this.#search, error.query);
+      return work();
+    }
+  }
+
   #warnings(): string[] {
     const { families, scenario } = this.#search;
     const { coverage, isPersistent, hasFiles } = this.#subject;
@@ -142,7 +178,7 @@ class Trials {
       resumes: isPersistent && scenario === null && families.some((family) => RESTARTING.includes(family)),
       isPersistent,
       hasFiles,
-    });
+    }).concat(scenario === null ? [] : ignoredExpectations(scenario));
   }
 
   async #runPhases(): Promise<void> {
@@ -159,14 +195,14 @@ class Trials {
     }
   }
 
-  async #searchStandalone(seed: number, path?: string): Promise<void> {
+  async #searchStandalone(seed: number, path?: string, runsMax = SEQUENCES): Promise<void> {
     const first = firstTrial(this.#search, seed);
     // The first test case ignores the time budget, because otherwise a slow machine could pass without
     // testing the state machine on its own at all.
     const fault = path === undefined ? await faultOf(this.#subject, first) : null;
     const { found: smallest, sequences } = await searchStandalone(this.#search, {
       seed,
-      runsMax: SEQUENCES,
+      runsMax,
       timeMs: this.#remainingMs(path === undefined ? STANDALONE_UNTIL : SHRINK_UNTIL),
       examples: [first],
       skipsExamples: this.#subject.hasFiles && path === undefined && fault === null,

@@ -1,3 +1,6 @@
+import { parseScenario } from '../parser/parse.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import { expectationsIn } from '../world/subjects/limits.ts';
 import type { UnderFaultsReport } from './options.ts';
 
 /** The work that a passing test has done, beyond the figures of its report. */
@@ -32,6 +35,9 @@ const SEQUENCES_MIN = SEQUENCES / 4;
 const SEQUENCES_WITH_FILES_MIN = 3;
 const COMMANDS_MIN = 30;
 
+export const sequencesMin = (hasFiles: boolean): number =>
+  hasFiles ? SEQUENCES_WITH_FILES_MIN : SEQUENCES_MIN;
+
 /** Returns the reasons why a test that passed has shown little. */
 export function warningsOf(
   { sequences, clusters, commands, faults }: Omit<UnderFaultsReport, 'seed' | 'warnings'>,
@@ -41,7 +47,7 @@ export function warningsOf(
   const reasons: readonly (readonly [boolean, string])[] = [
     [accepted === 0 && refused > 0, 'every command was refused: make `commands` generate some that succeed'],
     [
-      sequences < (intent.hasFiles ? SEQUENCES_WITH_FILES_MIN : SEQUENCES_MIN),
+      sequences < sequencesMin(intent.hasFiles),
       `the time ran out after ${sequences} of ${SEQUENCES} command sequences: raise \`timeMs\``,
     ],
     [
@@ -61,4 +67,14 @@ export function warningsOf(
     [waitsInVain, 'queries wait, but no command answered one: make `commands` and `queries` match'],
   ];
   return reasons.filter(([holds]) => holds).map(([, warning]) => warning);
+}
+
+/** The time budget can cut a timeline short, so `underFaults` cannot judge a scenario's `expect`. */
+export function ignoredExpectations({ expect }: Scenario): string[] {
+  const { recoveryWithinMs, ...others } = expect;
+  const isDefault = recoveryWithinMs === parseScenario('duration: 1s').expect.recoveryWithinMs;
+  const names = expectationsIn(isDefault ? others : expect).join(', ');
+  return names === ''
+    ? []
+    : [`the scenario's \`expect\` (${names}) was not checked: use \`kontiki run --machine\``];
 }

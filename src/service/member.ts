@@ -13,6 +13,7 @@ import { channels } from '../node/base/channels.ts';
 import { hooks as machineHooks } from '../node/base/state-machine.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
 import { nodeClock } from '../platform/node-clock.ts';
+import { labHooks } from '../platform/lab-hooks.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { SERVICE_MEMBER } from '../raft/membership/configuration.ts';
 import { readMigrations, sqlDatabase } from '../sqlite/index.ts';
@@ -38,7 +39,11 @@ const WAS_REMOVED =
 
 /** Runs the replicas of a service on this thread. */
 export function serveMember(port: MessagePort, settings: MemberSettings, module: MemberModule): void {
-  void new Member(port, settings, module, nodePlatform).run();
+  const create = (exports: MemberModule, platform: MemberPlatform): Member =>
+    new Member(port, settings, exports, platform);
+  const lab = labHooks();
+  if (lab === undefined) void create(module, nodePlatform).run();
+  else lab.runMember(module, nodePlatform, create);
 }
 
 const nodePlatform: MemberPlatform = {

@@ -12,6 +12,7 @@ import type { RequestOptions } from '../common/requests/request.ts';
 import { Coordinator } from '../coordination/coordinator.ts';
 import type { RaftHostEvents, RaftNodeEvents } from '../index.ts';
 import type { Clock } from '../platform/clock.ts';
+import { labHooks } from '../platform/lab-hooks.ts';
 import { dialChild } from '../platform/node-direct.ts';
 import { processName } from '../platform/node-machine.ts';
 import { nodeRandom } from '../platform/node-random.ts';
@@ -138,6 +139,7 @@ export class Service<Value = unknown, Module = unknown>
   static async start<Value, Module = unknown>(options: ServiceOptions): Promise<Service<Value, Module>> {
     // This precedes the first wait, because the caller may then change the options or variables for another member.
     const settings = memberSettings(options, process.env);
+    labHooks()?.checkService(settings);
     return Service.#start(nodePlatform(await realClock(options.thread === 'main')), settings, options);
   }
 

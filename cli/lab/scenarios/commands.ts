@@ -1,11 +1,23 @@
 import type { CommandDefinition } from '../../command.ts';
 
+const simulatedSubjects = {
+  '--app <module>':
+    'run your service in simulated time; the module exports the options of serviceUnderFaults by default',
+  '--machine <module>':
+    'run your state machine in simulated time; the module exports the options of underFaults by default',
+} as const;
+
 export const run = {
   name: 'run',
   description: 'Run scenarios: inject faults into a cluster and check safety and expectations.',
   usage: '<scenarios...> [options]',
   parameters: {
     '[scenarios...]': 'YAML files, folders, patterns such as "*.yaml", or names from `kontiki list`',
+    ...simulatedSubjects,
+    '--command <command>':
+      'run your program, which calls start(), on real processes; each instance gets its KONTIKI_* variables and a PORT',
+    '--test <command>':
+      'with --command: run this during the faults, with the addresses in LAB_URLS, for LAB_DURATION_MS; it must exit with 0',
     '--seed <n>': 'first seed (default: 1); the same seed gives the same run',
     '--runs <n>': 'number of consecutive seeds to run (default: 1)',
     '--jobs <n>': 'number of parallel runs (default: one per core); does not affect the results',
@@ -15,7 +27,7 @@ export const run = {
     '--no-report': 'write no HTML reports (by default, violations are reported in kontiki-reports/)',
     '--world <name>':
       'where to run: simulated (default), or processes (real processes, disks and sockets on this machine)',
-    '--toxiproxy <url>': 'with --world processes: API URL of a running Toxiproxy to use',
+    '--toxiproxy <url>': 'on real processes: API URL of a running Toxiproxy to use',
     '--replica <id=folder>': {
       help: 'with --world processes: run this replica from another build; repeat for the same id to switch builds when it restarts after a `close` fault',
       repeats: true,
@@ -25,12 +37,20 @@ export const run = {
   // all other invalid arguments.
   allowsUnknownOptions: true,
   help: `
+Without --app, --machine or --command, a scenario runs a built-in key-value store.
+Use \`replay\` to see one run step by step, \`parity\` to compare the simulator with
+real processes, and \`fuzz\` to generate random scenarios.
+
+  kontiki run partition-leader --runs 20
+  kontiki run partition-leader --app faults.mjs
+  kontiki run chaos.yaml --command "node server.mjs" --test "node load.mjs"
+
 Exit codes:
   0    all runs passed
   1    violation, or an inconclusive run
   2    invalid input
   3    the lab itself failed
-  4    with --world processes: the machine was too busy to check time bounds,
+  4    on real processes: the machine was too busy to check time bounds,
        and all other checks passed
   130  interrupted`,
 } as const satisfies CommandDefinition;
@@ -38,6 +58,8 @@ Exit codes:
 export const list = {
   name: 'list',
   description: 'List the built-in scenarios, which `kontiki run` accepts by name.',
+  help: `
+  kontiki list`,
 } as const satisfies CommandDefinition;
 
 export const replay = {
@@ -46,6 +68,7 @@ export const replay = {
   usage: '<scenario> [--seed <n>] [--from <time>] [--until <time>]',
   parameters: {
     '<scenario>': 'a YAML file, or a name from `kontiki list`',
+    ...simulatedSubjects,
     '--seed <n>': { help: 'seed of the run; the same seed gives the same run', default: '1' },
     '--from <time>': {
       help: 'print only events from this time on, measured from the start of the run, such as 4.2s',
@@ -56,6 +79,7 @@ export const replay = {
   help: `
 Prints one line per event, with its time and replica, followed by the resulting
 changes to that replica's state. Ends with the final state of each replica.
+With --app, it prints the application's calls instead.
 
   kontiki replay partition-leader --seed 7 --from 4s --until 5s
 
@@ -72,6 +96,8 @@ export const schema = {
   parameters: {
     '--markdown': 'print a Markdown reference of every setting instead, with examples',
   },
+  help: `
+  kontiki schema > scenario.schema.json`,
 } as const satisfies CommandDefinition;
 
 export const parity = {
@@ -85,6 +111,8 @@ export const parity = {
     '--toxiproxy <url>': 'API URL of a running Toxiproxy to use',
   },
   help: `
+  kontiki parity partition-leader persist-failure
+
 Exit codes:
   0    the verdicts agree
   1    a verdict differs

@@ -1,8 +1,10 @@
+import type { ShownRun } from '../../../lab/applications/scenario/play-on-application.ts';
 import type { WorldObservation } from '../../../lab/checkers/checker.ts';
 import { describeChanges, parseStateParts } from '../../../lab/report/state-parts.ts';
 import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { describeObservation } from '../../../lab/world/results/describe-observation.ts';
 import type { Injection } from '../../../lab/world/results/run-result.ts';
+import { InvalidOptions } from '../../../src/common/errors.ts';
 import { describeState } from '../../../src/raft/describe.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, refuse, untilInterrupted } from '../../environment.ts';
@@ -10,6 +12,7 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { durationOption, invalidOption } from '../../option-values.ts';
 import type { replay } from './commands.ts';
 import { loadScenario } from './load-scenario.ts';
+import { subjectsIn } from './run-request.ts';
 
 /** `kontiki replay`: runs a scenario with one seed, and prints every event. */
 export async function replayCommand(
@@ -25,10 +28,15 @@ export async function replayCommand(
   }
   const seed = /^\d{1,10}$/.test(args.seed) ? Number(args.seed) : null;
   if (seed === null) problems.push(invalidOption('--seed', args.seed, 'a non-negative integer'));
+  const subject =
+    subjectsIn(args).length === 0
+      ? null
+      : await (await import('./subjects.ts')).chooseSubject(args, problems);
+  if (scenario !== null) problems.push(...(subject?.mismatches(scenario) ?? []));
   if (scenario === null || seed === null || problems.length > 0) return refuse(env, 'replay', problems);
-  const printer = new StepPrinter((text) => env.print(text), fromMs);
+  const printer = new StepPrinter((text) => env.print(text), fromMs, untilMs);
   return untilInterrupted(env, async (signal) => {
-    const { violation } = await runScenario(scenario, {
+    const result = await (subject?.runner ?? runScenario)(scenario, {
       seed,
       tellsSteps: false,
       signal,
@@ -36,25 +44,33 @@ export async function replayCommand(
       onInjection: (injection) => printer.printFault(injection),
       ...(untilMs === undefined ? {} : { untilMs }),
     });
-    printer.printStates();
+    const { violation } = result;
+    if (subject?.show === undefined) printer.printStates();
+    else printer.printCalls(await subject.show(result), result.injections);
     const hasNoViolation = violation === null || (untilMs !== undefined && violation.atMs >= untilMs);
     if (!hasNoViolation) env.print(`\n${violation.checker} at ${violation.atMs} ms: ${violation.message}\n`);
     return exitCode.ok;
+  }).catch((error: unknown) => {
+    if (subject === null || !(error instanceof InvalidOptions)) throw error;
+    return refuse(env, 'replay', error.problems);
   });
 }
 
 class StepPrinter {
   readonly #print: (text: string) => void;
   readonly #fromMs: number;
+  readonly #untilMs: number;
   /** The latest description of each replica's state, by replica id. */
   readonly #states = new Map<string, string>();
 
-  constructor(print: (text: string) => void, fromMs: number) {
+  constructor(print: (text: string) => void, fromMs: number, untilMs = Number.POSITIVE_INFINITY) {
     this.#print = print;
     this.#fromMs = fromMs;
+    this.#untilMs = untilMs;
   }
 
   observe(world: WorldObservation): void {
+    if (world.atMs > this.#untilMs) return;
     const isShown = world.atMs >= this.#fromMs;
     if (world.kind !== 'replica' || world.observation.kind !== 'step') {
       if (world.kind !== 'replica' && world.kind !== 'rotted') this.#states.delete(world.replica);
@@ -72,9 +88,19 @@ class StepPrinter {
 
   printFault({ atMs, healedAtMs, what }: Injection): void {
     const moment = healedAtMs ?? atMs;
-    if (moment < this.#fromMs) return;
+    if (moment < this.#fromMs || moment > this.#untilMs) return;
     const ends = healedAtMs === null ? '' : ` (since ${atMs.toFixed(3)} ms) ends`;
     this.#print(`${moment.toFixed(3)} ms  FAULT ${what}${ends}\n`);
+  }
+
+  printCalls({ events }: ShownRun, injections: readonly Injection[]): void {
+    const faults = injections
+      .flatMap((one) => (one.healedAtMs === null ? [one] : [{ ...one, healedAtMs: null }, one]))
+      .map((one) => ({ atMs: one.healedAtMs ?? one.atMs, print: () => this.printFault(one) }));
+    const calls = events
+      .filter(({ atMs }) => atMs >= this.#fromMs && atMs <= this.#untilMs)
+      .map(({ atMs, text }) => ({ atMs, print: () => this.#print(`${atMs.toFixed(3)} ms  ${text()}\n`) }));
+    for (const { print } of [...faults, ...calls].sort((a, b) => a.atMs - b.atMs)) print();
   }
 
   printStates(): void {

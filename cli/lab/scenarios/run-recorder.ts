@@ -60,6 +60,8 @@ export class RunRecorder {
   ): Promise<RecordedRun | null> {
     const existing = this.#recordings.get(result);
     if (existing !== undefined) return { result, recording: existing };
+    if (this.#world.show !== undefined)
+      return { result, recording: (await this.#world.show(result)).recording };
     const scenario = scenarios.find(({ file }) => file === result.file);
     if (scenario === undefined || this.#world.time === 'real') return null;
     try {

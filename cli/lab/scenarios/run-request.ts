@@ -35,6 +35,13 @@ export interface RunRequest {
   readonly printsResults: boolean;
 }
 
+const SUBJECTS = ['app', 'machine', 'command'] as const;
+
+/** Returns the given options that make scenarios run the user's own code. */
+export function subjectsIn(args: Pick<RunArguments, (typeof SUBJECTS)[number]>): string[] {
+  return SUBJECTS.filter((name) => args[name] !== undefined);
+}
+
 const RUNS_MAX = 1_000_000;
 const OPTIONS = [...Object.keys(run.parameters).flatMap((syntax) => /^--\S+/.exec(syntax) ?? []), '--help'];
 
@@ -43,7 +50,7 @@ const OPTIONS = [...Object.keys(run.parameters).flatMap((syntax) => /^--\S+/.exe
  * is invalid, appends all errors to `problems` and returns null.
  */
 export function readRunRequest(
-  { scenarios: positionals, seed, runs, jobs, json, junit, report, world }: RunArguments,
+  { scenarios: positionals, seed, runs, jobs, json, junit, report, world, ...subject }: RunArguments,
   env: CliEnvironment,
   problems: string[],
 ): RunRequest | null {
@@ -51,7 +58,8 @@ export function readRunRequest(
   const count = integerOption('--runs', runs ?? '1', 1, RUNS_MAX, problems);
   // Allow only one run at a time on real processes. Parallel runs would compete for the CPU, and could miss a
   // scenario's deadlines for that reason alone.
-  const jobsMax = world === 'processes' ? 1 : JOBS_MAX;
+  const [own] = subjectsIn(subject);
+  const jobsMax = world === 'processes' || own !== undefined ? 1 : JOBS_MAX;
   const threads = integerOption(
     '--jobs',
     jobs ?? String(Math.min(env.cores, jobsMax)),
@@ -60,10 +68,14 @@ export function readRunRequest(
     problems,
   );
   if (threads > jobsMax) {
-    problems.push(
-      `--jobs: found ${threads}, expected 1: parallel runs on real processes would slow each other down`,
-    );
+    const why =
+      own === undefined
+        ? 'parallel runs on real processes would slow each other down'
+        : `--${own} makes one run at a time`;
+    problems.push(`--jobs: found ${threads}, expected 1: ${why}`);
   }
+  if (subject.test !== undefined && subject.command === undefined)
+    problems.push('--test: requires --command');
   if (first + count - 1 > SEED_MAX) {
     problems.push(`--runs: found ${count} from seed ${first}, expected a last seed of at most ${SEED_MAX}`);
   }

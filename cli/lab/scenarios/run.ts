@@ -6,6 +6,7 @@ import { formatVerdict, titleOf } from '../../../lab/report/terminal.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { WorkerThreads } from '../../../lab/worker-threads.ts';
 import type { RunResult } from '../../../lab/world/results/run-result.ts';
+import { InvalidOptions } from '../../../src/common/errors.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import { SandboxUnavailable } from '../../../src/tooling/sandbox-unavailable.ts';
 import { type CliEnvironment, interruptible, refuse } from '../../environment.ts';
@@ -13,7 +14,7 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { ProgressLine } from '../../progress-line.ts';
 import { exitCodeOf } from './exit-code-of-runs.ts';
 import { RunRecorder, runsToReport } from './run-recorder.ts';
-import { type RunArguments, type RunRequest, readRunRequest } from './run-request.ts';
+import { type RunArguments, type RunRequest, readRunRequest, subjectsIn } from './run-request.ts';
 import type { runInThread } from './run-thread.ts';
 import { type FinishedRun, runsInOrder } from './runs-in-order.ts';
 import { reportViolations } from './violation-reports.ts';
@@ -28,7 +29,10 @@ const THREAD_SCRIPT = new URL('./run-thread.js', import.meta.url);
 export async function runCommand(args: RunArguments, env: CliEnvironment, runner: Runner): Promise<ExitCode> {
   const problems: string[] = [];
   const request = readRunRequest(args, env, problems);
-  const world = await chooseWorld(args, runner, problems);
+  const world =
+    subjectsIn(args).length === 0
+      ? await chooseWorld(args, runner, problems)
+      : await (await import('./subjects.ts')).chooseSubject(args, problems);
   if (request !== null && world !== null) problems.push(...request.scenarios.flatMap(world.mismatches));
   if (request === null || world === null || problems.length > 0) {
     for (const file of request?.files ?? []) file.abandon();
@@ -43,7 +47,14 @@ export async function runCommand(args: RunArguments, env: CliEnvironment, runner
         ? (recorder?.runner ?? world.runner)
         : (scenario, { seed, onProgress }) => threads.run({ scenario, seed }, onProgress);
     return await interruptible(env, (signal) => runAll(request, env, { ...world, runner }, recorder, signal));
+  } catch (error) {
+    if (!(error instanceof InvalidOptions)) throw error;
+    env.printError(
+      `${error.problems.join('\n')}\nThe run was refused. See \`kontiki run --help\` for usage.\n`,
+    );
+    return exitCode.badInput;
   } finally {
+    await world.cleanedUp?.();
     for (const file of request.files) file.abandon();
     await threads?.close();
   }
@@ -64,8 +75,9 @@ async function runAll(
   const nextRun = runsInOrder(request, world, progressLine, env, signal);
   progressLine.begin(describeRequest(request));
   for (const scenario of request.scenarios) {
-    const finished = await finishedRuns(scenario, request.seeds, nextRun, world);
-    progressLine.clear();
+    const finished = await finishedRuns(scenario, request.seeds, nextRun, world).finally(() =>
+      progressLine.clear(),
+    );
     results.push(...finished.runs.map(({ result }) => result));
     if (finished.runs.length > 0) printForUser(`${formatRuns(finished.runs, request, palette)}\n`);
     if (finished.stopped === 'interrupted') return interrupted(request, results, env);
@@ -106,6 +118,8 @@ async function finishedRuns(
       if (run === null) return { runs: finished, stopped: 'interrupted' };
       finished.push(run);
     } catch (error) {
+      // Some mistakes in the user's own program show only once it runs.
+      if (error instanceof InvalidOptions && world.runsUserCode) throw error;
       return { runs: finished, stopped: describeFailure(scenario, seed, error, world) };
     }
   }
@@ -146,7 +160,7 @@ function formatRuns(runs: readonly FinishedRun[], { scenarios }: RunRequest, pal
   const results = runs.map(({ result }) => result);
   if (
     scenarios.length > 1 &&
-    results.every(({ verdict, notExpressed = [] }) => verdict === 'passed' && notExpressed.length === 0)
+    results.every(({ verdict, notExpressed = [], notes = [] }) => verdict === 'passed' && notExpressed.length + notes.length === 0)
   )
     return formatBriefly(results, Math.max(...scenarios.map(({ name }) => name.length)), palette);
   const [only] = results;

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import type { ShownRun } from '../../../lab/applications/scenario/play-on-application.ts';
 import { replayCommand } from '../../../lab/report/replay.ts';
 import { idsUpTo } from '../../../lab/scenario/checks/membership-checks.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
@@ -17,7 +18,7 @@ export type Runner = (
   scenario: Scenario,
   options: { readonly seed: number; readonly tellsSteps?: boolean } & Pick<
     PlayOptions,
-    'onProgress' | 'signal' | 'observe' | 'onOperations'
+    'onProgress' | 'signal' | 'observe' | 'onOperations' | 'onInjection'
   >,
 ) => Promise<RunResult>;
 
@@ -25,6 +26,7 @@ export type Runner = (
 export interface ChosenWorld {
   readonly runner: Runner;
   readonly time: 'virtual' | 'real';
+  readonly runsUserCode?: true;
   /**
    * The command-line options that repeat this choice of the simulator or real processes, for printing a rerun
    * command.
@@ -35,6 +37,10 @@ export interface ChosenWorld {
    * `--replica` id that the scenario lacks.
    */
   readonly mismatches: (scenario: Scenario) => readonly string[];
+  /** Records the run behind a result. Absent if calling the runner again with `observe` does that. */
+  readonly show?: (result: RunResult) => Promise<ShownRun>;
+  /** Resolves once an interrupted run has removed its processes and files. */
+  readonly cleanedUp?: () => Promise<void>;
 }
 
 const TOXIPROXY_TIMEOUT_MS = 5_000;
@@ -118,7 +124,7 @@ async function validateBuild(path: string, build: string): Promise<string | null
  * Checks that a Toxiproxy answers at the URL given with `--toxiproxy`, and returns any error messages.
  * Without this check, a wrong URL would only be noticed after all replica processes had started.
  */
-async function validateToxiproxy(url: string): Promise<string[]> {
+export async function validateToxiproxy(url: string): Promise<string[]> {
   const found = `--toxiproxy: found ${JSON.stringify(url)}`;
   if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
     return [`${found}, expected the URL of the Toxiproxy API, such as http://localhost:8474`];

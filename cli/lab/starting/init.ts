@@ -27,6 +27,8 @@ const servicePackages = {
   'prom-client': '^15.0.0',
 };
 
+const serviceScripts = { chaos: 'kontiki run chaos.yaml --command "node server.mjs" --test "node load.mjs"' };
+
 /** `kontiki init`: creates a small working project in a directory. Existing files are never changed. */
 export function initCommand(
   { folder: directory, template = 'counters' }: ArgumentsOf<typeof init>,
@@ -40,7 +42,7 @@ export function initCommand(
   }
   const source = join(packageFolder, 'examples', template);
   const folder = resolve(directory);
-  const packages = template === 'service' ? servicePackages : {};
+  const [packages, scripts] = template === 'service' ? [servicePackages, serviceScripts] : [{}, {}];
   const programs = readdirSync(source).filter((file) => /\.(mjs|yaml)$|^Dockerfile$/.test(file));
   const folders = template === 'service' ? ['migrations'] : [];
   const existing = [...programs, ...folders].filter((file) => existsSync(join(folder, file)));
@@ -57,7 +59,7 @@ export function initCommand(
     setGroupName(folder, programs, template);
     const others = writeIfMissing(folder, '.gitignore', IGNORED);
     if (template === 'service') others.push(...writeIfMissing(folder, '.dockerignore', IGNORED));
-    if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder, packages));
+    if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder, packages, scripts));
     env.print(formatNextSteps([...programs, ...folders, ...others], folder, testSummary, packages));
   } catch (error) {
     env.printError(`cannot write to ${directory}: ${messageOf(error)}\n`);
@@ -86,11 +88,11 @@ function setGroupName(folder: string, files: readonly string[], template: string
  *
  * @returns The names of the files written.
  */
-function writeManifest(folder: string, packages: object): string[] {
+function writeManifest(folder: string, packages: object, scripts: object): string[] {
   const { specifier, tarball } = dependencySpecifier(folder);
   const manifest = {
     private: true,
-    scripts: { start: 'node cluster.mjs', test: 'node --test' },
+    scripts: { start: 'node cluster.mjs', test: 'node --test', ...scripts },
     dependencies: { ...packages, kontiki: specifier },
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
@@ -138,6 +140,9 @@ function formatNextSteps(
     ...(isInstalled || !written.includes('package.json') ? [] : ['npm install --ignore-scripts']),
     `node --test          # ${testSummary}`,
     'node cluster.mjs     # start three servers on this machine',
+    ...(['chaos.yaml', 'package.json'].every((file) => written.includes(file))
+      ? ['npm run chaos        # inject the faults of chaos.yaml into three real servers']
+      : []),
   ];
   const missing =
     isInstalled || written.includes('package.json')

@@ -1,11 +1,10 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { emptyConfiguration, members } from '../../../src/raft/membership/configuration.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
-
 import { SimulatedFailover } from '../../features/failover/simulated-failover.ts';
 import { TcpNetwork } from '../../features/tcp/tcp-network.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
-import type { Injection } from '../../world/results/run-result.ts';
+import type { Injection, RunResult } from '../../world/results/run-result.ts';
 import { SimulatedCluster } from '../../world/simulated/cluster.ts';
 import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
@@ -19,6 +18,7 @@ import { LogWitness } from './log-witness.ts';
 import { RealCalls } from './real-calls.ts';
 import { ReplicaMachines } from './replica-machines.ts';
 import { Rollout } from './rollout.ts';
+import { ScenarioPlay, type ScenarioPlayOptions } from './scenario-play.ts';
 import { type SentCommand, sentCommandCodec } from './sent-command.ts';
 
 export interface ClusterTrial {
@@ -101,7 +101,28 @@ export async function runClusterTrial(
   return { fault, commands, injections, trial: { ...trial, endsAfterMs }, isAborted };
 }
 
+/** Like `runClusterTrial`, but runs the whole scenario however long that takes, and checks its `expect` too. */
+export async function playClusterTrial(
+  subject: Subject,
+  trial: ClusterTrial,
+  options: ScenarioPlayOptions,
+): Promise<RunResult> {
+  const run = new ClusterRun(subject, trial, UNLIMITED_TIME, options);
+  const play = run.play as ScenarioPlay;
+  try {
+    await run.run();
+    return play.resultOf(null);
+  } catch (error) {
+    if (!(error instanceof FaultFound)) throw error;
+    return play.resultOf(error.fault);
+  } finally {
+    await run.release();
+  }
+}
+
 class ClusterRun {
+  /** Null unless the scenario's `expect` is checked. */
+  readonly play: ScenarioPlay | null;
   readonly #witness: LogWitness;
   readonly #subject: Subject;
   readonly #scenario: Scenario;
@@ -118,7 +139,12 @@ class ClusterRun {
   endsAfterMs: number | null;
   #found: Fault | null = null;
 
-  constructor(subject: Subject, { scenario, seed, steps, endsAfterMs }: ClusterTrial, time: TimeBudget) {
+  constructor(
+    subject: Subject,
+    { scenario, seed, steps, endsAfterMs }: ClusterTrial,
+    time: TimeBudget,
+    playOptions?: ScenarioPlayOptions,
+  ) {
     this.#time = time;
     this.endsAfterMs = endsAfterMs;
     this.#subject = subject;
@@ -141,7 +167,10 @@ class ClusterRun {
       stateMachine: (name) => this.#machines.create(this.#cluster.machine(name), this.#rollout.codeOf(name)),
       codec: sentCommandCodec(subject.codec),
       observe: (observation) => this.#observe(observation),
-      found: ({ message }) => this.#recordFault({ kind: 'stopped', message }),
+      found: (violation) => {
+        this.play?.run.found(violation);
+        this.#recordFault({ kind: 'stopped', message: violation.message });
+      },
     });
     this.#extendCluster();
     const process = new SimulatedProcess(simulation, 'clients');
@@ -159,16 +188,19 @@ class ClusterRun {
           return node.read(value);
         }),
     });
-    this.#timeline = new Timeline({
-      world: this.#cluster,
-      random: simulation.random.stream('timeline'),
-      nowMs: () => this.#nowMs,
-      schedule: (delayMs, label, callback) => {
-        simulation.schedule(delayMs * 1000, label, callback);
-      },
-      onInject: () => {},
-      onMissed: () => {},
-    });
+    this.play = playOptions ? new ScenarioPlay(scenario, simulation, this.#cluster, playOptions) : null;
+    this.#timeline =
+      this.play?.run.timeline ??
+      new Timeline({
+        world: this.#cluster,
+        random: simulation.random.stream('timeline'),
+        nowMs: () => this.#nowMs,
+        schedule: (delayMs, label, callback) => {
+          simulation.schedule(delayMs * 1000, label, callback);
+        },
+        onInject: () => {},
+        onMissed: () => {},
+      });
   }
 
   /** Most features of the lab need its key-value workload. These two change only the network, so they apply here too. */
@@ -207,15 +239,15 @@ class ClusterRun {
 
   /** @throws FaultFound */
   async run(): Promise<void> {
-    const { timeline } = this.#scenario;
     this.#cluster.start();
     await this.#runUntil(FIRST_LEADER_WITHIN_MS, () => this.#cluster.leader() !== null);
     const { before } = this.#subject.versions;
     this.#rollout.activate(before);
     await this.#runUntil(FIRST_LEADER_WITHIN_MS, () => this.#rollout.active >= before);
     this.#clients.start();
-    this.#timeline.start(timeline);
-    await this.#runFaultPhase();
+    if (this.play === null) await this.#runFaultPhase();
+    else await this.#runUntil(Number.POSITIVE_INFINITY, this.play.start());
+    if (this.play?.run.isViolated) return;
     this.#timeline.healAll();
     await this.#finishRollout();
     this.#clients.stop();
@@ -253,6 +285,7 @@ class ClusterRun {
    */
   async #runFaultPhase(): Promise<void> {
     const beganAt = this.#nowMs;
+    this.#timeline.start(this.#scenario.timeline);
     if (this.endsAfterMs !== null) {
       await this.#runUntil(beganAt + this.endsAfterMs, () => false);
       return;
@@ -283,6 +316,8 @@ class ClusterRun {
   }
 
   #observe(world: WorldObservation): void {
+    if (this.play === null) this.#timeline.observe(world);
+    else this.play.observe(world);
     try {
       this.#check(world);
     } catch (error) {

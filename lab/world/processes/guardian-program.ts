@@ -5,7 +5,7 @@ import { sameProcess, startTimeOf } from './process-start-time.ts';
 
 /**
  * A watchdog process that cleans up after the test runner if the runner dies. Each line on stdin names a
- * process to kill or a proxy to delete, and `done` means that the runner has cleaned up by itself. If stdin
+ * process to kill (a negative id names its group) or a proxy to delete, and `done` means that the runner has cleaned up by itself. If stdin
  * closes without `done`, the runner has died, and the watchdog does the cleanup.
  */
 const [directory = ''] = process.argv.slice(2);
@@ -19,11 +19,11 @@ createInterface({ input: process.stdin })
   .on('line', (line) => {
     if (line === 'done') isDone = true;
     else if (line.startsWith('http')) proxies.push(line);
-    else watched.set(Number(line), startTimeOf(Number(line)) ?? '');
+    else watched.set(Number(line), startTimeOf(Math.abs(Number(line))) ?? '');
   })
   .on('close', async () => {
     if (isDone) return;
-    for (const [pid, startTime] of watched) if (sameProcess(pid, startTime)) kill(pid);
+    for (const [pid, startTime] of watched) if (sameProcess(Math.abs(pid), startTime)) kill(pid);
     for (const url of proxies) fetch(url, { method: 'DELETE' }).catch(() => {});
     // Remove the run's directory repeatedly for a while. A replica process that was spawned too late to be
     // registered with this watchdog exits by itself, but may recreate the directory first.

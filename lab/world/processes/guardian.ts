@@ -26,6 +26,11 @@ export class Guardian {
     this.#process.stdin?.write(`${pid}\n`);
   }
 
+  /** Registers the process group whose first process has this id. */
+  watchGroup(pid: number): void {
+    this.watch(-pid);
+  }
+
   /**
    * Registers a network proxy, by its API URL, for the watchdog to delete if this process dies. The proxy
    * server (Toxiproxy) may be shared, and so outlive the run.

@@ -19,6 +19,8 @@ export interface RunResult {
    * The features of the scenario that could not be reproduced on real processes, each described in a phrase.
    */
   readonly notExpressed?: readonly string[];
+  /** Remarks on a run of the user's own code that do not affect its verdict, such as an instance that exited. */
+  readonly notes?: readonly string[];
   /**
    * The command line that repeats the run. If absent, `kontiki run` with the scenario's file and seed repeats
    * it.

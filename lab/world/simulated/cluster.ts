@@ -334,7 +334,7 @@ function cachingCodec(): EnvelopeCodec {
  */
 type BytesWithEnvelope = Uint8Array & { envelope?: Envelope };
 
-function linksOf(
+export function linksOf(
   network: SimulatedNetwork,
   extensions: readonly Pick<ClusterExtension<never, never, never, never>, 'onCut'>[],
 ): Links {

@@ -1,5 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import type { DirectoryLock } from '../../platform/disk.ts';
+import { labHooks } from '../../platform/lab-hooks.ts';
 import { platformKey, validateOptions } from '../../raft/option-validation.ts';
 import type { Storage, StorageOpenRequest } from '../contract.ts';
 import { StorageRefused } from '../errors.ts';
@@ -81,6 +82,7 @@ export async function openDirectory(
 ): Promise<FileStorageInstance> {
   const settings = request.isShared === true ? { ...given, isShared: request.isShared } : given;
   const { directory, platform } = settings;
+  labHooks()?.checkDirectory(directory);
   refuseBadName('id', request.id);
   await loadBackend(settings);
   try {

@@ -1,5 +1,6 @@
 import { connect, type Server, type ServerOpts, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { labHooks } from '../../platform/lab-hooks.ts';
 import { nodeResolver, type Resolver } from '../../platform/node-resolver.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
@@ -34,7 +35,7 @@ export function openSocket(
   credentials?: LoadedTls,
 ): OpeningSocket {
   const { lookup, problem, release } = (net?.resolver ?? nodeResolver).resolution();
-  const target = { ...address, lookup };
+  const target = { ...(labHooks()?.route(address) ?? address), lookup };
   const socket =
     tls?.dial(target, id, credentials) ??
     (net?.connect ?? connect)({ ...target, noDelay: true, keepAlive: true });

@@ -9,14 +9,9 @@ import type { ResourceSample } from '../../results/run-result.ts';
 import { StepTrace } from '../../results/step-trace.ts';
 import { fromRecorded } from './observation-record.ts';
 import type { RunLog, RunLogEntry } from './run-log.ts';
-import { type SchedulingDelay, totalDelayWithin } from './scheduling-delay.ts';
+import { discountIfDelayed, type SchedulingDelay } from './scheduling-delay.ts';
 
 const TRACE_LINES = 60;
-/**
- * A missed deadline makes the run undecided instead of failed if the operating system left one of its
- * processes unscheduled for more than this fraction of the time limit.
- */
-const DELAYED_FRACTION_MAX = 0.2;
 
 export interface RunCheckerOptions {
   readonly log: RunLog;
@@ -125,20 +120,8 @@ export class RunChecker {
     return this.#checkers.finish(atMs);
   }
 
-  /**
-   * If the violation is a missed deadline, and the operating system left one of the processes unscheduled for
-   * over a fifth of the time limit, returns it marked as undecided. Otherwise returns it unchanged.
-   */
   discountIfDelayed(violation: Violation): Violation {
-    const { withinMs, atMs, message } = violation;
-    if (withinMs === undefined) return violation;
-    for (const [process, all] of this.#delays) {
-      const ms = totalDelayWithin(all, { fromMs: atMs - withinMs, toMs: atMs });
-      if (ms <= DELAYED_FRACTION_MAX * withinMs) continue;
-      const why = `the host did not schedule the process of ${process} for ${Math.round(ms)} ms of that time`;
-      return { ...violation, message: `${message}; ${why}`, undecided: true, withheld: true };
-    }
-    return violation;
+    return discountIfDelayed(violation, this.#delays);
   }
 
   #check(logged: RunLogEntry): Violation | null {

@@ -1,9 +1,16 @@
+import type { Violation } from '../../../checkers/checker.ts';
+
 const POLL_INTERVAL_MS = 20;
 /**
  * An event loop that runs late by at most this many milliseconds is normal, and is not reported as a
  * scheduling delay.
  */
 const TOLERANCE_MS = 10;
+/**
+ * A missed deadline makes the run undecided instead of failed if the operating system left one of its
+ * processes unscheduled for more than this fraction of the time limit.
+ */
+const DELAYED_FRACTION_MAX = 0.2;
 
 /** An interval during which a process was ready to run but was not scheduled. */
 export interface SchedulingDelay {
@@ -35,4 +42,23 @@ export function totalDelayWithin(all: readonly SchedulingDelay[], { fromMs, toMs
     (sum, one) => sum + Math.max(0, Math.min(one.toMs, toMs) - Math.max(one.fromMs, fromMs)),
     0,
   );
+}
+
+/**
+ * If the violation is a missed deadline, and the operating system left one of the processes unscheduled for
+ * over a fifth of the time limit, returns it marked as undecided. Otherwise returns it unchanged.
+ */
+export function discountIfDelayed(
+  violation: Violation,
+  delays: Iterable<readonly [process: string, all: readonly SchedulingDelay[]]>,
+): Violation {
+  const { withinMs, atMs, message } = violation;
+  if (withinMs === undefined) return violation;
+  for (const [process, all] of delays) {
+    const ms = totalDelayWithin(all, { fromMs: atMs - withinMs, toMs: atMs });
+    if (ms <= DELAYED_FRACTION_MAX * withinMs) continue;
+    const why = `the host did not schedule the process of ${process} for ${Math.round(ms)} ms of that time`;
+    return { ...violation, message: `${message}; ${why}`, undecided: true, withheld: true };
+  }
+  return violation;
 }

@@ -118,9 +118,9 @@ export class ServiceInstance<Release = unknown> {
   }
 
   /** Shuts the instance down, and keeps it down until `start`. */
-  stop(): Promise<number | null> {
+  stop(graceMs?: number): Promise<number | null> {
     this.#isWanted = false;
-    return this.shutDown();
+    return this.shutDown(graceMs);
   }
 
   /** An instance that a fault kills during its shutdown stays down until that fault ends. */

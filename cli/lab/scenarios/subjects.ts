@@ -1,0 +1,171 @@
+import { createRequire } from 'node:module';
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { isDeepStrictEqual } from 'node:util';
+import type { AnyOptions } from '../../../lab/applications/options.ts';
+import {
+  type PlayedApplication,
+  playOnApplication,
+} from '../../../lab/applications/scenario/play-on-application.ts';
+import { runOnCommand } from '../../../lab/commands/command-run.ts';
+import { parseScenario } from '../../../lab/parser/parse.ts';
+import { replayCommand } from '../../../lab/report/replay.ts';
+import type { Scenario } from '../../../lab/scenario/scenario.ts';
+import { resultWithoutCluster } from '../../../lab/state-machines/cluster/scenario-play.ts';
+import { StateMachineAtFault } from '../../../lab/state-machines/fault.ts';
+import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/state-machines/options.ts';
+import { playOnMachine } from '../../../lab/state-machines/under-faults.ts';
+import type { RunResult } from '../../../lab/world/results/run-result.ts';
+import { findUnsupported } from '../../../lab/world/subjects/limits.ts';
+import { packageFolder } from '../../../src/tooling/package.ts';
+import { messageOf } from '../../environment.ts';
+import { type RunArguments, subjectsIn } from './run-request.ts';
+import { type ChosenWorld, validateToxiproxy } from './world.ts';
+
+type SubjectArguments = Omit<RunArguments, 'scenarios'>;
+
+/**
+ * Returns the world in which scenarios run the user's own code, as `--app`, `--machine` or `--command` selects it. If an
+ * option is invalid, appends an error message to `problems` and returns null.
+ */
+export async function chooseSubject(args: SubjectArguments, problems: string[]): Promise<ChosenWorld | null> {
+  const { app, machine, command = '' } = args;
+  const conflicts = findConflicts(args);
+  problems.push(...conflicts);
+  if (conflicts.length > 0) return null;
+  if (app !== undefined) return applicationWorld(app, problems);
+  return machine === undefined ? commandWorld(command, args, problems) : machineWorld(machine, problems);
+}
+
+function findConflicts(args: SubjectArguments): string[] {
+  const [subject, ...others] = subjectsIn(args);
+  const isCommand = subject === 'command';
+  const excluded = [
+    ...others,
+    ...(args.replica?.length ? ['replica'] : []),
+    ...(args.toxiproxy !== undefined && !isCommand ? ['toxiproxy'] : []),
+    ...([undefined, isCommand ? 'processes' : 'simulated'].includes(args.world)
+      ? []
+      : [`world ${args.world}`]),
+  ];
+  return excluded.map((option) => `--${option}: cannot be combined with --${subject}`);
+}
+
+async function applicationWorld(file: string, problems: string[]): Promise<ChosenWorld | null> {
+  const options = ['--app', file];
+  const given = await loadOptions<AnyOptions>('--app', file, problems);
+  if (given === null) return null;
+  const shows = new WeakMap<RunResult, PlayedApplication['show']>();
+  return {
+    time: 'virtual',
+    runsUserCode: true,
+    options,
+    mismatches: (scenario) => findUnsupported(scenario, 'application'),
+    async runner(scenario, playOptions) {
+      const played = await playOnApplication(given, scenario, playOptions);
+      const result = ofService(played.result, scenario, options);
+      shows.set(result, played.show);
+      return result;
+    },
+    show: (result) => (shows.get(result) as PlayedApplication['show'])(),
+  };
+}
+
+async function machineWorld(file: string, problems: string[]): Promise<ChosenWorld | null> {
+  const options = ['--machine', file];
+  const given = await loadOptions<UnderFaultsOptions<AnyStateMachine>>('--machine', file, problems);
+  if (given === null) return null;
+  return {
+    time: 'virtual',
+    runsUserCode: true,
+    options,
+    mismatches: (scenario) => findUnsupported(scenario, 'state machine'),
+    async runner(scenario, playOptions) {
+      const result = await playOnMachine({ ...given, scenario }, playOptions).catch((error: unknown) => {
+        if (error instanceof StateMachineAtFault)
+          return resultWithoutCluster(scenario, playOptions.seed, error);
+        throw error;
+      });
+      return { ...result, again: replayCommand(result, options) };
+    },
+  };
+}
+
+async function commandWorld(
+  command: string,
+  { test, toxiproxy }: SubjectArguments,
+  problems: string[],
+): Promise<ChosenWorld> {
+  const given = Object.entries({ command, test, toxiproxy });
+  const options = given.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
+  for (const [name, value] of Object.entries({ command, test }))
+    if (value?.trim() === '') problems.push(`--${name}: found nothing, expected a shell command in quotes`);
+  if (process.platform === 'win32')
+    problems.push('--command: Windows has no process groups to crash and pause. Use WSL, or --app');
+  if (toxiproxy !== undefined) problems.push(...(await validateToxiproxy(toxiproxy)));
+  const [own, installed = own] = [packageFolder, '.'].map(versionSeenFrom);
+  // The preload can guard only a release whose hooks it knows.
+  if (installed !== own)
+    problems.push(
+      `--command: this project uses Kontiki ${installed}, but this command is from ${own}. Use one version for both`,
+    );
+  let latest: Promise<unknown> | undefined;
+  return {
+    time: 'real',
+    runsUserCode: true,
+    options,
+    mismatches: (scenario) => findUnsupported(scenario, 'command'),
+    async runner(scenario, playOptions) {
+      const running = runOnCommand(scenario, { ...playOptions, command, test, toxiproxy });
+      latest = running.catch(() => {});
+      return ofService(await running, scenario, options);
+    },
+    cleanedUp: async () => void (await latest),
+  };
+}
+
+function versionSeenFrom(folder: string): string | undefined {
+  try {
+    return createRequire(resolve(folder, 'package.json'))('kontiki/package.json').version;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Adds the command that repeats a run, and the settings of the scenario that a service has ignored. */
+function ofService(result: RunResult, { cluster, network }: Scenario, options: readonly string[]): RunResult {
+  const usual = { ...parseScenario('duration: 1s').cluster, replicas: cluster.replicas };
+  const notExpressed = [
+    ...(result.notExpressed ?? []),
+    ...(isDeepStrictEqual(cluster, usual)
+      ? []
+      : ["`cluster`, except `replicas`: the service's own options apply"]),
+    ...(['tcp', 'regions'] as const).filter((key) => network[key]).map((key) => `\`network.${key}\``),
+  ];
+  return { ...result, notExpressed, again: replayCommand(result, options) };
+}
+
+const MODULES = {
+  '--app': { key: 'app', shape: '{ app, check, ... }, the options of `serviceUnderFaults`' },
+  '--machine': {
+    key: 'stateMachine',
+    shape: '{ stateMachine, commands, ... }, the options of `underFaults`',
+  },
+};
+
+async function loadOptions<Options>(
+  option: keyof typeof MODULES,
+  file: string,
+  problems: string[],
+): Promise<Options | null> {
+  const { key, shape } = MODULES[option];
+  const expected = `expected a module whose default export is ${shape}`;
+  try {
+    const { default: options } = await import(pathToFileURL(resolve(file)).href);
+    if (options?.[key] !== undefined) return options;
+    problems.push(`${option} ${file}: ${expected}`);
+  } catch (error) {
+    problems.push(`${option} ${file}: cannot be loaded (${messageOf(error)}); ${expected}`);
+  }
+  return null;
+}

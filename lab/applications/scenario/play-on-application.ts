@@ -1,0 +1,179 @@
+import { uptime } from 'node:process';
+import { formatCounted } from '../../../src/tooling/quantities.ts';
+import type { RecordedRun } from '../../report/page/page.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
+import type { RunResult } from '../../world/results/run-result.ts';
+import type { PlayOptions } from '../../world/scenario-run.ts';
+import { ApplicationRun, type RunSettings } from '../application-run.ts';
+import { describeFailure, eventsOf, headlineOf, lineAt } from '../explanation/describe-failure.ts';
+import { FailurePage } from '../explanation/failure-page.ts';
+import { type AnyOptions, validate } from '../options.ts';
+import type { RunPlan } from '../plan.ts';
+import type { RunContext } from '../run-context.ts';
+import { NotSimulated } from '../sandbox/real-io.ts';
+import { withSandbox } from '../sandbox/sandbox.ts';
+import { Search } from '../search.ts';
+import { APPLICATION_CHECKER, APPLICATION_PROPERTY, type ScenarioFaults } from './scenario-faults.ts';
+import { timelinePlan, withScenario } from './scenario-options.ts';
+
+/** The run that a result describes, with its calls and restarts in the order of time. */
+export interface ShownRun extends RecordedRun {
+  readonly events: readonly { readonly atMs: number; text(): string }[];
+}
+
+export interface PlayedApplication {
+  readonly result: RunResult;
+  /** Records the run, by running it again. */
+  show(): Promise<ShownRun>;
+}
+
+/**
+ * Runs a scenario once for `kontiki run --app`: the application without faults, then with the timeline, and then through a
+ * full round of the timeline's kinds of fault. A fault at a fixed time seldom hits the moment that exposes a bug. The result
+ * describes the first run that failed, or else that of the timeline.
+ *
+ * @throws InvalidOptions
+ */
+export function playOnApplication(
+  given: AnyOptions,
+  scenario: Scenario,
+  playOptions: PlayOptions & { readonly seed: number },
+): Promise<PlayedApplication> {
+  validate(given);
+  const options = withScenario({ ...given, rounds: given.rounds ?? 1, scenario });
+  return withSandbox(() => new ApplicationPlay(options, scenario, playOptions).run());
+}
+
+class ApplicationPlay {
+  readonly #options: AnyOptions;
+  readonly #scenario: Scenario;
+  readonly #seed: number;
+  readonly #search: Search;
+  readonly #settings: RunSettings;
+  readonly #beganAt = uptime();
+  /** The sums of the runs that have ended, for the progress line. */
+  readonly #done = { virtualMs: 0, operations: 0 };
+
+  constructor(
+    options: AnyOptions,
+    scenario: Scenario,
+    { seed, signal, onProgress }: PlayOptions & { readonly seed: number },
+  ) {
+    this.#options = options;
+    this.#scenario = scenario;
+    this.#seed = seed;
+    this.#search = new Search(options, seed);
+    this.#settings = {
+      isCancelled: ({ nowMs, calls }) => {
+        onProgress?.({
+          virtualMs: this.#done.virtualMs + nowMs,
+          operations: this.#done.operations + calls.length,
+        });
+        return signal?.aborted === true;
+      },
+    };
+  }
+
+  async run(): Promise<PlayedApplication> {
+    const search = this.#search;
+    const failed = await search.survey();
+    if (failed !== null)
+      return this.#reportOther(failed, 'this run had no faults, and came before the timeline');
+    const timeline = await this.#execute(timelinePlan(this.#scenario, this.#seed));
+    if (timeline.context.failure !== null) return this.#reportTimeline(timeline, []);
+    const kinds = this.#options.faults?.join(', ');
+    const notes = search.findFailingCalls();
+    let runs = 0;
+    for (const plan of search.coverage === null ? [] : search.plans()) {
+      const { context } = await this.#execute(plan);
+      if (context.failure !== null)
+        return this.#reportOther(
+          context,
+          `the timeline found nothing; this run is from the full round (${kinds}) after it`,
+        );
+      search.cover(context);
+      runs += 1;
+    }
+    const share = Math.floor(100 * (search.coverage ?? 0));
+    if (runs > 0)
+      notes.push(
+        `${formatCounted(runs, 'more run')} passed, and covered ${share}% of a full round (${kinds})`,
+      );
+    return this.#reportTimeline(timeline, notes);
+  }
+
+  async #execute(plan: RunPlan): Promise<ApplicationRun> {
+    const run = await this.#search.execute(plan, this.#settings);
+    if (run.wasCancelled) throw new Error('the run was interrupted');
+    this.#done.virtualMs += run.context.nowMs;
+    this.#done.operations += run.context.calls.length;
+    return run;
+  }
+
+  async #reportTimeline(
+    { context, scenarioFaults }: ApplicationRun,
+    notes: readonly string[],
+  ): Promise<PlayedApplication> {
+    const { subjectRun } = scenarioFaults as ScenarioFaults;
+    if (context.failure !== null)
+      subjectRun.found({ checker: APPLICATION_CHECKER, message: headlineOf(context.failure) });
+    subjectRun.notes.push(...context.notes.map(({ atMs, text }) => lineAt(atMs, text).trim()), ...notes);
+    const result = { ...subjectRun.outcome, ...this.#factsOf(context) };
+    return {
+      result: await this.#withNondeterminism(result, context),
+      show: repeaterOf(this.#options, context),
+    };
+  }
+
+  async #reportOther(run: RunContext, note: string): Promise<PlayedApplication> {
+    const result: RunResult = {
+      ...new FailurePage(run).recorded(run).result,
+      leaders: (await repeaterOf(this.#options, run)()).result.leaders,
+      ...this.#factsOf(run),
+      scenario: this.#scenario.name,
+      file: this.#scenario.file,
+      checkers: [{ name: APPLICATION_CHECKER, property: APPLICATION_PROPERTY, passed: false }],
+      notes: [note],
+    };
+    const show = repeaterOf(this.#options, run);
+    return { result: run.plan.number === 0 ? result : await this.#withNondeterminism(result, run), show };
+  }
+
+  /** The report and `kontiki replay` show a repetition of a failure, so the user must know if that can differ. */
+  async #withNondeterminism(result: RunResult, { failure }: RunContext): Promise<RunResult> {
+    const difference = failure === null ? null : await this.#search.findNondeterminism();
+    return difference === null ? result : { ...result, notes: [...(result.notes ?? []), difference] };
+  }
+
+  #factsOf(
+    run: RunContext,
+  ): Pick<RunResult, 'seed' | 'digest' | 'events' | 'virtualMs' | 'wallMs' | 'trace'> {
+    return {
+      seed: this.#seed,
+      digest: run.simulation.digest(),
+      events: run.simulation.events,
+      virtualMs: run.nowMs,
+      wallMs: Math.round((uptime() - this.#beganAt) * 1000),
+      trace:
+        run.failure === null
+          ? []
+          : describeFailure(run)
+              .slice(1)
+              .flatMap((paragraph) => paragraph.split('\n')),
+    };
+  }
+}
+
+/** The returned function keeps the plan but not the run, because the command holds one for each seed. Call it once. */
+function repeaterOf(options: AnyOptions, run: RunContext): () => Promise<ShownRun> {
+  const { plan } = run;
+  const page = new FailurePage(run);
+  // Real work that could not be prevented is not done a second time.
+  const unrepeatable = run.failure?.error instanceof NotSimulated ? run : null;
+  return async () => {
+    const repeat = (): Promise<ApplicationRun> =>
+      new ApplicationRun(options, plan, { observe: page.observe }).execute();
+    const shown = unrepeatable ?? (await withSandbox(repeat)).context;
+    return { ...page.recorded(shown), events: eventsOf(shown) };
+  };
+}

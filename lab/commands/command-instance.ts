@@ -1,0 +1,273 @@
+import { rmSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import { join } from 'node:path';
+import type { NodeId } from '../../src/raft/identity.ts';
+import type { WorldObservation } from '../checkers/checker.ts';
+import { Effects } from '../faults/effects.ts';
+import { hasFault } from '../scenario/fault-traits.ts';
+import type { DiskOperation, Scenario } from '../scenario/scenario.ts';
+import type { DurationRange } from '../scenario/values/duration-range.ts';
+import { Holds } from '../world/holds.ts';
+import { ClockSetter } from '../world/processes/faults/clock-setter.ts';
+import { bytesIn } from '../world/processes/faults/disk-faults.ts';
+import { FaultRegistry } from '../world/processes/faults/fault-registry.ts';
+import type { ReplicaFault } from '../world/processes/ipc/messages.ts';
+import { fromRecorded } from '../world/processes/recording/observation-record.ts';
+import type { Sandbox } from '../world/processes/sandbox.ts';
+import type { Answer, Question } from '../world/subjects/questions.ts';
+import { GRACE_PERIOD_MS, type SubjectInstance, unsupported } from '../world/subjects/service-world.ts';
+import { AgentConnection, type AgentReport } from './agent-connection.ts';
+import type { Deployment } from './deployment.ts';
+import { ProcessGroup } from './process-group.ts';
+import type { MemberSetup } from './protocol.ts';
+
+interface InstanceOptions {
+  readonly id: NodeId;
+  readonly command: string;
+  readonly scenario: Scenario;
+  readonly seed: number;
+  readonly deployment: Deployment;
+  /** Whether the instance is ready only once it listens on its PORT. */
+  readonly needsPort: boolean;
+  readonly observe: (observation: WorldObservation, group: string | null) => void;
+  /** Called if the program ends by itself. It is then restarted. */
+  readonly onExit: (code: number) => void;
+  readonly note: (text: string) => void;
+}
+
+/** One start of the command. */
+interface Boot {
+  readonly processes: ProcessGroup;
+  readonly pauses: Holds;
+  agent: AgentConnection | null;
+  isClosing: boolean;
+}
+
+const RESTART_DELAY_MS = 1000;
+
+/** Supervises one instance of the user's command, and injects faults into it. */
+export class CommandInstance implements SubjectInstance {
+  readonly effects = new Effects();
+  readonly hangStateMachine = unsupported;
+  readonly slowStateMachine = unsupported;
+  readonly failStateMachine = unsupported;
+  readonly setClockRate = unsupported;
+  readonly suspend = unsupported;
+  readonly #options: InstanceOptions;
+  readonly #sandbox: Sandbox;
+  readonly #setup: MemberSetup;
+  readonly #clock: ClockSetter;
+  readonly #faults = new FaultRegistry();
+  #boot: Boot | null = null;
+  #lastProcesses: ProcessGroup | null = null;
+  #isWanted = false;
+  #isDisposed = false;
+  #diedAtMs = Number.NEGATIVE_INFINITY;
+  /** Orders kills, wipes and starts, because a process holds its files and ports until it has really ended. */
+  #queue: Promise<void> = Promise.resolve();
+
+  constructor(options: InstanceOptions) {
+    const { id, deployment, scenario, seed } = options;
+    const { sandbox } = deployment;
+    const clockFile = deployment.pathOf(`${id}.clock`);
+    this.#options = options;
+    this.#sandbox = sandbox;
+    this.#clock = new ClockSetter(clockFile, () => sandbox.nowMs());
+    this.#setup = {
+      id,
+      seed,
+      directory: deployment.pathOf(id),
+      listen: sandbox.addressOf(id),
+      socket: deployment.pathOf(`${id}.sock`),
+      clockFile: hasFault(scenario, 'clock') ? clockFile : null,
+      diskLatency: scenario.disk.latency,
+    };
+  }
+
+  get isRunning(): boolean {
+    return this.#boot?.pauses.held === false;
+  }
+
+  /** The end of the output of the latest start. */
+  get lastLines(): string[] {
+    return this.#lastProcesses?.lastLines ?? [];
+  }
+
+  async open(): Promise<void> {
+    await this.#options.deployment.acceptAgents(this.#setup.socket, (socket) => this.#accept(socket));
+    this.start();
+  }
+
+  async dispose(): Promise<void> {
+    this.#isDisposed = true;
+    this.crash();
+    await this.#queue;
+    this.#clock.close();
+  }
+
+  start(): void {
+    this.#isWanted = true;
+    this.#startIfWanted();
+  }
+
+  crash(): void {
+    this.#isWanted = false;
+    this.#kill();
+  }
+
+  close(): void {
+    const boot = this.#boot;
+    this.#isWanted = false;
+    if (boot === null || boot.isClosing) return;
+    const end = (isLate: boolean): void => {
+      if (this.#boot !== boot) return;
+      if (isLate)
+        this.#options.note(`was killed, because it still ran ${GRACE_PERIOD_MS / 1000} s after SIGTERM`);
+      this.#kill();
+      this.#startIfWanted();
+    };
+    boot.isClosing = true;
+    boot.processes.signal('SIGTERM');
+    // A shell around the program exits at once, so this waits for all processes.
+    void boot.processes.ended.then(() => end(false));
+    this.#sandbox.schedule(GRACE_PERIOD_MS, () => end(true));
+  }
+
+  wipe(): void {
+    this.#enqueue(() => rmSync(this.#setup.directory, { recursive: true, force: true, maxRetries: 10 }));
+  }
+
+  pause(): () => void {
+    this.#boot?.processes.signal('SIGSTOP');
+    return this.#boot?.pauses.take() ?? (() => {});
+  }
+
+  livedSince(atMs: number): boolean {
+    return this.#boot !== null || this.#diedAtMs >= atMs;
+  }
+
+  jumpClock(byMs: number): void {
+    this.#clock.jump(byMs);
+  }
+
+  failDisk(operation: DiskOperation, times: number): void {
+    this.#inject({ kind: 'failDisk', operation, times });
+  }
+
+  hangDisk(): () => void {
+    return this.#inject({ kind: 'hangDisk' });
+  }
+
+  slowDisk(latency: DurationRange): () => void {
+    return this.#inject({ kind: 'slowDisk', latency });
+  }
+
+  fillDisk(bytesLeft: number): () => void {
+    return this.#inject({
+      kind: 'fillDisk',
+      capacityBytes: bytesIn(join(this.#setup.directory, 'raft')) + bytesLeft,
+    });
+  }
+
+  async ask<Name extends Question>(group: string, question: Name, to?: NodeId): Promise<Answer<Name>> {
+    const agent = this.#boot?.agent;
+    if (!agent?.isOpen || !this.isRunning) throw new Error('its member is not running');
+    return agent.ask(group, question, to);
+  }
+
+  async whyNotServing(): Promise<string | null> {
+    const { id, deployment, needsPort } = this.#options;
+    if (this.#boot?.isClosing) return 'it has not exited since SIGTERM';
+    if (!this.#boot?.agent) return 'it has not started a member with start() of kontiki/service';
+    if (!this.isRunning) return 'it is paused';
+    return !needsPort || (await isListening(deployment.portOf(id)))
+      ? null
+      : 'it does not listen on 127.0.0.1:$PORT';
+  }
+
+  #startIfWanted(): void {
+    const { id, command, deployment } = this.#options;
+    this.#enqueue(() => {
+      if (!this.#isWanted || this.#isDisposed || this.#boot !== null) return;
+      const env = deployment.variablesOfInstance(this.#setup);
+      const processes = new ProcessGroup(this.#sandbox, {
+        command,
+        env,
+        logFile: deployment.pathOf(`${id}.log`),
+      });
+      const boot: Boot = {
+        processes,
+        pauses: new Holds(() => processes.signal('SIGCONT')),
+        agent: null,
+        isClosing: false,
+      };
+      this.#boot = boot;
+      this.#lastProcesses = processes;
+      void processes.exited.then((code) => this.#onExit(boot, code));
+    });
+  }
+
+  #onExit(boot: Boot, code: number): void {
+    if (this.#boot !== boot || boot.isClosing) return;
+    this.#kill();
+    this.#options.onExit(code);
+    this.#sandbox.schedule(RESTART_DELAY_MS, () => this.#startIfWanted());
+  }
+
+  #kill(): void {
+    const boot = this.#boot;
+    if (boot === null) return;
+    const { id, observe } = this.#options;
+    const ended = boot.processes.kill();
+    this.#enqueue(() => ended);
+    boot.agent?.close();
+    this.#boot = null;
+    this.#diedAtMs = this.#sandbox.nowMs();
+    if (!this.#isDisposed)
+      observe({ atMs: this.#diedAtMs, replica: id, kind: 'crashed', power: false }, null);
+  }
+
+  #enqueue(task: () => void | Promise<void>): void {
+    this.#queue = this.#queue.then(task).catch((error) => this.#sandbox.fail(error));
+  }
+
+  #accept(socket: Socket): void {
+    const boot = this.#boot;
+    const agent: AgentConnection = new AgentConnection(
+      socket,
+      (report) => this.#boot?.agent === agent && this.#onReport(report),
+    );
+    // A second member in one instance fails by itself, on the lock of the directory.
+    if (boot !== null && !boot.agent?.isOpen) boot.agent = agent;
+    for (const request of this.#faults.requests) agent.send({ kind: 'inject', ...request });
+    agent.send({ kind: 'start' });
+  }
+
+  #onReport(report: AgentReport): void {
+    const { id, observe } = this.#options;
+    if (report.kind === 'effect') this.effects.note(report.effect);
+    else if (report.kind === 'fault-fired') this.#faults.countDown(report.id);
+    else {
+      const observation = fromRecorded(report.observation);
+      observe({ atMs: this.#sandbox.nowMs(), replica: id, kind: 'replica', observation }, report.group);
+    }
+  }
+
+  #inject(fault: ReplicaFault): () => void {
+    const id = this.#faults.add(fault);
+    this.#boot?.agent?.send({ kind: 'inject', id, fault });
+    return () => {
+      this.#faults.end(id);
+      this.#boot?.agent?.send({ kind: 'heal', id });
+    };
+  }
+}
+
+function isListening(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ host: '127.0.0.1', port }, () => {
+      socket.resume().end();
+      resolve(true);
+    }).on('error', () => resolve(false));
+  });
+}

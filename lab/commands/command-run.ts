@@ -1,0 +1,248 @@
+import { InvalidOptions } from '../../src/common/errors.ts';
+import type { NodeId } from '../../src/raft/identity.ts';
+import { formatMoment } from '../../src/tooling/quantities.ts';
+import type { WorldObservation } from '../checkers/checker.ts';
+import { vacuousRunChecker } from '../checkers/liveness/vacuous-run.ts';
+import { idsUpTo } from '../scenario/checks/membership-checks.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import {
+  discountIfDelayed,
+  type SchedulingDelay,
+  watchSchedulingDelays,
+} from '../world/processes/recording/scheduling-delay.ts';
+import { Sandbox } from '../world/processes/sandbox.ts';
+import { notExpressed } from '../world/processes/unsupported-features.ts';
+import { type RunResult, verdictOf } from '../world/results/run-result.ts';
+import type { PlayOptions } from '../world/scenario-run.ts';
+import { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import { ServiceWorld } from '../world/subjects/service-world.ts';
+import { MAIN_GROUP, SubjectRun } from '../world/subjects/subject-run.ts';
+import { CommandInstance } from './command-instance.ts';
+import { Deployment } from './deployment.ts';
+import { ProcessGroup } from './process-group.ts';
+
+export interface CommandRunOptions extends PlayOptions {
+  readonly seed: number;
+  /** The shell command that runs one instance. */
+  readonly command: string;
+  /** The shell command that uses the instances during the faults. */
+  readonly test?: string | undefined;
+  readonly toxiproxy?: string | undefined;
+}
+
+const POLL_INTERVAL_MS = 50;
+/** The time that the test gets for its own checks, once the instances have recovered. */
+const TEST_TIMEOUT_MS = 300_000;
+const LINES_PER_INSTANCE = 8;
+
+/**
+ * Runs a scenario on real processes of a user's program. The run's folder is kept only after a violation.
+ *
+ * @throws InvalidOptions if the program does not start, or would use a directory or cluster other than the lab's.
+ */
+export async function runOnCommand(scenario: Scenario, options: CommandRunOptions): Promise<RunResult> {
+  const sandbox = await Sandbox.open({ ...options, scenario });
+  let keep = false;
+  try {
+    const result = await new CommandRun(scenario, options, new Deployment(sandbox)).execute();
+    keep = result.verdict === 'violated';
+    return { ...result, kept: keep ? sandbox.folder : null };
+  } finally {
+    await sandbox.close({ keep });
+  }
+}
+
+class CommandRun {
+  readonly #scenario: Scenario;
+  readonly #options: CommandRunOptions;
+  readonly #deployment: Deployment;
+  readonly #sandbox: Sandbox;
+  readonly #instances: ReadonlyMap<NodeId, CommandInstance>;
+  readonly #world: ServiceWorld;
+  readonly #run: SubjectRun;
+  readonly #delays = { 'the lab': [] as SchedulingDelay[], 'the proxies': [] as SchedulingDelay[] };
+  #test: ProcessGroup | null = null;
+  /** The program whose exit has ended the run. */
+  #culprit: { readonly lastLines: readonly string[] } | null = null;
+  #hasStarted = false;
+  #isTesting = false;
+  #events = 0;
+
+  constructor(scenario: Scenario, options: CommandRunOptions, deployment: Deployment) {
+    const { sandbox } = deployment;
+    const nowMs = (): number => sandbox.nowMs();
+    this.#scenario = scenario;
+    this.#options = options;
+    this.#deployment = deployment;
+    this.#sandbox = sandbox;
+    this.#instances = new Map(idsUpTo(scenario.cluster.replicas).map((id) => [id, this.#createInstance(id)]));
+    this.#world = new ServiceWorld(this.#instances, sandbox.links, nowMs);
+    this.#run = new SubjectRun({
+      scenario,
+      world: this.#world,
+      cluster: this.#world,
+      random: SimulatedRandom.fromSeed(options.seed).stream('timeline'),
+      nowMs,
+      schedule: (delayMs, _label, callback) => sandbox.schedule(delayMs, callback),
+      properties: {
+        'no-failure': 'No instance exits before the first fault.',
+        ...(options.test !== undefined && { test: 'The test exits with code 0.' }),
+      },
+    });
+    options.onOperations?.(this.#run.probe.history.operations);
+  }
+
+  async execute(): Promise<RunResult> {
+    const sandbox = this.#sandbox;
+    sandbox.onProxyDelay = (delay) => this.#delays['the proxies'].push(delay);
+    const stopWatching = watchSchedulingDelays(
+      () => sandbox.nowMs(),
+      (delay) => this.#delays['the lab'].push(delay),
+    );
+    let result: Omit<RunResult, 'trace'>;
+    try {
+      await this.#deployment.open(this.#world.machineIds);
+      for (const instance of this.#instances.values()) await instance.open();
+      await this.#supervise(this.#script());
+      await sandbox.confirm();
+      result = this.#result();
+    } finally {
+      // This ends the script, which must not start the test once the processes have been killed.
+      this.#run.found({ checker: 'no-failure', message: 'the run has ended' });
+      stopWatching();
+      await Promise.all([this.#test?.kill(), ...[...this.#instances.values()].map((one) => one.dispose())]);
+      this.#deployment.close();
+    }
+    // The output is complete only now.
+    const trace = result.violation === null ? [] : this.#lastOutput();
+    if (!this.#hasStarted && result.verdict === 'violated')
+      throw new InvalidOptions([
+        `--command: ${result.violation?.message}`,
+        ...trace.map((line) => `  ${line}`),
+      ]);
+    return { ...result, trace };
+  }
+
+  async #script(): Promise<void> {
+    const run = this.#run;
+    const { test } = this.#options;
+    await run.waitForStart();
+    if (run.isViolated) return;
+    this.#hasStarted = true;
+    if (test !== undefined) this.#startTest(test);
+    await run.play();
+    if (!(await run.until(() => !this.#isTesting, TEST_TIMEOUT_MS)))
+      this.#blame(
+        this.#test,
+        'test',
+        `the test still ran ${TEST_TIMEOUT_MS / 1000} s after the instances had recovered`,
+      );
+    await run.waitUntilReady(this.#scenario.expect.recoveryWithinMs, 'the end of the test');
+    await run.compareDigests();
+  }
+
+  /** Waits for the script. Throws as soon as the run is aborted, a program is refused, or the lab fails. */
+  async #supervise(script: Promise<void>): Promise<void> {
+    const sandbox = this.#sandbox;
+    const { signal, onProgress } = this.#options;
+    let isOver = false;
+    void script
+      .catch((error) => sandbox.fail(error))
+      .then(() => {
+        isOver = true;
+      });
+    while (!isOver) {
+      await new Promise<void>((resolve) => sandbox.schedule(POLL_INTERVAL_MS, resolve));
+      signal?.throwIfAborted();
+      const { refusal } = this.#deployment;
+      if (refusal !== null) throw new InvalidOptions([refusal]);
+      if (sandbox.failure !== null) throw sandbox.failure;
+      onProgress?.({ virtualMs: sandbox.nowMs(), operations: this.#run.probe.history.operations.length });
+    }
+  }
+
+  #startTest(command: string): void {
+    const run = this.#run;
+    const { durationMs, timeline } = this.#scenario;
+    const env = this.#deployment.variablesOfTest(durationMs);
+    const endsAtMs = this.#sandbox.nowMs() + durationMs;
+    this.#test = new ProcessGroup(this.#sandbox, {
+      command,
+      env,
+      logFile: this.#deployment.pathOf('test.log'),
+    });
+    this.#isTesting = true;
+    void this.#test.exited.then((code) => {
+      this.#isTesting = false;
+      if (code !== 0) this.#blame(this.#test, 'test', `the test exited with code ${code}`);
+      if (run.stepsBegun === timeline.length) return;
+      const why = `the test ended when only ${run.stepsBegun} of ${timeline.length} faults had begun`;
+      const message = `the run is inconclusive: ${why}. Make it run for LAB_DURATION_MS`;
+      if (this.#sandbox.nowMs() >= endsAtMs) run.doubt(why);
+      else run.found({ checker: vacuousRunChecker, message, undecided: true });
+    });
+  }
+
+  #createInstance(id: NodeId): CommandInstance {
+    const { command, seed, test } = this.#options;
+    const note = (text: string): void =>
+      void this.#run.notes.push(`${formatMoment(this.#sandbox.nowMs())}  ${id} ${text}`);
+    const instance: CommandInstance = new CommandInstance({
+      id,
+      command,
+      seed,
+      scenario: this.#scenario,
+      deployment: this.#deployment,
+      needsPort: test !== undefined,
+      observe: (observation, group) => this.#observe(observation, group),
+      note,
+      onExit: (code) => {
+        const when = this.#hasStarted ? 'the first fault' : 'all instances were ready';
+        // A member that a fault has stopped is meant to exit, and to be restarted by its supervisor.
+        if (this.#run.stepsBegun > 0) note(`exited with code ${code}, and was restarted`);
+        else this.#blame(instance, 'no-failure', `${id} exited with code ${code} before ${when}`);
+      },
+    });
+    return instance;
+  }
+
+  #blame(program: CommandInstance | ProcessGroup | null, checker: string, message: string): void {
+    if (!this.#run.isViolated) this.#culprit = program;
+    this.#run.found({ checker, message });
+  }
+
+  #observe(observation: WorldObservation, group: string | null): void {
+    this.#events += 1;
+    this.#world.observe(observation, group);
+    if (group !== null && group !== MAIN_GROUP) return;
+    this.#run.observe(observation);
+    this.#options.observe?.(observation);
+  }
+
+  #lastOutput(): readonly string[] {
+    return (
+      this.#culprit?.lastLines ??
+      [...this.#instances].flatMap(([id, { lastLines }]) =>
+        lastLines.slice(-LINES_PER_INSTANCE).map((line) => `${id}: ${line}`),
+      )
+    );
+  }
+
+  #result(): Omit<RunResult, 'trace'> {
+    const { outcome } = this.#run;
+    const violation = outcome.violation && discountIfDelayed(outcome.violation, Object.entries(this.#delays));
+    const wallMs = Math.round(this.#sandbox.nowMs());
+    return {
+      ...outcome,
+      verdict: verdictOf(violation),
+      violation: violation && { ...violation, sentence: violation.message },
+      seed: this.#options.seed,
+      world: 'processes',
+      notExpressed: notExpressed(this.#scenario, []),
+      digest: '',
+      events: this.#events,
+      virtualMs: wallMs,
+      wallMs,
+    };
+  }
+}

@@ -1,0 +1,27 @@
+import { ClockFile } from '../../world/processes/faults/machine-clock.ts';
+
+const REREAD_AFTER_MS = 2;
+
+/** Adds the machine's offset to this thread's `Date` and `performance.now`, for the application and Kontiki alike. */
+export function skewClocks(path: string): void {
+  const file = new ClockFile(path, 'r');
+  const [realNow, realDate] = [performance.now.bind(performance), Date.now];
+  let readAtMs = Number.NEGATIVE_INFINITY;
+  let offsetMs = 0;
+  const offset = (): number => {
+    if (realNow() - readAtMs > REREAD_AFTER_MS) {
+      const { localMs, trueMs } = file.read();
+      [readAtMs, offsetMs] = [realNow(), Math.round(localMs - trueMs)];
+    }
+    return offsetMs;
+  };
+  performance.now = () => realNow() + offset();
+  Date.now = () => realDate() + offset();
+  globalThis.Date = new Proxy(Date, {
+    apply: () => String(new Date()),
+    construct: (target, args, subclass) =>
+      Reflect.construct(target, args.length === 0 ? [Date.now()] : args, subclass),
+  });
+  // Serializers compare a value's constructor with `Date`.
+  Date.prototype.constructor = Date;
+}

@@ -1,0 +1,91 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { appendFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { stripVTControlCharacters } from 'node:util';
+import type { Sandbox } from '../world/processes/sandbox.ts';
+
+/**
+ * The script of a group's first process. It runs the command, reports its exit code, and then stays until it is killed.
+ * While it lives, the system cannot give the group's id to other processes, so a signal never reaches a stranger.
+ */
+const ANCHOR = `exec 2>&1
+trap : TERM
+/bin/sh -c "$1" </dev/null 3>&-
+code=$?
+trap '' TERM PIPE
+echo $code >&3
+exec >/dev/null 2>&1
+read line
+kill -KILL 0`;
+
+const TAIL_CHARACTERS = 8000;
+const TAIL_LINES = 30;
+/** A process that has left the group, such as a daemon, can keep the output open for ever. */
+const OUTPUT_TIMEOUT_MS = 5000;
+const KILLED = 137;
+
+interface GroupOptions {
+  readonly command: string;
+  readonly env: NodeJS.ProcessEnv;
+  readonly logFile: string;
+}
+
+/** A shell command and all processes that it starts. */
+export class ProcessGroup {
+  /** Resolves with the command's exit code. Its children may still be running. */
+  readonly exited: Promise<number>;
+  /** Resolves once all processes that could write output have ended. */
+  readonly ended: Promise<void>;
+  readonly #anchor: ChildProcess;
+  #tail = '';
+
+  constructor(sandbox: Sandbox, { command, env, logFile }: GroupOptions) {
+    const anchor = spawn('/bin/sh', ['-c', ANCHOR, 'kontiki-run', command], {
+      env,
+      detached: true,
+      stdio: ['pipe', 'pipe', 'ignore', 'pipe'],
+    });
+    this.#anchor = anchor;
+    if (anchor.pid !== undefined) sandbox.guardian.watchGroup(anchor.pid);
+    anchor.on('error', (error) => sandbox.fail(error));
+    anchor.stdout?.setEncoding('utf8').on('data', (text: string) => {
+      this.#tail = (this.#tail + text).slice(-TAIL_CHARACTERS);
+      try {
+        appendFileSync(logFile, text);
+      } catch (error) {
+        sandbox.fail(error);
+      }
+    });
+    this.ended = new Promise((resolve) => anchor.stdout?.once('close', resolve));
+    this.exited = new Promise((resolve) => {
+      anchor.stdio?.[3]
+        ?.once('data', (code) => resolve(Number(String(code))))
+        .once('close', () => resolve(KILLED));
+    });
+  }
+
+  /** The end of the output, without the characters that could control a terminal. */
+  get lastLines(): string[] {
+    return stripVTControlCharacters(this.#tail)
+      .split('\n')
+      .map((line) => line.replace(/[\p{Cc}\p{Bidi_Control}]/gu, ' ').trimEnd())
+      .filter((line) => line !== '')
+      .slice(-TAIL_LINES);
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    const { pid, exitCode, signalCode } = this.#anchor;
+    if (pid === undefined || exitCode !== null || signalCode !== null) return;
+    try {
+      process.kill(-pid, signal);
+    } catch {
+      // Some systems refuse a signal to a group whose processes have all just ended.
+    }
+  }
+
+  async kill(): Promise<void> {
+    this.signal('SIGKILL');
+    await Promise.race([this.ended, sleep(OUTPUT_TIMEOUT_MS, null, { ref: false })]);
+    for (const pipe of this.#anchor.stdio ?? []) pipe?.destroy();
+  }
+}

@@ -1,0 +1,70 @@
+import type { Socket } from 'node:net';
+import { createInterface } from 'node:readline';
+import { deserialize, serialize } from 'node:v8';
+import type { NodeId } from '../../src/raft/identity.ts';
+import type { Effect } from '../faults/effects.ts';
+import type { DurationRange } from '../scenario/values/duration-range.ts';
+import type { FaultRequest, Routes } from '../world/processes/ipc/messages.ts';
+import type { RecordedObservation } from '../world/processes/recording/observation-record.ts';
+import type { Question } from '../world/subjects/questions.ts';
+
+/** The settings of the preload, which reach it as JSON in an environment variable. */
+export interface PreloadSetup {
+  /** The value of KONTIKI_ENDPOINTS. */
+  readonly endpoints: string;
+  readonly routes: Routes;
+  /** The file in which the preload gives its reason for ending a program. */
+  readonly refusalFile: string;
+  /** Null for the test, which may only be a client. */
+  readonly member: MemberSetup | null;
+}
+
+export interface MemberSetup {
+  readonly id: NodeId;
+  readonly directory: string;
+  readonly listen: string;
+  /** The socket on which the lab waits for the member. */
+  readonly socket: string;
+  /** Null if the scenario changes no clock. */
+  readonly clockFile: string | null;
+  readonly diskLatency: DurationRange;
+  readonly seed: number;
+}
+
+export type ToAgent =
+  | ({ readonly kind: 'inject' } & FaultRequest)
+  | { readonly kind: 'heal'; readonly id: number }
+  /** Follows the faults that were active before the process began. */
+  | { readonly kind: 'start' }
+  | {
+      readonly kind: 'ask';
+      readonly id: number;
+      readonly group: string;
+      readonly question: Question;
+      readonly to: NodeId | undefined;
+    };
+
+export type FromAgent =
+  | { readonly kind: 'seen'; readonly group: string; readonly observation: RecordedObservation }
+  | { readonly kind: 'effect'; readonly effect: Effect }
+  | { readonly kind: 'fault-fired'; readonly id: number }
+  | { readonly kind: 'answer'; readonly id: number; readonly answer?: unknown; readonly error?: string };
+
+/** Ends each message, so that a line that a kill has cut short is recognized. */
+const END = '.';
+
+/** Passes the messages from a socket to `receive`, and returns the function that sends one. */
+export function exchangeMessages<In, Out>(
+  socket: Socket,
+  receive: (message: In) => void,
+): (message: Out) => void {
+  // Processes are killed on purpose, and `close` follows each error.
+  socket.on('error', () => {});
+  createInterface({ input: socket })
+    .on('error', () => {})
+    .on(
+      'line',
+      (line) => line.endsWith(END) && receive(deserialize(Buffer.from(line.slice(0, -1), 'base64'))),
+    );
+  return (message) => void socket.write(`${serialize(message).toString('base64')}${END}\n`);
+}

@@ -1,0 +1,100 @@
+// A subject is the user's code that a scenario runs in place of the lab's workload.
+
+import type { Expectations, Scenario, TimelineStep } from '../../scenario/scenario.ts';
+
+export type SubjectKind = 'application' | 'state machine' | 'command';
+
+const OF_ALL = ['partition', 'network', 'disk', 'clock', 'crash', 'close', 'pause', 'wipe', 'hand-over'];
+const OF_SIMULATOR = [...OF_ALL, 'suspend', 'crash.power', 'clock.rate', 'network.loss', 'network.duplicate'];
+
+/** The kinds of step that each subject can take, and those of their settings that not all subjects can. */
+const STEPS: Readonly<Record<SubjectKind, readonly string[]>> = {
+  command: [...OF_ALL, 'leader of'],
+  application: [...OF_SIMULATOR, 'leader of'],
+  'state machine': [
+    ...OF_SIMULATOR,
+    'state-machine',
+    'membership',
+    'upgrade',
+    'disk.rot',
+    'crash.moves',
+    'wipe.joins',
+  ],
+};
+
+const CHECKED_FOR_ALL = [
+  'new-leader-within',
+  'step-down-within',
+  'recovery-within',
+  'unavailable-at-most',
+  'settles-within',
+  'storage-reopened',
+];
+const CHECKED_FOR_MACHINES = [
+  ...CHECKED_FOR_ALL,
+  'membership-within',
+  'steps-aside',
+  'snapshot-resumed',
+  'damage-repaired',
+];
+
+/** Returns a sentence for each step and expectation of the scenario that does not work with the subject. */
+export function findUnsupported(
+  { file, timeline, expect, cluster }: Scenario,
+  subject: SubjectKind,
+): string[] {
+  const isMachine = subject === 'state machine';
+  const noun = `${subject === 'application' ? 'an' : 'a'} ${subject}`;
+  const steps = timeline.flatMap((step) =>
+    namesIn(step)
+      .filter((name) => !STEPS[subject].includes(name))
+      .map((name) => `${file}:${step.line}: \`${name}\` cannot be injected into ${noun}`),
+  );
+  const expectations = expectationsIn(expect)
+    .filter((name) => !(isMachine ? CHECKED_FOR_MACHINES : CHECKED_FOR_ALL).includes(name))
+    .map((name) => `${file}: \`expect.${name}\` cannot be checked for ${noun}`);
+  const spares = cluster.spares > 0 && !isMachine ? [`${file}: ${noun} cannot have \`cluster.spares\``] : [];
+  return [...new Set(steps), ...expectations, ...spares];
+}
+
+/** Returns the keys, as a scenario file spells them, of the expectations that are in force. */
+export function expectationsIn(expect: Partial<Expectations>): string[] {
+  return Object.entries(expect)
+    .filter(([, value]) => value !== null && value !== false)
+    .map(([key]) =>
+      key
+        .replace(/(Ms|Bytes)$/, '')
+        .replace(/[A-Z]/g, '-$&')
+        .toLowerCase(),
+    );
+}
+
+/** Returns the groups of a service that a step names with `leader of`. */
+export function groupsIn({ fault }: TimelineStep): string[] {
+  return Object.values(fault).flatMap((value) => (value?.kind === 'leader' ? (value.group ?? []) : []));
+}
+
+function namesIn(step: TimelineStep): string[] {
+  const {
+    power,
+    moves,
+    joins,
+    how,
+    ratePerMille = 1000,
+    lossPerMille,
+    duplicatePerMille,
+  } = Object(step.fault);
+  const isUsed = {
+    [step.fault.kind]: true,
+    burst: step.burst,
+    'leader of': groupsIn(step).length > 0,
+    'crash.power': power,
+    'crash.moves': moves,
+    'wipe.joins': joins,
+    'disk.rot': how === 'rots',
+    'clock.rate': ratePerMille !== 1000,
+    'network.loss': lossPerMille,
+    'network.duplicate': duplicatePerMille,
+  };
+  return Object.entries(isUsed).flatMap(([name, value]) => (value ? [name] : []));
+}

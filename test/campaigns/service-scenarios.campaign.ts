@@ -1,0 +1,123 @@
+// Scenario files against a user's own program: the service template, installed from the packed package, and the faults
+// and findings of `--command` that take too long for the other tests.
+import { execFile } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { projectWith, SERVER } from '../cli/lab/scenarios/subject-project.ts';
+import { DIST } from '../service/support.ts';
+import { temporaryFolderForFile } from '../support/folders.ts';
+
+const run = promisify(execFile);
+const timeout = 900_000;
+
+describe('the service template, from the packed package', { timeout }, () => {
+  const folder = temporaryFolderForFile();
+  const cwd = join(folder, 'shop');
+  const npm = async (...args: string[]) => {
+    const env = { ...process.env, TMPDIR: folder };
+    const { code = 0, stdout, stderr } = await run('npm', args, { cwd, env }).catch((error) => error);
+    console.log(stdout);
+    return { code, output: stdout + stderr };
+  };
+  const simulate = (scenario: string) =>
+    npm('exec', '--no', '--', 'kontiki', 'run', scenario, '--app', 'faults.mjs');
+  const plantBug = (pattern: string | RegExp, replacement: string) => {
+    const file = join(cwd, 'app.mjs');
+    const correct = readFileSync(file, 'utf8');
+    expect(correct).toMatch(pattern);
+    writeFileSync(file, correct.replace(pattern, replacement));
+    onTestFinished(() => writeFileSync(file, correct));
+  };
+
+  beforeAll(async () => {
+    const install = ['install', '--ignore-scripts', '--no-audit'];
+    writeFileSync(join(folder, 'package.json'), '{}');
+    const { stdout } = await run('npm', ['pack', '--silent', '--ignore-scripts', join(DIST, '..')], {
+      cwd: folder,
+    });
+    await run('npm', [...install, `./${stdout.trim()}`], { cwd: folder });
+    await run('npm', ['exec', '--no', '--', 'kontiki', 'init', 'shop', '--template', 'service'], {
+      cwd: folder,
+    });
+    await run('npm', install, { cwd });
+  }, timeout);
+
+  it.each(['partition-leader', 'persist-failure', 'clock-skew'])('passes %s with --app', async (scenario) => {
+    const { code, output } = await simulate(scenario);
+    expect(code, output).toBe(0);
+  });
+
+  it('passes its own scenario with --command', async () => {
+    const { code, output } = await npm('run', 'chaos');
+    expect(code, output).toBe(0);
+  });
+
+  it('fails in the simulator without its fence', async () => {
+    plantBug('visits, { ifLock: lock }', 'visits');
+    const { code, output } = await simulate('chaos.yaml');
+    expect(output).toContain('two visits got the same count');
+    expect(code).toBe(1);
+  });
+
+  it('fails on real processes if it acknowledges an order before writing it', async () => {
+    plantBug(/await (sql\.execute\(\s+'INSERT[^;]+);/, '$1.catch(() => {});');
+    const { code, output } = await npm('run', 'chaos');
+    expect(output).toMatch(/[1-9]\d* of \d+ confirmed orders were lost/);
+    expect(code).toBe(1);
+  });
+});
+
+describe('a small program on real processes', { timeout }, () => {
+  it('sees its clock skewed, and recovers from its own exit and from the other kinds of step', async () => {
+    const { kontiki } = projectWith({
+      'server.mjs': SERVER,
+      'faults.yaml': `duration: 22s
+timeline:
+  - {at: 0s, for: 4s, clock: {on: n1, offset: 1h}}
+  - {at: 8s, for: 1s, network: {on: leader, latency: 100ms}}
+  - {at: 10s, hand-over: one follower}
+  - {at: 11s, for: 1s, disk: {on: leader, hang: true}}
+  - {at: 13s, for: 2s, disk: {on: one follower, full: true}}
+  - {at: 20s, for: 1s, wipe: n3}
+expect: {recovery-within: 60s}`,
+      'load.mjs': `const urls = process.env.LAB_URLS.split(',');
+        const skewOf = async (url) => Math.round(((await (await fetch(url)).json()).now - Date.now()) / 60_000);
+        process.exitCode = (await Promise.all(urls.map(skewOf))).join() === '60,0,0' ? 0 : 1;
+        await fetch(urls[1] + '/exit').catch(() => {});
+        setTimeout(() => {}, process.env.LAB_DURATION_MS);`,
+    });
+    const { code, output } = await kontiki(
+      'run',
+      'faults.yaml',
+      '--command',
+      'node server.mjs',
+      '--test',
+      'node load.mjs',
+    );
+    expect(code, output).toBe(0);
+    expect(output).toContain('n2 exited with code 9, and was restarted');
+    expect(output).not.toContain('had no effect');
+  });
+
+  it('fails if its digests differ', async () => {
+    const { code, output } = await projectWith({
+      'faults.yaml': 'duration: 1s',
+      'server.mjs': SERVER.replace('handleSignals: true', "module: 'module.mjs', thread: 'main'"),
+      'module.mjs': `import { hooks } from 'kontiki';
+        export const machine = () => ({ stateMachine: { apply() {}, query() {}, [hooks]: { digest: () => process.env.PORT } } });`,
+    }).kontiki('run', 'faults.yaml', '--command', 'node server.mjs');
+    expect(output).toContain('group machine has diverged');
+    expect(code).toBe(1);
+  });
+
+  it('fails if an instance does not come back', async () => {
+    const { code, output } = await projectWith({
+      'faults.yaml': 'duration: 1s\ntimeline: [{at: 0s, for: 100ms, crash: n2}]',
+      'server.mjs': SERVER,
+    }).kontiki('run', 'faults.yaml', '--command', 'mkdir lock-$PORT && node server.mjs');
+    expect(output).toMatch(/not all instances were ready .*\(n2/);
+    expect(code).toBe(1);
+  });
+});

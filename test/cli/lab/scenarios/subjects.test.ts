@@ -1,0 +1,51 @@
+import { fc, parseScenario, serviceUnderFaults, underFaults } from 'kontiki/lab';
+import { expect, it } from 'vitest';
+import { runCommand } from '../../../../cli/lab/scenarios/run.ts';
+import { findUnsupported } from '../../../../lab/world/subjects/limits.ts';
+import { testMachine } from '../../../lab/cli/test-machine.ts';
+import { noRunner } from '../../../support/cli.ts';
+
+it.each([
+  [{ test: 'true' }, '--test: requires --command'],
+  [{ app: 'a.mjs', machine: 'b.mjs' }, '--machine: cannot be combined with --app'],
+  [{ app: 'a.mjs', world: 'processes' }, '--world processes: cannot be combined with --app'],
+  [{ machine: 'absent.mjs' }, '--machine absent.mjs: cannot be loaded'],
+  [{ command: ' ' }, '--command: found nothing'],
+  [{ command: 'true', jobs: '2' }, '--command makes one run at a time'],
+  [{ command: 'true', scenarios: ['power-cut'] }, '`crash.power` cannot be injected into a command'],
+])('kontiki run refuses %j', async (args, message) => {
+  const env = testMachine();
+  expect(await runCommand({ scenarios: ['baseline'], ...args }, env, noRunner)).toBe(2);
+  expect(env.errors.join('')).toContain(message);
+});
+
+it('each subject refuses by name what it cannot inject or check', async () => {
+  const scenario = parseScenario(`duration: 5s
+timeline:
+  - {at: 1s, for: 1s, suspend: n1}
+  - {at: 2s, disk: {on: n1, rot: blocks}}
+expect: {log-at-most: 50000}`);
+  const namesFor = (subject: Parameters<typeof findUnsupported>[1]) =>
+    findUnsupported(scenario, subject).map((problem) => problem.split('`')[1]);
+  expect(namesFor('state machine')).toEqual(['expect.log-at-most']);
+  expect(namesFor('command')).toEqual(['suspend', 'disk.rot', 'expect.log-at-most']);
+  await expect(serviceUnderFaults({ app() {}, scenario })).rejects.toThrow(
+    'scenario:4: `disk.rot` cannot be injected into an application',
+  );
+});
+
+it('underFaults injects a step that waits for an event, and warns that it does not check `expect`', async () => {
+  const { warnings, faults } = await underFaults({
+    stateMachine: () => ({ apply: (amount: number) => amount, query() {} }),
+    commands: fc.nat(5),
+    scenario: parseScenario(`duration: 2s
+timeline:
+  - {at: 0s, for: 100ms, crash: one follower}
+  - {at: 0s, for: 100ms, when: storage-opened, pause: it}
+expect: {unavailable-at-most: 1ms}`),
+    runs: 1,
+    seed: 1,
+  });
+  expect(faults).toBe(2);
+  expect(warnings?.join()).toContain('`expect` (unavailable-at-most) was not checked');
+});
