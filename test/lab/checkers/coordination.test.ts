@@ -55,27 +55,27 @@ const use = (atMs: number, by: string, token: number, count: number): Step => [
   { kind: 'lock-used', by, name: 'job', token, isShared: false, use: count },
 ];
 
-it('lease-expiry excuses the time before the log of a new leader was truncated', () => {
-  const verdict = (events: readonly object[]) => {
-    const history = new CoordinationHistory();
-    for (const [index, [atMs, record]] of [grant(0, 1), command(3000)].entries())
-      history.add({ kind: 'transition', index, term: index + 1, ...record } as Transition, atMs);
-    const checker = new LeaseExpiry(history, { slowest: 1, fastest: 1 });
-    checker.observe({ kind: 'replica', replica: 'n2', atMs: 0, observation: { kind: 'opened' } } as never);
-    for (const event of [...events, { kind: 'role-changed', role: 'leader', term: 2 }])
-      checker.observe({
-        kind: 'replica',
-        replica: 'n2',
-        atMs: 2900,
-        observation: { kind: 'raft-event', event },
-      } as never);
-    return checker.finish();
-  };
-  expect([verdict([]), verdict([{ kind: 'log-truncated' }])]).toMatchObject([
-    { checker: 'lease-expiry' },
-    null,
-  ]);
-});
+it.each(['log-truncated', 'snapshot-installed'])(
+  "lease-expiry excuses the time before a new leader's %s",
+  (kind) => {
+    const verdict = (events: readonly object[]) => {
+      const history = new CoordinationHistory();
+      for (const [index, [atMs, record]] of [grant(0, 1), command(3000)].entries())
+        history.add({ kind: 'transition', index, term: index + 1, ...record } as Transition, atMs);
+      const checker = new LeaseExpiry(history, { slowest: 1, fastest: 1 });
+      checker.observe({ kind: 'replica', replica: 'n2', atMs: 0, observation: { kind: 'opened' } } as never);
+      for (const event of [...events, { kind: 'role-changed', role: 'leader', term: 2 }])
+        checker.observe({
+          kind: 'replica',
+          replica: 'n2',
+          atMs: 2900,
+          observation: { kind: 'raft-event', event },
+        } as never);
+      return checker.finish();
+    };
+    expect([verdict([]), verdict([{ kind }])]).toMatchObject([{ checker: 'lease-expiry' }, null]);
+  },
+);
 
 describe('mirrors and updates', () => {
   const writes = [

@@ -42,7 +42,9 @@ export class LeaseExpiry implements Checker {
     if (observation.kind === 'raft-event') {
       const { event } = observation;
       // Even if only a no-op replaces them, the removed entries may have had time records, so the count starts again.
-      if (event.kind === 'log-truncated') this.#measuresFromMs.set(replica, atMs);
+      // The same holds for the entries that a snapshot covers.
+      if (event.kind === 'log-truncated' || event.kind === 'snapshot-installed')
+        this.#measuresFromMs.set(replica, atMs);
       if (event.kind === 'role-changed' && event.role === 'leader')
         this.#termMeasuresFromMs.set(event.term, this.#measuresFromMs.get(replica) ?? atMs);
     } else if (observation.kind !== 'write' || observation.write.entries.some(({ kind }) => kind !== 'noop'))
