@@ -1,0 +1,35 @@
+// One member of any release, which writes rows and keys until it is told to stop, and reports the acknowledged ones.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+
+process.on('disconnect', () => process.exit());
+const { start } = await import(pathToFileURL(`${process.argv[2]}/dist/src/service/index.js`));
+const cluster = await start(JSON.parse(process.argv[3]));
+const INSERT = 'INSERT INTO notes VALUES (?)';
+const writes = {
+  put: (name) => cluster.kv.put(name, 1),
+  insert: (name) => cluster.sql.execute(INSERT, [name]),
+  async transaction(name) {
+    const tx = await cluster.sql.transaction();
+    await tx
+      .execute(INSERT, [name])
+      .then(() => tx.commit())
+      .finally(() => tx.close());
+  },
+};
+let isRunning = true;
+process.once('message', () => (isRunning = false));
+await Promise.all(
+  Object.entries(writes).map(async ([kind, write]) => {
+    for (let count = 0; isRunning; count += 1) {
+      const name = `${kind} ${process.pid} ${count}`;
+      await write(name).then(
+        () => process.send({ name }),
+        ({ message }) => process.send({ name, message }),
+      );
+      await sleep(10);
+    }
+  }),
+);
+await cluster.close();
+process.disconnect();
