@@ -13,7 +13,8 @@ it.each(Object.entries<Example>(applications))('the bug is found when %s', async
   expect(error.replay).not.toBeNull();
 });
 
-it.each(faultKinds)('a correct daily job passes under the fault %s', async (kind) => {
+// The job does not call `fetch`, so it cannot get a status.
+it.each(faultKinds.filter((kind) => kind !== 'error-response'))('a correct daily job passes under the fault %s', async (kind) => {
   const options = applications['a daily job is not idempotent'](true);
   const { faults } = await serviceUnderFaults({
     ...options,

@@ -5,6 +5,7 @@ import { Service } from 'kontiki/service';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../support/folders.ts';
 import { applications } from './applications.ts';
+import { SHORT_LEASES } from './small-runs.ts';
 
 type Options = ServiceUnderFaultsOptions<undefined>;
 
@@ -17,13 +18,14 @@ const SMALL: Options = {
   html: false,
   app: ({ kv }) => kv.put('key', 1),
 };
-const SHORT_LEASES = { coordinator: { ttlMs: 1000 }, node: { requestTimeoutMs: 1000 } };
+
 
 it('a failure is shrunk, names the line of the call, has a report, and can be replayed', async () => {
   const html = join(temporaryFolder(), 'reports', 'failure.html');
   const options = {
     ...applications['a payment is retried with a new idempotency key'](false),
     ...SHORT_LEASES,
+    faults: ['crash', 'lost-answer'] as const,
     durationMs: 5000,
     html,
   };
