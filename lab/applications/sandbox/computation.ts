@@ -56,6 +56,12 @@ export function adoptCryptoJob(thread: SimulatedThread, job: object): void {
   });
 }
 
+/** Moves the callback of a real immediate into the simulation. Node 24 yields with one between the chunks of a `Blob`. */
+export function adoptImmediate(thread: SimulatedThread, immediate: { _onImmediate(): void }): void {
+  continueAfter(thread, Promise.resolve(), immediate._onImmediate);
+  immediate._onImmediate = () => {};
+}
+
 function continueAfter<Result>(
   thread: SimulatedThread,
   work: Promise<Result>,

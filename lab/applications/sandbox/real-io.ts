@@ -15,7 +15,7 @@ import net from 'node:net';
 import workerThreads from 'node:worker_threads';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 import { atLineOf, captureStack } from './call-site.ts';
-import { adoptCryptoJob, CRYPTO_JOB } from './computation.ts';
+import { adoptCryptoJob, adoptImmediate, CRYPTO_JOB } from './computation.ts';
 import { enterThread, loadingThreads, type Patches, threadContext } from './context.ts';
 
 /** The application did something that cannot be simulated. */
@@ -131,18 +131,19 @@ export function watchForRealWork(): AsyncHook {
       const thread = threadContext.getStore();
       if (thread === undefined || loadingThreads.has(thread)) return;
       if (CRYPTO_JOB.test(type)) adoptCryptoJob(thread, resource);
-      else checkResource(thread, type);
+      else checkResource(thread, type, resource);
     },
   }).enable();
 }
 
-function checkResource(thread: SimulatedThread, type: string): void {
+function checkResource(thread: SimulatedThread, type: string, resource: object): void {
   const isTimer = type === 'Timeout' || type === 'Immediate';
   if (!isTimer && type !== 'MESSAGEPORT' && !REAL_WORK.test(type)) return;
   const { stack } = Object(captureStack());
   // The synchronous functions of crypto create resources too, and `node:http` caches its date with a timer.
   if (/(Sync|utcDate)\b.*\(node:/.test(stack)) return;
-  if (isTimer)
+  if (type === 'Immediate' && stack.includes('node:internal/blob')) adoptImmediate(thread, Object(resource));
+  else if (isTimer)
     refuse(
       thread,
       'a real timer',

@@ -56,3 +56,17 @@ it.each<[string, (cluster: Service) => Promise<unknown>]>([
   });
   expect(failures).toBe(1);
 });
+
+it('the default search has faults in its second run', async () => {
+  const results: string[] = [];
+  const test = serviceUnderFaults({
+    ...ROUND,
+    rounds: undefined,
+    faults: ['outage'],
+    app: async (_cluster, { outside }) =>
+      results.push(await outside('mail', () => 'sent').catch(() => 'refused')),
+    check: () => results.at(-1) === 'sent',
+  });
+  await expect(test).rejects.toThrow('The check failed');
+  expect(results.slice(0, 2)).toEqual(['sent', 'refused']);
+});
