@@ -2,7 +2,7 @@ import { formatCount, formatCounted, formatMoment, formatWall } from '../../src/
 import type { RunResult } from '../world/results/run-result.ts';
 import { rerunCommand } from './replay.ts';
 import type { Style } from './style.ts';
-import { formatVerdict, operationsLine, row, titleOf } from './terminal.ts';
+import { formatVerdict, omitMiddle, operationsLine, row, titleOf } from './terminal.ts';
 
 /**
  * The maximum number of seeds in a list, such as the seeds that failed, in the printed summary of many runs.
@@ -49,6 +49,7 @@ export function formatAggregate(
     ),
     ...row('longest unavailable', spreadOf(results.map((result) => result.longestUnavailableMs)), style),
     ...row('ran', [ranLine(results, tookMs)], style),
+    ...row('notes', omitMiddle([...new Set(results.flatMap(({ notes = [] }) => notes))]), style),
     ...row('not supported', [...new Set(results.flatMap(({ notExpressed = [] }) => notExpressed))], style),
     ...row(
       'files kept in',

@@ -150,7 +150,7 @@ function ranLine(result: RunResult): string {
   );
 }
 
-function omitMiddle(lines: string[]): string[] {
+export function omitMiddle(lines: string[]): string[] {
   if (lines.length <= LINES_MAX) return lines;
   const kept = LINES_MAX / 2;
   return [...lines.slice(0, kept), `... ${lines.length - 2 * kept} more ...`, ...lines.slice(-kept)];
