@@ -27,7 +27,7 @@ import {
   KEEP_BYTES,
 } from './stored-state.ts';
 
-/** Lease reads, fast failover and readmission depend on inputs that only a `RaftNode` provides. */
+/** Lease reads and readmission depend on inputs that only a `RaftNode` provides. `peerLost` alone starts a fast failover. */
 const NODE_OPTIONS = ['clockDriftMaxRatio', 'fastFailover', 'replacement'] as const;
 
 export interface RaftCoreOptions {
@@ -68,7 +68,7 @@ const listOf = (check: Check): Check =>
     Array.from(list as unknown[], (value, at) => check(`${name}[${at}]`, value, list)).flat(),
   );
 
-const anId = matching('1 to 64 characters of A-Z a-z 0-9 . _ -', /^[\w.-]{1,64}$/);
+export const anId = matching('1 to 64 characters of A-Z a-z 0-9 . _ -', /^[\w.-]{1,64}$/);
 const aHexId = matching('16 lower-case hex digits', /^[0-9a-f]{16}$/);
 const anAddress = expecting('a string that is not empty', isText);
 const anObject = expecting('an object', isOptions);
@@ -141,7 +141,7 @@ const aVote = nested('a member or null', identity);
 
 export function raftOptionsOf(given: object = {}): RaftOptions {
   const defined = Object.entries(given).filter(([, value]) => value !== undefined);
-  return { ...defaultRaftOptions, ...Object.fromEntries(defined), fastFailover: false };
+  return { ...defaultRaftOptions, ...Object.fromEntries(defined), fastFailover: true };
 }
 
 const raftNames = Object.keys(defaultRaftOptions).filter((name) => !NODE_OPTIONS.some((one) => one === name));
@@ -163,6 +163,7 @@ export const coreOptions: OptionTable<RaftCoreOptions> = {
     floor: nested('the floor of a write', position),
     entries: expecting('a list or another iterable', (value) => Symbol.iterator in Object(value)),
     snapshot: aSnapshot,
+    appliedIndex: anInteger(0),
   }),
   raft: andThen(anObject, (name, value) => [
     ...unknownOptions(value as object, raftNames, `${name}.`),

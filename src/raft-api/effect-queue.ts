@@ -26,18 +26,21 @@ export class EffectQueue {
   readonly #firstHardState: CoreHardState;
   readonly #pending = new Map<CoreTask, Completion>();
   #ready: CoreEffect[] = [];
+  /** The reads whose grant has not been taken from the core yet, unless they were cancelled. */
+  readonly #awaitedReads = new Set<number>();
   #grantedReads: ReadGrantedEffect[] = [];
   /** The chunks of incoming snapshots. Only the first is with the caller, so an abandoned transfer cannot mix with the next. */
   readonly #chunks: ReceiveSnapshotEffect[] = [];
   #isStarting = true;
   #isApplying = false;
 
-  constructor(raft: Raft, hardState: CoreHardState) {
+  constructor(raft: Raft, hardState: CoreHardState, appliedIndex: Index) {
     this.#raft = raft;
     this.#firstHardState = hardState;
     this.#ask({ kind: 'write', hardState, entries: [] }, () => {});
     const { snapshot } = raft.state;
-    if (snapshot !== null) this.#ask({ kind: 'restore', snapshot }, () => {});
+    if (snapshot !== null && snapshot.index > appliedIndex)
+      this.#ask({ kind: 'restore', snapshot }, () => {});
   }
 
   get pendingCount(): number {
@@ -72,7 +75,12 @@ export class EffectQueue {
     this.#pending.delete(task);
   }
 
+  awaitRead(sequence: number): void {
+    this.#awaitedReads.add(sequence);
+  }
+
   cancelRead(sequence: number): void {
+    this.#awaitedReads.delete(sequence);
     this.#grantedReads = this.#grantedReads.filter(({ readId }) => readId.sequence !== sequence);
   }
 
@@ -102,7 +110,7 @@ export class EffectQueue {
         this.#ask(effect, (now) => this.#raft.restored(now, effect.snapshot.index));
         break;
       case 'read-granted':
-        this.#grantedReads.push(effect);
+        if (this.#awaitedReads.delete(effect.readId.sequence)) this.#grantedReads.push(effect);
         break;
       case 'event':
         this.#report(effect.event);
@@ -173,6 +181,8 @@ export class EffectQueue {
 
   #report(event: RaftEvent): void {
     if (event.kind === 'message-dropped') this.#ready.push(event);
+    if (event.kind === 'leadership-transfer-ended')
+      this.#ready.push({ kind: event.kind, to: event.to, outcome: event.outcome });
     if (event.kind === 'membership-ended') this.#ready.push({ ...event, changeId: event.changeId.sequence });
   }
 

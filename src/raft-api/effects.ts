@@ -84,5 +84,11 @@ export type CoreReport =
       readonly outcome: 'completed' | 'aborted' | 'superseded';
       readonly reason: string;
     }
+  /** After `stepped-down`, `status()` soon names the next leader. Otherwise this replica accepts commands again. */
+  | {
+      readonly kind: 'leadership-transfer-ended';
+      readonly to: NodeId;
+      readonly outcome: 'stepped-down' | 'timed-out' | 'not-a-voter-any-more';
+    }
   /** A message was ignored, which is normal after an election or a restart. The reason is meant for logs. */
   | { readonly kind: 'message-dropped'; readonly from: NodeId; readonly reason: string };

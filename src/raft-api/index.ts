@@ -12,5 +12,5 @@ export type { Envelope } from '../raft/message.ts';
 export type { CoreMembershipChange, RaftCoreOptions } from './arguments.ts';
 export { CoreMisused } from './core-misused.ts';
 export type { CoreEffect } from './effects.ts';
-export { type CoreStatus, RaftCore } from './raft-core.ts';
+export { type CoreProgress, type CoreStatus, RaftCore } from './raft-core.ts';
 export type { CoreEntry, CoreStoredState } from './stored-state.ts';

@@ -1,5 +1,5 @@
 import type { Role } from '../raft/event.ts';
-import { type NodeId, sameMember } from '../raft/identity.ts';
+import { type Incarnation, type NodeId, sameMember } from '../raft/identity.ts';
 import { InvariantViolation } from '../raft/invariant-violation.ts';
 import type { Index, Term } from '../raft/log/entry.ts';
 import { plainConfiguration } from '../raft/log/entry-codec.ts';
@@ -11,10 +11,12 @@ import type { RefusedMembership } from '../raft/membership/membership-change.ts'
 import type { Envelope } from '../raft/message.ts';
 import { anInteger, formatValue, validateOptions } from '../raft/option-validation.ts';
 import type { RandomSource } from '../raft/options.ts';
-import { type ProposeResult, Raft } from '../raft/raft.ts';
+import { peersInContact } from '../raft/quiescence.ts';
+import { type ProposeResult, Raft, type TransferRefusal } from '../raft/raft.ts';
 import {
   aChange,
   anEnvelope,
+  anId,
   aSnapshot,
   aTime,
   type CoreMembershipChange,
@@ -50,6 +52,20 @@ export interface CoreStatus {
   readonly pendingEffects: number;
 }
 
+/** What the leader knows of another member. */
+export interface CoreProgress {
+  readonly id: NodeId;
+  readonly incarnation: Incarnation;
+  /** The member's log is known to be durable and equal to the leader's up to this index. */
+  readonly matchIndex: Index;
+  /** The next entry to send. */
+  readonly nextIndex: Index;
+  /** Whether the leader is searching for the end of their common log, sending entries, or sending a snapshot. */
+  readonly mode: 'probe' | 'replicate' | 'snapshot';
+  /** Whether the member has answered a heartbeat that was sent within `electionTimeoutMinMs` of the last input. */
+  readonly isInContact: boolean;
+}
+
 /**
  * One replica's Raft algorithm, without I/O. The same inputs give the same effects.
  *
@@ -69,7 +85,7 @@ export class RaftCore {
     const { clusterId, now, stored = {}, bootstrap: voters = [] } = options;
     const hardState = nextHardState(stored, clusterId, options);
     this.#raft = startRaft(options, hardState);
-    this.#effects = new EffectQueue(this.#raft, hardState);
+    this.#effects = new EffectQueue(this.#raft, hardState, stored.appliedIndex ?? 0);
     // Only one replica writes entry 1, because entries with the same index and term must be equal (paper 5.3).
     if (voters[0] !== undefined && sameMember(voters[0], options) && logIsEmpty(this.#raft.state))
       this.#raft.bootstrap(now, clusterId, plainConfiguration({ ...emptyConfiguration, id: '1.1', voters }));
@@ -92,6 +108,19 @@ export class RaftCore {
       configuration: plainConfiguration(currentConfiguration(state)),
       pendingEffects: this.#effects.pendingCount,
     };
+  }
+
+  /** Returns the progress of every other member on a leader, and an empty list on other replicas. */
+  progress(): CoreProgress[] {
+    const { state } = this.#raft;
+    const inContact = peersInContact(state);
+    return state.progress
+      .filter(({ departing }) => departing === null)
+      .map((peer) => {
+        const { member, matchIndex, nextIndex, mode } = peer;
+        const { id, incarnation } = member;
+        return { id, incarnation, matchIndex, nextIndex, mode, isInContact: inContact.includes(peer) };
+      });
   }
 
   /** Runs the timers that are due. An early call does no harm. */
@@ -134,6 +163,7 @@ export class RaftCore {
     return this.#input(now, () => {
       const readId = this.#raft.requestRead(now, false);
       if (readId === null) throw new InvariantViolation('the core has stopped');
+      this.#effects.awaitRead(readId.sequence);
       return readId.sequence;
     });
   }
@@ -159,6 +189,36 @@ export class RaftCore {
       refuseProblems(aChange('change', change, null));
       const result = this.#raft.proposeMembership(now, change, null);
       return result.accepted ? { accepted: true, changeId: result.changeId.sequence } : result;
+    });
+  }
+
+  /**
+   * Starts a leadership transfer on a leader (dissertation 3.10). It refuses commands until the
+   * `leadership-transfer-ended` effect, which follows within `electionTimeoutMaxMs`.
+   *
+   * @param to - Default: the most up-to-date voter that is in contact.
+   */
+  transferLeadership(
+    now: number,
+    to?: NodeId,
+  ):
+    | { readonly accepted: true; readonly to: NodeId }
+    | { readonly accepted: false; readonly reason: TransferRefusal; readonly why: string } {
+    return this.#input(now, () => {
+      if (to !== undefined) refuseProblems(anId('to', to, null));
+      const result = this.#raft.transferLeadership(now, to ?? null);
+      return result.accepted ? { accepted: true, to: result.to } : result;
+    });
+  }
+
+  /**
+   * Reports that a peer's process seems to be gone, for example because it refuses connections. If a quorum reports
+   * its leader, it elects another without waiting for an election timeout. A false report is safe.
+   */
+  peerLost(now: number, id: NodeId): void {
+    this.#input(now, () => {
+      refuseProblems(anId('id', id, null));
+      this.#raft.peerLost(now, id);
     });
   }
 
@@ -194,13 +254,15 @@ export class RaftCore {
   }
 
   #checkPosition({ index, term, configuration }: SnapshotMeta): void {
-    const { appliedIndex, log } = this.#raft.state;
+    const { appliedIndex, settledIndex, log } = this.#raft.state;
     if (index > appliedIndex)
       throw new CoreMisused(
         `snapshot: it covers entry ${index}, but only ${appliedIndex} is applied. Complete the apply effect first`,
       );
     // The core ignores a snapshot that one from the leader has overtaken.
     if (index < log.floorIndex) return;
+    // After a restart with `stored.appliedIndex`, the log may not have the applied entries yet.
+    if (index > settledIndex) return;
     if (term !== this.#raft.termAt(index) || configuration.id !== this.#raft.configurationAt(index).id)
       throw new CoreMisused(
         `snapshot: its term or configuration is not that of entry ${index}. Use the position of the apply effect`,
@@ -240,7 +302,8 @@ function startRaft({ now, random, raft, stored = {} }: RaftCoreOptions, hardStat
   const { clusterId, term, votedFor, ...self } = hardState;
   const { snapshot = null } = stored;
   const recovered = { ...outlineLog(stored), hardState: { term, votedFor } };
-  const start = { self, clusterId, now, recovered, snapshot, appliedIndex: snapshot?.index ?? 0 };
+  const appliedIndex = Math.max(stored.appliedIndex ?? 0, snapshot?.index ?? 0);
+  const start = { self, clusterId, now, recovered, snapshot, appliedIndex };
   try {
     return new Raft({ ...start, group: 'default', options: raftOptionsOf(raft) }, integersFrom(random));
   } catch (error) {

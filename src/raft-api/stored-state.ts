@@ -1,6 +1,6 @@
 import type { LogFloor } from '../raft/effect.ts';
 import { type ClusterId, type MemberId, type ReplicaId, sameMember } from '../raft/identity.ts';
-import type { CommandEntry, ConfigurationEntry, NoopEntry, Term, TermRun } from '../raft/log/entry.ts';
+import type { CommandEntry, ConfigurationEntry, Index, NoopEntry, Term, TermRun } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import { formatValue } from '../raft/option-validation.ts';
 import type { RaftStart } from '../raft/start.ts';
@@ -26,16 +26,22 @@ export interface CoreStoredState {
   readonly entries?: Iterable<CoreEntry> | undefined;
   /** The durable snapshot with the highest index. */
   readonly snapshot?: SnapshotMeta | undefined;
+  /**
+   * For a state machine that keeps its own state across restarts: the index of the last entry in that state. The
+   * core applies only later entries, and asks for a `restore` only if the snapshot is ahead. Default: 0.
+   */
+  readonly appliedIndex?: Index | undefined;
 }
 
 /** Returns the hard state with which the replica starts. It has the next boot number. */
 export function nextHardState(
-  { hardState, snapshot }: CoreStoredState,
+  { hardState, snapshot, appliedIndex = 0 }: CoreStoredState,
   clusterId: ClusterId,
   { id, incarnation }: MemberId,
 ): CoreHardState {
   if (hardState === undefined) {
     if (snapshot !== undefined) throw new CoreMisused('stored: there is a snapshot, but no hardState');
+    if (appliedIndex > 0) throw new CoreMisused('stored: there is an appliedIndex, but no hardState');
     return { clusterId, id, incarnation, boot: 1, term: 0, votedFor: null };
   }
   if (hardState.clusterId !== clusterId || !sameMember(hardState, { id, incarnation })) {
