@@ -116,6 +116,11 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
 
   protected onSettled(): void {}
 
+  /** Called once for each failed attempt, unless the client is closing. */
+  protected mayRetry(error: KontikiError): boolean {
+    return isRetryable(error, this.outcomeUnknown);
+  }
+
   /**
    * Explains why the call is still waiting to be sent. The text is added to the error if the call times out
    * or is aborted.
@@ -139,7 +144,7 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
     this.#lastFailure = error;
     this.#failures += 1;
     if (isBehind(error)) this.timesBehind += 1;
-    if (this.#dispatcher.isClosing || !isRetryable(error, this.outcomeUnknown)) this.end(error);
+    if (this.#dispatcher.isClosing || !this.mayRetry(error)) this.end(error);
     else this.#dispatcher.retry(this, this.#failures);
   }
 }

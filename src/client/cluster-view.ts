@@ -112,6 +112,15 @@ export class ClusterView {
     return this.#routeToLeader;
   }
 
+  /** The responsive links to the other members that follow the leader of `leaderLink`. */
+  get followerLinks(): ReplicaLink[] {
+    const { leaderLink } = this;
+    if (leaderLink === null) return [];
+    return [...this.#links.values()].filter(
+      (link) => link !== leaderLink && !link.isSilent && link.topology?.leader?.id === leaderLink.id,
+    );
+  }
+
   #findRouteToLeader(): ReplicaLink | null {
     const { leader } = this;
     if (leader === null) return null;

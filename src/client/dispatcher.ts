@@ -10,6 +10,7 @@ import type { Random } from '../platform/random.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import type { ClusterPin } from './cluster-identity.ts';
 import { ClusterView, type ViewSettings } from './cluster-view.ts';
+import { NearbyMember } from './nearby-member.ts';
 import { obstacleTexts } from './obstacle.ts';
 import type { ReplicaLink, ResponseHandler } from './replica-link.ts';
 
@@ -27,6 +28,8 @@ export interface DispatchedCall extends ResponseHandler {
   readonly pin?: ClusterPin | undefined;
   /** The number of attempts that a replica refused because it was behind what the client has seen. */
   readonly timesBehind: number;
+  /** Whether the next attempt may go to a follower that is faster than the leader. */
+  readonly mayReadNearby?: boolean;
   /** Returns null if the call is not to be sent after all, and has been failed or queued elsewhere. */
   nextRequest(): ClientRequest | null;
   /** Returns the form of the request that suits this replica, if it has several. */
@@ -49,6 +52,7 @@ export class Dispatcher {
   readonly clock: Clock;
   readonly #random: Random;
   readonly cluster: ClusterView;
+  readonly #nearby: NearbyMember;
   /** The calls for which no suitable replica is reachable at the moment. */
   readonly #waiting = new Set<DispatchedCall>();
   /** The pending `waitForLeader` calls, with the time at which each began. */
@@ -73,6 +77,7 @@ export class Dispatcher {
     this.#random = settings.random;
     this.timers = new SharedTimer(settings.clock, requestTimeoutMs);
     this.cluster = new ClusterView(members, settings, () => this.#onChange());
+    this.#nearby = new NearbyMember(this.clock, this.cluster);
   }
 
   /**
@@ -86,7 +91,10 @@ export class Dispatcher {
     const request = call.nextRequest();
     if (request === null) return;
     const isLocal = request.kind === 'read' && request.consistency === 'local';
-    const link = isLocal ? this.cluster.linkForLocalRead(call.timesBehind) : this.cluster.routeToLeader;
+    const nearby = call.mayReadNearby === true ? this.#nearby.linkForRead() : null;
+    const link = isLocal
+      ? this.cluster.linkForLocalRead(call.timesBehind)
+      : (nearby ?? this.cluster.routeToLeader);
     if (link === null) {
       const failure = this.failureSince(call.begunAt);
       if (failure !== null) call.abandon(failure.why, { reason: failure.reason });
@@ -181,6 +189,7 @@ export class Dispatcher {
     this.#backoffs.clear();
     for (const call of [...this.#waiting]) call.end(new Closed(null, 'client'));
     for (const request of [...this.#waitingForLeader.keys()]) request.fail(new Closed(null, 'client'));
+    this.#nearby.reset();
     this.cluster.close();
     for (const timer of this.#deposed.values()) this.clock.clearTimer(timer);
     this.timers.stop();
@@ -209,6 +218,7 @@ export class Dispatcher {
 
   #onChange(): void {
     const { leader, routeToLeader } = this.cluster;
+    this.#nearby.onClusterChange();
     for (const [request, begunAt] of [...this.#waitingForLeader]) {
       const failure = this.failureSince(begunAt);
       if (leader !== null) request.succeed(leader);
@@ -223,10 +233,10 @@ export class Dispatcher {
   }
 
   /**
-   * Switches requests for the leader from the connection `former` to `next`, and gives `former` a short grace
-   * period to answer its outstanding requests. A leader that transferred leadership soon answers the requests
-   * in its log. A partitioned one may never answer, so after the grace period its requests are retried on
-   * `next`, except for long queries.
+   * Switches requests for the leader from the connection `former` to `next`. The outstanding requests are retried
+   * there, except for long queries. That happens at once if `former` has missed the new term, because it may be
+   * frozen or cut off. Otherwise it gets a short grace period: a leader that transferred leadership soon answers
+   * the commands in its log, including those whose results are too large for the session to keep for a retry.
    */
   #onDeposed(former: ReplicaLink | null, next: ReplicaLink): void {
     this.#leader = next;
@@ -234,7 +244,8 @@ export class Dispatcher {
     if (pendingTimer !== undefined) this.clock.clearTimer(pendingTimer);
     this.#deposed.delete(next);
     if (former === null) return;
-    const timer = this.clock.setTimer(FORMER_LEADER_GRACE_MS, () => {
+    const hasMissedTerm = (former.topology?.term ?? 0) < (next.topology?.term ?? 0);
+    const timer = this.clock.setTimer(hasMissedTerm ? 0 : FORMER_LEADER_GRACE_MS, () => {
       this.#deposed.delete(former);
       former.abandonRequests(`the client switched to ${next.id} before an answer arrived`);
     });

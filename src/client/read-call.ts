@@ -1,5 +1,5 @@
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
-import { type KontikiError, OutcomeUnknown, ReadFailed } from '../common/errors.ts';
+import { type KontikiError, OutcomeUnknown, Overloaded, ReadFailed } from '../common/errors.ts';
 import { type CallLimits, ClientCall, type DeliveredOutcome } from './client-call.ts';
 import type { Dispatcher, FailureOptions } from './dispatcher.ts';
 import type { ReplicaLink } from './replica-link.ts';
@@ -24,11 +24,14 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
   /** Whether the caller or a replica has said that the query may be long. */
   isDeclaredLong = false;
   isLong = false;
+  mayReadNearby: boolean;
 
   constructor(context: ReadCallContext<Answer>, clientRequest: ClientRequest, limits: CallLimits) {
     super(context.dispatcher, limits, context.onEnded);
     this.#context = context;
     this.#clientRequest = clientRequest;
+    this.mayReadNearby =
+      clientRequest.kind === 'read' && (clientRequest.consistency ?? 'linearizable') === 'linearizable';
   }
 
   nextRequest(): ClientRequest {
@@ -70,6 +73,16 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
           })
         : error,
     );
+  }
+
+  /** Every retry goes to the leader, which may serve a read that a nearby follower has no room for. */
+  protected override mayRetry(error: KontikiError): boolean {
+    const wasNearby = this.mayReadNearby && this.#link !== this.#context.dispatcher.cluster.routeToLeader;
+    this.mayReadNearby = false;
+    const concernsReplica =
+      error instanceof Overloaded ||
+      (error instanceof ReadFailed && (error.reason === 'disk-nearly-full' || error.reason === 'isolated'));
+    return (wasNearby && concernsReplica) || super.mayRetry(error);
   }
 
   protected onDelivered(outcome: DeliveredOutcome): void {

@@ -153,6 +153,12 @@ export class ReplicaLink {
     return this.#settings.clock.now() - this.#receivedAt <= JUST_ANSWERED_MS;
   }
 
+  /** The id of the oldest request that has no answer yet, or null if there is none. */
+  get oldestRequest(): number | null {
+    for (const [id] of this.#handlers) return id;
+    return null;
+  }
+
   /** Describes why the replica is unreachable, for error messages. */
   get why(): string {
     const state = this.#report === null ? this.#disconnectReason : 'not known to belong to a cluster yet';

@@ -42,7 +42,7 @@ class RecordingCall extends ClientCall<void> {
   protected unfinishedError = (): Closed => new Closed();
 }
 
-it('a call gives up on a former leader 250 ms after the client has learned of a new one', () => {
+it('a call gives up on a former leader that knows the new term 250 ms after the client has learned of a new one', () => {
   const { clock, dials, settings } = setUp();
   const dispatcher = new Dispatcher(members, settings, 10_000);
   const announce = (term: number, leader: string): void => {

@@ -31,6 +31,8 @@ export type ClientRequest =
       /** The query, encoded with the query codec. */
       readonly query: Uint8Array;
     }
+  /** A linearizable read without a query, whose answer is empty. Send it only if the replica's notice allows it. */
+  | { readonly kind: 'barrier' }
   | StreamRequest;
 
 /**
@@ -75,6 +77,7 @@ export function encodeClientRequest(
   switch (request.kind) {
     case 'open-session':
     case 'withdraw':
+    case 'barrier':
     case 'cancel':
       return writer.pack();
     case 'credit':
@@ -135,6 +138,7 @@ function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): C
   switch (kind) {
     case 'open-session':
     case 'withdraw':
+    case 'barrier':
     case 'cancel':
       return { kind };
     case 'credit':
@@ -175,6 +179,7 @@ const FIELD_COUNTS: ReadonlyMap<string, number> = new Map([
   ['short-read', 5],
   ['subscribe', 8],
   ['credit', 4],
+  ['barrier', 3],
   ['cancel', 3],
   ['withdraw', 3],
 ]);

@@ -9,6 +9,8 @@ export interface Notice {
   readonly longQueries: LongQueries;
   /** Whether the client may mark requests as high-priority. An earlier release would close the channel. */
   readonly takesPriority: boolean;
+  /** Whether the client may send the request `barrier`. It also means that reads are linearizable by default. */
+  readonly takesBarriers: boolean;
 }
 
 /**
@@ -19,16 +21,20 @@ export type LongQueries = 'none' | 'some' | 'all';
 
 export const NOTICE_ID = 0;
 /** The defaults for a replica that has sent no notice. */
-export const NO_NOTICE: Notice = { longQueries: 'none', takesPriority: false };
+export const NO_NOTICE: Notice = { longQueries: 'none', takesPriority: false, takesBarriers: false };
 
 /** On the wire, the notice has one byte for each field. The first is an index into this list. */
 const SCOPES: readonly LongQueries[] = ['none', 'some', 'all'];
 
-export function encodeNotice({ longQueries, takesPriority }: Notice): Uint8Array {
-  const payload = Uint8Array.of(SCOPES.indexOf(longQueries), Number(takesPriority));
+export function encodeNotice({ longQueries, takesPriority, takesBarriers }: Notice): Uint8Array {
+  const payload = Uint8Array.of(SCOPES.indexOf(longQueries), Number(takesPriority), Number(takesBarriers));
   return encodeOutcome(NOTICE_ID, { kind: 'answered', payload });
 }
 
 export function decodeNotice(payload: Uint8Array): Notice {
-  return { longQueries: SCOPES[payload[0] ?? 0] ?? 'none', takesPriority: payload[1] === 1 };
+  return {
+    longQueries: SCOPES[payload[0] ?? 0] ?? 'none',
+    takesPriority: payload[1] === 1,
+    takesBarriers: payload[2] === 1,
+  };
 }

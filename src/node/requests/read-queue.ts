@@ -155,13 +155,18 @@ export class ReadQueue<Query, Answer> {
    * in the end. The repetitions have growing timeouts, because the default may be shorter than any read.
    */
   barrier(signal: AbortSignal, timeoutMs?: number): Promise<unknown> {
-    const read = this.#read(NO_QUERY as Query, 'linearizable', { signal, timeoutMs });
-    this.#replica.wake();
-    return read.catch((error: unknown) =>
+    return this.tryBarrier(signal, timeoutMs).catch((error: unknown) =>
       error instanceof ReadFailed && error.reason === 'timed-out'
         ? this.barrier(signal, Math.min(2 * (timeoutMs ?? 500), BARRIER_TIMEOUT_MAX_MS))
         : Promise.reject(error),
     );
+  }
+
+  /** Like `barrier`, but makes only one attempt. */
+  tryBarrier(signal: AbortSignal, timeoutMs?: number): Promise<unknown> {
+    const read = this.#read(NO_QUERY as Query, 'linearizable', { signal, timeoutMs });
+    this.#replica.wake();
+    return read;
   }
 
   #read(query: Query, consistency: ReadConsistency, options: ServedReadOptions): Promise<Answer> {

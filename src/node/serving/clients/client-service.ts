@@ -30,9 +30,10 @@ export class ClientService {
 
   accept(channel: ClientChannel): ChannelOwner {
     this.#node.channels.add(channel);
-    const { longQueries } = this.#node;
+    const { longQueries, takesBarriers } = this.#node;
     // A client sends no request before the first topology update, so it has the notice by then.
-    if (isExtendedVersion(channel.version)) channel.send(encodeNotice({ longQueries, takesPriority: true }));
+    if (isExtendedVersion(channel.version))
+      channel.send(encodeNotice({ longQueries, takesPriority: true, takesBarriers }));
     // An isolated replica sends no topology, because that would reset the client's backoff at every attempt.
     if (this.#isolation === null) channel.send(this.#encodeTopology(channel));
     else channel.close(this.#isolation);

@@ -135,6 +135,7 @@ export class ServedClient implements ChannelOwner {
     } as const;
     const accepted = { id: head.id, bytes: message.length, isHighPriority };
     if ('query' in request) this.#read(request, options, accepted);
+    else if (request.kind === 'barrier') this.#barrier(head.timeoutMs, accepted);
     else if (request.kind !== 'command') {
       const outcome =
         request.kind === 'open-session'
@@ -250,6 +251,13 @@ export class ServedClient implements ChannelOwner {
     this.#node.sessions.attempt({ kind: 'close', id }, options, caller);
     await caller.promise;
     return { kind: 'session-closed' };
+  }
+
+  #barrier(timeoutMs: number, accepted: AcceptedRequest): void {
+    this.#node.reads.tryBarrier(this.#signal, timeoutMs).then(
+      () => this.finish(accepted, { kind: 'answered', payload: new Uint8Array(0) }),
+      (error: unknown) => this.finish(accepted, failed(error)),
+    );
   }
 
   #read(

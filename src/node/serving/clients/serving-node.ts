@@ -14,6 +14,7 @@ interface NodeApi extends Pick<AnyNodeParts['sessions'], 'session'> {
 
 interface ServingOptions {
   readonly stateMachine: { readonly [hooks]?: StateMachineHooks | undefined };
+  readonly readConsistency?: ServedReadOptions['consistency'];
   readonly codec?: CommandCodec<unknown> | undefined;
   readonly queryCodec?: CommandCodec<unknown> | undefined;
   readonly answerCodec?: CommandCodec<unknown> | undefined;
@@ -23,12 +24,13 @@ interface ServingOptions {
 export class ServingNode {
   readonly api: NodeApi;
   readonly clock: AnyNodeParts['clock'];
-  readonly reads: Pick<AnyNodeParts['reads'], 'resumeHeld'>;
+  readonly reads: Pick<AnyNodeParts['reads'], 'resumeHeld' | 'tryBarrier'>;
   readonly sessions: AnyNodeParts['sessions'];
   readonly subscriptions: AnyNodeParts['subscriptions'];
   readonly queries: CommandCodec<unknown>;
   readonly answers: CommandCodec<unknown>;
   readonly longQueries: LongQueries;
+  readonly takesBarriers: boolean;
   readonly isLong: (query: unknown) => boolean;
   readonly channels = new Set<ClientChannel>();
   /** The total size of the in-flight requests of all clients, except those whose answers are waiting. */
@@ -49,6 +51,7 @@ export class ServingNode {
     const declared = given?.longQueries ?? false;
     this.longQueries = typeof declared === 'function' ? 'some' : declared ? 'all' : 'none';
     this.isLong = typeof declared === 'function' ? declared.bind(given) : () => declared;
+    this.takesBarriers = (options.readConsistency ?? 'linearizable') === 'linearizable';
     this.#parts = parts;
     this.#commands = remoteCodec('codec', options.codec);
     this.#usesDefaultCodec = options.codec === undefined;
