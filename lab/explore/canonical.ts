@@ -68,6 +68,7 @@ export function canonical(state: RaftState): string {
         : {
             ...state.asked,
             readId: state.asked.readId.sequence - oldest,
+            earlier: state.asked.earlier.map((sequence) => sequence - oldest),
             askedAt: ago(state.asked.askedAt),
           },
     endAsked: state.endAsked === null ? null : state.endAsked.sequence - oldest,

@@ -5,6 +5,7 @@ import { entryBytes, entryMemoryBytes } from './log/entry-size.ts';
 import { firstCachedIndex, lastTerm, memoryBytesAfter, termAt } from './log/log.ts';
 import { uncommittedBytes } from './log/proposals.ts';
 import { isJoint, isVoter } from './membership/configuration.ts';
+import { READ_WINDOW } from './reads/state.ts';
 import type { SnapshotTransfer } from './replication/progress.ts';
 import type { RaftState } from './state.ts';
 
@@ -368,8 +369,8 @@ function checkReads(state: RaftState, check: Check): void {
     } else {
       const name = `${asker.id} ${asker.incarnation}`;
       check(
-        !sameMember(asker, self) && !requesters.includes(name),
-        'each peer has at most one pending ReadIndex request',
+        !sameMember(asker, self) && requesters.filter((one) => one === name).length < READ_WINDOW,
+        'the pending ReadIndex requests of each peer fit in the window',
         asker.id,
       );
       requesters.push(name);

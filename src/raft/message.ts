@@ -273,8 +273,8 @@ export interface ReadIndexRequest {
 }
 
 /**
- * The response to a ReadIndexRequest. At some moment after the request arrived, the responder was the leader
- * and `index` was its commit index.
+ * The response to a ReadIndexRequest. `index` is the responder's commit index, and covers every entry that was
+ * committed before the requested reads began.
  */
 export interface ReadIndexResponse {
   readonly kind: 'ReadIndexResponse';

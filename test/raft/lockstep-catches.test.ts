@@ -646,12 +646,14 @@ const bugs: readonly {
     rule: 'readIndex',
     name: 'a ReadIndex response confirmed by a heartbeat round sent before the request',
     plant: (s) => {
+      s.cluster.core('a').proposeMembership(s.cluster.now, { demote: ['b'] }, null);
+      s.drain('a');
+      s.lockstep.settle();
       s.cluster.read('a');
       s.cluster.read('b');
       s.deliverOnly('b', 'a', 'ReadIndexRequest');
-      for (const read of s.state('a').reads) read.round = s.state('a').lastRound;
-      s.deliverOnly('a', 'c', 'Heartbeat');
-      s.deliverOnly('c', 'a', 'HeartbeatResponse');
+      for (const read of s.state('a').reads) read.round = 1;
+      s.drain('a');
     },
   },
   {

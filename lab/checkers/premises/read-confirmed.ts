@@ -29,6 +29,8 @@ class Boot {
   state: RaftState | null = null;
   readonly configurations: Configuration[] = [];
   readonly requests = new Map<string, Request>();
+  /** The ReadIndexRequests received, each as its name in `requests` and its term, with the sender. */
+  readonly requesters = new Map<string, string>();
   /** As a follower: the highest heartbeat round received in each term. */
   readonly heard = new Map<Term, number>();
   /** As a follower: the order of the latest ReadIndexRequest that was answered, and of the latest without a lease. */
@@ -54,6 +56,7 @@ class Leadership {
  *
  * - A leader needs a committed entry of its own term, and acknowledgements by a quorum of voters of a heartbeat
  *   round that it sent after the request. The same holds before it returns a follower's timestamp.
+ * - A ReadIndexRequest of the leader's term stands in for its sender's acknowledgement, for that request alone.
  * - For a lease read, it is enough that a quorum's promises outlast the request, unless the leader sent TimeoutNow.
  * - A follower needs the response to a ReadIndexRequest that it sent after the read was requested.
  */
@@ -111,9 +114,11 @@ export class ReadConfirmed extends ShadowStateChecker implements Checker {
   #onReceived(boot: Boot, { from, message }: Envelope, atMs: number): void {
     if (message.kind === 'Heartbeat')
       boot.heard.set(message.term, Math.max(message.round, boot.heard.get(message.term) ?? 0));
-    else if (message.kind === 'ReadIndexRequest')
-      this.#request(boot, `read ${idOf(message.readId)} of ${identityKey(from)}`, message.lease, atMs);
-    else if (message.kind === 'ReadIndexResponse') {
+    else if (message.kind === 'ReadIndexRequest') {
+      const name = `read ${idOf(message.readId)} of ${identityKey(from)}`;
+      this.#request(boot, name, message.lease, atMs);
+      boot.requesters.set(`${name} ${message.term}`, identityKey(from));
+    } else if (message.kind === 'ReadIndexResponse') {
       const { order = 0, lease = true } = boot.requests.get(`request ${idOf(message.readId)}`) ?? {};
       boot.answered.lease = Math.max(boot.answered.lease, order);
       if (!lease) boot.answered.round = Math.max(boot.answered.round, order);
@@ -175,6 +180,8 @@ export class ReadConfirmed extends ShadowStateChecker implements Checker {
     if (index >= log.floorIndex && log.termAt(index) !== term) return fault('that entry is of another term');
     const mayUseLease = request.lease && request.order < leadership.timeoutNowOrder;
     const confirming = new Set([identityKey(state.self)]);
+    const requester = boot.requesters.get(`${name} ${term}`);
+    if (requester !== undefined) confirming.add(requester);
     for (const [member, { order, atMs }] of leadership.term === term ? leadership.acknowledged : [])
       if (order > request.order || (mayUseLease && atMs > request.atMs)) confirming.add(member);
     const latest = state.configurations.at(-1)?.configuration;

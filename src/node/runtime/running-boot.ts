@@ -10,6 +10,7 @@ import { DiskBudget, type DiskBudgetParts } from '../peers/disk-budget.ts';
 import { MemoryGuard } from '../peers/memory-guard.ts';
 import { Negotiation } from '../peers/negotiation/negotiation.ts';
 import { SharedFunctions } from '../peers/negotiation/shared-functions.ts';
+import { ReadWindow } from '../peers/read-window.ts';
 import { SharedBoots } from '../peers/shared-boots.ts';
 import { MigrationWarnings } from '../peers/versions/migration-warnings.ts';
 import { VersionAdmission, type VersionAdmissionParts } from '../peers/versions/version-admission.ts';
@@ -118,6 +119,7 @@ export class RunningBoot {
       this.startup,
       negotiation,
       new SharedBoots(state, clock, negotiation, actions.input),
+      new ReadWindow(state, negotiation, actions.input),
       this.admission,
       this.forwarding,
       this.repair,

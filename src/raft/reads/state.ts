@@ -1,7 +1,10 @@
-import type { MemberId, ReplicaId, RequestId } from '../identity.ts';
-import type { Index } from '../log/entry.ts';
+import type { ReplicaId, RequestId } from '../identity.ts';
+import type { Index, Term } from '../log/entry.ts';
 
 /** The core's state for pending linearizable reads, and for bounding the staleness of local reads. */
+
+/** The most heartbeat rounds that reads keep in flight, and the most ReadIndex requests in flight per member. */
+export const READ_WINDOW = 8;
 
 /** A linearizable read that has not been granted yet; see read-index.ts. */
 export interface PendingRead {
@@ -19,10 +22,12 @@ export interface PendingRead {
   round: number | null;
 }
 
-/** The ReadIndexRequest that a follower or learner has in flight to the leader. */
+/** The latest ReadIndexRequest that a follower or learner has in flight to the leader. */
 export interface InflightReadIndex {
   readonly readId: RequestId;
-  readonly leader: MemberId;
+  /** The sequence numbers of the earlier requests in flight. They are never resent, because this one covers them. */
+  earlier: number[];
+  readonly term: Term;
   /** The time at which the ReadIndex request was last sent to the leader. */
   askedAt: number;
   /**

@@ -51,7 +51,7 @@ export const rules = {
     '3.10: only a candidate that received TimeoutNow from the previous leader overrides the vote hold-off',
   askLeader: '6.4: a non-leader sends ReadIndex requests only to its current leader',
   readIndex:
-    '6.4: a leader answers a ReadIndex request with its commit index, after an entry of its term is committed and a quorum has acknowledged a heartbeat round sent after the request',
+    '6.4: a leader answers a ReadIndex request with its commit index, after an entry of its term is committed and each member of a quorum has sent the request or acknowledged a heartbeat round sent after it',
   identity: 'identity: a message addressed to another incarnation or cluster changes nothing',
 } as const;
 

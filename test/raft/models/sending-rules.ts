@@ -123,6 +123,7 @@ export function checkSent(model: HoldOffs, server: Server, sent: Sent): void {
       const since =
         server.readRequests.get(readRequestKey(identityOf(to), message.readId)) ?? Number.POSITIVE_INFINITY;
       const confirming = new Set([server.identity]);
+      if (Number.isFinite(since)) confirming.add(identityOf(to));
       for (const [name, round] of server.answeredRounds) if (round > since) confirming.add(name);
       const { index } = message;
       require(sent.wasLeader, 'readIndex', 'it is not the leader');

@@ -91,7 +91,8 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
     const cluster = clusterWithLeader({}, ids);
     for (const id of ids.slice(1)) cluster.read(id);
     const { lastRound } = cluster.core('n1').state;
-    cluster.settle(({ message }) => message.kind === 'ReadIndexRequest');
+    for (const request of cluster.network.splice(0)) cluster.core('n1').receive(cluster.now, request);
+    cluster.drain(cluster.replica('n1'));
     expect(cluster.core('n1').state.lastRound - lastRound).toBe(1);
   });
 

@@ -87,7 +87,7 @@ describe('read leases, which use clocks to serve reads with fewer messages (diss
   });
 
   test('a lease read on a follower takes one request and one response', () => {
-    const cluster = leased();
+    const cluster = clusterWithLeader({ clockDriftMaxRatio: 0.1 }, ['n1', 'n2', 'n3', 'n4', 'n5']);
     const readId = cluster.read('n2', { lease: true });
     expect(cluster.inFlight('ReadIndexRequest')).toMatchObject([{ lease: true }]);
     cluster.settle(({ message }) => message.kind.startsWith('ReadIndex'));
@@ -95,7 +95,7 @@ describe('read leases, which use clocks to serve reads with fewer messages (diss
   });
 
   test("a follower's ReadIndex request for several reads uses the lease only if every one of them is a lease read", () => {
-    const cluster = leased();
+    const cluster = clusterWithLeader({ clockDriftMaxRatio: 0.1 }, ['n1', 'n2', 'n3', 'n4', 'n5']);
     const n2 = cluster.core('n2');
     for (const lease of [true, false, true]) n2.requestRead(cluster.now, lease);
     cluster.drain(cluster.replica('n2'));

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../../src/raft/message.ts';
+import { READ_WINDOW } from '../../../src/raft/reads/state.ts';
 import type { Cluster } from '../cluster.ts';
 import { clusterWithLeader } from '../cluster-with-leader.ts';
 import { votersOf } from '../sample-log.ts';
@@ -76,12 +77,25 @@ describe('a linearizable read', () => {
     expect(n1.state.reads).toEqual([]);
   });
 
-  test("from a peer replaces that peer's earlier ReadIndex request on the leader, so the leader holds at most one per peer", () => {
+  test("from a peer never replaces that peer's earlier requests, and the leader holds a bounded number", () => {
     const n1 = new Single().lead();
     for (let sequence = 1; sequence <= 50; sequence += 1) {
       n1.receive('n2', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 1, sequence }, lease: false });
     }
-    expect(n1.state.reads.map(({ readId }) => readId.sequence)).toEqual([50]);
+    expect(n1.state.reads.map(({ readId }) => readId.sequence)).toEqual(
+      Array.from({ length: READ_WINDOW }, (_, at) => at + 1),
+    );
+  });
+
+  test('shares a later round or request once the window is full', () => {
+    const cluster = clusterWithLeader();
+    cluster.core('n2').openReadWindow(cluster.now);
+    for (let count = 0; count < 50; count += 1) for (const id of ['n1', 'n2', 'n3']) cluster.read(id);
+    const sentBy = (id: string): number => cluster.network.filter(({ from }) => from.id === id).length;
+    expect(['n1', 'n2', 'n3'].map(sentBy)).toEqual([2 * READ_WINDOW, READ_WINDOW, 1]);
+    cluster.network = [];
+    cluster.run(300);
+    for (const id of ['n1', 'n2', 'n3']) expect(cluster.replica(id).reads).toHaveLength(50);
   });
 
   test("from a restarted peer replaces that peer's request from before the restart, even with a lower sequence number", () => {
