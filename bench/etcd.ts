@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
 import { Guardian } from '../lab/world/processes/guardian.ts';
+import type { Link } from './distance/workload.ts';
 import type { Contender, Figures } from './support/figures.ts';
 import { killChild } from './support/ipc.ts';
 import { buildGo, requestOf, run, startLoadProgram, tryToBuild } from './support/load-program.ts';
@@ -50,10 +51,23 @@ export async function startEtcd(directory: string): Promise<Etcd | null> {
   }
 }
 
+export interface EtcdSettings {
+  /** The delayed links between the members. Default: direct connections. */
+  readonly links?: readonly Link[];
+  readonly electionTimeoutMs?: number;
+}
+
 /** Chooses the addresses of a new cluster, without starting its members. */
-export async function etcdMembers(directory: string): Promise<EtcdMembers> {
-  const all = (await freePorts(6)).map((port) => `http://127.0.0.1:${port}`);
-  const [urls, peerUrls] = [all.slice(0, 3), all.slice(3)];
+export async function etcdMembers(
+  directory: string,
+  { links, electionTimeoutMs }: EtcdSettings = {},
+): Promise<EtcdMembers> {
+  const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
+  const ports = await freePorts(6);
+  const urls = ports.slice(0, 3).map(urlOf);
+  const peers = links ?? ports.slice(3).map((port) => ({ near: port, far: port }));
+  const listenUrls = peers.map(({ near }) => urlOf(near));
+  const peerUrls = peers.map(({ far }) => urlOf(far));
   const children: ChildProcess[] = [];
   // Unlike the other child processes, etcd does not notice when this process dies.
   const guardian = new Guardian(directory);
@@ -65,9 +79,10 @@ export async function etcdMembers(directory: string): Promise<EtcdMembers> {
         'data-dir': join(directory, `n${position}`),
         'listen-client-urls': urls[position],
         'advertise-client-urls': urls[position],
-        'listen-peer-urls': peerUrls[position],
+        'listen-peer-urls': listenUrls[position],
         'initial-advertise-peer-urls': peerUrls[position],
         'initial-cluster': peerUrls.map((url, at) => `n${at}=${url}`).join(','),
+        ...(electionTimeoutMs !== undefined && { 'election-timeout': electionTimeoutMs }),
         logger: 'zap',
         'log-level': 'error',
       };
@@ -83,6 +98,10 @@ export async function etcdMembers(directory: string): Promise<EtcdMembers> {
     },
   };
 }
+
+/** Returns whether etcd is installed, and otherwise prints how to install it. */
+export const hasEtcd = (): Promise<boolean> =>
+  tryToBuild('etcd', 'etcd-server', async () => void (await run('etcd', ['--version'])));
 
 /** Returns the number of connections with which etcd is fastest or, for watchers, has the lowest p99. */
 export async function bestConnections(

@@ -17,7 +17,9 @@ import { benchManyGroups } from './many-groups.ts';
 import { benchMemory } from './memory.ts';
 import { benchOpening } from './opening.ts';
 import { benchPeers } from './peers.ts';
+import { benchReads } from './reads.ts';
 import { benchService } from './service.ts';
+import { benchSilentLeader } from './silent-leader.ts';
 import { benchSimulator } from './simulator.ts';
 import { benchSql } from './sql.ts';
 import { benchStorage } from './storage.ts';
@@ -53,6 +55,8 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
     for (const each of roundTripMs === undefined ? [2, 20] : [roundTripMs])
       await benchDistance(scratch, each, flags);
   },
+  reads: (roundTripMs = 20) => benchReads(scratch, roundTripMs, flags),
+  'silent-leader': (freezes = 30) => benchSilentLeader(scratch, freezes),
   sustained: (gigabytes = 10) => benchSustained(scratch, gigabytes),
   builds: (rounds = 7) => benchBuilds(scratch, flags.other, rounds),
   simulator: () => benchSimulator(),
@@ -66,8 +70,11 @@ const program = new Command('npm run bench --')
   .option('--part <names>', `the parts of coordination: ${COORDINATION_PARTS.join(', ')}`, addTo)
   .option('--case <names>', `the cases of limits: ${LIMIT_CASE_NAMES.join(', ')}`, addTo)
   .option('--heap', 'first allocate two million objects in each process, as an application would')
-  .option('--short', 'run coordination, distance and peers briefly, for rough figures')
-  .option('--other <checkout>', 'the built checkout with which builds, distance and service compare this one')
+  .option('--short', 'run coordination, distance, peers and reads briefly, for rough figures')
+  .option(
+    '--other <checkout>',
+    'the built checkout with which builds, distance, reads and service compare this one',
+  )
   .option('--publish', 'write the results of peers into the documentation')
   .option('--from <file>', 'take the results of peers from this file instead of measuring')
   .showHelpAfterError('See `npm run bench -- --help` for usage.')

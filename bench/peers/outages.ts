@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { connect } from 'kontiki/client';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
-import { etcdMembers } from '../etcd.ts';
+import { type EtcdSettings, etcdMembers } from '../etcd.ts';
 import type { ParentRequest, Reply } from '../processes/replica-process.ts';
 import { callChild, killChild } from '../support/ipc.ts';
 import { VALUE_BYTES } from './systems.ts';
@@ -27,10 +27,15 @@ const SETTLE_MS = 1500;
 /** The time between two attempts of the same call to etcd. */
 const ATTEMPT_INTERVAL_MS = 10;
 
-/** Starts a new cluster, kills and restarts its leader `kills` times, and closes the cluster. */
+/**
+ * Starts a new cluster, kills and restarts its leader `kills` times, and closes the cluster.
+ *
+ * @param freezes - Whether the leader is frozen instead, so that its connections stay open, and is killed only afterwards.
+ */
 export async function measureOutages(
   cluster: Cluster,
   kills: number,
+  freezes = false,
 ): Promise<{ firstWriteMs: number; failoversMs: number[] }> {
   const timeToWrite = async (since: number): Promise<number> => {
     await cluster.write();
@@ -50,9 +55,10 @@ export async function measureOutages(
       const child = children[leader];
       if (child === undefined) throw new Error('the leader is not one of the three members');
       const killedAt = performance.now();
-      // The write starts after the exit, so the old leader cannot acknowledge it.
-      await killChild(child);
+      // The write starts after the signal has taken effect, so the old leader cannot acknowledge it.
+      await (freezes ? sleep(5, child.kill('SIGSTOP')) : killChild(child));
       failoversMs.push(await timeToWrite(killedAt));
+      if (freezes) await killChild(child);
       if (failoversMs.length < kills) children[leader] = await cluster.start(leader);
     }
     return { firstWriteMs, failoversMs };
@@ -91,8 +97,11 @@ export async function kontikiCluster(directory: string): Promise<Cluster> {
 }
 
 /** Calls etcd through its HTTP gateway, so that no client library's backoff adds to its times. */
-export async function etcdCluster(directory: string): Promise<Cluster> {
-  const members = await etcdMembers(directory);
+export async function etcdCluster(
+  directory: string,
+  settings?: EtcdSettings,
+): Promise<Cluster & { readonly urls: readonly string[] }> {
+  const members = await etcdMembers(directory, settings);
   const put = { key: btoa('key'), value: btoa('x'.repeat(VALUE_BYTES)) };
   const post = async (
     position: number,
@@ -130,6 +139,7 @@ export async function etcdCluster(directory: string): Promise<Cluster> {
         return position;
       }),
     close: members.close,
+    urls: members.urls,
   };
 }
 
