@@ -244,6 +244,33 @@ const reads: Scope = {
   mutants: ['read-before-the-own-term', 'read-without-a-round'],
 };
 
+const followerReads: Scope = {
+  name: 'follower-reads',
+  description:
+    "A follower's requests confirm its reads, while it crashes and a new leader replaces the old one.",
+  voters,
+  options: basic,
+  preparation: [...n1Leads, 'propose n1', 'settle', 'timeout n2'],
+  actors: { read: ['n1', 'n3'], propose: ['n1'], crash: ['n3'] },
+  // Without heartbeats, only a request can confirm a read. n1 never learns that it is deposed.
+  lost: ['Heartbeat', 'n2->n1', 'n1->n2', 'rejected'],
+  budgets: { reads: 2, commands: 1, crashes: 1, messages: 24 },
+  milestones: {
+    "the old leader grants a follower's read": ({ n3 }) => termOf(n3) === 2 && n3.readsGranted > 0,
+    'two requests are in flight': ({ n3 }) => n3.asked?.earlier.length === 1,
+    'a read is granted after the crash and the election': ({ n3 }) =>
+      n3.self.boot === 2 && n3.commitIndex > 3 && termOf(n3) === 3 && n3.readsGranted > 0,
+    'a read waits on a deposed leader after the new one has committed': ({ n1, n2 }) =>
+      leads(n1) && n1.reads.length > 0 && hasCommittedInItsTerm(n2),
+  },
+  mutants: [
+    'request-before-the-own-term',
+    'request-covers-later-reads',
+    'request-of-an-earlier-boot',
+    'request-confirms-other-reads',
+  ],
+};
+
 export const scopes: readonly Scope[] = [
   elections,
   preVote,
@@ -254,4 +281,5 @@ export const scopes: readonly Scope[] = [
   snapshot,
   wipedVoter,
   reads,
+  followerReads,
 ];

@@ -12,6 +12,7 @@ import { longQueriesFeature } from './long-queries/feature.ts';
 import { overloadFeature } from './overload/feature.ts';
 import { persistenceFeature } from './persistence/feature.ts';
 import { placementFeature } from './placement/feature.ts';
+import { readsFeature } from './reads/feature.ts';
 import { serviceFeature } from './service/feature.ts';
 import { slicesFeature } from './slices/feature.ts';
 import { damageFeature, divergenceFeature, limitsFeature, standardFeatures } from './standard.ts';
@@ -49,5 +50,6 @@ export const features: readonly Feature[] = [
   overloadFeature,
   serviceFeature,
   slicesFeature,
+  readsFeature,
   distanceFeature,
 ];

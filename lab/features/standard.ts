@@ -58,7 +58,7 @@ export const standardFeatures: readonly Feature[] = [
         ],
         "a follower's pending read outlives its leader": [
           'if (leader === null || last === undefined)',
-          'asked !== null && last !== undefined',
+          'state.asked !== null && last !== undefined',
         ],
       },
       'src/raft/replication/snapshot-receive.js': {

@@ -13,6 +13,7 @@ import { livelockMutants } from './mutants/livelocks.ts';
 import { membershipMutants } from './mutants/membership.ts';
 import { persistenceMutants } from './mutants/persistence.ts';
 import { placementMutants } from './mutants/placement.ts';
+import { readRequestMutants } from './mutants/read-requests.ts';
 import { readMutants } from './mutants/reads.ts';
 import { recoveryMutants } from './mutants/recovery.ts';
 import { replicationMutants } from './mutants/replication.ts';
@@ -46,6 +47,7 @@ export const mutants: readonly Mutant[] = [
   ...persistenceMutants,
   ...placementMutants,
   ...readMutants,
+  ...readRequestMutants,
   ...recoveryMutants,
   ...replicationMutants,
   ...resourceMutants,
