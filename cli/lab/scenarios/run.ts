@@ -160,7 +160,10 @@ function formatRuns(runs: readonly FinishedRun[], { scenarios }: RunRequest, pal
   const results = runs.map(({ result }) => result);
   if (
     scenarios.length > 1 &&
-    results.every(({ verdict, notExpressed = [], notes = [] }) => verdict === 'passed' && notExpressed.length + notes.length === 0)
+    results.every(
+      ({ verdict, notExpressed = [], notes = [] }) =>
+        verdict === 'passed' && notExpressed.length + notes.length === 0,
+    )
   )
     return formatBriefly(results, Math.max(...scenarios.map(({ name }) => name.length)), palette);
   const [only] = results;
