@@ -65,6 +65,8 @@ async function measure(readers: Readers, read: Read, loneSeconds: number): Promi
   const together = await Promise.all(
     readers.slice(0, 3).map((reader) => ask(reader, CALLERS, 4 * loneSeconds)),
   );
+  // A client instance looks for a nearby member only while it reads.
+  for (const client of readers.slice(3)) await ask(client, 4, loneSeconds);
   const lone: number[] = [];
   for (const reader of readers) lone.push((await ask(reader, 1, loneSeconds)).medianMs);
   const [clientMs = 0] = lone.splice(3);
