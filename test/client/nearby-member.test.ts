@@ -1,5 +1,8 @@
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { connect } from '../../src/client/index.ts';
+import { encodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
+import { encodeNotice } from '../../src/common/client-protocol/notice.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
 import { type Options, Total } from '../node/nodes.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
@@ -106,3 +109,11 @@ it("after the leader goes silent, a client's calls and a member's own end within
     expect(await client.read('')).toBe(4);
     await close();
   }));
+
+it('a barrier and the notice that allows it keep their recorded bytes', () => {
+  const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
+  expect({
+    notice: hex(encodeNotice({ longQueries: 'none', takesPriority: true, takesBarriers: true })),
+    request: hex(encodeClientRequest({ id: 1, timeoutMs: 2000 }, { kind: 'barrier' })),
+  }).toEqual(JSON.parse(readFileSync(new URL('../fixtures/clients/barrier.json', import.meta.url), 'utf8')));
+});

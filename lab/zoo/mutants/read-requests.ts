@@ -6,6 +6,7 @@ export const readRequestMutants: readonly Mutant[] = [
     name: 'request-before-the-own-term',
     description: "A new leader grants a follower's read before it has committed an entry of its own term.",
     source: 'src/raft/reads/read-index.ts, step 1',
+    testOnly: true,
     file: 'src/raft/reads/read-index.js',
     edits: [
       {
@@ -18,6 +19,7 @@ export const readRequestMutants: readonly Mutant[] = [
     name: 'request-of-another-term',
     description: 'A ReadIndex request confirms the leader whatever its term.',
     source: 'src/raft/reads/read-index.ts, condition a',
+    testOnly: true,
     file: 'src/raft/receive.js',
     edits: [
       {
@@ -42,6 +44,7 @@ export const readRequestMutants: readonly Mutant[] = [
     name: 'request-of-an-earlier-boot',
     description: 'A response to a ReadIndex request from before a restart grants the reads of the new boot.',
     source: 'src/raft/reads/read-index.ts, condition b',
+    testOnly: true,
     file: 'src/raft/reads/read-index.js',
     edits: [{ find: ' || readId.boot !== state.self.boot', plant: '' }],
   },
@@ -61,6 +64,7 @@ export const readRequestMutants: readonly Mutant[] = [
     name: 'request-renews-the-lease',
     description: 'A ReadIndex request counts as a promise not to vote.',
     source: 'src/raft/reads/read-index.ts, condition c',
+    testOnly: true,
     file: 'src/raft/reads/read-index.js',
     edits: [
       {
@@ -74,6 +78,7 @@ export const readRequestMutants: readonly Mutant[] = [
     name: 'request-of-a-learner-counts',
     description: "A learner's ReadIndex request counts in place of a voter's.",
     source: 'src/raft/reads/read-index.ts, condition d',
+    testOnly: true,
     file: 'src/raft/reads/read-index.js',
     edits: [
       {
@@ -87,6 +92,7 @@ export const readRequestMutants: readonly Mutant[] = [
     name: 'request-of-another-incarnation',
     description: 'The ReadIndex request of a wiped server counts for the voter that had its id.',
     source: 'src/raft/reads/read-index.ts, condition d',
+    testOnly: true,
     file: 'src/raft/reads/read-index.js',
     edits: [{ find: 'sameMember(voter, asker)', plant: 'voter.id === asker.id' }],
   },
@@ -94,6 +100,7 @@ export const readRequestMutants: readonly Mutant[] = [
     name: 'request-in-half-of-a-joint',
     description: 'The leader and a requester need to be a majority only of the incoming voters.',
     source: 'src/raft/reads/read-index.ts, condition d',
+    testOnly: true,
     file: 'src/raft/reads/read-index.js',
     edits: [
       {
@@ -106,6 +113,7 @@ export const readRequestMutants: readonly Mutant[] = [
     name: 'request-with-an-earlier-round',
     description: "The other voters of a requester's quorum count with a round from before the request.",
     source: 'src/raft/reads/read-index.ts, step 2',
+    testOnly: true,
     file: 'src/raft/reads/read-index.js',
     edits: [{ find: '?? 0) >= round', plant: '?? 0) >= round - 1' }],
   },
@@ -113,6 +121,7 @@ export const readRequestMutants: readonly Mutant[] = [
     name: 'request-leases-earlier-reads',
     description: 'A request for a lease read allows the lease for the earlier reads that it covers.',
     source: 'src/raft/reads/read-index.ts, step 2',
+    testOnly: true,
     file: 'src/raft/reads/read-index.js',
     edits: [{ find: 'covered.every(({ lease }) => lease)', plant: 'last.lease' }],
   },

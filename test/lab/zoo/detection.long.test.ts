@@ -5,6 +5,7 @@ import type { CertifyOptions } from '../../../lab/index.ts';
 import { formatPage } from '../../../lab/report/page/page.ts';
 import { RunRecording } from '../../../lab/report/page/run-recording.ts';
 import { placementMutants } from '../../../lab/zoo/mutants/placement.ts';
+import { readRequestMutants } from '../../../lab/zoo/mutants/read-requests.ts';
 import { serviceMutants } from '../../../lab/zoo/mutants/service.ts';
 import { sqlDatabaseMutants } from '../../../lab/zoo/mutants/sqlite.ts';
 import { mutants } from '../../../lab/zoo/mutants.ts';
@@ -313,6 +314,8 @@ it('every deliberate bug (mutant) that `kontiki zoo` skips by default has a test
   expect(skipped).not.toEqual([]);
   // `npm run campaign hosts` and `npm run campaign sql` require that all of these mutants are detected.
   const inCampaign = [...placementMutants, ...serviceMutants, ...sqlDatabaseMutants].map(({ name }) => name);
+  // reads.long.test.ts detects all of these.
+  tested.push(...readRequestMutants.map(({ name }) => name));
   expect([...tested, reportMutant, ...inCampaign]).toEqual(expect.arrayContaining(skipped));
 });
 
