@@ -1,9 +1,11 @@
 // Scenario files against a user's own program: the service template, installed from the packed package, and the faults
-// and findings of `--command` that take too long for the other tests.
+// and findings that take too long for the other tests.
+
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { parseScenario, type ServiceUnderFaultsOptions, serviceUnderFaults } from 'kontiki/lab';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { projectWith, SERVER } from '../cli/lab/scenarios/subject-project.ts';
 import { DIST } from '../service/support.ts';
@@ -121,3 +123,43 @@ expect: {recovery-within: 60s}`,
     expect(code).toBe(1);
   });
 });
+
+const options: ServiceUnderFaultsOptions<undefined> = {
+  app: ({ kv }) => kv.put('only', 1),
+  seed: 3,
+  durationMs: 4000,
+  html: false,
+};
+
+it('serviceUnderFaults takes each kind of step, and every instance recovers', async () => {
+  const scenario = parseScenario(`duration: 24s
+timeline:
+  - {at: 0s, hand-over: one follower}
+  - {at: 1s, disk: {on: n1, fail: write}}
+  - {at: 3s, for: 1s, crash: {on: leader, power: true}}
+  - {at: 6s, for: 10ms, close: n2}
+  - {at: 8s, for: 1s, suspend: n3}
+  - {at: 10s, for: 1s, clock: {on: n1, offset: 1s, rate: 1.1}}
+  - {at: 12s, for: 1s, network: {on: n2, loss: 20%}}
+  - {at: 14s, for: 1s, disk: {on: n3, hang: true}}
+  - {at: 17s, for: 1s, wipe: n2}
+expect: {storage-reopened: true}`);
+  const report = await serviceUnderFaults({ ...options, scenario });
+  // The application runs at the three first starts, and again after the crash, the close and the wipe.
+  expect(report).toMatchObject({ runs: 1, faults: 9, calls: 6 });
+  expect(report.warnings).toBeUndefined();
+});
+
+it.each(['new-leader-within', 'step-down-within', 'recovery-within', 'settles-within'])(
+  'serviceUnderFaults fails if %s is missed',
+  async (name) => {
+    const scenario = parseScenario(
+      `duration: 5s\ntimeline: [{at: 1s, for: 3s, partition: leader}]\nexpect: {${name}: 2ms}`,
+    );
+    const { message, replay } = await serviceUnderFaults({ ...options, scenario, replay: '7:0' }).catch(
+      (error) => error,
+    );
+    expect(message).toContain(`\`${name}\` was violated`);
+    expect(replay).toBe('7:0');
+  },
+);

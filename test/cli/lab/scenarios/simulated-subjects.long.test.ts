@@ -1,4 +1,3 @@
-import { parseScenario, type ServiceUnderFaultsOptions, serviceUnderFaults } from 'kontiki/lab';
 import { expect, it } from 'vitest';
 import { projectWith } from './subject-project.ts';
 
@@ -41,41 +40,3 @@ it('--machine reports a bug that needs no cluster', async () => {
   expect(code, output).toBe(1);
   expect(output).toMatch(/Math\.random[\s\S]*HTML report/);
 });
-
-const options: ServiceUnderFaultsOptions<undefined> = {
-  app: ({ kv }) => kv.put('only', 1),
-  seed: 3,
-  durationMs: 4000,
-  html: false,
-};
-
-it('serviceUnderFaults takes each kind of step, and every instance recovers', async () => {
-  const scenario = parseScenario(`duration: 24s
-timeline:
-  - {at: 0s, hand-over: one follower}
-  - {at: 1s, disk: {on: n1, fail: write}}
-  - {at: 3s, for: 1s, crash: {on: leader, power: true}}
-  - {at: 6s, for: 10ms, close: n2}
-  - {at: 8s, for: 1s, suspend: n3}
-  - {at: 10s, for: 1s, clock: {on: n1, offset: 1s, rate: 1.1}}
-  - {at: 12s, for: 1s, network: {on: n2, loss: 20%}}
-  - {at: 14s, for: 1s, disk: {on: n3, hang: true}}
-  - {at: 17s, for: 1s, wipe: n2}
-expect: {storage-reopened: true}`);
-  const report = await serviceUnderFaults({ ...options, scenario });
-  // The application runs at the three first starts, and again after the crash, the close and the wipe.
-  expect(report).toMatchObject({ runs: 1, faults: 9, calls: 6 });
-  expect(report.warnings).toBeUndefined();
-});
-
-it.each(['new-leader-within', 'step-down-within', 'recovery-within', 'settles-within'])(
-  'serviceUnderFaults fails if %s is missed',
-  async (name) => {
-    const scenario = parseScenario(cutOff(`${name}: 2ms`));
-    const { message, replay } = await serviceUnderFaults({ ...options, scenario, replay: '7:0' }).catch(
-      (error) => error,
-    );
-    expect(message).toContain(`\`${name}\` was violated`);
-    expect(replay).toBe('7:0');
-  },
-);

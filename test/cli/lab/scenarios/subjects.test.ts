@@ -49,3 +49,9 @@ expect: {unavailable-at-most: 1ms}`),
   expect(faults).toBe(2);
   expect(warnings?.join()).toContain('`expect` (unavailable-at-most) was not checked');
 });
+
+it('serviceUnderFaults enforces the `expect` of its scenario', async () => {
+  const scenario = parseScenario('duration: 1s\ncluster: {replicas: 1}\nexpect: {unavailable-at-most: 1ms}');
+  const test = serviceUnderFaults({ app: ({ kv }) => kv.put('only', 1), scenario, seed: 7, html: false });
+  await expect(test).rejects.toThrow(/`unavailable-at-most` was violated[\s\S]*replay: '7:0'/);
+});
