@@ -6,7 +6,7 @@ import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { nodeClock } from '../src/platform/node-clock.ts';
+import { nodeClock } from '../src/platform/system/node-clock.ts';
 import type { BuildRequest, CountedLoad, Usage } from './processes/build-process.ts';
 import { callChild } from './support/ipc.ts';
 import { median } from './support/percentile.ts';

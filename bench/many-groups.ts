@@ -3,7 +3,7 @@
 import { RaftHost, type RaftNode } from 'kontiki';
 import { memoryStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
-import { nodeRandom } from '../src/platform/node-random.ts';
+import { nodeRandom } from '../src/platform/system/node-random.ts';
 import { row } from './support/table.ts';
 import { VirtualClock } from './support/virtual-clock.ts';
 

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { nodeClock } from '../src/platform/node-clock.ts';
+import { nodeClock } from '../src/platform/system/node-clock.ts';
 import { bestConnections, startEtcd } from './etcd.ts';
 import type { ServiceOperation } from './processes/service-process.ts';
 import { startDqlite } from './sql.ts';

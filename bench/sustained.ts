@@ -3,7 +3,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { nodeClock } from '../src/platform/node-clock.ts';
+import { nodeClock } from '../src/platform/system/node-clock.ts';
 import { emptyConfiguration } from '../src/raft/membership/configuration.ts';
 import { fileStorage, type SnapshotStorage, type StorageInstance } from '../src/storage/index.ts';
 import { type BytesWritten, bytesWritten, diskUsage } from './support/disk-use.ts';

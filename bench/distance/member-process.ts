@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { ServiceOptions } from 'kontiki/service';
 import type { SqlClient } from 'kontiki/sqlite';
-import { nodeClock } from '../../src/platform/node-clock.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
 import { serveParent } from '../support/ipc.ts';
 import {
   CALLERS,

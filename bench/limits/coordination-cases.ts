@@ -1,6 +1,6 @@
 // The limits in docs/reference/coordination.md. The coordinator shares the replica's process, so its work counts too.
 import { Coordinator, coordination } from '../../src/coordination/index.ts';
-import { nodeClock } from '../../src/platform/node-clock.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
 import { fileStorage } from '../../src/storage/index.ts';
 import { HOUR_MS, type LimitCases, repeat, Solo, startAll, until } from './set-up.ts';
 import { phase } from './turns.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { hooks, RaftNode, type RaftNodeOptions, type StateMachineHooks } from '../../src/index.ts';
-import { nodeClock } from '../../src/platform/node-clock.ts';
-import { nodeRandom } from '../../src/platform/node-random.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
+import { nodeRandom } from '../../src/platform/system/node-random.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
 import { phase } from './turns.ts';

@@ -1,5 +1,5 @@
 import type { Clock } from '../../src/platform/clock.ts';
-import { nodeClock } from '../../src/platform/node-clock.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
 import { percentile } from './percentile.ts';
 
 /** A closed-loop load: each caller waits for one call to finish before it makes the next. */

@@ -1,4 +1,4 @@
-import { nodeClock } from '../../src/platform/node-clock.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
 import { features } from '../features/list.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { RunResult } from '../world/results/run-result.ts';

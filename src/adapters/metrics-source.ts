@@ -8,9 +8,9 @@ import { type CoordinatorMetrics, coordinatorMetricCatalogue } from '../metrics/
 import type { HistogramValue } from '../metrics/histogram.ts';
 import { type ServiceMetrics, serviceMetricCatalogue } from '../metrics/service-metrics.ts';
 import { stoppedReplicasOf } from '../metrics/stopped-replicas.ts';
-import { nodeClock } from '../platform/node-clock.ts';
 import { Slices } from '../platform/slices.ts';
 import type { Steps } from '../platform/steps.ts';
+import { nodeClock } from '../platform/system/node-clock.ts';
 import { HostTotals, type Series } from './host-totals.ts';
 
 /** A source of metrics. Every RaftNode implements this interface. */

@@ -1,7 +1,7 @@
 import { type BatchObservableResult, type MeterProvider, metrics, type Observable } from '@opentelemetry/api';
-import { nodeClock } from '../platform/node-clock.ts';
 import { Slices } from '../platform/slices.ts';
 import type { Steps } from '../platform/steps.ts';
+import { nodeClock } from '../platform/system/node-clock.ts';
 import { definitionsOf, type MetricsOptions, metricsReader, type Snapshot } from './metrics-source.ts';
 import { isTotal, units } from './opentelemetry-units.ts';
 

@@ -1,9 +1,9 @@
 import { type Attributes, type HrTime, ValueType } from '@opentelemetry/api';
 import type { MetricDefinition } from '../metrics/catalogue.ts';
 import type { HistogramValue } from '../metrics/histogram.ts';
-import { nodeClock } from '../platform/node-clock.ts';
 import { Slices } from '../platform/slices.ts';
 import type { Steps } from '../platform/steps.ts';
+import { nodeClock } from '../platform/system/node-clock.ts';
 import { type MetricsOptions, metricsReader, type Snapshot } from './metrics-source.ts';
 import { isTotal, units } from './opentelemetry-units.ts';
 

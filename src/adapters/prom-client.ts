@@ -6,8 +6,8 @@
 
 import type { Metric, Registry } from 'prom-client';
 import type { MetricDefinition } from '../metrics/catalogue.ts';
-import { nodeClock } from '../platform/node-clock.ts';
 import { Slices } from '../platform/slices.ts';
+import { nodeClock } from '../platform/system/node-clock.ts';
 import { definitionsOf, type MetricsOptions, metricsReader, type Snapshot } from './metrics-source.ts';
 
 export type {

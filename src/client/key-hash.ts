@@ -1,6 +1,6 @@
 // Maps keys to groups by rendezvous hashing (Thaler and Ravishankar, 1998): the group with the highest score
 // for a key owns it. Stored data depends on the result, so no release may change it. docs/guide/clients.md specifies it.
-import { crc32 } from '../platform/checksum.ts';
+import { crc32 } from '../platform/bytes/checksum.ts';
 
 /** Returns the CRC-32 of the text's UTF-8 bytes. A lone surrogate counts as U+FFFD, as it does in a command. */
 export const hashOf = (text: string): number => crc32(Buffer.from(text));

@@ -3,9 +3,9 @@ import { InvalidOptions } from '../common/errors.ts';
 import { aCodec, anId, aPositiveInteger, validateMembers, validateMethods } from '../common/option-checks.ts';
 import { type ReadConsistency, validateConsistencyName } from '../common/requests/read-options.ts';
 import type { Clock } from '../platform/clock.ts';
-import { nodeClock } from '../platform/node-clock.ts';
-import { nodeRandom } from '../platform/node-random.ts';
 import type { Random } from '../platform/random.ts';
+import { nodeClock } from '../platform/system/node-clock.ts';
+import { nodeRandom } from '../platform/system/node-random.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import {

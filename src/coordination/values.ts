@@ -1,6 +1,6 @@
 import { untrustedMsgpackCodec } from '../common/codec/command-codec.ts';
 import { losesMark } from '../common/codec/value-packer.ts';
-import { bufferOf } from '../platform/buffer-of.ts';
+import { bufferOf } from '../platform/bytes/buffer-of.ts';
 import type { Row, Stored } from './protocol.ts';
 
 /** A key with its value and its revisions. */

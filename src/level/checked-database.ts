@@ -1,6 +1,6 @@
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { StateDamaged } from '../common/errors.ts';
-import { bufferOf } from '../platform/buffer-of.ts';
+import { bufferOf } from '../platform/bytes/buffer-of.ts';
 import { isDamagedDatabase } from '../platform/database.ts';
 import { isError, messageOf } from '../platform/thrown-value.ts';
 import { anchorKey, type KeySpan, seal, unseal, unusedKey } from './layout.ts';

@@ -14,8 +14,8 @@
  * take the database for a damaged one and quarantine it.
  */
 import type { StatePosition } from '../node/base/persistence.ts';
-import { bufferOf } from '../platform/buffer-of.ts';
-import { crc32 } from '../platform/checksum.ts';
+import { bufferOf } from '../platform/bytes/buffer-of.ts';
+import { crc32 } from '../platform/bytes/checksum.ts';
 
 /** The content of the head, which every batch replaces. */
 export interface Head {

@@ -10,7 +10,7 @@ import {
   type TimedMeta,
 } from '../node/base/state-machine.ts';
 import type { Timer } from '../node/base/timed-hooks.ts';
-import { sha256 } from '../platform/digest.ts';
+import { sha256 } from '../platform/bytes/digest.ts';
 import { type AnyLevel, CheckedDatabase, type LevelDatabase } from './checked-database.ts';
 import { createLevel, directoryOf, guardTables } from './level-files.ts';
 import { LevelStore } from './level-store.ts';

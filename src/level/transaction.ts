@@ -1,7 +1,7 @@
 import type { AbstractSnapshot } from 'abstract-level';
 import { blameValue, refuseIfBlamed } from '../common/apply-outcome.ts';
 import { ValueRefused } from '../common/errors.ts';
-import { bufferOf } from '../platform/buffer-of.ts';
+import { bufferOf } from '../platform/bytes/buffer-of.ts';
 import { codeOf, isError } from '../platform/thrown-value.ts';
 import type { CheckedDatabase } from './checked-database.ts';
 import type { KeySpan } from './layout.ts';

@@ -13,7 +13,7 @@ import { channels } from '../node/base/channels.ts';
 import { hooks as machineHooks } from '../node/base/state-machine.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
 import { labHooks } from '../platform/lab-hooks.ts';
-import { nodeClock } from '../platform/node-clock.ts';
+import { nodeClock } from '../platform/system/node-clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { SERVICE_MEMBER } from '../raft/membership/configuration.ts';
 import { readMigrations, sqlDatabase } from '../sqlite/index.ts';

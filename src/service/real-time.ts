@@ -2,8 +2,8 @@ import { Socket } from 'node:net';
 import { MessageChannel } from 'node:worker_threads';
 import { InvalidOptions } from '../common/errors.ts';
 import type { Clock } from '../platform/clock.ts';
-import { captureClock } from '../platform/node-captured-clock.ts';
-import { nodeClock } from '../platform/node-clock.ts';
+import { captureClock } from '../platform/system/node-captured-clock.ts';
+import { nodeClock } from '../platform/system/node-clock.ts';
 import { Timer } from '../platform/timer.ts';
 
 const ROUND_MS = 50;

@@ -1,4 +1,4 @@
-import { crc32 } from '../platform/checksum.ts';
+import { crc32 } from '../platform/bytes/checksum.ts';
 import { type Connect, defineFunction, prepare } from './driver.ts';
 import { DeferredKeys } from './rules/deferred-keys.ts';
 

@@ -17,7 +17,7 @@ import type { Clock } from '../platform/clock.ts';
 import type { Disk } from '../platform/disk.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
 import { fileSizeOf } from '../platform/files/node-file-probes.ts';
-import { nodeClock } from '../platform/node-clock.ts';
+import { nodeClock } from '../platform/system/node-clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { connectionOf, type SqlConnection, synchronous } from './connection.ts';
 import { classifyError, prepare } from './driver.ts';

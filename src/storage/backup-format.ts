@@ -1,5 +1,5 @@
-import { crc32 } from '../platform/checksum.ts';
-import type { Digest } from '../platform/digest.ts';
+import { crc32 } from '../platform/bytes/checksum.ts';
+import type { Digest } from '../platform/bytes/digest.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import type { ClusterId, GroupId } from '../raft/identity.ts';
 import { parseConfigurationValue, plainConfiguration } from '../raft/log/entry-codec.ts';

@@ -1,5 +1,5 @@
-import { bufferOf } from '../platform/buffer-of.ts';
-import { readIntegerLE } from '../platform/read-integer.ts';
+import { bufferOf } from '../platform/bytes/buffer-of.ts';
+import { readIntegerLE } from '../platform/bytes/read-integer.ts';
 import type { Entry, Index } from '../raft/log/entry.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { sha256 } from '../platform/digest.ts';
+import { sha256 } from '../platform/bytes/digest.ts';
 import type { Index } from '../raft/log/entry.ts';
 import { sameSnapshot } from '../raft/log/snapshot.ts';
 import type { SnapshotMeta, SnapshotStorage } from './contract.ts';

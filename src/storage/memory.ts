@@ -1,6 +1,6 @@
 import { Histogram } from '../metrics/histogram.ts';
-import { nodeRandom } from '../platform/node-random.ts';
 import type { Random } from '../platform/random.ts';
+import { nodeRandom } from '../platform/system/node-random.ts';
 import type { HardState } from '../raft/effect.ts';
 import type { ClusterId, GroupId } from '../raft/identity.ts';
 import type { ConfigurationEntry, Entry, Index, Term } from '../raft/log/entry.ts';

@@ -1,4 +1,4 @@
-import { crc32 } from '../platform/checksum.ts';
+import { crc32 } from '../platform/bytes/checksum.ts';
 import { MalformedFrame } from './errors.ts';
 
 /**

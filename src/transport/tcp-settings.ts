@@ -1,7 +1,7 @@
 import type { Clock } from '../platform/clock.ts';
-import { nodeClock } from '../platform/node-clock.ts';
-import { nodeRandom } from '../platform/node-random.ts';
 import type { Random } from '../platform/random.ts';
+import { nodeClock } from '../platform/system/node-clock.ts';
+import { nodeRandom } from '../platform/system/node-random.ts';
 import {
   anInteger,
   formatValue,

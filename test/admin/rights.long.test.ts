@@ -5,8 +5,8 @@ import { type AdminOptions, connect, connectAdmin, type TlsOptions } from '../..
 import { clientSettings, dialTiming } from '../../src/client/options.ts';
 import { RaftHost, RaftNode, type ServeAdmin } from '../../src/index.ts';
 import { AdminService } from '../../src/node/serving/admin/admin-service.ts';
-import { nodeClock } from '../../src/platform/node-clock.ts';
-import { nodeRandom } from '../../src/platform/node-random.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
+import { nodeRandom } from '../../src/platform/system/node-random.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
 import { tcpTransport } from '../../src/transport/index.ts';

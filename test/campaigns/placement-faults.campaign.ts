@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { placementMutants } from '../../lab/zoo/mutants/placement.ts';
+import { placementMutants } from '../../lab/zoo/mutants/runtime/placement.ts';
 import { firstPlacementViolation, runPlacement } from '../lab/zoo/placement-search.ts';
 
 const RUNS = Number(process.env.KONTIKI_PLACEMENTS ?? 300);

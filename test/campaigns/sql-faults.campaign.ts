@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { serviceMutants } from '../../lab/zoo/mutants/service.ts';
-import { sqlDatabaseMutants } from '../../lab/zoo/mutants/sqlite.ts';
+import { serviceMutants } from '../../lab/zoo/mutants/services/service.ts';
+import { sqlDatabaseMutants } from '../../lab/zoo/mutants/services/sqlite.ts';
 import { firstServiceViolation } from '../lab/zoo/service-search.ts';
 
 const RUNS = Number(process.env.KONTIKI_SIMULATIONS ?? 100);

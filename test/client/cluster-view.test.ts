@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { ClusterView } from '../../src/client/cluster-view.ts';
 import { encodeClientAnswer, type TopologyUpdate } from '../../src/common/client-protocol/client-answer.ts';
-import { nodeClock } from '../../src/platform/node-clock.ts';
-import { nodeRandom } from '../../src/platform/node-random.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
+import { nodeRandom } from '../../src/platform/system/node-random.ts';
 import type { DialOwner } from '../../src/transport/client-channel.ts';
 
 const member = (id: string) => ({ id, address: id });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { connect, type Dial } from '../../src/client/index.ts';
 import { hooks, RaftHost, type StateMachineHooks } from '../../src/index.ts';
-import { nodeClock } from '../../src/platform/node-clock.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { memoryNetwork, tcpTransport } from '../../src/transport/index.ts';
 import { tcpDial } from '../../src/transport/tcp/dial.ts';

@@ -5,7 +5,7 @@ import { layoutOf } from '../../src/client/hosts/layout.ts';
 import { planLeaderBalance, planLeaderDrain } from '../../src/client/hosts/leader-plan.ts';
 import { planEvacuation, planRebalance } from '../../src/client/hosts/member-plan.ts';
 import type { Plan } from '../../src/client/hosts/plan.ts';
-import { nodeRandom } from '../../src/platform/node-random.ts';
+import { nodeRandom } from '../../src/platform/system/node-random.ts';
 import { answersOf, type Sketch } from './placement-layouts.ts';
 
 const never = () => false;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { clientTls } from '../../src/client/client-tls.ts';
-import { nodeClock } from '../../src/platform/node-clock.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
 import { Certificates, type TlsOptions } from '../../src/transport/tcp/tls/tls-options.ts';
 import { certificateOf } from '../transport/certificates.ts';
 import { TcpWorld } from '../transport/tcp/world.ts';

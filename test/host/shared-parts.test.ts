@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { GroupClients } from '../../src/host/group-clients.ts';
 import { SharedStorage } from '../../src/host/shared-storage.ts';
-import { nodeRandom } from '../../src/platform/node-random.ts';
+import { nodeRandom } from '../../src/platform/system/node-random.ts';
 import type { Storage } from '../../src/storage/contract.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { ManualClock } from '../node/manual-clock.ts';

@@ -5,7 +5,7 @@ import { AppliedSessions } from '../../src/node/sessions/applied-sessions.ts';
 import { Applier } from '../../src/node/state/applier.ts';
 import { PendingRequests } from '../../src/node/state/pending-requests.ts';
 import { SnapshotContent } from '../../src/node/state/snapshots/snapshot-content.ts';
-import { sha256 } from '../../src/platform/digest.ts';
+import { sha256 } from '../../src/platform/bytes/digest.ts';
 import type { Entry } from '../../src/raft/log/entry.ts';
 import type { SnapshotMeta } from '../../src/raft/log/snapshot.ts';
 import { emptyConfiguration } from '../../src/raft/membership/configuration.ts';

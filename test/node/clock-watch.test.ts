@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ClockWatch } from '../../src/platform/clock-watch.ts';
-import { nodeClock } from '../../src/platform/node-clock.ts';
-import { nodeRandom } from '../../src/platform/node-random.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
+import { nodeRandom } from '../../src/platform/system/node-random.ts';
 import { Nodes } from './nodes.ts';
 
 describe('the detector of machine suspensions, which compares the wall clock with the monotonic clock (ClockWatch)', () => {

@@ -1,8 +1,8 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { hooks, RaftNode, type TimedMeta } from '../../src/index.ts';
-import { nodeClock } from '../../src/platform/node-clock.ts';
-import { nodeRandom } from '../../src/platform/node-random.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
+import { nodeRandom } from '../../src/platform/system/node-random.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { cgroupMemoryLimit } from '../../src/platform/node-cgroup.ts';
+import { cgroupMemoryLimit } from '../../src/platform/system/node-cgroup.ts';
 
 const [v1, v2] = ['5:cpu:/\n4:memory:/a/b\n0::/', '0::/a/b'];
 

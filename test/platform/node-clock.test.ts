@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { nodeClock } from '../../src/platform/node-clock.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
 
 const clock = nodeClock();
 

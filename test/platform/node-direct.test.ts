@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { acceptDirect, dialChild } from '../../src/platform/node-direct.ts';
+import { acceptDirect, dialChild } from '../../src/platform/system/node-direct.ts';
 
 function firstReply(address) {
   return new Promise((resolve) => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nodeRandom } from '../../src/platform/node-random.ts';
+import { nodeRandom } from '../../src/platform/system/node-random.ts';
 
 const random = nodeRandom();
 const safe = fc.maxSafeInteger();

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Resolver } from '../../src/platform/node-resolver.ts';
+import { Resolver } from '../../src/platform/system/node-resolver.ts';
 import { FakeDns } from './fake-dns.ts';
 
 let dns: FakeDns;

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { nodeWork } from '../../src/platform/node-work.ts';
+import { nodeWork } from '../../src/platform/system/node-work.ts';
 import type { Compressor } from '../../src/platform/work.ts';
 
 const work = nodeWork();

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { JobProblem, JobRun } from 'kontiki/coordination';
 import { describe, expect, it } from 'vitest';
 import { connectSqlite as connect, sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts';
-import { nodeClock } from '../../src/platform/node-clock.ts';
+import { nodeClock } from '../../src/platform/system/node-clock.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import {
   closedLater,

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { nodeWork } from '../../src/platform/node-work.ts';
+import { nodeWork } from '../../src/platform/system/node-work.ts';
 import { storageConformance } from '../../src/storage/conformance.ts';
 import { fileStorage, memoryStorage } from '../../src/storage/index.ts';
 

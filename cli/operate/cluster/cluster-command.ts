@@ -1,6 +1,6 @@
 import { MEMBERSHIP_TIMEOUT_MS } from '../../../src/client/admin/admin.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import { sleep } from '../../../src/platform/timer.ts';
 import { type CliEnvironment, interruptible } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join, normalize } from 'node:path';
 import { SharedStorage } from '../../../src/host/shared-storage.ts';
 import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import { bytesIn } from '../../../src/storage/disk/quarantined-folders.ts';
 import { isDiskFull } from '../../../src/storage/disk/refusals.ts';
 import { releaseSpareSpace, SPARE_SPACE } from '../../../src/storage/disk/spare-space.ts';

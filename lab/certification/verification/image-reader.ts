@@ -1,4 +1,4 @@
-import { crc32 } from '../../../src/platform/checksum.ts';
+import { crc32 } from '../../../src/platform/bytes/checksum.ts';
 import type { GroupId } from '../../../src/raft/identity.ts';
 import type { LogStorage, StorageInstance } from '../../../src/storage/contract.ts';
 import { StorageFailed, StorageRefused } from '../../../src/storage/errors.ts';

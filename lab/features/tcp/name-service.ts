@@ -1,4 +1,4 @@
-import { Resolver } from '../../../src/platform/node-resolver.ts';
+import { Resolver } from '../../../src/platform/system/node-resolver.ts';
 import type { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 
 export interface NameServiceOptions {

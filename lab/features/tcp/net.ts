@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import type { Server, ServerOpts, Socket, TcpNetConnectOpts } from 'node:net';
-import type { Resolver } from '../../../src/platform/node-resolver.ts';
+import type { Resolver } from '../../../src/platform/system/node-resolver.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Net } from '../../../src/transport/tcp/open-socket.ts';
 import type { SimulatedProcess } from '../../world/simulated/engine/process.ts';

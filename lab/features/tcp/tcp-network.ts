@@ -1,6 +1,6 @@
 import { dialTiming } from '../../../src/client/options.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
-import type { Resolver } from '../../../src/platform/node-resolver.ts';
+import type { Resolver } from '../../../src/platform/system/node-resolver.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { parseAddress } from '../../../src/transport/address.ts';
 import type { Dial } from '../../../src/transport/client-channel.ts';

@@ -2,7 +2,7 @@ import pino from 'pino';
 import type * as kontiki from '../../../src/index.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import { nodeOpenDatabase } from '../../../src/platform/files/node-database.ts';
-import { nodeWork } from '../../../src/platform/node-work.ts';
+import { nodeWork } from '../../../src/platform/system/node-work.ts';
 import type * as storage from '../../../src/storage/index.ts';
 import type * as transport from '../../../src/transport/index.ts';
 import { CheckerSet } from '../../checkers/checker-set.ts';

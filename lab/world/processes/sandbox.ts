@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../../src/platform/clock.ts';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { SandboxUnavailable } from '../../../src/tooling/sandbox-unavailable.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';

@@ -1,5 +1,5 @@
 import { Packr, Unpackr } from 'msgpackr';
-import { bufferOf } from '../../platform/buffer-of.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import { hasCircularReference } from './circular-reference.ts';
 import { logMemory } from './log-memory.ts';

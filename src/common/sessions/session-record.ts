@@ -1,4 +1,4 @@
-import { readIntegerLE } from '../../platform/read-integer.ts';
+import { readIntegerLE } from '../../platform/bytes/read-integer.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { Allocate } from '../../transport/wire/byte-writer.ts';
 import { readSalt, writeSalt } from './salt.ts';

@@ -10,7 +10,7 @@ import {
   type TimedMeta,
 } from '../../index.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { nodeClock } from '../../platform/node-clock.ts';
+import { nodeClock } from '../../platform/system/node-clock.ts';
 import { checkOptions } from '../arguments.ts';
 import {
   type Bounds,

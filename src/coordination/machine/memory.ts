@@ -1,5 +1,5 @@
 import type { MemoryHooks } from '../../common/memory-hooks.ts';
-import { oldGeneration } from '../../platform/node-heap.ts';
+import { oldGeneration } from '../../platform/system/node-heap.ts';
 import { JOB_KEY_PREFIX, JOB_REQUEST_PREFIX } from '../protocol.ts';
 import type { State } from './state.ts';
 

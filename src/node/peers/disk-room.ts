@@ -1,4 +1,4 @@
-import { bufferOf } from '../../platform/buffer-of.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import type { DiskRoom, DiskUsage } from '../base/disk-usage.ts';
 
 /** The space that the log's storage needs on the same disk. */

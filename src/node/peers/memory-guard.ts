@@ -1,6 +1,6 @@
 import { ProposalDropped } from '../../common/errors.ts';
 import type { MemoryHooks } from '../../common/memory-hooks.ts';
-import { bufferOf } from '../../platform/buffer-of.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import { members } from '../../raft/membership/configuration.ts';

@@ -1,5 +1,5 @@
 import { backoffMs } from '../../platform/backoff.ts';
-import { bufferOf } from '../../platform/buffer-of.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { type MemberId, type NodeId, type ReplicaId, sameMember } from '../../raft/identity.ts';
 import { isMember, members } from '../../raft/membership/configuration.ts';

@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import type { Clock } from '../../platform/clock.ts';
-import { nodeClock } from '../../platform/node-clock.ts';
+import { nodeClock } from '../../platform/system/node-clock.ts';
 
 /**
  * Wraps a node's clock so that every callback runs in the async context (AsyncLocalStorage) that is current

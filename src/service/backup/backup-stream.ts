@@ -1,5 +1,5 @@
 import { BackupFailed } from '../../common/errors.ts';
-import { bufferOf } from '../../platform/buffer-of.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import {
   BACKUP_PREFIX_BYTES,

@@ -1,5 +1,5 @@
 import { InvalidOptions } from '../../common/errors.ts';
-import { requireModule } from '../../platform/node-processes.ts';
+import { requireModule } from '../../platform/system/node-processes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { Connect, DriverConnection } from '../driver.ts';
 

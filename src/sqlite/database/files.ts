@@ -2,7 +2,7 @@
 
 import { basename, dirname } from 'node:path';
 import { withSnapshotHead } from '../../node/state/tables/snapshot-head.ts';
-import { sha256 } from '../../platform/digest.ts';
+import { sha256 } from '../../platform/bytes/digest.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { copyUnchanged } from '../../platform/files/node-file-probes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';

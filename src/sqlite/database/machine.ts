@@ -8,7 +8,7 @@ import {
   type StateMachineHooks,
 } from '../../node/base/state-machine.ts';
 import { type WriterHooks, writerHooks } from '../../node/base/writer.ts';
-import { nodeClock } from '../../platform/node-clock.ts';
+import { nodeClock } from '../../platform/system/node-clock.ts';
 import type { SqliteStateMachine } from '../state-machine.ts';
 import { warnOfLimitations } from './limitations.ts';
 import { databaseOptions, type SqlDatabaseOptions } from './options.ts';

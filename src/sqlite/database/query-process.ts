@@ -1,6 +1,6 @@
 // The entry point of a query process.
-import { nodeClock } from '../../platform/node-clock.ts';
-import { nodeParent } from '../../platform/node-parent.ts';
+import { nodeClock } from '../../platform/system/node-clock.ts';
+import { nodeParent } from '../../platform/system/node-parent.ts';
 import { loadDriver } from './driver-module.ts';
 import { serveQueries } from './queries/answer-queries.ts';
 

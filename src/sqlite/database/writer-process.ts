@@ -1,5 +1,5 @@
 // The entry point of the process that writes a database.
-import { nodeParent } from '../../platform/node-parent.ts';
+import { nodeParent } from '../../platform/system/node-parent.ts';
 import { loadDriver } from './driver-module.ts';
 import type { Reply } from './writer/messages.ts';
 import { serveWriter } from './writer/serve-writer.ts';

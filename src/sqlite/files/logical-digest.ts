@@ -1,5 +1,5 @@
+import { sha256 } from '../../platform/bytes/digest.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { sha256 } from '../../platform/digest.ts';
 import { Slices } from '../../platform/slices.ts';
 import { sleep } from '../../platform/timer.ts';
 import {

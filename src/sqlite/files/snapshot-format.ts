@@ -2,7 +2,7 @@
 // these two files as it does after a crash. The header has a tag of 8 bytes and the two lengths, 8 bytes each.
 // The WAL holds earlier versions of pages, with deleted rows, so it is now merged into the database and left empty.
 import { unsupportedFormat } from '../../node/state/persistence/unsupported-format.ts';
-import { bufferOf } from '../../platform/buffer-of.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import type { DiskFile } from '../../platform/disk.ts';
 
 /** A file that is part of a snapshot, up to `length`. */

@@ -1,6 +1,6 @@
 // Reads the SQL files of `kontiki sql --file`, `kontiki sql-import` and migration folders.
 import { isUtf8 } from 'node:buffer';
-import { bufferOf } from '../../platform/buffer-of.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { hasStatements, lineAt, lineCommentsOf, statementsOf } from '../rules/sql-text.ts';
 
 /** The SQL of a file, or the reason why it must not run. The reason is worded to follow the file's name. */

@@ -1,4 +1,4 @@
-import { sha256 } from '../../platform/digest.ts';
+import { sha256 } from '../../platform/bytes/digest.ts';
 import { withoutConfirmation } from '../files/doubtful-sql.ts';
 import { upwardPartOf } from '../files/sql-file.ts';
 import type { SqlMigration } from '../options.ts';

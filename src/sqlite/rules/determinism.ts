@@ -1,7 +1,7 @@
 import { CommandRefused } from '../../common/errors.ts';
 import type { Stamp } from '../../node/base/state-machine.ts';
-import { bufferOf } from '../../platform/buffer-of.ts';
-import { shake256 } from '../../platform/digest.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
+import { shake256 } from '../../platform/bytes/digest.ts';
 import {
   type DriverConnection,
   type DriverStatement,

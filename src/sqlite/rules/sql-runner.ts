@@ -1,5 +1,5 @@
 import { CommandRefused } from '../../common/errors.ts';
-import { bufferOf } from '../../platform/buffer-of.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import type { RowShape, RunResult, SqlColumn, SqlParameters, SqlValue } from '../connection.ts';

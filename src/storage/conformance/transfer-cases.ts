@@ -1,5 +1,5 @@
 import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict';
-import { sha256 } from '../../platform/digest.ts';
+import { sha256 } from '../../platform/bytes/digest.ts';
 import type { SnapshotMeta } from '../contract.ts';
 import { SnapshotMismatch } from '../errors.ts';
 import type { InPlace } from './case-context.ts';

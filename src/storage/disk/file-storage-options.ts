@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { fileNameProblem } from '../../platform/file-names.ts';
-import { nodeWork } from '../../platform/node-work.ts';
+import { nodeWork } from '../../platform/system/node-work.ts';
 import { nodeVersionsWithZstd } from '../../platform/work.ts';
 import {
   andThen,

@@ -3,10 +3,10 @@ import type { OpenDatabase } from '../../platform/database.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { nodeOpenDatabase } from '../../platform/files/node-database.ts';
 import { nodeDisk } from '../../platform/files/node-disk.ts';
-import { nodeClock } from '../../platform/node-clock.ts';
-import { nodeRandom } from '../../platform/node-random.ts';
-import { nodeWork } from '../../platform/node-work.ts';
 import type { Random } from '../../platform/random.ts';
+import { nodeClock } from '../../platform/system/node-clock.ts';
+import { nodeRandom } from '../../platform/system/node-random.ts';
+import { nodeWork } from '../../platform/system/node-work.ts';
 import type { Work } from '../../platform/work.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { bufferOf } from '../../platform/buffer-of.ts';
-import { sha256 } from '../../platform/digest.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
+import { sha256 } from '../../platform/bytes/digest.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import {

@@ -1,4 +1,4 @@
-import { type Digest, sha256 } from '../../platform/digest.ts';
+import { type Digest, sha256 } from '../../platform/bytes/digest.ts';
 import type { DiskFile } from '../../platform/disk.ts';
 import { BACKUP_TRAILER_BYTES, type BackupHeader, encodeBackupTrailer } from '../backup-format.ts';
 import { InspectionRefused, RecoveryRefused } from '../errors.ts';

@@ -1,4 +1,4 @@
-import { sha256 } from '../../platform/digest.ts';
+import { sha256 } from '../../platform/bytes/digest.ts';
 import { bytesOf } from './backup-file.ts';
 import { treeOf } from './folder-tree.ts';
 import type { ReadingOptions } from './stopped-directory.ts';

@@ -1,4 +1,4 @@
-import { bufferOf } from '../../platform/buffer-of.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
 import { RecoveryRefused } from '../errors.ts';
 import { sessionCommandKey } from '../library-format.ts';

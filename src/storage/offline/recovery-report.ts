@@ -1,4 +1,4 @@
-import { crc32 } from '../../platform/checksum.ts';
+import { crc32 } from '../../platform/bytes/checksum.ts';
 import type { ClusterId, GroupId, MemberId } from '../../raft/identity.ts';
 import { isVoter } from '../../raft/membership/configuration.ts';
 import type { LogPosition } from '../contract.ts';

@@ -1,5 +1,5 @@
 import { ok } from 'node:assert/strict';
-import { nodeClock } from '../../platform/node-clock.ts';
+import { nodeClock } from '../../platform/system/node-clock.ts';
 import { sleep } from '../../platform/timer.ts';
 import { type Incarnation, type NodeId, sameMember } from '../../raft/identity.ts';
 import type { Envelope, Message } from '../../raft/message.ts';

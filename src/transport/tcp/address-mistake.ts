@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { isRemoteIp } from '../../platform/node-machine.ts';
+import { isRemoteIp } from '../../platform/system/node-machine.ts';
 import { type Address, isLoopback, isWildcard, parseAddress } from '../address.ts';
 
 /**

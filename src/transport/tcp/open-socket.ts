@@ -1,7 +1,7 @@
 import { connect, type Server, type ServerOpts, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { labHooks } from '../../platform/lab-hooks.ts';
-import { nodeResolver, type Resolver } from '../../platform/node-resolver.ts';
+import { nodeResolver, type Resolver } from '../../platform/system/node-resolver.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
 import type { TlsLinks } from './tls/tls.ts';

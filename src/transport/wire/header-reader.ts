@@ -1,4 +1,4 @@
-import { bufferOf } from '../../platform/buffer-of.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import { MalformedFrame } from '../errors.ts';
 import { checkDigest, checkDuration, checkInteger } from './header-writer.ts';

@@ -1,5 +1,5 @@
 import { deserialize, serialize } from 'node:v8';
-import { sha256 } from '../../../src/platform/digest.ts';
+import { sha256 } from '../../../src/platform/bytes/digest.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
 import {
   type LogStorage,

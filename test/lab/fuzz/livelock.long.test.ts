@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { scratchFolder } from '../../../cli/scratch-folder.ts';
 import type { Mutant } from '../../../lab/zoo/mutant.ts';
-import { livelockMutants } from '../../../lab/zoo/mutants/livelocks.ts';
+import { livelockMutants } from '../../../lab/zoo/mutants/consensus/livelocks.ts';
 import { plant } from '../../../lab/zoo/plant.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { coordinationMutants } from '../../../lab/zoo/mutants/coordination.ts';
-import { whileLeaderMutants } from '../../../lab/zoo/mutants/while-leader.ts';
+import { whileLeaderMutants } from '../../../lab/zoo/mutants/runtime/while-leader.ts';
+import { coordinationMutants } from '../../../lab/zoo/mutants/services/coordination.ts';
 import { coordinationCases } from './coordination-scenarios.ts';
 import { firstViolation } from './first-violation.ts';
 import { mutatedBuild } from './mutated-build.ts';

@@ -6,7 +6,7 @@ import {
 } from '../../../src/common/client-protocol/client-request.ts';
 import { NOTICE_ID } from '../../../src/common/client-protocol/notice.ts';
 import { msgpackCodec, RaftNode, type StateMachine } from '../../../src/index.ts';
-import { nodeRandom } from '../../../src/platform/node-random.ts';
+import { nodeRandom } from '../../../src/platform/system/node-random.ts';
 import type { AcceptClient, ChannelOwner, ClientChannel } from '../../../src/transport/client-channel.ts';
 import { memoryNetwork } from '../../../src/transport/index.ts';
 import { singleNode } from '../../support/replicas.ts';

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { type HistogramValue, type Metrics, RaftNode } from '../../../src/index.ts';
-import { nodeRandom } from '../../../src/platform/node-random.ts';
+import { nodeRandom } from '../../../src/platform/system/node-random.ts';
 import { singleNode } from '../../support/replicas.ts';
 import { HeldStorage } from '../held-storage.ts';
 import { ManualClock } from '../manual-clock.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MembershipRefused, OutcomeUnknown } from '../../../src/common/errors.ts';
 import { MembershipRequests } from '../../../src/node/requests/membership-requests.ts';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 describe('a membership change that gets no answer from the Raft core', () => {

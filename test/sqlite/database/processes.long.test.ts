@@ -95,7 +95,7 @@ it.runIf(process.platform === 'linux')('a blocked child ends with the thread tha
     { timeMs: 1e9, memoryBytes: 1e9 },
   ];
   const worker = new Worker(
-    `import('${pathToFileURL(join(DIST, 'src/platform/node-processes.js'))}').then(({ spawnProcess }) => {
+    `import('${pathToFileURL(join(DIST, 'src/platform/system/node-processes.js'))}').then(({ spawnProcess }) => {
       const onMessage = ([, [answer] = []]) => answer && require('node:worker_threads').parentPort.postMessage(answer[0][2][0][0]);
       const child = spawnProcess({ module: 'dist/src/sqlite/database/query-process.js', directory: '.' }, { onMessage });
       for (const message of ${JSON.stringify([start, ...['SELECT pid()', ENDLESS].map((sql) => ['run', [[[sql, []]]]])])}) child.send(message);

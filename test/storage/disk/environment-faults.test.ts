@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Clock } from '../../../src/platform/clock.ts';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { StorageFailed, StorageRefused } from '../../../src/storage/errors.ts';

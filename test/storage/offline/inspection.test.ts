@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { crc32 } from '../../../src/platform/checksum.ts';
+import { crc32 } from '../../../src/platform/bytes/checksum.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
 import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
 import { parseHeader, writeHeader } from '../../../src/storage/disk/format/block-header.ts';

@@ -1,9 +1,9 @@
-import { sha256 } from '../../../src/platform/digest.ts';
+import { sha256 } from '../../../src/platform/bytes/digest.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
 import { nodeOpenDatabase } from '../../../src/platform/files/node-database.ts';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
-import { nodeRandom } from '../../../src/platform/node-random.ts';
-import { nodeWork } from '../../../src/platform/node-work.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
+import { nodeRandom } from '../../../src/platform/system/node-random.ts';
+import { nodeWork } from '../../../src/platform/system/node-work.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { crc32 } from '../../../src/platform/checksum.ts';
+import { crc32 } from '../../../src/platform/bytes/checksum.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
 import { type RestoreOptions, restoreBackup } from '../../../src/storage/index.ts';
 import { crashAtEveryEvent, Machine } from '../disk/machine.ts';

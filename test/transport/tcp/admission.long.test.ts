@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect as connectEncrypted } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import { encodeFrame } from '../../../src/transport/frame.ts';
 import { encodeHello } from '../../../src/transport/handshake.ts';
 import { PENDING_HANDSHAKES_MAX } from '../../../src/transport/tcp/admission.ts';

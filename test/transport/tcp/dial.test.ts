@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import type { ClientChannel } from '../../../src/transport/client-channel.ts';
 import { encodeClientWelcome } from '../../../src/transport/client-handshake.ts';
 import { encodeRecords, recordKinds } from '../../../src/transport/client-records.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Clock } from '../../../src/platform/clock.ts';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import { encodeFrame } from '../../../src/transport/frame.ts';
 import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
 import { encodeEnvelope } from '../../../src/transport/wire.ts';

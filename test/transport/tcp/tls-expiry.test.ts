@@ -2,7 +2,7 @@ import nodeTls from 'node:tls';
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RaftHost } from '../../../src/index.ts';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
 import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { TlsOptions } from '../../../src/transport/tcp/tls/tls-options.ts';

@@ -3,7 +3,7 @@ import { connect, createServer } from 'node:net';
 import { connect as connectEncrypted } from 'node:tls';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import { TransportFailed } from '../../../src/transport/errors.ts';
 import { encodeHello } from '../../../src/transport/handshake.ts';
 import type { TlsOptions } from '../../../src/transport/tcp/tls/tls-options.ts';

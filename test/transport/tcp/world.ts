@@ -1,6 +1,6 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach } from 'vitest';
-import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import type { Envelope, Message } from '../../../src/raft/message.ts';
 import type { Peer, Transport, TransportEvent, TransportIdentity } from '../../../src/transport/contract.ts';
 import { encodeFrame, FrameReader } from '../../../src/transport/frame.ts';

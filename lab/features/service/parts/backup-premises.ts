@@ -1,4 +1,4 @@
-import { bufferOf } from '../../../../src/platform/buffer-of.ts';
+import { bufferOf } from '../../../../src/platform/bytes/buffer-of.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
 import { BACKUP_PREFIX_BYTES, decodeBackupHead } from '../../../../src/storage/backup-format.ts';

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readSync, writeSync } from 'node:fs';
 import type { Clock, TimerHandle } from '../../../../src/platform/clock.ts';
-import { nodeClock } from '../../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../../src/platform/system/node-clock.ts';
 
 /**
  * The state of a machine's clock, which faults can shift or speed up. At real time `t`, the clock reads

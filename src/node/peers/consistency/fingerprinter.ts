@@ -1,4 +1,4 @@
-import { sha256 } from '../../../platform/digest.ts';
+import { sha256 } from '../../../platform/bytes/digest.ts';
 import { isPromiseLike } from '../../../platform/promise-like.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';

@@ -1,6 +1,6 @@
 import { backoffMs } from '../../../platform/backoff.ts';
+import { sha256 } from '../../../platform/bytes/digest.ts';
 import type { Clock } from '../../../platform/clock.ts';
-import { sha256 } from '../../../platform/digest.ts';
 import { type MemberId, sameMember } from '../../../raft/identity.ts';
 import { members } from '../../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../../raft/membership/membership.ts';

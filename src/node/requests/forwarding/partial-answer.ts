@@ -1,4 +1,4 @@
-import { bufferOf } from '../../../platform/buffer-of.ts';
+import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import type { ProposeAnswer } from '../../../raft/message.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { StateDamaged } from '../../../common/errors.ts';
-import { bufferOf } from '../../../platform/buffer-of.ts';
-import { crc32 } from '../../../platform/checksum.ts';
-import { readIntegerLE } from '../../../platform/read-integer.ts';
+import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
+import { crc32 } from '../../../platform/bytes/checksum.ts';
+import { readIntegerLE } from '../../../platform/bytes/read-integer.ts';
 import { type Steps, sortInSteps } from '../../../platform/steps.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import {

@@ -1,5 +1,5 @@
 import { BackupFailed } from '../../../common/errors.ts';
-import { sha256 } from '../../../platform/digest.ts';
+import { sha256 } from '../../../platform/bytes/digest.ts';
 import { isError, messageOf } from '../../../platform/thrown-value.ts';
 import type { ClusterId, GroupId } from '../../../raft/identity.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';

@@ -1,4 +1,4 @@
-import { sha256 } from '../../../platform/digest.ts';
+import { sha256 } from '../../../platform/bytes/digest.ts';
 import type { Slices } from '../../../platform/slices.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
 import type { SnapshotStorage } from '../../../storage/contract.ts';

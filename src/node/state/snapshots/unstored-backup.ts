@@ -1,5 +1,5 @@
 import { BackupFailed } from '../../../common/errors.ts';
-import { sha256 } from '../../../platform/digest.ts';
+import { sha256 } from '../../../platform/bytes/digest.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import { encodeBackupHead, encodeBackupTrailer } from '../../../storage/backup-format.ts';
 import type { Boot } from '../../base/boot.ts';

@@ -1,6 +1,6 @@
 import type { ChunkReader } from '../../../common/chunk-reader.ts';
+import { readIntegerLE } from '../../../platform/bytes/read-integer.ts';
 import { isPromiseLike } from '../../../platform/promise-like.ts';
-import { readIntegerLE } from '../../../platform/read-integer.ts';
 import { StorageRefused } from '../../../storage/errors.ts';
 import { type ActiveVersions, SNAPSHOT_MAGIC, TABLES_HEAD_VERSION } from '../../../storage/library-format.ts';
 import type { KeptResult, SessionContent, SessionTableContent } from '../../sessions/session-content.ts';

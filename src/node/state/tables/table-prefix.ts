@@ -1,5 +1,5 @@
 import type { ChunkReader } from '../../../common/chunk-reader.ts';
-import { readIntegerLE } from '../../../platform/read-integer.ts';
+import { readIntegerLE } from '../../../platform/bytes/read-integer.ts';
 import { sortInSteps } from '../../../platform/steps.ts';
 import { StorageRefused } from '../../../storage/errors.ts';
 import {

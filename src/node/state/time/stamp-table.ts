@@ -1,6 +1,6 @@
-import { bufferOf } from '../../../platform/buffer-of.ts';
+import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
+import { sha256 } from '../../../platform/bytes/digest.ts';
 import type { Clock } from '../../../platform/clock.ts';
-import { sha256 } from '../../../platform/digest.ts';
 import type { Random } from '../../../platform/random.ts';
 import type { Steps } from '../../../platform/steps.ts';
 import type { Index } from '../../../raft/log/entry.ts';

@@ -1,8 +1,8 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nullWhenMissing } from '../../disk.ts';
-import { nodeClock } from '../../node-clock.ts';
 import { type SliceClock, Slices } from '../../slices.ts';
+import { nodeClock } from '../../system/node-clock.ts';
 import { liveTables } from './manifest.ts';
 import { isTableUsable, type TableCheck } from './table.ts';
 

@@ -2,7 +2,7 @@ import { InvalidOptions } from '../../../common/errors.ts';
 import { assertOptions } from '../../../common/option-checks.ts';
 import type { ReadConsistency } from '../../../common/requests/read-options.ts';
 import type { Clock } from '../../../platform/clock.ts';
-import { nodeClock } from '../../../platform/node-clock.ts';
+import { nodeClock } from '../../../platform/system/node-clock.ts';
 import {
   anInteger,
   expecting,

@@ -1,5 +1,5 @@
-import { nodeClock } from '../../../platform/node-clock.ts';
 import type { Parent } from '../../../platform/processes.ts';
+import { nodeClock } from '../../../platform/system/node-clock.ts';
 import type { Connect } from '../../driver.ts';
 import type { SqlitePlatform } from '../../state-machine.ts';
 import { CONCURRENT, packError, type Reply, type Request } from './messages.ts';

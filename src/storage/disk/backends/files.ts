@@ -1,4 +1,4 @@
-import { bufferOf } from '../../../platform/buffer-of.ts';
+import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import { type Disk, type DiskFile, nullWhenMissing } from '../../../platform/disk.ts';
 import { isOutOfSpaceError } from '../../../platform/files/free-space.ts';
 import type { GroupId } from '../../../raft/identity.ts';

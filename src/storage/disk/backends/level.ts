@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path';
 import type { AbstractBatchOptions } from 'abstract-level';
-import { bufferOf } from '../../../platform/buffer-of.ts';
+import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import type { Database, OpenDatabase } from '../../../platform/database.ts';
 import { type Disk, nullWhenMissing } from '../../../platform/disk.ts';
 import type { GroupId } from '../../../raft/identity.ts';

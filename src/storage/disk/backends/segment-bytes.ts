@@ -1,4 +1,4 @@
-import { bufferOf } from '../../../platform/buffer-of.ts';
+import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import type { DiskFile } from '../../../platform/disk.ts';
 
 const WINDOW_BYTES = 16 * 1024 * 1024;

@@ -1,6 +1,6 @@
-import { crc32 } from '../../../platform/checksum.ts';
+import { crc32 } from '../../../platform/bytes/checksum.ts';
+import { readIntegerLE } from '../../../platform/bytes/read-integer.ts';
 import type { Disk } from '../../../platform/disk.ts';
-import { readIntegerLE } from '../../../platform/read-integer.ts';
 import { isIntactBlock } from '../format/block.ts';
 import { type BlockHeader, headerLength, parseHeader } from '../format/block-header.ts';
 import { readWholeFile } from '../format/record.ts';

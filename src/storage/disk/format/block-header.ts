@@ -1,5 +1,5 @@
-import { crc32 } from '../../../platform/checksum.ts';
-import { readIntegerLE } from '../../../platform/read-integer.ts';
+import { crc32 } from '../../../platform/bytes/checksum.ts';
+import { readIntegerLE } from '../../../platform/bytes/read-integer.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { Index, Term, TermRun } from '../../../raft/log/entry.ts';
 

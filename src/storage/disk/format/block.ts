@@ -1,5 +1,5 @@
-import { bufferOf } from '../../../platform/buffer-of.ts';
-import { crc32 } from '../../../platform/checksum.ts';
+import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
+import { crc32 } from '../../../platform/bytes/checksum.ts';
 import { nodeVersionsWithZstd, type Work } from '../../../platform/work.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import { type Entry, runsOf, type Term, type TermRun } from '../../../raft/log/entry.ts';

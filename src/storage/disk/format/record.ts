@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
-import { bufferOf } from '../../../platform/buffer-of.ts';
-import { crc32 } from '../../../platform/checksum.ts';
+import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
+import { crc32 } from '../../../platform/bytes/checksum.ts';
 import type { Disk, DiskFile } from '../../../platform/disk.ts';
 import { codeOf } from '../../../platform/thrown-value.ts';
 

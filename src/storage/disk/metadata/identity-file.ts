@@ -1,4 +1,4 @@
-import { crc32 } from '../../../platform/checksum.ts';
+import { crc32 } from '../../../platform/bytes/checksum.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import type { ClusterId, Incarnation, NodeId } from '../../../raft/identity.ts';
 import type { FileStorageSettings } from '../file-storage-settings.ts';

@@ -1,4 +1,4 @@
-import { crc32 } from '../../../platform/checksum.ts';
+import { crc32 } from '../../../platform/bytes/checksum.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { Backend } from '../backends/backend.ts';
 import { makeBackend } from '../backends/make-backend.ts';

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { sha256 } from '../../../platform/digest.ts';
+import { sha256 } from '../../../platform/bytes/digest.ts';
 import { type Disk, type DiskFile, nullWhenMissing } from '../../../platform/disk.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';

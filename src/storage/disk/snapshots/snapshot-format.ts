@@ -1,6 +1,6 @@
-import { bufferOf } from '../../../platform/buffer-of.ts';
-import { crc32 } from '../../../platform/checksum.ts';
-import { sha256 } from '../../../platform/digest.ts';
+import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
+import { crc32 } from '../../../platform/bytes/checksum.ts';
+import { sha256 } from '../../../platform/bytes/digest.ts';
 import type { SnapshotMeta } from '../../contract.ts';
 import { StorageFailed } from '../../errors.ts';
 import type { SnapshotRange } from '../../snapshot-validation.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { GroupStorage } from '../../../../src/host/group-storage.ts';
 import { SharedStorage } from '../../../../src/host/shared-storage.ts';
-import { nodeClock } from '../../../../src/platform/node-clock.ts';
+import { nodeClock } from '../../../../src/platform/system/node-clock.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
 import { DIST } from '../../../service/support.ts';
 import { kontiki } from '../../../support/cli.ts';

@@ -5,7 +5,7 @@ import { join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
-import { crc32 } from '../../../../src/platform/checksum.ts';
+import { crc32 } from '../../../../src/platform/bytes/checksum.ts';
 import { nodeDisk } from '../../../../src/platform/files/node-disk.ts';
 import { inspectBackup } from '../../../../src/storage/offline/backup-inspection.ts';
 import { packageVersion } from '../../../../src/tooling/package.ts';

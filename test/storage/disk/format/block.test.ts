@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { crc32 } from '../../../../src/platform/checksum.ts';
-import { nodeWork } from '../../../../src/platform/node-work.ts';
+import { crc32 } from '../../../../src/platform/bytes/checksum.ts';
+import { nodeWork } from '../../../../src/platform/system/node-work.ts';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
 import {
   type BlockContent,

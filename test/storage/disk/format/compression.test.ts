@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { nodeWork } from '../../../../src/platform/node-work.ts';
+import { nodeWork } from '../../../../src/platform/system/node-work.ts';
 import type { Work } from '../../../../src/platform/work.ts';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
 import {

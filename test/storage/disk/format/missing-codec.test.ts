@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { nodeWork } from '../../../../src/platform/node-work.ts';
+import { nodeWork } from '../../../../src/platform/system/node-work.ts';
 import type { Work } from '../../../../src/platform/work.ts';
 import { refuseMissingCodec } from '../../../../src/storage/disk/refusals.ts';
 import { StorageRefused } from '../../../../src/storage/errors.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { crc32 } from '../../../../src/platform/checksum.ts';
+import { crc32 } from '../../../../src/platform/bytes/checksum.ts';
 import type { DiskFile } from '../../../../src/platform/disk.ts';
-import { nodeWork } from '../../../../src/platform/node-work.ts';
+import { nodeWork } from '../../../../src/platform/system/node-work.ts';
 import type { Compressor } from '../../../../src/platform/work.ts';
 import type { Entry } from '../../../../src/raft/log/entry.ts';
 import type { LogStorage, StorageInstance, WriteRequest } from '../../../../src/storage/contract.ts';

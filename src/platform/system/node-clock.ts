@@ -1,0 +1,67 @@
+import type { Clock, TimerHandle } from '../clock.ts';
+import { sharedSlices } from '../slices.ts';
+
+/** The globals that a clock uses. */
+export interface TimeGlobals {
+  readonly setTimeout: typeof setTimeout;
+  readonly clearTimeout: typeof clearTimeout;
+  readonly setImmediate: typeof setImmediate;
+  readonly performance: { now(): number };
+  readonly Date: { now(): number };
+}
+
+/** Returns a `Clock` that uses the system clocks and Node's event loop. */
+export function nodeClock(globals: TimeGlobals = globalThis): Clock {
+  return {
+    now: () => globals.performance.now(),
+    wall: () => globals.Date.now(),
+    setTimer(delayMs, callback) {
+      if (!Number.isFinite(delayMs)) {
+        throw new RangeError(`setTimer: delayMs must be a finite number of milliseconds, got ${delayMs}`);
+      }
+      const due = globals.performance.now() + delayMs;
+      const pending: PendingTimer = { timeout: undefined };
+      arm(globals, pending, due, callback);
+      return { timer: pending };
+    },
+    clearTimer(handle: TimerHandle) {
+      const pending = handle.timer as PendingTimer;
+      globals.clearTimeout(pending.timeout);
+      pending.timeout = undefined;
+    },
+    endOfTurn(callback) {
+      // setImmediate runs right after the poll phase: in this event-loop turn or, if called from the check
+      // phase, in the next.
+      globals.setImmediate(callback);
+    },
+    slices: globals === globalThis ? slices : sharedSlices((callback) => globals.setImmediate(callback)),
+  };
+}
+
+/** The ordinary clocks of a thread share one scheduler, because they share the event loop. */
+const slices = sharedSlices((callback) => setImmediate(callback));
+
+interface PendingTimer {
+  timeout: NodeJS.Timeout | undefined;
+}
+
+/** The longest delay that setTimeout accepts. With a longer one it fires immediately. */
+const TIMEOUT_MAX_MS = 2 ** 31 - 1;
+
+/**
+ * Sets a timeout that does not fire before `due`. The event loop counts whole milliseconds, so setTimeout can
+ * fire up to 1 ms early by `performance.now()`. The Raft core does nothing if it is called before its
+ * deadline, so a timeout that fires early is set again for the remaining time.
+ */
+function arm(globals: TimeGlobals, pending: PendingTimer, due: number, callback: () => void): void {
+  // The due time may have passed already, and Node 24 prints a warning for a negative delay.
+  const remainingMs = Math.min(Math.max(0, Math.ceil(due - globals.performance.now())), TIMEOUT_MAX_MS);
+  pending.timeout = globals.setTimeout(() => {
+    if (globals.performance.now() < due) {
+      arm(globals, pending, due, callback);
+      return;
+    }
+    pending.timeout = undefined;
+    callback();
+  }, remainingMs);
+}

@@ -1,0 +1,104 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { encodeMessage, MessageReader } from '../message-stream.ts';
+import type { Child, ChildExit, ChildOwner, Program, Spawn } from '../processes.ts';
+import { messageOf } from '../thrown-value.ts';
+import { LIFELINE_MARKS, PIPES, TEMPORARY_DIRECTORY } from './node-parent.ts';
+
+/** The scripts of the modules that can be forked. It exists only in the copy of Kontiki that `src/service` embeds. */
+declare const EMBEDDED_MODULES: Readonly<Record<string, string>> | undefined;
+const embedded = typeof EMBEDDED_MODULES === 'undefined' ? null : EMBEDDED_MODULES;
+/**
+ * A child gets none of its parent's flags, which could make it open the same inspector port, or run the parent's script
+ * again. It keeps few objects, but under load V8 would grow its young generation to as much as 128 MiB.
+ */
+const CHILD_FLAGS = ['--no-warnings', '--max-semi-space-size=2'];
+
+/** Loads a module as a program in the working directory would, or else as Kontiki would. */
+export function requireModule(specifier: string): unknown {
+  const paths = embedded === null ? [process.cwd(), packageRoot()] : [process.cwd()];
+  const require = createRequire(import.meta.url);
+  return require(require.resolve(specifier, { paths }));
+}
+
+/**
+ * Starts one of Kontiki's built modules. It gets no `NODE_OPTIONS` at first, because a preloaded agent would open its
+ * port again. Only if it fails before its first message is it started with them, since its modules may need a loader.
+ */
+export const spawnProcess: Spawn = (program, owner) => {
+  const { NODE_OPTIONS: options, ...plain } = process.env;
+  let unanswered: (readonly unknown[])[] | null = options ? [] : null;
+  let child = startProcess(program, plain, {
+    ...owner,
+    onMessage(message) {
+      unanswered = null;
+      owner.onMessage(message);
+    },
+    onExit(exit) {
+      if (unanswered === null || !exit.cause.startsWith('exit code')) return owner.onExit(exit);
+      child = startProcess(program, process.env, owner);
+      for (const message of unanswered) child.send(message);
+      unanswered = null;
+    },
+  });
+  return {
+    send(message) {
+      unanswered?.push(message);
+      child.send(message);
+    },
+    kill() {
+      unanswered = null;
+      child.kill();
+    },
+  };
+};
+
+function startProcess(
+  { module, directory }: Program,
+  variables: NodeJS.ProcessEnv,
+  owner: ChildOwner,
+): Child {
+  let child: ChildProcess | undefined;
+  let exceeded: ChildExit['exceeded'];
+  let hasExited = false;
+  const onExit = (cause: string): void => {
+    if (hasExited) return;
+    hasExited = true;
+    owner.onExit({ cause, exceeded });
+  };
+  // A process that has found no free descriptors has no pipes.
+  const pipe = (descriptor: number): Duplex | undefined => child?.stdio?.[descriptor] as Duplex | undefined;
+  const send = (message: readonly unknown[]): void => void pipe(PIPES.toChild)?.write(encodeMessage(message));
+  try {
+    const script = embedded?.[module];
+    const program =
+      script === undefined ? [join(packageRoot(), module)] : ['--input-type=commonjs', '-', module];
+    const input = script === undefined ? 'ignore' : 'pipe';
+    child = spawn(process.execPath, [...CHILD_FLAGS, ...program], {
+      stdio: [input, 'ignore', 'inherit', 'overlapped', 'overlapped', 'overlapped'],
+      env: { ...variables, [TEMPORARY_DIRECTORY]: directory },
+      windowsHide: true,
+    });
+    child.on('error', (error) => child?.pid === undefined && onExit(error.message));
+    child.on('close', (code, signal) => onExit(signal ?? `exit code ${code}`));
+    // A broken pipe needs no report, because the exit follows.
+    for (const each of child.stdio ?? []) each?.on('error', () => {});
+    pipe(PIPES.toParent)?.on('data', new MessageReader((message) => owner.onMessage(message)).push);
+    pipe(PIPES.lifeline)?.on('data', (marks: Buffer) => {
+      exceeded ??= (['timeMs', 'memoryBytes', 'freeBytes'] as const).find((limit) =>
+        marks.includes(LIFELINE_MARKS[limit]),
+      );
+      owner.onBusy?.();
+    });
+    child.stdin?.end(`((exports) => {${script}\n})({})`);
+  } catch (error) {
+    setImmediate(onExit, messageOf(error));
+  }
+  return { send, kill: () => void (child?.pid !== undefined && child.kill('SIGKILL')) };
+}
+
+function packageRoot(): string {
+  return dirname(createRequire(import.meta.url).resolve('kontiki/package.json'));
+}
