@@ -243,6 +243,7 @@ class Proposal<Result> extends ClientCall<Result> {
   #session: SessionWindow | null = null;
   #sequence = 0;
   #sent: { readonly load: number; readonly at: number } | null = null;
+  #isApplied = false;
 
   constructor(manager: ManagedSession<Result>, command: Uint8Array, limits: CallLimits) {
     super(manager.dispatcher, limits, manager.onEnded);
@@ -272,6 +273,7 @@ class Proposal<Result> extends ClientCall<Result> {
   }
 
   protected onDelivered(outcome: DeliveredOutcome): void {
+    this.#isApplied = outcome.kind === 'applied';
     if (outcome.kind === 'refused') this.#onRefused(outcome);
     else if (outcome.kind !== 'applied') throw new Error(`unexpected answer to a command: ${outcome.kind}`);
     else if (outcome.isRefusal) this.request.fail(decodeRefusal(outcome.payload));
@@ -285,7 +287,12 @@ class Proposal<Result> extends ClientCall<Result> {
   protected override onSettled(): void {
     const sent = this.#sent;
     if (sent !== null)
-      this.#session?.adapt(sent.load, this.manager.dispatcher.clock.now() - sent.at, this.timeoutMs);
+      this.#session?.adapt(
+        sent.load,
+        this.manager.dispatcher.clock.now() - sent.at,
+        this.timeoutMs,
+        this.#isApplied,
+      );
     this.#session?.release(this.#sequence, this.#command.length);
     this.manager.onReleased(this);
   }

@@ -57,10 +57,14 @@ export class SessionWindow {
    * longer be dropped, so under overload a larger window would fill with commands whose callers have left.
    *
    * @param load - The value of `load` when a command was sent, which has now ended after `latencyMs`.
+   * @param isApplied - False if it was refused or given up. Serving it would have taken longer, so the limit cannot rise.
    */
-  adapt(load: number, latencyMs: number, timeoutMs: number): void {
+  adapt(load: number, latencyMs: number, timeoutMs: number, isApplied = true): void {
     const bytes = (load * Math.max(TARGET_MS_MIN, timeoutMs / 8)) / latencyMs;
-    this.#bytesMax = Math.min(Math.max(bytes, UNANSWERED_BYTES_MIN), UNANSWERED_BYTES_MAX);
+    this.#bytesMax = Math.min(
+      Math.max(bytes, UNANSWERED_BYTES_MIN),
+      isApplied ? UNANSWERED_BYTES_MAX : this.#bytesMax,
+    );
   }
 
   /** Returns the sequence number for a command of this size. */

@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { connect } from '../../src/client/index.ts';
 import { SessionWindow } from '../../src/client/session-window.ts';
+import { VirtualCluster } from '../support/virtual-cluster.ts';
 
 it('a session window reports the lowest sequence number that is still unanswered, in whatever order commands finish', () => {
   fc.assert(
@@ -34,3 +36,22 @@ it('sends only what a slow cluster serves in an eighth of the timeout, and more 
   window.adapt(2_000_000, 2000, 10_000);
   expect(window.hasRoom).toBe(true);
 });
+
+it('a command that ends early without an answer does not widen the window', () =>
+  VirtualCluster.play(async (cluster) => {
+    await cluster.bootstrap(['a'], () => ({ serveClients: true }));
+    const platform = cluster.clientPlatform;
+    let isStalled = false;
+    const dial: typeof platform.dial = (to, hello, owner) =>
+      platform.dial(to, hello, { ...owner, receive: (message) => isStalled || owner.receive(message) });
+    const client = connect({ members: cluster.members, platform: { ...platform, dial } });
+    await client.propose(1);
+    isStalled = true;
+    const fail = (timeoutMs: number): Promise<unknown> =>
+      client.propose('x'.repeat(140_000), { timeoutMs }).catch((error: Error) => error.name);
+    await fail(2000);
+    await fail(10);
+    expect(await Promise.all([fail(20), fail(10)])).toEqual(['OutcomeUnknown', 'ProposalDropped']);
+    await client.close();
+    await cluster.close();
+  }));
