@@ -5,6 +5,7 @@ import {
   type Anything,
   knownToBeLong,
   type ReadOptions,
+  staysWithLeader,
   validateConsistencyName,
   validateMaxStaleness,
 } from '../common/requests/read-options.ts';
@@ -139,6 +140,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
       } as const;
       const call = new ReadCall(this.#readContext, request, limits);
       call.isDeclaredLong = knownToBeLong in options;
+      if (staysWithLeader in options) call.mayReadNearby = false;
       this.#pendingCalls += 1;
       this.#dispatcher.dispatch(call);
       return call.promise;

@@ -8,6 +8,7 @@ import {
   ValueRefused,
 } from '../common/errors.ts';
 import { log, type PlainLogger, ThrottledLog } from '../common/plain-logger.ts';
+import { staysWithLeader } from '../common/requests/read-options.ts';
 import { ForeignCursor } from '../common/subscriptions/cursor-errors.ts';
 import { ReaderTurns } from '../common/subscriptions/reader-turns.ts';
 import type {
@@ -264,8 +265,10 @@ export class Connection {
     query: readonly [Name, ...Parameters<Queries[Name]>],
     { timeoutMs, signal, consistency, maxStalenessMs }: ReadOptions = {},
     pin: Pin = unpinned(),
+    mayReadNearby = true,
   ): Promise<ReturnType<Queries[Name]>> {
     const options = { timeoutMs, signal, consistency, maxStalenessMs, pin };
+    if (!mayReadNearby) Object.assign(options, { [staysWithLeader]: true });
     return this.#call(options, ReadFailed, () => this.cluster.read(query as never, options));
   }
 

@@ -253,7 +253,7 @@ export class KeyValueStore<Value> {
   }
 
   /** @param pin - Is set to the cluster that the page comes from. */
-  async #range(options: RangeOptions, pin: Pin): Promise<Page<Value>> {
+  async #range(options: RangeOptions, pin: Pin, mayReadNearby = false): Promise<Page<Value>> {
     const connection = this.#connection;
     const [from, to] = boundsOf(options);
     connection.refuseWhenClosed();
@@ -263,7 +263,7 @@ export class KeyValueStore<Value> {
     if (!Number.isSafeInteger(at) || at < 0) invalid('revision: expected a non-negative integer');
     if (at > 1) pin.clusterId = connection.originOfRevision(options, at);
     const [current, oldest, page] = await connection
-      .read(['range', from, to, limit, at], options, pin)
+      .read(['range', from, to, limit, at], options, pin, mayReadNearby)
       .catch((error: unknown) => {
         throw wasForeign(error) ? foreignRevision(at, pin.clusterId) : error;
       });
@@ -286,11 +286,13 @@ export class KeyValueStore<Value> {
 
   async #list(options: KeySelector & GetOptions, pin: Pin): Promise<Listing<Value>> {
     for (let attempt = 1; ; attempt += 1) {
-      let page = await this.#range(options, pin);
+      // A client may change its nearby member between two pages, so only a listing that can start again uses one.
+      const mayReadNearby = attempt === 1 && !options.revision;
+      let page = await this.#range(options, pin, mayReadNearby);
       const entries = [...page.entries];
       try {
         while (page.next !== null) {
-          page = await this.#range(page.next, pin);
+          page = await this.#range(page.next, pin, mayReadNearby);
           entries.push(...page.entries);
         }
         return { entries, revision: page.revision };

@@ -34,6 +34,12 @@ export interface ReadOptions extends RequestOptions {
 /** An option of a client's `read`, which is not public. It saves the round trip in which a replica says that a query is long. */
 export const knownToBeLong: unique symbol = Symbol.for('kontiki.knownToBeLong');
 
+/**
+ * An option of a client's `read`, which is not public. It keeps the read from going to a nearby follower. That choice
+ * can change at any time, so it does not suit a read that needs what an earlier one has left on its replica.
+ */
+export const staysWithLeader: unique symbol = Symbol.for('kontiki.staysWithLeader');
+
 /** Validates a consistency level. Lease reads are allowed only if a bound on clock drift is configured. */
 export function validateReadConsistency(consistency: unknown, { clockDriftMaxRatio }: RaftOptions): string[] {
   const problems = validateConsistencyName(consistency);
