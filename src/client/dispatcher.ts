@@ -245,9 +245,15 @@ export class Dispatcher {
     this.#deposed.delete(next);
     if (former === null) return;
     const hasMissedTerm = (former.topology?.term ?? 0) < (next.topology?.term ?? 0);
-    const timer = this.clock.setTimer(hasMissedTerm ? 0 : FORMER_LEADER_GRACE_MS, () => {
+    this.#abandon(former, `the client switched to ${next.id} before an answer arrived`, hasMissedTerm);
+  }
+
+  #abandon(former: ReplicaLink, why: string, isAtOnce: boolean): void {
+    const timer = this.clock.setTimer(isAtOnce ? 0 : FORMER_LEADER_GRACE_MS, () => {
       this.#deposed.delete(former);
-      former.abandonRequests(`the client switched to ${next.id} before an answer arrived`);
+      // The connection may only be slow, so its answers to commands count until the grace period ends.
+      if (isAtOnce) this.#abandon(former, why, false);
+      former.abandonRequests(why, isAtOnce);
     });
     this.#deposed.set(former, timer);
   }

@@ -18,6 +18,7 @@ import { type CallLimits, ClientCall, type DeliveredOutcome } from './client-cal
 import type { Dispatcher, FailureOptions } from './dispatcher.ts';
 import { isUnusableReason } from './obstacle.ts';
 import { ReadCall } from './read-call.ts';
+import type { ResponseHandler } from './replica-link.ts';
 import { SessionWindow } from './session-window.ts';
 
 /**
@@ -244,6 +245,10 @@ class Proposal<Result> extends ClientCall<Result> {
   #sequence = 0;
   #sent: { readonly load: number; readonly at: number } | null = null;
   #isApplied = false;
+  /** The number of former leaders that may still send the result. */
+  #lateAnswers = 0;
+  /** The error of a retry that found no stored result, while a late answer may still bring it. */
+  #resultDropped: KontikiError | null = null;
 
   constructor(manager: ManagedSession<Result>, command: Uint8Array, limits: CallLimits) {
     super(manager.dispatcher, limits, manager.onEnded);
@@ -272,6 +277,18 @@ class Proposal<Result> extends ClientCall<Result> {
     this.request.fail(this.outcomeUnknown && error.outcomeKnown ? unknownAfter(error) : error);
   }
 
+  awaitLateAnswer(): ResponseHandler {
+    this.#lateAnswers += 1;
+    return {
+      onOutcome: (outcome) => {
+        this.#lateAnswers -= 1;
+        if (outcome.kind === 'applied') this.onOutcome(outcome);
+        else if (this.#lateAnswers === 0 && this.#resultDropped !== null)
+          this.request.fail(this.#resultDropped);
+      },
+    };
+  }
+
   protected onDelivered(outcome: DeliveredOutcome): void {
     this.#isApplied = outcome.kind === 'applied';
     if (outcome.kind === 'refused') this.#onRefused(outcome);
@@ -281,7 +298,7 @@ class Proposal<Result> extends ClientCall<Result> {
   }
 
   protected unfinishedError(isSent: boolean, why: string, options: FailureOptions): KontikiError {
-    return giveUpProposal(isSent || this.outcomeUnknown, why, options);
+    return this.#resultDropped ?? giveUpProposal(isSent || this.outcomeUnknown, why, options);
   }
 
   protected override onSettled(): void {
@@ -302,6 +319,10 @@ class Proposal<Result> extends ClientCall<Result> {
   }
 
   #onRefused(outcome: Extract<DeliveredOutcome, { readonly kind: 'refused' }>): void {
+    if (outcome.reason === 'result-dropped' && this.#lateAnswers > 0) {
+      this.#resultDropped = new SessionExpired(outcome.reason, outcome.why, false);
+      return;
+    }
     const gone = outcome.reason === 'session-gone' ? this.#session : null;
     if (gone !== null) this.manager.onSessionGone(gone);
     if (gone === null || this.outcomeUnknown) throw refusalError(outcome, !this.outcomeUnknown);

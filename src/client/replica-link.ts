@@ -63,6 +63,8 @@ export interface ResponseHandler {
   onOutcome(outcome: Outcome): void;
   /** Present if the request can be cancelled. */
   onSent?(link: ReplicaLink, id: number): void;
+  /** Present for a command. Returns the handler for an answer that arrives after the request was reported as lost. */
+  awaitLateAnswer?(): ResponseHandler;
   /** Present for a subscription. */
   onShipment?(shipment: AddressedShipment): void;
 }
@@ -251,13 +253,16 @@ export class ReplicaLink {
   /**
    * Stops waiting for all outstanding requests, and reports each of them as lost. A long query is only withdrawn,
    * and the replica's answer then shows whether it had started.
+   *
+   * @param takesLateAnswers - Whether commands still get their answers, until the next call of this method.
    */
-  abandonRequests(why: string): void {
+  abandonRequests(why: string, takesLateAnswers = false): void {
     const lost: ResponseHandler[] = [];
     for (const [id, handler] of [...this.#handlers]) {
       if (handler.onSent) this.#notify(id, { kind: handler.isLong ? 'withdraw' : 'cancel' });
       if (handler.isLong) continue;
       this.#handlers.delete(id);
+      if (takesLateAnswers && handler.awaitLateAnswer) this.#handlers.set(id, handler.awaitLateAnswer());
       lost.push(handler);
     }
     for (const handler of lost) handler.onOutcome({ kind: 'lost', why });

@@ -3,12 +3,13 @@ import { expect, it } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { encodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
 import { encodeNotice } from '../../src/common/client-protocol/notice.ts';
+import { Coordinator, coordination } from '../../src/coordination/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
 import { type Options, Total } from '../node/nodes.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
 
 /** Starts three members that are 20 ms of round trip apart, and a client that is as far from all but one follower. */
-async function setUp(cluster: VirtualCluster, options: Partial<Options> = {}) {
+async function setUp(cluster: VirtualCluster, options = (): Partial<Options> => ({})) {
   const servedBy: string[] = [];
   const { leader, followers } = await cluster.bootstrap(['a', 'b', 'c'], (id) => {
     const stateMachine = new Total();
@@ -16,15 +17,17 @@ async function setUp(cluster: VirtualCluster, options: Partial<Options> = {}) {
       servedBy.push(id);
       return stateMachine.total;
     };
-    return { stateMachine, serveClients: true, forwardProposals: true, ...options };
+    return { stateMachine, serveClients: true, forwardProposals: true, ...options() };
   });
-  const links = { near: followers[0].id, frozen: '' };
+  const links = { near: followers[0].id, frozen: '', slow: '' };
   cluster.fate = () => cluster.sleep(9);
   const platform = cluster.clientPlatform;
   const dial: Dial = (to, hello, owner) => {
     const receive = (message: Uint8Array): void => {
       if (to.id !== links.frozen)
-        cluster.clock.setTimer(to.id === links.near ? 0 : 18, () => owner.receive(message));
+        cluster.clock.setTimer(to.id === links.near ? 0 : to.id === links.slow ? 150 : 18, () =>
+          owner.receive(message),
+        );
     };
     return platform.dial(to, hello, { ...owner, receive });
   };
@@ -60,8 +63,7 @@ it.each(['no member is nearer', 'reads are local by default'])(
   (why) =>
     VirtualCluster.play(async (cluster) => {
       const isLocal = why.includes('local');
-      const { leader, links, readOften, close } = await setUp(
-        cluster,
+      const { leader, links, readOften, close } = await setUp(cluster, () =>
         isLocal ? { readConsistency: 'local' } : {},
       );
       if (!isLocal) links.near = '';
@@ -86,7 +88,7 @@ it.each(['frozen', 'cut off from its peers'])(
 
 it('the leader serves a read that the nearby member has no room for', () =>
   VirtualCluster.play(async (cluster) => {
-    const { client, near, readOften, close } = await setUp(cluster, { pendingRequestsMax: 4 });
+    const { client, near, readOften, close } = await setUp(cluster, () => ({ pendingRequestsMax: 4 }));
     expect(await readOften()).toBe(near.id);
     expect(await Promise.all(Array.from({ length: 6 }, () => client.read('')))).toEqual(Array(6).fill(0));
     await close();
@@ -109,6 +111,44 @@ it("after the leader goes silent, a client's calls and a member's own end within
     expect(await client.read('')).toBe(4);
     await close();
   }));
+
+it('the pages of a range stay on the replica that keeps their revision, while a nearby member is chosen', () =>
+  VirtualCluster.play(async (cluster) => {
+    const options = () => coordination({ historyRevisions: 2 }) as never;
+    const { client, timed, close } = await setUp(cluster, options);
+    const coordinator = new Coordinator(client as never, { platform: { clock: cluster.clock } });
+    const { kv } = coordinator;
+    for (const key of 'abc') await kv.put(key, 'old');
+    const first = await kv.range({ limit: 1 });
+    const { next } = await kv.range({ ...first.next });
+    for (let count = 0; count < 30; count += 1) await kv.put('c', 'new').then(() => kv.get('b'));
+    expect([await timed(kv.get('b')), await timed(kv.list())]).toEqual([22, 22]);
+    expect((await kv.range({ ...next })).entries).toMatchObject([{ key: 'c', value: 'old' }]);
+    await coordinator.close();
+    await close();
+  }));
+
+it.each([
+  { link: 'slow', outcome: { value: 1000 } },
+  { link: 'frozen', outcome: { reason: { reason: 'result-dropped' } } },
+] as const)(
+  'a result that the session cannot keep is briefly awaited from a $link former leader',
+  ({ link, outcome }) =>
+    VirtualCluster.play(async (cluster) => {
+      const { client, leader, near, links, timed, close } = await setUp(cluster, () => ({
+        sessionResultBytesMax: 1,
+      }));
+      await client.propose(0);
+      links[link] = leader.id;
+      const settled = Promise.allSettled([client.propose(1000)]);
+      await cluster.sleep(5);
+      await leader.transferLeadership(near.id);
+      expect(await timed(settled)).toBeLessThan(300);
+      expect(await settled).toMatchObject([outcome]);
+      expect(await client.read('')).toBe(1000);
+      await close();
+    }),
+);
 
 it('a barrier and the notice that allows it keep their recorded bytes', () => {
   const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
