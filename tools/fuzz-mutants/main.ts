@@ -15,7 +15,7 @@ import { refuseInput, runTool } from '../tool.ts';
 import { killByFuzzing, runnersIn } from './fuzz-stage.ts';
 import { describeMutant, type GeneratedMutant, mutantsOf, sampleOf } from './generate.ts';
 import { formatSummary, formatVerdict, Results, type Verdict } from './results.ts';
-import { isLayerTest, killByTests, readTestFiles } from './test-stage.ts';
+import { isLayerTest, isOwnTest, killByTests, readTestFiles } from './test-stage.ts';
 import { vitestIn } from './vitest.ts';
 import { Workspace } from './workspace.ts';
 
@@ -34,7 +34,7 @@ const definition = {
     '--focus <feature>':
       'make all of those runs focus on one feature, such as service, and run no other fuzzer',
     '--tests <which>': {
-      help: 'layers (the fast tests of the mutated layers), all, related (only the files closest to the mutant) or none',
+      help: 'layers (the fast tests of the mutated layers), own (all tests in the folders of the sample), all, related (only the files closest to the mutant) or none',
       default: 'layers',
     },
     '--jobs <n>': 'number of fuzzer processes and test workers (default: one per core)',
@@ -69,8 +69,8 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
     JOBS_MAX,
     problems,
   );
-  if (!['layers', 'all', 'related', 'none'].includes(args.tests))
-    problems.push(invalidOption('--tests', args.tests, 'layers, all, related or none'));
+  if (!['layers', 'own', 'all', 'related', 'none'].includes(args.tests))
+    problems.push(invalidOption('--tests', args.tests, 'layers, own, all, related or none'));
   const focus = focusNamed(args.focus, problems);
   if (problems.length > 0) return refuseInput(env, definition, problems);
 
@@ -143,8 +143,10 @@ async function measureMutants(args: ArgumentsOf<typeof definition>, env: CliEnvi
               survived: [...survived(mutant), batch],
             }),
         };
-        const files = [...readTestFiles(workspace.folder)].filter(
-          ([path]) => args.tests !== 'layers' || isLayerTest(path),
+        const files = [...readTestFiles(workspace.folder)].filter(([path]) =>
+          args.tests === 'own'
+            ? sample.some((mutant) => isOwnTest(path, mutant.path))
+            : args.tests !== 'layers' || isLayerTest(path),
         );
         if (args.tests !== 'none')
           await killByTests(survivors(), {

@@ -26,6 +26,11 @@ export function isLayerTest(path: string): boolean {
   return FIRST_FOLDERS.test(path) && !path.endsWith('.long.test.ts');
 }
 
+/** Whether this test, fast or slow, is in the folder that corresponds to the source file's layer. */
+export function isOwnTest(path: string, source: string): boolean {
+  return path.startsWith(`test/${source.split('/')[1]}/`);
+}
+
 /** Returns the text of each test file, by its path. */
 export function readTestFiles(repository: string): Map<string, string> {
   const paths = readdirSync(join(repository, 'test'), { recursive: true, encoding: 'utf8' })
@@ -39,7 +44,7 @@ export function relatedFiles(source: string, files: ReadonlyMap<string, string>)
   const layer = source.split('/')[1];
   const names = [basename(source, '.ts'), basename(dirname(source))].filter((name) => name !== layer);
   return [...files]
-    .filter(([path]) => path.startsWith(`test/${layer}/`))
+    .filter(([path]) => isOwnTest(path, source))
     .filter(
       ([path, text]) => text.includes(`/${source}'`) || names.some((name) => basename(path).startsWith(name)),
     )
