@@ -87,3 +87,13 @@ it("the logger gets a job's repeated error once, its recovery, and a lost lease"
     Array(3).fill({ code: 'KONTIKI_JOB_PROBLEM' }),
   );
 });
+
+it('the last logger to leave removes the listener for process warnings', () => {
+  const before = process.listenerCount('warning');
+  const first = logProcessWarnings(recordingLogger().logger);
+  const second = logProcessWarnings(recordingLogger().logger);
+  first();
+  expect(process.listenerCount('warning')).toBe(before + 1);
+  second();
+  expect(process.listenerCount('warning')).toBe(before);
+});

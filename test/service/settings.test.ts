@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { snapshotPolicy } from 'kontiki';
+import { readMigrations } from 'kontiki/sqlite';
 import { expect, it } from 'vitest';
 import { memberSettings } from '../../src/service/settings.ts';
 import { temporaryFolder } from '../support/folders.ts';
@@ -116,4 +117,11 @@ it('certificates may have the names of a Kubernetes secret', () => {
   mkdirSync(certs);
   for (const name of ['ca.crt', 'tls.crt', 'tls.key']) writeFileSync(join(certs, name), '');
   expect(memberSettings({ certs }, CLUSTER).certs?.key).toBe(join(certs, 'tls.key'));
+});
+
+it("the member's thread gets the file names of migrations that the application has read", () => {
+  const folder = temporaryFolder();
+  writeFileSync(join(folder, '001_notes.sql'), 'CREATE TABLE notes (text)');
+  const { sql } = structuredClone(memberSettings({ sql: { migrations: readMigrations(folder) } }, {}));
+  expect(sql).toMatchObject({ steps: { current: [{ name: '001_notes.sql' }] } });
 });

@@ -415,6 +415,9 @@ export class Services implements Extension {
     for (const instance of this.#instances) {
       const timers = await instance.stop();
       if (timers) throw new Error(`${timers} timers are still pending on ${instance.id}`);
+      const { leftOpen } = instance.sqlFiles;
+      if (timers !== null && leftOpen > 0)
+        throw new Error(`${leftOpen} files are still open on ${instance.id}`);
     }
   }
 }

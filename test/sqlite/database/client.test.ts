@@ -344,3 +344,30 @@ describe('interactive transactions', () => {
     ]);
   });
 });
+
+it('a commit without writes ends the transaction, and the client forgets it', async () => {
+  const db = (await sqlCluster({ migrations })).client();
+  const ended = await db.transaction().then(async (transaction) => {
+    await transaction.commit();
+    expect(transaction.closed).toBe(true);
+    return new WeakRef(transaction);
+  });
+  await db.execute('INSERT INTO t (v) VALUES (1)');
+  expect(await stillHeld(new Map([['transaction', ended]]), 0)).toEqual([]);
+});
+
+it('a closed client refuses every call until it reconnects', async () => {
+  const db = (await sqlCluster({ migrations })).client();
+  const write = 'INSERT INTO t (v) VALUES (1)';
+  db.close();
+  const calls = [
+    db.execute(write),
+    db.batch(['SELECT 1']),
+    db.executeMultiple(write),
+    db.migrate([write]),
+    db.transaction(),
+  ];
+  await Promise.all(calls.map((call) => expect(call).rejects.toMatchObject({ code: 'CLIENT_CLOSED' })));
+  db.reconnect();
+  expect(await valuesOf(db, 'SELECT v FROM t')).toEqual([]);
+});

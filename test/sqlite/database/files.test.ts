@@ -87,6 +87,7 @@ it('imports a file, runs SQL and exports a plain file from the command line', as
       .map(({ id }) => id),
   ).toEqual([7, 8]);
   expect(copy.prepare('PRAGMA user_version').get()?.user_version).toBe(1);
+  expect(copy.prepare('PRAGMA application_id').get()?.application_id).toBe(0);
 });
 
 it('starts a cluster from a dump in UTF-16, without its statistics, and runs only the migrations that it has not had', async () => {

@@ -2,6 +2,7 @@ import { backupPremisesPart } from './backup-premises.ts';
 import { clientCallsPart } from './client-calls.ts';
 import type { ServicePart } from './contract.ts';
 import { databaseFiles } from './database-files.ts';
+import { endingsPart } from './endings.ts';
 import { hangsPart } from './hangs.ts';
 import { loadPart } from './load.ts';
 import { ownMachinePart } from './own-machine.ts';
@@ -20,6 +21,7 @@ export const serviceParts: readonly ServicePart[] = [
   probesPart,
   ownMachinePart,
   clientCallsPart,
+  endingsPart,
   trialPremisesPart,
   writerPremisesPart,
   backupPremisesPart,

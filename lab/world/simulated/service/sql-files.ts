@@ -37,6 +37,8 @@ export class SqlFiles {
   checkpointBytes: number | undefined;
   /** If set, the premises of the product's safety arguments are checked. */
   onViolation: ((message: string) => void) | null = null;
+  /** The number of connections and files that were open when the instance last ended. */
+  leftOpen = 0;
   #device: SimulatedDevice | null = null;
   #volume: SqlVolume | null = null;
   #premises = new SqlPremises();
@@ -97,7 +99,8 @@ export class SqlFiles {
 
   /** Leaves the files as the kill of their process found them. */
   onKilled(power = false): void {
-    if (this.#closers.size > 0) this.#volume?.preserveDuring(() => this.#closeAll());
+    this.leftOpen = this.#closers.size;
+    if (this.leftOpen > 0) this.#volume?.preserveDuring(() => this.#closeAll());
     if (power && this.#device !== null) this.#volume?.losePower(this.#device.random);
   }
 
