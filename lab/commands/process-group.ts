@@ -20,9 +20,13 @@ kill -KILL 0`;
 
 const TAIL_CHARACTERS = 8000;
 const TAIL_LINES = 30;
+/** The whole stacks of an error and its causes would push its message out of the tail. */
+const FRAMES_SHOWN = 2;
 /** A process that has left the group, such as a daemon, can keep the output open for ever. */
 const OUTPUT_TIMEOUT_MS = 5000;
 const KILLED = 137;
+
+const isFrame = (line: string): boolean => /^\s+at .*[^{]$/.test(line);
 
 interface GroupOptions {
   readonly command: string;
@@ -70,6 +74,9 @@ export class ProcessGroup {
       .split('\n')
       .map((line) => line.replace(/[\p{Cc}\p{Bidi_Control}]/gu, ' ').trimEnd())
       .filter((line) => line !== '')
+      .filter(
+        (_line, at, lines) => at < FRAMES_SHOWN || !lines.slice(at - FRAMES_SHOWN, at + 1).every(isFrame),
+      )
       .slice(-TAIL_LINES);
   }
 

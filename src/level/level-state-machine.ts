@@ -11,6 +11,7 @@ import {
 } from '../node/base/state-machine.ts';
 import type { Timer } from '../node/base/timed-hooks.ts';
 import { sha256 } from '../platform/bytes/digest.ts';
+import { labHooks } from '../platform/lab-hooks.ts';
 import { type AnyLevel, CheckedDatabase, type LevelDatabase } from './checked-database.ts';
 import { createLevel, directoryOf, guardTables } from './level-files.ts';
 import { LevelStore } from './level-store.ts';
@@ -117,11 +118,14 @@ export function levelStateMachine<Key, Value, Command, Result, Query, Answer>(
 function ownDatabase<Key, Value>(options: InDirectory<Key, Value>): [CheckedDatabase, directory: string] {
   const { keyEncoding, valueEncoding } = options;
   const directory = resolve(options.directory);
+  labHooks()?.checkPath('state machine', directory);
   return [new CheckedDatabase(() => createLevel(directory, { keyEncoding, valueEncoding })), directory];
 }
 
 function givenDatabase(level: AnyLevel): [CheckedDatabase, directory: string | null] {
-  return [new CheckedDatabase(guardTables(level)), directoryOf(level)];
+  const directory = directoryOf(level);
+  if (directory !== null) labHooks()?.checkPath('state machine', directory);
+  return [new CheckedDatabase(guardTables(level)), directory];
 }
 
 async function digestOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {

@@ -10,12 +10,14 @@ interface Address {
   readonly port: number;
 }
 
+export type PathUse = 'storage' | 'state machine' | 'backup';
+
 /** A hook ends the process if it is given anything that does not belong to the lab's run. */
 export interface LabHooks {
   /** Called with the `MemberSettings` of a service, before it opens anything. */
   checkService(settings: object): void;
-  /** Called before a storage creates or locks its directory. */
-  checkDirectory(directory: string): void;
+  /** Called before a directory or a file is created, locked or changed. */
+  checkPath(use: PathUse, path: string): void;
   /** Returns the address to dial in place of a replica's. */
   route(address: Address): Address;
   /** Runs a member. `create` takes the `MemberModule` and the `MemberPlatform`, which the lab may wrap. */

@@ -17,6 +17,7 @@ import type { Clock } from '../platform/clock.ts';
 import type { Disk } from '../platform/disk.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
 import { fileSizeOf } from '../platform/files/node-file-probes.ts';
+import { labHooks } from '../platform/lab-hooks.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import { connectionOf, type SqlConnection, synchronous } from './connection.ts';
@@ -52,6 +53,7 @@ export function sqliteStateMachine<Command, Result, Query, Answer>(
   // `versionMin` can be checked only against the steps.
   if (isFolder(options.migrations))
     return sqliteStateMachine({ ...options, migrations: listOf(stepsOf(options.migrations)) });
+  labHooks()?.checkPath('state machine', options.directory);
   return new Sqlite(options);
 }
 

@@ -2,9 +2,18 @@ import { appendFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { resolve, sep } from 'node:path';
 import threads from 'node:worker_threads';
+import type { PathUse } from '../../../src/platform/lab-hooks.ts';
 import type { MemberSettings } from '../../../src/service/settings.ts';
 import type { Address } from '../../../src/transport/address.ts';
 import type { PreloadSetup } from '../protocol.ts';
+
+const REFUSED_PATHS: Readonly<Record<PathUse, (path: string) => string>> = {
+  storage: (path) => `opens a storage in ${path}, which is not the lab's directory`,
+  'state machine': (path) =>
+    `keeps a state machine in ${path}, which is not the lab's directory. Use the \`directory\` that \`machine\` is given`,
+  backup: (path) =>
+    `saves a backup as ${path}, where it could displace a real one. For this run, switch backups off, or save them in an instance's KONTIKI_DIRECTORY`,
+};
 
 /** Ends a program that is about to use a directory or a cluster other than the lab's. */
 export class Guard {
@@ -28,10 +37,10 @@ export class Guard {
       this.#expect(name, settings[name], member[name]);
   }
 
-  checkDirectory(directory: string): void {
+  checkPath(use: PathUse, path: string): void {
     const { member } = this.#setup;
-    if (member === null || !resolve(directory).startsWith(member.directory + sep))
-      this.#refuse(`opens a storage in ${JSON.stringify(directory)}, which is not the lab's directory`);
+    if (member === null || !resolve(path).startsWith(member.directory + sep))
+      this.#refuse(REFUSED_PATHS[use](JSON.stringify(path)));
   }
 
   route({ host, port }: Address): Address {

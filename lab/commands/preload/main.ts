@@ -13,7 +13,7 @@ function install(setup: PreloadSetup): void {
   const guard = new Guard(setup);
   const hooks: LabHooks = {
     checkService: (settings) => guard.checkService(settings as MemberSettings),
-    checkDirectory: (directory) => guard.checkDirectory(directory),
+    checkPath: (use, path) => guard.checkPath(use, path),
     route: (address) => guard.route(address),
     async runMember(module, platform, create) {
       const { Agent } = await import('./agent.ts');

@@ -3,6 +3,7 @@ import { lstat, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { nullWhenMissing } from '../../platform/disk.ts';
 import { nodeDisk } from '../../platform/files/node-disk.ts';
+import { labHooks } from '../../platform/lab-hooks.ts';
 import {
   type BackupLayout,
   openBackup,
@@ -17,6 +18,7 @@ export async function saveBackupFile(
   signal: AbortSignal | undefined,
   warn: (message: string) => void,
 ): Promise<void> {
+  labHooks()?.checkPath('backup', path);
   const disk = nodeDisk();
   const temporary = `${path}.${randomUUID()}.partial`;
   const file = await open(temporary, 'wx', 0o600);

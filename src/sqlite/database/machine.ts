@@ -8,6 +8,7 @@ import {
   type StateMachineHooks,
 } from '../../node/base/state-machine.ts';
 import { type WriterHooks, writerHooks } from '../../node/base/writer.ts';
+import { labHooks } from '../../platform/lab-hooks.ts';
 import { nodeClock } from '../../platform/system/node-clock.ts';
 import type { SqliteStateMachine } from '../state-machine.ts';
 import { warnOfLimitations } from './limitations.ts';
@@ -34,6 +35,7 @@ export function sqlDatabase(options: SqlDatabaseOptions): SqlDatabase {
 /** Like `sqlDatabase`, but on another platform. */
 export function sqlDatabaseOn(platform: DatabasePlatform, options: SqlDatabaseOptions): SqlDatabase {
   assertOptions(options, databaseOptions);
+  labHooks()?.checkPath('state machine', options.directory);
   const state = new ReplicaState(options, platform);
   const queries = new Queries(state);
   const startedAt = (platform.clock ?? nodeClock()).wall();

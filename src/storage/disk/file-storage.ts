@@ -82,7 +82,7 @@ export async function openDirectory(
 ): Promise<FileStorageInstance> {
   const settings = request.isShared === true ? { ...given, isShared: request.isShared } : given;
   const { directory, platform } = settings;
-  labHooks()?.checkDirectory(directory);
+  labHooks()?.checkPath('storage', directory);
   refuseBadName('id', request.id);
   await loadBackend(settings);
   try {

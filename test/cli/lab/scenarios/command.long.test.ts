@@ -52,6 +52,12 @@ expect: {recovery-within: 60s, storage-reopened: true}`,
         "new (await import('node:worker_threads')).Worker('', { eval: true, workerData: { port: 0, settings: { directory, members: null, certs: null } } })",
         'uses an earlier release',
       ],
+      ...[
+        "(await import('kontiki/sqlite')).sqlDatabase({ directory })",
+        "(await import('kontiki/sqlite')).sqliteStateMachine({ directory, connect() {}, apply() {}, query() {} })",
+        "(await import('kontiki/level')).levelStateMachine({ directory, apply() {}, query() {} })",
+      ].map((program) => [program, 'keeps a state machine in']),
+      ["await (await start()).backup(directory + '/latest.backup'); process.exit()", 'saves a backup as'],
       ['await start({ directory })', 'its preload is missing', 'NODE_OPTIONS= '],
     ].map(([program, message, prefix = '']) => ({ program, message, prefix })),
   )(
@@ -74,6 +80,13 @@ expect: {recovery-within: 60s, storage-reopened: true}`,
       expect([code, connections, ...readdirSync(directory), ...readdirSync(tmp)]).toEqual([2, 0]);
     },
   );
+
+  it('shows the message of an error with a long stack that ends the start', async () => {
+    const server = `Error.stackTraceLimit = 50;
+      (function descend(depth) { return depth === 0 ? JSON.parse('') : descend(depth - 1); })(50);`;
+    const { output } = await projectWith({ 'faults.yaml': ALONE, 'server.mjs': server }).kontiki(...RUN);
+    expect(output).toContain('SyntaxError');
+  });
 
   it('fails if a connection bypasses its proxy', async () => {
     const server = `(await import('node:net')).connect(process.env.KONTIKI_ENDPOINTS.split(':')[1], '127.0.0.1');`;
