@@ -19,6 +19,7 @@ export function prepareRequest(
       const response = await handler(request, world);
       if (typeof response?.status !== 'number')
         throw new TypeError(`the option \`fetch\` returned no Response for ${request.method} ${request.url}`);
+      if (response.type === 'error') throw new Error('the handler returned Response.error()');
       return Object.defineProperty(response, 'url', { value: request.url, configurable: true });
     } catch (error) {
       throw isBug(error) ? error : new TypeError('fetch failed', { cause: error });

@@ -4,6 +4,8 @@ import { readSchedule } from '../../src/coordination/jobs/schedule-spelling.ts';
 import type { Service } from '../../src/service/service.ts';
 import type { Invocation } from './calls.ts';
 import { callbackOf, invocationOf } from './invocations.ts';
+import { threadContext } from './sandbox/context.ts';
+import { refuse } from './sandbox/real-io.ts';
 
 export interface Tracer {
   /** Records a call, and lets faults occur around it. */
@@ -42,6 +44,13 @@ export function tracedService(service: Service, tracer: Tracer): Service {
     get sql() {
       sql ??= closable(traced('sql', service.sql, tracer), tracer);
       return sql;
+    },
+    // The sandbox would notice the file only once it exists, among the application's real backups.
+    async backup(...given: Parameters<Service['backup']>) {
+      const thread = threadContext.getStore();
+      if (typeof given[0] !== 'function' && thread !== undefined)
+        throw refuse(thread, 'cluster.backup() to a file', 'Pass a function that reads the chunks');
+      return service.backup(...given);
     },
     machine() {
       machine ??= closable(traced('machine', service.machine(), tracer), tracer);

@@ -1,8 +1,10 @@
 import { once } from 'node:events';
+import { readdirSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { serviceUnderFaults } from 'kontiki/lab';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { temporaryFolder } from '../../support/folders.ts';
 import { ROUND, SMALL } from './small-runs.ts';
 
 afterEach(() => void vi.unstubAllGlobals());
@@ -154,4 +156,30 @@ it('neither a handler nor a spy reaches a real server, even over an open connect
       'cannot run in a simulation',
     );
   expect(await (await real(url)).text()).toBe('2');
+});
+
+it('Response.error() from the handler is a failure of the network', async () => {
+  const test = serviceUnderFaults({
+    ...SMALL,
+    fetch: () => Response.error(),
+    app: () => fetch('https://pay.example'),
+  });
+  await expect(test).rejects.toThrow('fetch failed');
+});
+
+it('a backup to a file is refused before it creates one, and a backup to a function works', async () => {
+  const folder = temporaryFolder();
+  let bytes = 0;
+  const test = serviceUnderFaults({
+    ...SMALL,
+    async app(cluster) {
+      await cluster.backup(async (chunks) => {
+        for await (const chunk of chunks) bytes += chunk.length;
+      });
+      await cluster.backup(`${folder}/latest.backup`);
+    },
+  });
+  await expect(test).rejects.toThrow('cluster.backup() to a file');
+  expect(bytes).toBeGreaterThan(0);
+  expect(readdirSync(folder)).toEqual([]);
 });
