@@ -104,8 +104,11 @@ export class ApplicationRun {
     for (const { instance } of this.#programs) instance.start();
     if (previous !== undefined)
       run.simulation.schedule(durationMs * 250, 'deploy', () => this.#injector.deploy(this.#options));
-    // A fault during a call can begin just after the window.
-    await (this.scenarioFaults?.play() ?? run.simulation.sleep((run.plan.window.toMs + 10) * 1000));
+    // A fault during a call can begin just after the window. A short scenario must not end the run before its jobs are due.
+    await Promise.all([
+      this.scenarioFaults?.play(),
+      run.simulation.sleep((run.plan.window.toMs + 10) * 1000),
+    ]);
     await this.#recover();
     await this.#stopApplications();
     await this.#restartClosed();

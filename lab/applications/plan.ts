@@ -39,6 +39,9 @@ export interface Window {
   readonly toMs: number;
 }
 
+/** The time between the scheduling of a rare job and its occurrence, in which the instances agree on the job's record. */
+export const JOB_LEAD_MS = 5000;
+
 export interface RunPlan {
   readonly number: number;
   readonly seed: number;
@@ -46,6 +49,8 @@ export interface RunPlan {
   readonly faults: readonly PlannedFault[];
   /** The run injects this scenario's timeline, and checks its `expect`. */
   readonly scenario?: Scenario;
+  /** The run is planned as in release 0.4.0, so that a `replay` string from that release keeps its faults. */
+  readonly isLegacy?: boolean;
 }
 
 export interface Survey {
@@ -53,6 +58,8 @@ export interface Survey {
   readonly calls: readonly Call[];
   /** A fault of this length outlasts the application's leases and the timeout of its calls. */
   readonly outlastMs: number;
+  /** See `RunPlan.isLegacy`. */
+  readonly isLegacy: boolean;
 }
 
 type Injection = readonly [ServiceFaultKind, Edge, PlannedFault['variant']?];
@@ -151,7 +158,9 @@ export class Planner {
             weight,
             injection: [kind, edge === 'after' && !ends ? 'during' : edge, variant],
           }));
-      const typical = INJECTIONS[call.role];
+      const typical = INJECTIONS[call.role].filter(
+        ([kind, edge]) => !(survey.isLegacy && kind === 'crash' && edge === 'before'),
+      );
       this.#typical.push(...targetsOf(typical));
       this.#others.push(
         ...targetsOf(

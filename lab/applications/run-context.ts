@@ -12,6 +12,7 @@ import { SimulatedNetwork } from '../world/simulated/network/network.ts';
 import { SimulatedThread } from '../world/simulated/service/thread.ts';
 import type { Call, Invocation } from './calls.ts';
 import { prepareRequest } from './fetch-handler.ts';
+import { legacyFormOf } from './invocations.ts';
 import type { AnyOptions, ServiceFaultKind } from './options.ts';
 import type { Edge, PlannedFault, RunPlan } from './plan.ts';
 import { callbackContext, enterThread, realWorkOf } from './sandbox/context.ts';
@@ -132,7 +133,8 @@ export class RunContext {
     if (ms > this.outlastMs) this.outlastMs = Math.min(ms, OUTLAST_MS_MAX);
   }
 
-  addCall(instance: NodeId, invocation: Invocation): Call {
+  addCall(instance: NodeId, given: Invocation): Call {
+    const invocation = this.plan.isLegacy ? legacyFormOf(given) : given;
     const ordinal = this.#ordinals.get(invocation.site) ?? 0;
     this.#ordinals.set(invocation.site, ordinal + 1);
     const parent = callbackContext.getStore() as Call | undefined;

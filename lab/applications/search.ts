@@ -4,12 +4,18 @@ import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { ApplicationRun, type RunSettings } from './application-run.ts';
 import { type Call, describeCall } from './calls.ts';
 import { type AnyOptions, DURATION_MS, faultKinds, isPath } from './options.ts';
-import { type PlannedFault, Planner, type RunPlan, targetOf, type Window } from './plan.ts';
+import {
+  isRequestFault,
+  JOB_LEAD_MS,
+  type PlannedFault,
+  Planner,
+  type RunPlan,
+  targetOf,
+  type Window,
+} from './plan.ts';
 import { EPOCH_MS, type RunContext } from './run-context.ts';
 import { lineOf } from './sandbox/call-site.ts';
 
-/** The time between the scheduling of a rare job and its occurrence, in which the instances agree on the job's record. */
-const JOB_LEAD_MS = 5000;
 /** A failure with at most this many faults is simple enough to report. */
 const FEW_FAULTS = 2;
 const OTHER_PLANS_MAX = 5;
@@ -23,12 +29,20 @@ export class Search {
   readonly #planners: Planner[] = [];
   /** The last round in which each target was covered. */
   readonly #covered = new Map<string, number>();
+  readonly #isLegacy: boolean;
   #round = 0;
   readonly #surveyed: RunContext[] = [];
 
-  constructor(options: AnyOptions, seed: number) {
+  /** @param isLegacy - See `RunPlan.isLegacy`. */
+  constructor(options: AnyOptions, seed: number, isLegacy = false) {
+    this.#isLegacy = isLegacy;
     this.#options = options;
     this.#random = SimulatedRandom.fromSeed(seed);
+  }
+
+  /** The windows that the survey has observed. */
+  get windows(): Window[] {
+    return this.#planners.map(({ window }) => window);
   }
 
   /** The number of runs that it takes to plan each typical fault at each of the application's calls. */
@@ -151,7 +165,13 @@ export class Search {
   }
 
   #planWith(number: number, window: Window, faults: readonly PlannedFault[]): RunPlan {
-    return { number, seed: this.#random.stream(`seed ${number}`).integer(0, 2 ** 31), window, faults };
+    return {
+      number,
+      seed: this.#random.stream(`seed ${number}`).integer(0, 2 ** 31),
+      window,
+      faults,
+      isLegacy: this.#isLegacy,
+    };
   }
 
   /** A package is loaded only once, and may draw random numbers then. That must not happen in a run that counts. */
@@ -168,10 +188,15 @@ export class Search {
     if (run.failure !== null) return run;
     const { faults = faultKinds, previous, instances } = this.#options;
     // With a previous release each run has a deploy already, and a single instance has no links.
-    const kinds = faults.filter(
-      (kind) => !(kind === 'deploy' && previous) && !(kind === 'partition' && instances === 1),
-    );
-    const survey = { window: run.plan.window, calls: run.calls, outlastMs: run.outlastMs };
+    const kinds = faults
+      .filter((kind) => !(kind === 'deploy' && previous) && !(kind === 'partition' && instances === 1))
+      .filter((kind) => !(this.#isLegacy && isRequestFault(kind)));
+    const survey = {
+      window: run.plan.window,
+      calls: run.calls,
+      outlastMs: run.outlastMs,
+      isLegacy: this.#isLegacy,
+    };
     this.#planners.push(new Planner(survey, kinds, this.#random.stream(`plans ${this.#planners.length}`)));
     this.#surveyed.push(run);
     return null;

@@ -12,10 +12,11 @@ import {
   type ServiceUnderFaultsReport,
   validate,
 } from './options.ts';
+import { formatReplay, parseReplay, type Replay } from './replay-string.ts';
 import type { RunContext } from './run-context.ts';
 import { NotSimulated } from './sandbox/real-io.ts';
 import { withSandbox } from './sandbox/sandbox.ts';
-import { timelinePlan, withScenario } from './scenario/scenario-options.ts';
+import { timelinePlans, withScenario } from './scenario/scenario-options.ts';
 import { differenceBetween, Search, signatureOf } from './search.ts';
 
 /** Test runners time out after 5 s, and a failure must still be shrunk. */
@@ -48,8 +49,7 @@ const realNowMs = (): number => uptime() * 1000;
 class ApplicationTest {
   readonly #options: AnyOptions;
   readonly #seed: number;
-  /** The number of the run to replay, and the ids of its faults. Empty for a search. */
-  readonly #replayed: readonly number[];
+  readonly #replayed: Replay | undefined;
   readonly #search: Search;
   readonly #deadlineMs: number;
   readonly #totals = { runs: 0, faults: 0, calls: 0 };
@@ -61,11 +61,12 @@ class ApplicationTest {
       rounds,
       timeMs = (runs ?? rounds) === undefined ? TIME_MS : Number.POSITIVE_INFINITY,
     } = options;
-    const [seed = options.seed ?? randomInt(2 ** 31), ...replayed] = replay?.split(':').map(Number) ?? [];
+    const replayed = replay === undefined ? undefined : parseReplay(replay);
+    const seed = replayed?.seed ?? options.seed ?? randomInt(2 ** 31);
     this.#options = options;
     this.#seed = seed;
     this.#replayed = replayed;
-    this.#search = new Search(options, seed);
+    this.#search = new Search(options, seed, replayed?.isLegacy);
     this.#deadlineMs = realNowMs() + timeMs;
   }
 
@@ -74,7 +75,7 @@ class ApplicationTest {
     if (failed !== null) throw await this.#explain(failed);
     const { scenario, rounds } = this.#options;
     const warnings = scenario === undefined ? [] : await this.#playTimeline(scenario);
-    if (this.#replayed.length > 0) warnings.push(...(await this.#replay()));
+    if (this.#replayed !== undefined) warnings.push(...(await this.#replay(this.#replayed)));
     else if (scenario === undefined || rounds !== undefined) warnings.push(...(await this.#explore()));
     const { coverage } = this.#search;
     return {
@@ -87,11 +88,12 @@ class ApplicationTest {
 
   /** Each run has the next seed. Returns the warnings. */
   async #playTimeline(scenario: Scenario): Promise<string[]> {
-    const [replayed] = this.#replayed;
-    const runs = replayed === undefined ? (this.#options.runs ?? 1) : Number(replayed === 0);
+    const replayed = this.#replayed;
+    const length = replayed === undefined ? (this.#options.runs ?? 1) : Number(replayed.number === 0);
+    const seeds = Array.from({ length }, (_, run) => this.#seed + (replayed?.ids[0] ?? run));
     const warnings = new Set<string>();
-    for (let seed = this.#seed; seed < this.#seed + runs; seed += 1) {
-      const { context, scenarioFaults } = await this.#search.execute(timelinePlan(scenario, seed));
+    for (const plan of seeds.flatMap((seed) => timelinePlans(scenario, seed, this.#search.windows))) {
+      const { context, scenarioFaults } = await this.#search.execute(plan);
       if (context.failure !== null) throw await this.#explain(context);
       const doubt = scenarioFaults?.subjectRun.violation;
       if (doubt) warnings.add(doubt.message);
@@ -101,18 +103,19 @@ class ApplicationTest {
   }
 
   /** Returns the warnings, as `#explore` does. */
-  async #replay(): Promise<string[]> {
-    const [number = 0, ...ids] = this.#replayed;
-    if (number > 0) {
-      const plan = this.#search.planOf(number);
-      const { context } = await this.#search.execute({
-        ...plan,
-        faults: plan.faults.filter(({ id }) => ids.includes(id)),
-      });
-      if (context.failure !== null) throw await this.#explain(context);
-      this.#count(context);
-    }
-    return ['only one run was replayed: remove `replay` to search again'];
+  async #replay({ number, ids }: Replay): Promise<string[]> {
+    const warning = 'only one run was replayed: remove `replay` to search again';
+    if (number === 0) return [warning];
+    const plan = this.#search.planOf(number);
+    const { context } = await this.#search.execute({
+      ...plan,
+      faults: plan.faults.filter(({ id }) => ids.includes(id)),
+    });
+    if (context.failure !== null) throw await this.#explain(context);
+    this.#count(context);
+    // Other calls or other timings lead to another plan, which passes whether or not the bug has been fixed.
+    const faults = context.faults.map(({ sentence }) => sentence).join(', and ');
+    return [`${warning}. In that run, ${faults || 'no fault occurred'}`];
   }
 
   async #explore(): Promise<string[]> {
@@ -186,14 +189,7 @@ class ApplicationTest {
       html === false ? {} : { observe: page.observe },
     );
     const difference = differenceBetween(run, again);
-    const replay =
-      difference === null
-        ? [
-            run.plan.scenario ? run.plan.seed : this.#seed,
-            run.plan.number,
-            ...run.plan.faults.map(({ id }) => id),
-          ].join(':')
-        : null;
+    const replay = difference === null ? formatReplay(this.#seed, run.plan) : null;
     const lines = [
       replay === null
         ? `The failure cannot be replayed, because ${difference}.`

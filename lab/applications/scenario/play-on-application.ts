@@ -14,7 +14,7 @@ import { NotSimulated } from '../sandbox/real-io.ts';
 import { withSandbox } from '../sandbox/sandbox.ts';
 import { Search } from '../search.ts';
 import { APPLICATION_CHECKER, APPLICATION_PROPERTY, type ScenarioFaults } from './scenario-faults.ts';
-import { timelinePlan, withScenario } from './scenario-options.ts';
+import { timelinePlans, withScenario } from './scenario-options.ts';
 
 /** The run that a result describes, with its calls and restarts in the order of time. */
 export interface ShownRun extends RecordedRun {
@@ -79,7 +79,7 @@ class ApplicationPlay {
     const failed = await search.survey();
     if (failed !== null)
       return this.#reportOther(failed, 'this run had no faults, and came before the timeline');
-    const timeline = await this.#execute(timelinePlan(this.#scenario, this.#seed));
+    const timeline = await this.#playTimeline();
     if (timeline.context.failure !== null) return this.#reportTimeline(timeline, []);
     const kinds = this.#options.faults?.join(', ');
     const notes = search.findFailingCalls();
@@ -100,6 +100,17 @@ class ApplicationPlay {
         `${formatCounted(runs, 'more run')} passed, and covered ${share}% of a full round (${kinds})`,
       );
     return this.#reportTimeline(timeline, notes);
+  }
+
+  /** Returns the run that failed, or else one that is inconclusive, or else the first. */
+  async #playTimeline(): Promise<ApplicationRun> {
+    let shown: ApplicationRun | undefined;
+    for (const plan of timelinePlans(this.#scenario, this.#seed, this.#search.windows)) {
+      const run = await this.#execute(plan);
+      if (run.context.failure !== null) return run;
+      if (shown === undefined || run.scenarioFaults?.subjectRun.violation) shown = run;
+    }
+    return shown as ApplicationRun;
   }
 
   async #execute(plan: RunPlan): Promise<ApplicationRun> {

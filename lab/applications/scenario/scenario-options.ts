@@ -2,8 +2,7 @@ import { InvalidOptions } from '../../../src/common/errors.ts';
 import type { Fault, Scenario } from '../../scenario/scenario.ts';
 import { findUnsupported } from '../../world/subjects/limits.ts';
 import type { AnyOptions, ServiceFaultKind } from '../options.ts';
-import type { RunPlan } from '../plan.ts';
-import { EPOCH_MS } from '../run-context.ts';
+import { JOB_LEAD_MS, type RunPlan, type Window } from '../plan.ts';
 
 /** The kind of aimed fault that is closest to each kind of step. */
 export const AIMED_KINDS: Readonly<Partial<Record<Fault['kind'], ServiceFaultKind>>> = {
@@ -33,13 +32,19 @@ export function withScenario(options: AnyOptions): AnyOptions {
   return { ...options, instances: scenario.cluster.replicas, faults: options.faults ?? [...kinds] };
 }
 
-/** Like the survey's, this plan has the number 0, so the `replay` string `SEED:0` repeats both. */
-export function timelinePlan(scenario: Scenario, seed: number): RunPlan {
-  return {
-    number: 0,
-    seed,
-    scenario,
-    faults: [],
-    window: { epochMs: EPOCH_MS, fromMs: 0, toMs: scenario.durationMs },
-  };
+/**
+ * Plans the timeline once for each window of the survey, because `check` may rely on a rare job. That job is due just after
+ * the first fault has begun. Like the survey's, these plans have the number 0, so one `replay` string repeats them all.
+ */
+export function timelinePlans(scenario: Scenario, seed: number, windows: readonly Window[]): RunPlan[] {
+  const firstFaultAtMs = Math.min(scenario.durationMs, ...scenario.timeline.map(({ atMs }) => atMs));
+  return windows.map(({ epochMs, fromMs, toMs }) => {
+    const delayMs = fromMs === 0 ? 0 : Math.max(0, firstFaultAtMs + 1000 - JOB_LEAD_MS);
+    const window = {
+      epochMs: epochMs - delayMs,
+      fromMs: 0,
+      toMs: Math.max(toMs + delayMs, scenario.durationMs),
+    };
+    return { number: 0, seed, scenario, faults: [], window };
+  });
 }
