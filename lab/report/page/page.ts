@@ -173,12 +173,13 @@ function describeStall({ longestCommitStallMs: ms }: RunResult): string {
   return ms === undefined ? '' : `The cluster could not commit for at most ${formatMoment(ms)}. `;
 }
 
-/** Renders the faults and checkers that the run did not exercise. */
-function renderOmissions({ withoutEffect = [], notChecked = [] }: RunResult): string {
+/** Renders the faults and checkers that the run did not exercise, and its notes. */
+function renderOmissions({ withoutEffect = [], notChecked = [], notes = [] }: RunResult): string {
   const lines = withoutEffect.map(
     ({ atMs, what, why }) => `Had no effect at ${formatMoment(atMs)}: ${what}, but ${why}.`,
   );
   if (notChecked.length > 0) lines.push(`Not checked: ${notChecked.join(', ')}.`);
+  lines.push(...notes.map((note) => `Note: ${note}`));
   return lines.map((line) => element('p', {}, escapeHtml(line))).join('');
 }
 

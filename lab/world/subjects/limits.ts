@@ -40,7 +40,7 @@ const CHECKED_FOR_MACHINES = [
 
 /** Returns a sentence for each step and expectation of the scenario that does not work with the subject. */
 export function findUnsupported(
-  { file, timeline, expect, cluster }: Scenario,
+  { file, timeline, expect, cluster, network }: Scenario,
   subject: SubjectKind,
 ): string[] {
   const isMachine = subject === 'state machine';
@@ -54,7 +54,10 @@ export function findUnsupported(
     .filter((name) => !(isMachine ? CHECKED_FOR_MACHINES : CHECKED_FOR_ALL).includes(name))
     .map((name) => `${file}: \`expect.${name}\` cannot be checked for ${noun}`);
   const spares = cluster.spares > 0 && !isMachine ? [`${file}: ${noun} cannot have \`cluster.spares\``] : [];
-  return [...new Set(steps), ...expectations, ...spares];
+  // Without connections that close, the followers notice a crash only at their election timeout.
+  const tcp =
+    network.tcp && subject === 'application' ? [`${file}: ${noun} cannot have \`network.tcp\``] : [];
+  return [...new Set(steps), ...expectations, ...spares, ...tcp];
 }
 
 /** Returns the keys, as a scenario file spells them, of the expectations that are in force. */

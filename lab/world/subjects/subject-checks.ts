@@ -17,7 +17,7 @@ import type { TimelineOptions } from '../timeline.ts';
 import { expectationsIn } from './limits.ts';
 import type { Probe, ProbedCluster } from './probe.ts';
 
-interface SubjectChecksOptions extends Pick<TimelineOptions, 'schedule'> {
+interface SubjectChecksOptions extends Pick<TimelineOptions, 'schedule' | 'nowMs'> {
   readonly scenario: Scenario;
   readonly cluster: ProbedCluster;
   readonly probe: Probe;
@@ -31,6 +31,8 @@ export class SubjectChecks {
   readonly #lowDiskSpace: LowDiskSpace;
   readonly #checkers: CheckerSet;
   readonly #bounds: LeadershipBounds[] = [];
+  /** The periods in which `steps-aside` expects the cluster to refuse writes, and so the probe. */
+  readonly #readOnly: { readonly fromMs: number; readonly toMs: number }[] = [];
 
   constructor(options: SubjectChecksOptions) {
     const { expect, cluster } = options.scenario;
@@ -58,7 +60,7 @@ export class SubjectChecks {
   onInject(fired: FiredStep): void {
     const { scenario, cluster, schedule } = this.#options;
     if (failsWrites(fired.step.fault)) this.#storageReopened.onInject(fired.on);
-    if (fillsDisk(fired.step.fault)) this.#lowDiskSpace.onInject(fired.on);
+    if (fillsDisk(fired.step.fault)) this.#onDisksFilled(fired);
     for (const [group, view] of this.#bounds.length === 0 ? cluster.groups : [])
       this.#bounds.push(
         new LeadershipBounds(view, scenario.expect, schedule, (one) => this.#report(one, group)),
@@ -84,10 +86,21 @@ export class SubjectChecks {
     return null;
   }
 
-  longestOutage(untilMs: number): (Outage & { readonly group: string }) | undefined {
+  /** Probes that failed in one of the `excused` periods do not count. */
+  longestOutage(
+    untilMs: number,
+    excused = this.#readOnly,
+  ): (Outage & { readonly group: string }) | undefined {
     const { cluster, probe } = this.#options;
     const outages = [...cluster.groups.keys()].flatMap((group) => {
-      const outage = longestOutage(probe.operationsOf(group), untilMs);
+      const counted = probe
+        .operationsOf(group)
+        .filter(
+          ({ calledAtMs, outcome }) =>
+            outcome?.kind === 'ok' ||
+            excused.every(({ fromMs, toMs }) => calledAtMs > toMs || (outcome?.atMs ?? untilMs) < fromMs),
+        );
+      const outage = longestOutage(counted, untilMs);
       return outage === null ? [] : { ...outage, group };
     });
     return outages.sort((a, b) => b.durationMs - a.durationMs)[0];
@@ -110,6 +123,16 @@ export class SubjectChecks {
       const evidence = { changedAtMs, leaderships, operations: probe.operationsOf(group), untilMs };
       this.#report(findUnsettled(evidence, bounds), group);
     }
+  }
+
+  #onDisksFilled({ on, step }: FiredStep): void {
+    const { scenario, nowMs } = this.#options;
+    this.#lowDiskSpace.onInject(on);
+    if (scenario.expect.stepsAside && 2 * on.length >= scenario.cluster.replicas)
+      this.#readOnly.push({
+        fromMs: nowMs(),
+        toMs: nowMs() + (step.forMs ?? scenario.durationMs - step.atMs),
+      });
   }
 
   #report(violation: Violation | null, group?: string): void {

@@ -55,6 +55,7 @@ export class SubjectRun {
       scenario,
       cluster,
       schedule,
+      nowMs,
       probe: this.probe,
       found: (one) => this.found(one),
     });
@@ -175,7 +176,7 @@ export class SubjectRun {
     const { violation, timeline, notes } = this;
     const { history } = this.probe;
     const { running, unknown, ...counts } = history.counts();
-    const outageMs = this.#checks.longestOutage(this.#probedUntilMs ?? nowMs())?.durationMs ?? 0;
+    const untilMs = this.#probedUntilMs ?? nowMs();
     const hasVerdict = (name: string): boolean =>
       name === violation?.checker || !(this.isViolated || this.#checks.hasSkipped(name));
     return {
@@ -187,8 +188,8 @@ export class SubjectRun {
       leaders: cluster.groups.get(MAIN_GROUP)?.leaderships ?? [],
       operations: { ...counts, unknown: unknown + running },
       latencies: latenciesOf(history.operations),
-      longestCommitStallMs: outageMs,
-      longestUnavailableMs: outageMs,
+      longestCommitStallMs: this.#checks.longestOutage(untilMs, [])?.durationMs ?? 0,
+      longestUnavailableMs: this.#checks.longestOutage(untilMs)?.durationMs ?? 0,
       checkers: [...this.#properties]
         .filter(([name]) => hasVerdict(name))
         .map(([name, property]) => ({ name, property, passed: name !== violation?.checker })),

@@ -36,7 +36,35 @@ it.each([
 });
 
 it('--machine reports a bug that needs no cluster', async () => {
-  const { code, output } = await projectWith(files).kontiki('run', 'mild.yaml', '--machine', 'random.mjs');
+  const { kontiki, read } = projectWith(files);
+  const { code, output } = await kontiki('run', 'mild.yaml', '--machine', 'random.mjs');
   expect(code, output).toBe(1);
   expect(output).toMatch(/Math\.random[\s\S]*HTML report/);
+  await kontiki('run', 'mild.yaml', '--machine', 'random.mjs', '--report', 'out.html');
+  expect(read('out.html')).toContain('Note: the state machine fails even without a cluster');
+});
+
+it('the refusal of writes that `steps-aside` expects is no outage', async () => {
+  const full = (expectation: string): string => `duration: 5s
+cluster: {reserve: 64KiB}
+timeline: [{at: 1s, for: 3s, disk: {on: all, full: 48KiB}}]
+expect: {unavailable-at-most: 2s, steps-aside: ${expectation}}`;
+  const { kontiki } = projectWith({ ...files, 'expected.yaml': full('true'), 'other.yaml': full('false') });
+  const { output } = await kontiki(
+    'run',
+    'expected.yaml',
+    'other.yaml',
+    '--machine',
+    'machine.mjs',
+    '--no-report',
+  );
+  expect(output).toMatch(/PASSED +expected +could not commit for +[23]\.[\s\S]*VIOLATED +other/);
+});
+
+it('--app runs a daily job during the timeline', async () => {
+  const { code, output } = await projectWith({
+    'alone.yaml': 'duration: 1s\ncluster: {replicas: 1}',
+    'daily.mjs': "export default { app: ({ jobs }) => void jobs.schedule('bill', '0 3 * * *', () => {}) };",
+  }).kontiki('run', 'alone.yaml', '--app', 'daily.mjs');
+  expect(code, output).toBe(0);
 });

@@ -55,3 +55,9 @@ it('serviceUnderFaults enforces the `expect` of its scenario', async () => {
   const test = serviceUnderFaults({ app: ({ kv }) => kv.put('only', 1), scenario, seed: 7, html: false });
   await expect(test).rejects.toThrow(/`unavailable-at-most` was violated[\s\S]*replay: '7:0'/);
 });
+
+it('an application refuses a scenario that relies on TCP, which its simulated links lack', () => {
+  const scenario = parseScenario('duration: 1s\nnetwork: {tcp: {}}');
+  expect(findUnsupported(scenario, 'application')).toEqual([expect.stringContaining('`network.tcp`')]);
+  expect(findUnsupported(scenario, 'command')).toEqual([]);
+});
