@@ -19,8 +19,10 @@ test('an order can be read back', async (context) => {
   assert.deepEqual(response.json(), { id: '1', item: 'tea' });
 });
 
-// This test runs three instances in simulated time, through crashes, pauses and partitions. To see it fail, remove
-// `ifLock` from the visits in app.mjs.
+// This test runs three instances in simulated time, through crashes, pauses and partitions. It takes about a minute.
+// To see it fail, remove `ifLock` from the visits in app.mjs.
 test('the service keeps flags, runs its job and counts each visit under faults', async () => {
-  await serviceUnderFaults({ ...faults, rounds: 1 });
+  // Each fault outlasts the leases and timeouts, so short ones make the test faster.
+  const short = { durationMs: 8000, coordinator: { ttlMs: 3000 }, node: { requestTimeoutMs: 3000 } };
+  await serviceUnderFaults({ ...faults, ...short, rounds: 1 });
 });

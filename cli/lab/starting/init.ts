@@ -11,7 +11,7 @@ import { dependencySpecifier } from './dependency-specifier.ts';
 
 /** The folders of `examples` that are templates, each with a summary of its test. */
 const testsByTemplate: ReadonlyMap<string, string> = new Map([
-  ['service', 'run three simulated instances through crashes, pauses and partitions'],
+  ['service', 'run three simulated instances through faults, for about a minute'],
   ['counters', 'random commands, crashes and partitions, for four seconds'],
   ['coordination', 'change the configuration and move the job, in one process'],
 ]);
