@@ -33,6 +33,10 @@ it("a query of the schema shows only the user's objects, unless it asks for the 
     'id',
     'post',
   ]);
+  expect(await column("; SELECT name FROM sqlite_master WHERE name <> 'my_kontiki_notes'")).toEqual([
+    'posts',
+    'links',
+  ]);
   for (const source of ['main.sqlite_master', 'sqlite_master ORDER BY rowid'])
     expect(await column(`SELECT name FROM ${source}`)).toContain('kontiki_position');
 });
@@ -50,6 +54,38 @@ it('`kontiki sql` runs a piped script atomically', async () => {
   });
   expect((await give('BEGIN; DELETE FROM posts;')).code).toBe(1);
   expect((await give('')).code).toBe(2);
+  expect(await column('SELECT id FROM posts')).toEqual([1]);
+});
+
+it('a piped script prints its rows, also beside transactions and dot commands', async () => {
+  const { give, column } = await standalone();
+  const trial = 'BEGIN;\nDELETE FROM posts;\nSELECT count(*) n FROM links;\nROLLBACK;\n';
+  expect((await give(`-- a trial\r\n.tables\r\n${trial}.schema posts\n.quit\nDELETE FROM posts;`)).out).toBe(
+    'links\nposts\n1 row changed.\nn\n0\nCREATE TABLE posts (id INTEGER PRIMARY KEY);\n',
+  );
+  for (const [last, problem] of [
+    ['SELECT none', /line 6: .*no such column/],
+    ['.mode csv', /line 6: unknown command \.mode/],
+    ['.tables\nSELECT 1', /line 6: .*start or end/],
+    ['BEGIN;', /line 6: BEGIN has no COMMIT/],
+    ['COMMIT;', /line 6: each BEGIN/],
+  ] as const)
+    expect((await give(`${trial}DELETE FROM posts;\n${last}`)).err).toMatch(problem);
+  expect(await column('SELECT id FROM posts')).toEqual([1]);
+  const rebuild = 'PRAGMA foreign_keys=OFF; BEGIN; DELETE FROM posts; PRAGMA foreign_key_check; COMMIT;';
+  expect((await give(rebuild)).out).toMatch(/^'links' +1 +'posts'/m);
+  expect(await column('SELECT id FROM posts')).toEqual([]);
+});
+
+it('the prompt drops no statement silently after a forgotten semicolon', async () => {
+  const { give, column } = await standalone();
+  const typed = [
+    ['BEGIN', 'INSERT INTO posts VALUES (2);', 'DELETE FROM posts;', 'COMMIT;'],
+    ['BEGIN;', 'DELETE FROM posts;', 'COMMIT', 'ROLLBACK;', 'ROLLBACK;'],
+    ['PRAGMA foreign_keys=OFF', 'DELETE FROM posts;', 'exit;', 'DELETE FROM posts;'],
+  ];
+  const { err } = await give(typed.flat().join('\n'), new PassThrough());
+  expect(err).toMatch(/in: BEGIN INSERT.*discarded.*in: COMMIT ROLLBACK.*in: PRAGMA/s);
   expect(await column('SELECT id FROM posts')).toEqual([1]);
 });
 

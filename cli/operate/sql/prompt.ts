@@ -1,13 +1,18 @@
 import { createInterface } from 'node:readline';
 import { onAbort } from '../../../src/platform/on-abort.ts';
 import { roleOf, SqlError } from '../../../src/sqlite/database/statements.ts';
-import { type ParsedStatement, statementsOf } from '../../../src/sqlite/rules/sql-text.ts';
+import { excerptOf, isWord, type ParsedStatement, statementsOf } from '../../../src/sqlite/rules/sql-text.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
 import { InvalidInput } from '../cluster/failures.ts';
 import type { Output } from '../cluster/output.ts';
-import { isDotCommand, type SqlSession } from './session.ts';
+import { controlOf, isDotCommand, isQuit } from './script.ts';
+import type { SqlSession } from './session.ts';
 
 const HELP = 'End each statement with a semicolon. The commands are .tables, .schema [TABLE] and .quit.';
+const SETS_KEYS = /^pragma (main \. )?foreign_keys [=(] (on|off|0|1|true|false|yes|no)( \))?$/;
+
+const malformed = (text: string): InvalidInput =>
+  new InvalidInput(`syntax error, or a missing semicolon, in: ${excerptOf(text)}`);
 
 /** Reads SQL from a terminal until Ctrl-D. An error of SQL is printed, and any other error ends the prompt. */
 export async function runPrompt(
@@ -79,9 +84,9 @@ class TypedSql {
 
   /** Returns false if the line ends the prompt. */
   async add(line: string): Promise<boolean> {
+    if (this.#text === '' && isQuit(line)) return false;
     try {
       if (this.#text !== '' || !isDotCommand(line)) await this.#addSql(line);
-      else if (/^\.(q|quit|exit);?$/.test(line.trim())) return false;
       else if (line.trim() === '.help') this.#output.note(HELP);
       else await this.#session.describe(line);
     } catch (error) {
@@ -91,7 +96,10 @@ class TypedSql {
   }
 
   async #addSql(line: string): Promise<void> {
+    // Parsing after every line of a long pasted statement would take quadratic time.
+    const mayEnd = this.#text === '' || /;|\*\//.test(line);
     this.#text += `${line}\n`;
+    if (!mayEnd) return;
     // The marker is a statement of its own only if no statement, quote, comment or trigger is still open.
     const statements = [...statementsOf(`${this.#text}marker`)];
     if (statements.pop()?.start !== this.#text.length) return;
@@ -100,19 +108,38 @@ class TypedSql {
     for (const statement of statements) await this.#take(statement).catch((error) => this.#report(error));
   }
 
-  async #take({ text, tokens }: ParsedStatement): Promise<void> {
-    const [role, words, held] = [roleOf(text), tokens.map((token) => token.text), this.#held];
-    if (words[0] === 'begin' || (words[0] === 'savepoint' && held === null)) {
-      this.#held ??= role === 'savepoint' ? [text] : [];
-      this.#output.note('The next statements run together at COMMIT. ROLLBACK discards them.');
-    } else if (role === 'transaction') {
-      if (held === null) throw new InvalidInput('no transaction is active');
-      this.#held = null;
-      if (words[0] !== 'rollback' && held.length > 0) await this.#session.run(held);
-    } else if (held !== null) held.push(text);
+  async #take(statement: ParsedStatement): Promise<void> {
+    const { text, tokens } = statement;
+    const [role, words] = [roleOf(text), tokens.map((token) => token.text)];
+    if (role === 'transaction') return this.#control(statement);
+    if (words[0] === 'savepoint' && this.#held === null) this.#begin();
+    if (this.#held !== null) this.#held.push(text);
+    else if (SETS_KEYS.test(words.join(' '))) this.#session.areKeysOff = role === 'connection';
     else if (words[0] === 'pragma' && words.includes('foreign_keys') && role !== 'query')
-      this.#session.areKeysOff = role === 'connection';
+      throw malformed(text);
     else await this.#session.run([text]);
+  }
+
+  async #control(statement: ParsedStatement): Promise<void> {
+    const [control, held] = [controlOf(statement), this.#held];
+    if (isWord(statement.tokens[0], 'begin')) {
+      this.#begin();
+      // The rest of a pasted transaction must not run by itself, so a malformed BEGIN is kept to fail the COMMIT.
+      if (control === null) this.#held?.push(statement.text);
+    }
+    if (control === null) throw malformed(statement.text);
+    if (control === 'begin') return;
+    if (held === null) throw new InvalidInput('no transaction is active');
+    this.#held = null;
+    if (control === 'rollback' || held.length === 0) return;
+    if (held.some((text) => roleOf(text) === 'transaction'))
+      throw new InvalidInput('the transaction was discarded, because its BEGIN has a syntax error');
+    await this.#session.run(held);
+  }
+
+  #begin(): void {
+    this.#held ??= [];
+    this.#output.note('The next statements run together at COMMIT. ROLLBACK discards them.');
   }
 
   #report(error: unknown): void {

@@ -1,18 +1,10 @@
-import { roleOf } from '../../../src/sqlite/database/statements.ts';
+import { roleOf, SqlError } from '../../../src/sqlite/database/statements.ts';
 import type { ResultSet, SqlClient, Value } from '../../../src/sqlite/index.ts';
-import { statementsOf } from '../../../src/sqlite/rules/sql-text.ts';
+import { lineAt } from '../../../src/sqlite/rules/sql-text.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
-import { InvalidInput } from '../cluster/failures.ts';
+import { CommandFailed } from '../cluster/failures.ts';
 import { type Output, table } from '../cluster/output.ts';
-
-export const isDotCommand = (text: string): boolean => text.trimStart().startsWith('.');
-export const statementTexts = (sql: string): string[] => Array.from(statementsOf(sql), ({ text }) => text);
-
-const OBJECTS = "FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*' AND tbl_name LIKE ?";
-const DOT_COMMANDS = new Map([
-  ['.tables', `SELECT name ${OBJECTS} AND type IN ('table', 'view') ORDER BY name`],
-  ['.schema', `SELECT sql || ';' ${OBJECTS} ORDER BY tbl_name, name <> tbl_name, name`],
-]);
+import { batchesOf, queryOf, type Step, stepsOf } from './script.ts';
 
 /** Runs the input of `kontiki sql`, and prints the results. */
 export class SqlSession {
@@ -43,16 +35,44 @@ export class SqlSession {
     this.#output.result([], [`Ran ${name}.`]);
   }
 
-  /** Answers `.tables` or `.schema`. As in SQLite's shell, the argument is a pattern for LIKE. */
-  async describe(command: string): Promise<void> {
-    const [, name = '', , pattern] = /^(\.\w+)[ \t]*(['"]?)(.*?)\2;?$/.exec(command.trim()) ?? [];
-    const sql = DOT_COMMANDS.get(name);
-    if (sql === undefined) throw new InvalidInput('expected SQL, or only .tables or .schema [TABLE]');
-    const texts = (await this.#db.execute(sql, [pattern || '%'])).rows.map((row) => String(row[0]));
-    const lines =
-      name === '.schema' ? texts.flatMap((text) => text.replaceAll('\t', '  ').split(/\r?\n/)) : texts;
-    this.#output.result(texts, lines);
+  /** Runs a script atomically, and prints the result of each statement and dot command. */
+  async runSteps(script: string): Promise<void> {
+    const steps = stepsOf(script);
+    const answers: ResultSet[][] = [];
+    for (const batch of batchesOf(script, steps)) answers.push(await this.#runBatch(script, batch));
+    const all = answers.flat();
+    const results = steps.flatMap(({ shown }, at) =>
+      shown === 'nothing' ? [] : { shown, result: all[at] as ResultSet },
+    );
+    this.#output.result(
+      results.map(({ result }) => result.toJSON()),
+      results.flatMap(({ shown, result }) => (shown === 'text' ? formatText : formatResult)(result)),
+    );
   }
+
+  #runBatch(script: string, steps: readonly Step[]): Promise<ResultSet[]> {
+    return this.#db.batch(steps.map(({ sql }) => sql)).catch((error: unknown) => {
+      const step = error instanceof SqlError ? steps[error.statementIndex ?? -1] : undefined;
+      if (step === undefined) throw error;
+      // The batch has numbered its own statements, which differ from those of the script.
+      const { extendedCode, message } = error as SqlError;
+      const located = `line ${lineAt(script, step.start)}: ${message.replace(/ \(statement \d+: /, ' (')}`;
+      throw new CommandFailed(extendedCode, located, { reason: 'sql-failed', cause: error });
+    });
+  }
+
+  /** Answers `.tables` or `.schema`. */
+  async describe(command: string): Promise<void> {
+    const result = await this.#db.execute(queryOf(command));
+    this.#output.result(
+      result.rows.map((row) => row[0]),
+      formatText(result),
+    );
+  }
+}
+
+function formatText({ rows }: ResultSet): string[] {
+  return rows.flatMap((row) => String(row[0]).replaceAll('\t', '  ').split(/\r?\n/));
 }
 
 function formatResult({ columns, rows, rowsAffected }: ResultSet): string[] {

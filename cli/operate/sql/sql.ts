@@ -5,7 +5,7 @@ import { roleOf } from '../../../src/sqlite/database/statements.ts';
 import { doubtAboutSql } from '../../../src/sqlite/files/doubtful-sql.ts';
 import { parseSqlFile } from '../../../src/sqlite/files/sql-file.ts';
 import { SqlClient, SqlError } from '../../../src/sqlite/index.ts';
-import { hasStatements } from '../../../src/sqlite/rules/sql-text.ts';
+import { hasStatements, statementsOf } from '../../../src/sqlite/rules/sql-text.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
@@ -13,9 +13,9 @@ import { readBytes } from '../../node-environment.ts';
 import { type ClusterContext, clusterCommand } from '../cluster/cluster-command.ts';
 import { CommandFailed, InvalidInput } from '../cluster/failures.ts';
 import type { sql } from './commands.ts';
-
 import { runPrompt } from './prompt.ts';
-import { isDotCommand, SqlSession, statementTexts } from './session.ts';
+import { isDotCommand, needsSteps } from './script.ts';
+import { SqlSession } from './session.ts';
 
 const SCRIPT_BYTES_MAX = 256 * 2 ** 20;
 
@@ -50,12 +50,11 @@ export async function sqlCommand(args: ArgumentsOf<typeof sql>, env: CliEnvironm
 }
 
 function runText(session: SqlSession, text: string, isPiped: boolean): Promise<void> {
+  if (isPiped) return needsSteps(text) ? session.runSteps(text) : session.runScript(text, 'the script');
   if (isDotCommand(text)) return session.describe(text);
-  const statements = statementTexts(text);
-  const roles = statements.map(roleOf);
-  const hasRows = roles.includes('query') || /\breturning\b/i.test(text);
-  // Only a script may have its own BEGIN and COMMIT. Its errors also name their line.
-  const isScript = roles.includes('transaction') || (isPiped && !hasRows);
+  const statements = Array.from(statementsOf(text), (statement) => statement.text);
+  // Only a script may have its own BEGIN and COMMIT.
+  const isScript = statements.some((one) => roleOf(one) === 'transaction');
   return isScript ? session.runScript(text, 'the script') : session.run(statements);
 }
 

@@ -16,7 +16,8 @@ const USER_SCHEMA = ['sqlite_master', 'sqlite_schema']
 export function withUserSchema(query: WireStatement): WireStatement {
   const [sql, args] = query;
   // A common table expression has no rowid, and a query that names Kontiki's tables means to find them.
-  if (!READS_SCHEMA.test(sql) || /\b(rowid|_rowid_|oid)\b|kontiki_|\bmain\W+sqlite_/i.test(sql)) return query;
-  const [{ tokens = [] } = {}] = statementsOf(sql);
-  return isWord(tokens[0], 'select') ? [`WITH ${USER_SCHEMA} ${sql}`, args] : query;
+  if (!READS_SCHEMA.test(sql) || /\b(rowid|_rowid_|oid)\b|\bkontiki_|\bmain\W+sqlite_/i.test(sql))
+    return query;
+  const [{ tokens = [], start = 0 } = {}] = statementsOf(sql);
+  return isWord(tokens[0], 'select') ? [`WITH ${USER_SCHEMA} ${sql.slice(start)}`, args] : query;
 }
