@@ -8,7 +8,7 @@ import { processName } from '../platform/system/node-machine.ts';
 import { checkedText, checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
 import { Connection, type CoordinationCluster, unpinned } from './connection.ts';
 import { Elections } from './elections.ts';
-import { JobPacer } from './jobs/job-pacer.ts';
+import { JOB_STEPS_MAX, JobPacer } from './jobs/job-pacer.ts';
 import { JobRequests } from './jobs/job-requests.ts';
 import type { JobRunner } from './jobs/job-runner.ts';
 import { Jobs } from './jobs/jobs.ts';
@@ -106,7 +106,7 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
       locks: this.locks,
       kv: this.kv,
       requests: new JobRequests(this.#connection),
-      pacer: new JobPacer(),
+      pacer: new JobPacer(Object(platform)[JOB_STEPS_MAX]),
       runners: this.#jobRunners,
       revokeUnusedLease: () => runner.revokeUnusedLease(),
       ttlMs,

@@ -25,6 +25,7 @@ export const jobsFeature: Feature = {
       'job times out': ['const ending = this.#ending(', "result === 'timed-out'"],
       'job skips occurrences': 'this.#reporter.skipped(skip);',
     },
+    'src/coordination/jobs/job-pacer.js': { 'job waits for its turn': 'this.#waiting.add(admit);' },
     'src/coordination/jobs/job-clock.js': {
       'job outvotes a wrong date': ['const isLeap = ', 'first.wall - readings.at(-1).wall > 1e9'],
     },

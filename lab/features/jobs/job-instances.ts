@@ -4,6 +4,7 @@ import {
   type JobOptions,
   type JobRun,
 } from '../../../src/coordination/index.ts';
+import { JOB_STEPS_MAX } from '../../../src/coordination/jobs/job-pacer.ts';
 import { JOB_KEY_PREFIX } from '../../../src/coordination/protocol.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { sleep } from '../../../src/platform/timer.ts';
@@ -51,6 +52,8 @@ export class JobInstances implements Driver {
   readonly #options: Options;
   readonly #intervalMs: number;
   readonly #job: JobOptions;
+  /** In a third of the runs the pacer admits one step, so the job's votes and claims wait for each other. */
+  readonly #stepsMax: number | undefined;
   /** Aborts once an occurrence from after the faults has finished, which ends the instances. */
   readonly #ended = new AbortController();
   #calmFrom = Number.POSITIVE_INFINITY;
@@ -75,6 +78,7 @@ export class JobInstances implements Driver {
     const occurrences = new JobOccurrences({ intervalMs: this.#intervalMs, retriesMax });
     this.#manual = random.chance(500) ? new ManualRuns() : null;
     this.#awaitsManualRun = this.#manual !== null;
+    this.#stepsMax = random.stream('pacer').chance(333) ? 1 : undefined;
     this.checkers = [occurrences, this.#votes, ...(this.#manual === null ? [] : [this.#manual])];
   }
 
@@ -131,7 +135,8 @@ export class JobInstances implements Driver {
       this.#votes.onRecordStored(record, clock.wall());
       return answer;
     };
-    const coordinator = new Coordinator(cluster, { ttlMs: spec.ttlMs, platform: { clock: thread.clock } });
+    const platform = { clock: thread.clock, [JOB_STEPS_MAX]: this.#stepsMax };
+    const coordinator = new Coordinator(cluster, { ttlMs: spec.ttlMs, platform });
     const handler = async ({ scheduledFor, token, signal }: JobRun): Promise<void> => {
       const start = { by, scheduledFor: +scheduledFor, token, atMs: trueNowMs(), wall: clock.wall() };
       const attempt: Attempt = { ...start, outcome: null, isSettled: false };

@@ -69,7 +69,11 @@ interface Stored extends JobProgress {
 /** A handler that ends its process must not end every instance for ever. */
 const INTERRUPTIONS_MAX = 10;
 const POLL_MS = 10;
-/** How long a job keeps its turn after it has asked for its lock. A quick run ends within it, and a long one must not hold up other jobs. */
+/**
+ * A job keeps its turn for this many times as long as the request for its lock took, but at most for `TURN_MS`. A quick run
+ * ends within that, and a long one, here or on another instance, must not hold up other jobs while the cluster is idle.
+ */
+const TURN_REQUESTS = 5;
 const TURN_MS = 250;
 const ERROR_LENGTH_MAX = 200;
 
@@ -166,13 +170,23 @@ export class JobRunner {
       release();
       return this.#wait(stored, verdict !== null);
     }
-    const { connection, locks } = this.#context;
-    const turn = new Timer(connection.clock);
-    turn.start(TURN_MS, release);
-    await locks
-      .request(jobLockOf(this.#job.name), { signal }, (lock) => this.#claim(lock))
-      .finally(() => turn.stop());
+    await this.#claimInTurn(release);
     this.#time.afterLock();
+  }
+
+  #claimInTurn(release: () => void): Promise<void> {
+    const { connection, locks } = this.#context;
+    const { clock, lockChanges } = connection;
+    const { signal } = this.#stopped;
+    const [turn, askedAt] = [new Timer(clock), clock.now()];
+    turn.start(TURN_MS, release);
+    const claimed = locks.request(jobLockOf(this.#job.name), { signal }, (lock) => this.#claim(lock));
+    void lockChanges.after({}, async () => {
+      const tookMs = clock.now() - askedAt;
+      if (turn.isRunning && TURN_REQUESTS * tookMs < TURN_MS)
+        turn.start(Math.ceil((TURN_REQUESTS - 1) * tookMs), release);
+    });
+    return claimed.finally(() => turn.stop());
   }
 
   /** Sleeps until the next occurrence by this instance's clock, and from then on polls for the votes of the others. */

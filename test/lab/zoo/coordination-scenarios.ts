@@ -85,6 +85,7 @@ export const coordinationCases: readonly (readonly [mutant: string, checker: str
   ['job-skips-silently', 'job-occurrences', jobs],
   ['job-retries-for-ever', 'job-occurrences', jobs],
   ['job-is-done-when-timed-out', 'job-occurrences', jobs],
+  ['job-loses-its-turn', 'recovery-within', jobs],
   ['job-keeps-a-served-request', 'job-manual-runs', jobs],
   ['job-answers-with-an-earlier-run', 'job-manual-runs', jobs],
 ];

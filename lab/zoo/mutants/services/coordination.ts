@@ -352,6 +352,13 @@ export const coordinationMutants: readonly Mutant[] = [
     edits: [{ find: '(lastManual.request ?? 0) >= request', plant: 'true' }],
   },
   {
+    name: 'job-loses-its-turn',
+    description: 'A step that ends frees its turn, but does not wake the job that waits for it.',
+    source: 'a common mistake',
+    file: 'src/coordination/jobs/job-pacer.js',
+    edits: [{ find: 'next === undefined', plant: 'true' }],
+  },
+  {
     name: 'large-event-loses-a-change',
     description: 'A watch misses the first of its changes in an event that is large enough to be indexed.',
     source: 'a common mistake',
