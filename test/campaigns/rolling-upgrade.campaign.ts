@@ -15,7 +15,7 @@ const cases = releaseNames.flatMap((name) =>
 );
 
 it.each(cases)(
-  `${ROUNDS} rolling downgrades to the %s release and upgrades back, under load, lose no acknowledged write: %s`,
+  `${ROUNDS} rolling downgrades to %s and upgrades back, under load, lose no acknowledged write: %s`,
   async (name, backend) => {
     const release = await builtRelease(name);
     if (release === null) throw new Error(noHistory);

@@ -8,7 +8,7 @@ import { DIST, endpointsOf, started } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
 it('a service with SQL upgrades from 0.4.0 under load, one member at a time, and loses no write', async () => {
-  const release = (await builtRelease('fifth')) ?? expect.fail(noHistory);
+  const release = (await builtRelease('0.4.0')) ?? expect.fail(noHistory);
   const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a', 'b', 'c')];
   const [acknowledged, failures]: string[][] = [[], []];
   const launch = (id: string, build: string) => {

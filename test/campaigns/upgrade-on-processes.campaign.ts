@@ -8,7 +8,7 @@ import { builtRelease, noHistory, releaseNames } from '../promises/releases.ts';
 const root = join(import.meta.dirname, '../..');
 
 it.each(releaseNames)(
-  'a rolling upgrade from the %s release and back violates no invariant and fails no operation',
+  'a rolling upgrade from %s and back violates no invariant and fails no operation',
   async (name) => {
     const release = await builtRelease(name);
     if (release === null) throw new Error(noHistory);

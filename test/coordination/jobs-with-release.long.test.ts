@@ -7,7 +7,7 @@ import { Fleet, TTL_MS } from './fleet.ts';
 it('instances of release 0.3.0 share a job with instances that rest and run it by hand', {
   timeout: 300_000,
 }, async ({ skip }) => {
-  const folder = (await builtRelease('fourth')) ?? skip(noHistory);
+  const folder = (await builtRelease('0.3.0')) ?? skip(noHistory);
   const load = (name: string) => import(pathToFileURL(join(folder, 'dist/src', name, 'index.js')).href);
   const [{ Coordinator }, { connect }] = await Promise.all([load('coordination'), load('client')]);
   const fleet = Object.assign(await Fleet.ready(), { schedule: 30_000 });

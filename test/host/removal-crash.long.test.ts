@@ -3,7 +3,7 @@ import type { Storage, StoragePlatform } from '../../src/storage/index.ts';
 import { noHistory } from '../promises/releases.ts';
 import { runs } from '../runs.ts';
 import { type BackendName, Machine } from '../storage/disk/machine.ts';
-import { pause, present, StoredGroups, secondRelease, type Version } from './stored-groups.ts';
+import { pause, present, release0_1_0_2, StoredGroups, type Version } from './stored-groups.ts';
 
 /** The removal takes about 400 events. `npm run campaign` interrupts it after every one of them. */
 const STRIDE = runs(1) > 1 ? 1 : 14;
@@ -152,7 +152,7 @@ async function interrupted(
 
 describe.each(['files', 'level'] as const)('removing groups from a storage of the %s backend', (backend) => {
   it('leaves each group intact or gone after a fault at any step, in this version and in release 0.1.0', async (context) => {
-    const release = await secondRelease();
+    const release = await release0_1_0_2();
     if (release === null) return context.skip(noHistory);
     const faults: readonly Fault[] = ['kill', 'power loss', 'failed sync'];
     let hasFinished = false;

@@ -4,7 +4,7 @@ import { fileStorage, memoryStorage, type StoragePlatform } from '../../src/stor
 import { Total } from '../node/nodes.ts';
 import { noHistory } from '../promises/releases.ts';
 import { Machine } from '../storage/disk/machine.ts';
-import { pause, present, StoredGroups, secondRelease } from './stored-groups.ts';
+import { pause, present, release0_1_0_2, StoredGroups } from './stored-groups.ts';
 import { HostWorld, type Node } from './world.ts';
 
 const power = { power: true };
@@ -58,7 +58,7 @@ describe.each(['files', 'level'] as const)('a host with the %s backend', (backen
   });
 
   it('cleans up the removed groups that release 0.1.0 has piled up, which can still open the directory', async (context) => {
-    const release = await secondRelease();
+    const release = await release0_1_0_2();
     if (release === null) return context.skip(noHistory);
     const machine = new Machine({ seed: 1, backend });
     const incarnations = new Set<string>();

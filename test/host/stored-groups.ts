@@ -105,8 +105,8 @@ export const present: Version = {
 };
 
 /** Returns the second build of release 0.1.0, or null if the repository does not have its commit. */
-export async function secondRelease(): Promise<Version | null> {
-  const folder = await builtRelease('second');
+export async function release0_1_0_2(): Promise<Version | null> {
+  const folder = await builtRelease('0.1.0-2');
   if (folder === null) return null;
   const paths = ['storage/index', 'storage/offline/inspection', 'host/shared-storage', 'host/group-storage'];
   const old = Object.assign(

@@ -5,8 +5,8 @@ import * as presentTransport from 'kontiki/transport';
 import { expect, it } from 'vitest';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { Total } from '../node/nodes.ts';
-import { firstRelease, noHistory } from '../promises/first-release.ts';
 import { OwnStorage } from '../promises/programs/own-storage.ts';
+import { builtRelease, noHistory } from '../promises/releases.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { electedAmong } from '../support/replicas.ts';
 import { eventually, until } from '../support/waiting.ts';
@@ -18,13 +18,13 @@ const raft = { electionTimeoutMinMs: 300, electionTimeoutMaxMs: 600, heartbeatIn
 const reconnect = { toMs: 100 };
 
 async function first(): Promise<Release | null> {
-  const folder = await firstRelease();
+  const folder = await builtRelease('0.1.0-1');
   if (folder === null) return null;
   const paths = ['index', 'storage/index', 'transport/index'].map((path) => `${folder}/dist/src/${path}.js`);
   return Object.assign({}, ...(await Promise.all(paths.map((path) => import(path)))));
 }
 
-it("a multi-group host can open the data directory of a standalone node of Kontiki's first release, and that node can open it again afterwards", async (context) => {
+it('a multi-group host can open the data directory of a standalone node of 0.1.0-1, and that node can open it again afterwards', async (context) => {
   const release = await first();
   if (release === null) return context.skip(noHistory);
   const root = temporaryFolder();

@@ -10,7 +10,7 @@ import { temporaryFolder } from '../support/folders.ts';
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const HOLDER = fileURLToPath(new URL('./lock-holder.mjs', import.meta.url));
 
-type Build = 'without LevelDB' | 'with LevelDB' | 'first' | 'second';
+type Build = 'without LevelDB' | 'with LevelDB' | '0.1.0-1' | '0.1.0-2';
 
 let folder: string;
 let directory: string;
@@ -26,7 +26,7 @@ afterEach(() => {
 });
 
 async function start(context: TestContext, build: Build, mode: 'files' | 'level' | 'reader' = 'files') {
-  const isRelease = build === 'first' || build === 'second';
+  const isRelease = build === '0.1.0-1' || build === '0.1.0-2';
   const root = isRelease ? ((await builtRelease(build)) ?? context.skip(noHistory)) : ROOT;
   // The loader of LevelDB's binary takes the processor type from this variable.
   const env = build === 'without LevelDB' ? { ...process.env, npm_config_arch: 'none' } : process.env;
@@ -48,8 +48,8 @@ describe.runIf(process.platform === 'linux')('a process that cannot load LevelDB
   it.for([
     ['without LevelDB', /^in-use/],
     ['with LevelDB', /^in-use/],
-    ['second', /^in-use/],
-    ['first', /^not-writable.*CURRENT/],
+    ['0.1.0-2', /^in-use/],
+    ['0.1.0-1', /^not-writable.*CURRENT/],
   ] as const)('keeps out a process until it is killed: %s', async ([build, refusal], context) => {
     const holder = await start(context, 'without LevelDB');
     expect(holder.outcome).toBe('holds');
@@ -70,8 +70,8 @@ describe.runIf(process.platform === 'linux')('a process that cannot load LevelDB
     expect(await readdir(join(directory, 'lock'))).toEqual(['LOCK']);
   });
 
-  it("is refused while the first release, which has only LevelDB's lock, holds the directory", async (context) => {
-    const holder = await start(context, 'first');
+  it("is refused while 0.1.0-1, which has only LevelDB's lock, holds the directory", async (context) => {
+    const holder = await start(context, '0.1.0-1');
     expect((await start(context, 'without LevelDB')).outcome).toMatch(/^in-use/);
     expect((await start(context, 'without LevelDB', 'reader')).outcome).toMatch(/^ELOCKED/);
     await holder.kill();

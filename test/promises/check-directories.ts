@@ -5,9 +5,9 @@ import type { RaftNode, SessionToken } from 'kontiki';
 import type { FileStorageOptions } from 'kontiki/storage';
 import { expect, onTestFinished } from 'vitest';
 import type { Library } from './libraries.ts';
-import { Bank, type Transfer } from './programs/second/bank.ts';
+import { Bank, type Transfer } from './programs/0.1.0-2/bank.ts';
 
-/** What `test/fixtures/0c3e1e1/write-directories.mjs` wrote. */
+/** What `test/fixtures/0.1.0-2/write-directories.mjs` wrote. */
 export interface Recorded {
   readonly deployments: readonly Deployment[];
   readonly backup: Contents;

@@ -8,12 +8,12 @@ import { memoryNetwork } from 'kontiki/transport';
 import { describe, expect, it, onTestFinished, type TestContext, vi } from 'vitest';
 import { builtRelease, noHistory } from './releases.ts';
 
-// Class instances arrive as they did in the first release, unless they would visibly lose data (decision 14).
+// Class instances arrive as they did in 0.1.0-1, unless they would visibly lose data (decision 14).
 
 const codec = msgpackCodec<unknown>();
 
-async function firstCodec(context: TestContext): Promise<CommandCodec<unknown>> {
-  const folder = (await builtRelease('first')) ?? context.skip(noHistory);
+async function codec0_1_0_1(context: TestContext): Promise<CommandCodec<unknown>> {
+  const folder = (await builtRelease('0.1.0-1')) ?? context.skip(noHistory);
   return (await import(`${folder}/dist/src/node/command-codec.js`)).msgpackCodec();
 }
 
@@ -94,18 +94,18 @@ const accepted: Record<string, unknown> = {
   ),
 };
 
-describe('the default codec writes the bytes of the first release', () => {
+describe('the default codec writes the bytes of 0.1.0-1', () => {
   it.for(Object.entries(accepted))('for an instance: %s', async ([, instance], context) => {
-    const first = await firstCodec(context);
+    const earlier = await codec0_1_0_1(context);
     for (const value of [instance, { at: [new Set([instance])] }, new Deposit(instance)]) {
       const bytes = Buffer.from(codec.encode(value));
-      expect(bytes).toEqual(first.encode(value));
-      expect(codec.decode(bytes)).toStrictEqual(first.decode(bytes));
+      expect(bytes).toEqual(earlier.encode(value));
+      expect(codec.decode(bytes)).toStrictEqual(earlier.decode(bytes));
     }
   });
 
   it('for instances and plain data, nested at random', async (context) => {
-    const first = await firstCodec(context);
+    const earlier = await codec0_1_0_1(context);
     const { value } = fc.letrec((tie) => ({
       value: fc.oneof(
         { maxDepth: 6 },
@@ -125,7 +125,7 @@ describe('the default codec writes the bytes of the first release', () => {
           .chain((parts) => fc.constantFrom(List.from(parts), new Set(parts))),
       ),
     }));
-    const isSame = (one: unknown): boolean => Buffer.from(codec.encode(one)).equals(first.encode(one));
+    const isSame = (one: unknown): boolean => Buffer.from(codec.encode(one)).equals(earlier.encode(one));
     fc.assert(fc.property(value, isSame), { seed: 1, numRuns: 1_000 });
   });
 });
@@ -223,7 +223,7 @@ it('commands, results, refusals, queries and answers can be instances, on a node
   expect((await node.propose(new Deposit(5))).amount).toStrictEqual({ amount: 5 });
   const session = await node.session();
   const { token } = session;
-  // As in the second release, the first attempt returns the state machine's own instance.
+  // As in 0.1.0-2, the first attempt returns the state machine's own instance.
   expect(await session.propose(new Deposit(6))).toStrictEqual(new Deposit({ amount: 6 }));
   const resumed = await node.session({ resume: token });
   expect(await resumed.propose(new Deposit(6))).toStrictEqual({ amount: { amount: 6 } });

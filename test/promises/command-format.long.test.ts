@@ -5,7 +5,7 @@ import { sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts
 import { endpointsOf } from '../service/support.ts';
 import { kontiki } from '../support/cli.ts';
 import { temporaryFolder } from '../support/folders.ts';
-import { closedLater, current, fifthRelease, type ServiceLibrary } from './fourth-workloads.ts';
+import { closedLater, current, release0_4_0, type ServiceLibrary } from './0.3.0-workloads.ts';
 
 const COUNT = 'INSERT INTO t SELECT count(*) FROM t';
 const TYPO = 'INSERT INTO t VALUES (slug(1))';
@@ -32,7 +32,7 @@ async function work({ sql }: Service): Promise<unknown[]> {
 }
 
 it('format 3 waits for the last member of 0.4.0, whose clients keep their errors', async (context) => {
-  const release = await fifthRelease(context);
+  const release = await release0_4_0(context);
   const [folder, endpoints] = [temporaryFolder(), await endpointsOf('n1', 'n2')];
   const start = async (library: ServiceLibrary, id?: string): Promise<Service> => {
     const client = { busyTimeoutMs: 60_000, ...(library === current && { sharedCommits: true }) };

@@ -21,7 +21,7 @@ const MERGED = { ...BASE, '2_note.sql': 'ALTER TABLE writes ADD note' };
 it('three processes of 0.3.0 take an upgrade, a merged migration and a rollback under load', {
   timeout: 600_000,
 }, async (context) => {
-  const release = (await builtRelease('fourth')) ?? context.skip(noHistory);
+  const release = (await builtRelease('0.3.0')) ?? context.skip(noHistory);
   const [root, endpoints] = [temporaryFolder(), (await endpointsOf(...ids)).join()];
   const stops = new Map<string, (signal?: NodeJS.Signals) => Promise<unknown>>();
   const acknowledged: string[] = [];

@@ -5,7 +5,7 @@ import * as transport from 'kontiki/transport';
 import type { TestContext } from 'vitest';
 import { builtRelease, noHistory, type ReleaseName } from './releases.ts';
 
-/** The exports of one version of Kontiki. The second release has the types of the current code, except for later additions. */
+/** The exports of one version of Kontiki. 0.1.0-2 has the types of the current code, except for later additions. */
 export type Library = typeof main &
   typeof storage &
   typeof transport & { readonly connect: typeof connect; readonly name: ReleaseName | 'current' };
@@ -17,10 +17,10 @@ export async function releaseFolder(name: ReleaseName, context: TestContext): Pr
   return (await builtRelease(name)) ?? context.skip(noHistory);
 }
 
-export const secondFolder = (context: TestContext): Promise<string> => releaseFolder('second', context);
+export const folder0_1_0_2 = (context: TestContext): Promise<string> => releaseFolder('0.1.0-2', context);
 
-export async function secondRelease(context: TestContext): Promise<Library> {
-  const folder = await secondFolder(context);
+export async function release0_1_0_2(context: TestContext): Promise<Library> {
+  const folder = await folder0_1_0_2(context);
   const paths = ['client/', '', 'storage/', 'transport/'].map((path) => `${folder}/dist/src/${path}index.js`);
-  return Object.assign({ name: 'second' }, ...(await Promise.all(paths.map((path) => import(path)))));
+  return Object.assign({ name: '0.1.0-2' }, ...(await Promise.all(paths.map((path) => import(path)))));
 }

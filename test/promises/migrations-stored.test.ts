@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { connectSqlite as connect, sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts';
 import { temporaryFolder } from '../support/folders.ts';
-import { closedLater, current } from './fourth-workloads.ts';
+import { closedLater, current } from './0.3.0-workloads.ts';
 
 // Data in command format 2 opens completely, and its logs replay as they first did (docs/reference/compatibility.md).
 

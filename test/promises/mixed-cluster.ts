@@ -8,7 +8,7 @@ import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { eventually } from '../node/nodes.ts';
 import { temporaryFolder } from './check-directories.ts';
 import type { Library } from './libraries.ts';
-import { Bank, type Transfer } from './programs/second/bank.ts';
+import { Bank, type Transfer } from './programs/0.1.0-2/bank.ts';
 
 export type Node = RaftNode<Transfer, number, string, number>;
 export type BankClient = Client<Transfer, number, string, number>;
@@ -66,7 +66,7 @@ export class MixedCluster {
       if (event.kind !== 'refused') return;
       // A client may reach a host before its group is open.
       const isEarly = host !== null && event.reason === 'not-served';
-      // A current client offers its newest protocol version first, which the second release refuses.
+      // A current client offers its newest protocol version first, which 0.1.0-2 refuses.
       if (!isEarly && !/client speaks version/.test(event.message)) report(event.message);
     };
     host?.on('transport', watch);

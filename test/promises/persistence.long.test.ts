@@ -5,12 +5,12 @@ import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import { Total } from '../node/nodes.ts';
 import { StateDisk, StoredTotal } from '../node/persistence/stored-total.ts';
 import { temporaryFolder } from './check-directories.ts';
-import { current, type Library, secondRelease } from './libraries.ts';
+import { current, type Library, release0_1_0_2 } from './libraries.ts';
 
 type Node = RaftNode<number, number, string, number>;
 
-it('a persistent replica and one of the second release exchange snapshots and directories', async (context) => {
-  const release = await secondRelease(context);
+it('a persistent replica and one of 0.1.0-2 exchange snapshots and directories', async (context) => {
+  const release = await release0_1_0_2(context);
   const folder = await temporaryFolder();
   const members = (await freePorts(3)).map((port, at) => ({
     id: `n${at + 1}`,

@@ -8,10 +8,10 @@ import { expect, it, type TestContext } from 'vitest';
 import { serviceMetricCatalogue } from '../../src/metrics/service-metrics.ts';
 import { current, type Library, releaseFolder } from './libraries.ts';
 
-// The exports, defaults and metrics of the releases after the first are still there (docs/promises.md). Additions are
+// The exports, defaults and metrics of the releases after 0.1.0-1 are still there (docs/promises.md). Additions are
 // fine.
 
-const releases = ['second', 'third', 'fourth', 'fifth'] as const;
+const releases = ['0.1.0-2', '0.2.0', '0.3.0', '0.4.0'] as const;
 
 const mainOf = async (name: (typeof releases)[number], context: TestContext): Promise<Library> =>
   import(`${await releaseFolder(name, context)}/dist/src/index.js`);
@@ -47,7 +47,7 @@ it.for(releases)('%s: Raft options have their defaults, and metrics their shapes
   expect(current.metricCatalogue).toMatchObject(Object.fromEntries(definitions));
 });
 
-it.for(['fourth', 'fifth'] as const)(
+it.for(['0.3.0', '0.4.0'] as const)(
   "%s: the coordinator's metrics have their shapes, and the service's error its code",
   async (name, context) => {
     const release = await import(`${await releaseFolder(name, context)}/dist/src/coordination/index.js`);
@@ -58,9 +58,9 @@ it.for(['fourth', 'fifth'] as const)(
   },
 );
 
-it("fifth: the service's metrics have their shapes", async (context) => {
+it("0.4.0: the service's metrics have their shapes", async (context) => {
   const release = await import(
-    `${await releaseFolder('fifth', context)}/dist/src/metrics/service-metrics.js`
+    `${await releaseFolder('0.4.0', context)}/dist/src/metrics/service-metrics.js`
   );
   const before: typeof serviceMetricCatalogue = release.serviceMetricCatalogue;
   const definitions = Object.entries(before).map(([name, { help: _, ...rest }]) => [name, rest]);
@@ -99,7 +99,7 @@ it.for(releases)('%s: every OpenTelemetry instrument has its kind and unit', asy
   expect(before.filter((instrument) => !now.includes(instrument))).toEqual([]);
 });
 
-it('the scaling snapshot policy chooses the same entries as in the third release', async (context) => {
+it('the scaling snapshot policy chooses the same entries as in 0.2.0', async (context) => {
   const choices = ({ scalingSnapshotPolicy }: Library) => {
     const { due, keepEntries } = scalingSnapshotPolicy();
     const entry = { entriesSince: 1, bytesSince: 2 ** 20, entryBytes: 2 ** 20 };
@@ -109,7 +109,7 @@ it('the scaling snapshot policy chooses the same entries as in the third release
     );
     return { keepEntries, chosen };
   };
-  const before = choices(await mainOf('third', context));
+  const before = choices(await mainOf('0.2.0', context));
   expect(before.chosen[1]).not.toEqual([]);
   expect(choices(current)).toEqual(before);
 });

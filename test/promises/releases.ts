@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-/** The commits of the releases with which the current code stays compatible (docs/promises.md). */
+/** The commits of the releases with which the current code stays compatible. Two builds carry the number 0.1.0. */
 const releases = {
-  first: 'fe5a80743b67b0ce26755e26cffa323abc7d3a3e',
-  second: '0c3e1e1d03ffde7c6e6a0600477957044f091116',
-  third: 'a821399a490b482336222b99ecb8c64a3f3efbfd',
-  fourth: '777fe09dc2ca829d99dfa6fba5de6906d91aa8e8',
-  fifth: 'deb73ce0091750f31b0c46ffda6a90312a0edf5b',
+  '0.1.0-1': 'fe5a80743b67b0ce26755e26cffa323abc7d3a3e',
+  '0.1.0-2': '0c3e1e1d03ffde7c6e6a0600477957044f091116',
+  '0.2.0': 'a821399a490b482336222b99ecb8c64a3f3efbfd',
+  '0.3.0': '777fe09dc2ca829d99dfa6fba5de6906d91aa8e8',
+  '0.4.0': 'deb73ce0091750f31b0c46ffda6a90312a0edf5b',
 } as const;
 
 export type ReleaseName = keyof typeof releases;

@@ -8,12 +8,12 @@ import { temporaryFolder } from './check-directories.ts';
 import { current, type Library } from './libraries.ts';
 import { builtRelease, noHistory } from './releases.ts';
 
-// Declaring versions keeps a cluster compatible with the first two releases until a version is activated (docs/versions.md).
+// Declaring versions keeps a cluster compatible with both builds of 0.1.0 until a version is activated (docs/versions.md).
 
 type Node = RaftNode<number, number, string, number>;
 
-it.for(['first', 'second'] as const)(
-  'a replica of the %s release holds back an activation, and stops after one',
+it.for(['0.1.0-1', '0.1.0-2'] as const)(
+  'a replica of %s holds back an activation, and stops after one',
   async (name, context) => {
     const built = (await builtRelease(name)) ?? context.skip(noHistory);
     const paths = ['', 'storage/', 'transport/'].map((path) => `${built}/dist/src/${path}index.js`);

@@ -2,7 +2,7 @@ import { type CoreStoredState, RaftCore } from 'kontiki/raft';
 import { expect, it } from 'vitest';
 import { Counters, clusterId, memberOf } from './counters.ts';
 
-const { commit, drain, startCores } = await import(`${import.meta.dirname}/../fixtures/deb73ce/cores.mjs`);
+const { commit, drain, startCores } = await import(`${import.meta.dirname}/../fixtures/0.4.0/cores.mjs`);
 const classes = [RaftCore, RaftCore, RaftCore];
 
 it('a restart applies only the entries after `appliedIndex`, even if the log had not stored that entry', () => {

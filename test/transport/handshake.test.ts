@@ -69,7 +69,7 @@ describe('a hello (the first handshake message)', () => {
     });
   }
 
-  it('is encoded as in the first release for the data connection, and has an extra field for the urgent connection', () => {
+  it('is encoded as in 0.1.0-1 for the data connection, and has an extra field for the urgent connection', () => {
     const sender = identity('a', one);
     const data = encodeHello({ sender, receiver: 'b', lane: 'data' });
     const first = new Packr({ useRecords: false }).pack(['kontiki', 2, one, 'a', sender.incarnation, 2, 'b']);

@@ -10,11 +10,11 @@ import { ValueRefused } from '../../../src/index.ts';
 import { thrownBy } from '../../support/failures.ts';
 
 const codec = msgpackCodec<unknown>();
-/** The msgpackr options of the first release, which may run as a follower of the current one. */
+/** The msgpackr options of 0.1.0-1, which may run as a follower of the current one. */
 const options = { useRecords: false, moreTypes: true, copyBuffers: true };
-const firstRelease = new Packr(options);
-/** The first release's codec without msgpackr's optional native addon, from a second copy of the module. */
-const firstReleaseWithoutNative = (() => {
+const release0_1_0_1 = new Packr(options);
+/** 0.1.0-1's codec without msgpackr's optional native addon, from a second copy of the module. */
+const release0_1_0_1WithoutNative = (() => {
   vi.stubEnv('MSGPACKR_NATIVE_ACCELERATION_DISABLED', 'true');
   const plain: typeof import('msgpackr') = createRequire(import.meta.url)('msgpackr');
   vi.unstubAllEnvs();
@@ -51,7 +51,7 @@ function nested(levels: number, wrap: (value: unknown) => unknown): unknown {
 }
 
 describe('the default codec for commands', () => {
-  it("round-trips every value that it accepts, and the codec of Kontiki's first release decodes the same value", () => {
+  it('round-trips every value that it accepts, and the codec of 0.1.0-1 decodes the same value', () => {
     let taken = 0;
     fc.assert(
       fc.property(anything, (value) => {
@@ -59,22 +59,22 @@ describe('the default codec for commands', () => {
         if (bytes === null) return;
         taken += 1;
         expect(codec.decode(bytes)).toStrictEqual(value);
-        expect(firstRelease.unpack(new Uint8Array(bytes))).toStrictEqual(value);
-        expect(firstReleaseWithoutNative.unpack(new Uint8Array(bytes))).toStrictEqual(value);
+        expect(release0_1_0_1.unpack(new Uint8Array(bytes))).toStrictEqual(value);
+        expect(release0_1_0_1WithoutNative.unpack(new Uint8Array(bytes))).toStrictEqual(value);
       }),
       { seed: 3, numRuns: 2_000 },
     );
     expect(taken).toBeGreaterThan(500);
   });
 
-  it("produces the same bytes as Kontiki's first release, so that replicas of both releases cache identical results", () => {
+  it('produces the same bytes as 0.1.0-1, so that replicas of both releases cache identical results', () => {
     let compared = 0;
     fc.assert(
       fc.property(anything, (value) => {
         const bytes = encoded(value);
-        // The first release encoded -0 as 0.
+        // 0.1.0-1 encoded -0 as 0.
         if (bytes === null || Buffer.from(bytes).includes('cb8000000000000000', 'hex')) return;
-        expect(firstRelease.pack(value).equals(bytes)).toBe(true);
+        expect(release0_1_0_1.pack(value).equals(bytes)).toBe(true);
         compared += 1;
       }),
       { seed: 5, numRuns: 2_000 },
@@ -92,15 +92,12 @@ describe('the default codec for commands', () => {
     [new Uint8Array([1, 2, 3]).buffer],
     ['é'.repeat(70_000)],
     [`\uFEFF${'a'.repeat(61)}`],
-  ])(
-    "round-trips edge-case value number %#, and the codec of Kontiki's first release decodes the same value",
-    (value) => {
-      const bytes = codec.encode(value);
-      expect(codec.decode(bytes)).toStrictEqual(value);
-      expect(firstRelease.unpack(bytes)).toStrictEqual(value);
-      expect(firstReleaseWithoutNative.unpack(bytes)).toStrictEqual(value);
-    },
-  );
+  ])('round-trips edge-case value number %#, and the codec of 0.1.0-1 decodes the same value', (value) => {
+    const bytes = codec.encode(value);
+    expect(codec.decode(bytes)).toStrictEqual(value);
+    expect(release0_1_0_1.unpack(bytes)).toStrictEqual(value);
+    expect(release0_1_0_1WithoutNative.unpack(bytes)).toStrictEqual(value);
+  });
 
   it('replaces lone surrogates, as produced by slicing user input, with U+FFFD', () => {
     const cut = { name: 'Ada 🚀'.slice(0, 5), ['🚀'.slice(1)]: 1 };
@@ -113,7 +110,7 @@ describe('the default codec for commands', () => {
     const bytes = codec.encode(value);
     // `isDeepStrictEqual` is faster than the matcher on values this large.
     expect(isDeepStrictEqual(codec.decode(bytes), value)).toBe(true);
-    expect(isDeepStrictEqual(firstRelease.unpack(bytes), value)).toBe(true);
+    expect(isDeepStrictEqual(release0_1_0_1.unpack(bytes), value)).toBe(true);
   });
 
   it('decodes an encoded Buffer as a Buffer, even if the encoded bytes are passed in a plain Uint8Array', () => {
@@ -319,7 +316,7 @@ describe('a Uint8Array that the default codec encoded as the top-level value', (
       const packed = codec.encode(bytes);
       const given = codec.decode(packed) as Uint8Array;
       expect(isDeepStrictEqual(given, bytes)).toBe(true);
-      expect(isDeepStrictEqual(given, firstRelease.unpack(new Uint8Array(packed)))).toBe(true);
+      expect(isDeepStrictEqual(given, release0_1_0_1.unpack(new Uint8Array(packed)))).toBe(true);
       expect(given.buffer.byteLength).toBe(length);
     },
   );

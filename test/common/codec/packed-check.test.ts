@@ -45,7 +45,7 @@ it('the validator of encoded values (checkPacked) accepts everything that the de
   expect(checked).toBeGreaterThan(50);
 });
 
-it('the validator of encoded values (checkPacked) accepts a value encoded by the first release', () => {
+it('the validator of encoded values (checkPacked) accepts a value encoded by 0.1.0-1', () => {
   const packr = new Packr({ useRecords: false });
   expect(() => checkPacked(packr.pack({ a: [1, 'b', null], c: { d: 1.5 } }))).not.toThrow();
 });

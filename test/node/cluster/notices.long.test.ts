@@ -9,8 +9,8 @@ import { type Node, Nodes, Total } from '../nodes.ts';
 
 const nodes = Nodes.perTest();
 
-it.for(['first', 'second'] as const)(
-  'a bootstrap node of the %s release ignores notices, and creates the cluster once the member takes part',
+it.for(['0.1.0-1', '0.1.0-2'] as const)(
+  'a bootstrap node of %s ignores notices, and creates the cluster once the member takes part',
   async (name, { skip }) => {
     const folder = await builtRelease(name);
     if (folder === null) return skip(noHistory);

@@ -62,7 +62,7 @@ describe('a client session, which deduplicates retried commands,', () => {
       /(b)/.exec('abc'),
       Object.assign(new Error('no'), { code: 1 }),
     ];
-    // The approximations that the first release returned to a retry.
+    // The approximations that 0.1.0-1 returned to a retry.
     const approximations = [{ x: 1 }, { a: 1 }, ['b', 'b'], new Error('no')];
     const results = [...kept, ...lossyResults, cycle, Symbol('x')];
     const node = await RaftNode.open<number, unknown, never, never>({

@@ -105,7 +105,7 @@ it('the golden backup restores, and one survivor then recovers all groups under 
 });
 
 it('tokens rise through repeated restores and recoveries, also after restores by 0.3.0', async ({ skip }) => {
-  const release = (await builtRelease('fourth')) ?? skip(noHistory);
+  const release = (await builtRelease('0.3.0')) ?? skip(noHistory);
   const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a')];
   const kontiki = commandsFor(endpoints);
   const at = (name: string): string => join(folder, name);

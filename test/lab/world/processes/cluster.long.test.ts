@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { startTimeOf } from '../../../../lab/world/processes/process-start-time.ts';
 import type { RunResult } from '../../../../lab/world/results/run-result.ts';
-import { firstRelease, noHistory } from '../../../promises/first-release.ts';
+import { builtRelease, noHistory } from '../../../promises/releases.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
 import { isWindows, temporaryDirectoryVariable } from '../../../windows.ts';
 
@@ -63,10 +63,10 @@ it('a cluster of real processes survives a partition, a power loss and the addit
   expect([code, runFolders(folder)]).toEqual(result.violation === null ? [0, []] : [4, [expect.any(String)]]);
 });
 
-it("a replica that runs Kontiki's first release works in a cluster whose other replicas run the current version", async ({
+it('a replica that runs 0.1.0-1 works in a cluster whose other replicas run the current version', async ({
   skip,
 }) => {
-  const release = await firstRelease();
+  const release = await builtRelease('0.1.0-1');
   if (release === null) return skip(noHistory);
   const folder = temporaryFolder();
   const [file, json] = [join(folder, 'mixed.yaml'), join(folder, 'results.json')];
