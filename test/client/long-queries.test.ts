@@ -7,16 +7,16 @@ import { nodeClock } from '../../src/platform/system/node-clock.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { memoryNetwork, tcpTransport } from '../../src/transport/index.ts';
 import { tcpDial } from '../../src/transport/tcp/dial.ts';
-import { HostWorld, type Node } from '../host/world.ts';
 import { linksBetween } from '../support/cluster.ts';
 import { clientProcess } from '../support/hosted-cluster.ts';
+import { type Node, SimulatedHosts } from '../support/simulated-hosts.ts';
 
 const ids = ['a', 'b', 'c'];
 const members = ids.map((id) => ({ id, address: id }));
 
 /** Three hosts. The query `block N` blocks the first replica that runs it for N ms, and `wait N` only takes that long. */
 async function start(longQueries: StateMachineHooks['longQueries'] = true) {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const runs: string[] = [];
   const hosts = new Map<string, RaftHost>();
   const nodes: Node[] = [];

@@ -4,9 +4,9 @@ import { RaftHost } from '../../src/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
 import { tcpTransport } from '../../src/transport/index.ts';
-import { HostWorld } from '../host/world.ts';
 import { Total } from '../node/nodes.ts';
 import { clientProcess } from '../support/hosted-cluster.ts';
+import { SimulatedHosts } from '../support/simulated-hosts.ts';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, at) => `orders-${at}`);
 const routerOf = (groups: readonly string[]) => connectRouter({ members: ['127.0.0.1:1'], groups });
@@ -77,7 +77,7 @@ describe('a router', () => {
   });
 
   it('dials only the groups in use, finds them on any host, and releases them on close', async () => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const ids = ['n1', 'n2', 'n3'];
     const hosts: RaftHost[] = [];
     for (const id of ids) hosts.push(await world.host(id));

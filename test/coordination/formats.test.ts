@@ -3,7 +3,7 @@ import { coordination } from '../../src/coordination/index.ts';
 import { type CoordinationCommand, KEY_STREAM, LOCK_STREAM } from '../../src/coordination/protocol.ts';
 import { hooks, msgpackCodec } from '../../src/index.ts';
 import { goldenFile } from '../golden-file.ts';
-import { HostWorld } from '../host/world.ts';
+import { SimulatedHosts } from '../support/simulated-hosts.ts';
 import { Machine, put } from './machine.ts';
 
 const codec = msgpackCodec<unknown>();
@@ -64,7 +64,7 @@ describe('version 1 of the commands', () => {
   });
 
   it('stops at a log in which a later version was activated', async () => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const bootstrap = { members: [{ id: 'a', address: 'a' }] };
     const later = coordination();
     Object.assign(later.stateMachine[hooks], { versions: { min: 1, max: 3 } });

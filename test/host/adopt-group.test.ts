@@ -18,12 +18,12 @@ import { backupOf } from '../storage/offline/replicas.ts';
 import { bytesOf } from '../support/chunks.ts';
 import { putFile } from '../support/rebuilding.ts';
 import { leaderOf } from '../support/replicas.ts';
-import { HostWorld, type Node } from './world.ts';
+import { type Node, SimulatedHosts } from '../support/simulated-hosts.ts';
 
 const memberOf = (id: string) => ({ id, address: id });
 
 /** Copies a folder from one simulated machine to another. */
-function copyFolder(world: HostWorld, folder: string, [from, to]: readonly [string, string]): void {
+function copyFolder(world: SimulatedHosts, folder: string, [from, to]: readonly [string, string]): void {
   if (from === to) return;
   world.machine(to).kill();
   const [source, target] = [world.machine(from).disk.copy(), world.machine(to).disk.copy()];
@@ -38,24 +38,24 @@ function copyFolder(world: HostWorld, folder: string, [from, to]: readonly [stri
   });
 }
 
-const hostsOf = (world: HostWorld, ids: readonly string[]): Promise<RaftHost[]> =>
+const hostsOf = (world: SimulatedHosts, ids: readonly string[]): Promise<RaftHost[]> =>
   ids.reduce<Promise<RaftHost[]>>(
     async (before, id) => [...(await before), await world.host(id)],
     Promise.resolve([]),
   );
 
-const closeAll = (world: HostWorld, hosts: readonly RaftHost[]): Promise<unknown> =>
+const closeAll = (world: SimulatedHosts, hosts: readonly RaftHost[]): Promise<unknown> =>
   world.settle(Promise.all(hosts.map((host) => host.close())));
 
 /**
  * Reopens a group with its original bootstrap options, as after a restart. The existing log overrides them.
  */
-async function reopen(world: HostWorld, group: string, hosts: readonly RaftHost[]): Promise<Node[]> {
+async function reopen(world: SimulatedHosts, group: string, hosts: readonly RaftHost[]): Promise<Node[]> {
   return world.bootstrap(group, hosts);
 }
 
 it('one group can be restored from its backup without affecting the other groups', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const ids = ['n1', 'n2', 'n3'];
   const hosts = await hostsOf(world, ids);
   const [orders, users] = [await world.bootstrap('orders', hosts), await world.bootstrap('users', hosts)];
@@ -115,7 +115,7 @@ it('one group can be restored from its backup without affecting the other groups
 });
 
 it('a group that lost its majority can be recovered onto other hosts without affecting the other groups on the surviving host', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const hosts = await hostsOf(world, ['n1', 'n2', 'n3', 'n4', 'n5']);
   const [n1, n2, n3, n4, n5] = hosts as [RaftHost, RaftHost, RaftHost, RaftHost, RaftHost];
   const [orders, users] = [

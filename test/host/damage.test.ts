@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { RaftHost } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
-import { HostWorld, type Node, type Options } from './world.ts';
+import { type Node, type Options, SimulatedHosts } from '../support/simulated-hosts.ts';
 
 const ids = ['n1', 'n2', 'n3'];
 const members = ids.map((id) => ({ id, address: id }));
@@ -9,7 +9,7 @@ const options = (): Options => ({ stateMachine: new Total(), bootstrap: { member
 const SEGMENT = '/data/shard-0/000000000001.blocks';
 
 interface Groups {
-  readonly world: HostWorld;
+  readonly world: SimulatedHosts;
   readonly hosts: readonly RaftHost[];
   readonly orders: readonly Node[];
   readonly users: readonly Node[];
@@ -19,7 +19,7 @@ interface Groups {
  * Starts two groups and commits commands whose large msgpack numbers can be located on disk by their bytes.
  */
 async function twoGroups(): Promise<Groups> {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const hosts: RaftHost[] = [];
   for (const id of ids) {
     world.machine(id).scrubIntervalMs = 20_000;
@@ -32,7 +32,7 @@ async function twoGroups(): Promise<Groups> {
   return { world, hosts, orders, users };
 }
 
-function damage(world: HostWorld, id: string, path: string, pattern: Buffer): number {
+function damage(world: SimulatedHosts, id: string, path: string, pattern: Buffer): number {
   const { disk } = world.machine(id);
   const bytes = Buffer.from(disk.inspect(path));
   let hit = 0;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { HostWorld } from './world.ts';
+import { SimulatedHosts } from '../support/simulated-hosts.ts';
 
 it('a host gives its groups portable file names, and keeps the plain name where it can', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const groups = ['Orders', 'orders', 'users.', 'Kontiki.Groups'];
   for (const added of [groups, ['ORDERS']]) {
     const host = await world.host('a');
@@ -25,7 +25,7 @@ it('a host gives its groups portable file names, and keeps the plain name where 
 });
 
 it('the group `default` keeps its plain name and identity, even if `Default` is opened first', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const host = await world.host('a');
   await world.bootstrap('Default', [host]);
   const [node] = await world.bootstrap('default', [host]);
@@ -36,7 +36,7 @@ it('the group `default` keeps its plain name and identity, even if `Default` is 
 });
 
 it('the name `kontiki.admin` is reserved only on a host that serves the admin API', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const host = await world.host('a');
   await world.bootstrap('kontiki.admin', [host]);
   await world.settle(host.close());

@@ -1,7 +1,7 @@
 import type { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
 import type { RaftHost } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
-import type { HostWorld, Node, Options } from './world.ts';
+import type { Node, Options, SimulatedHosts } from '../support/simulated-hosts.ts';
 
 /** Tracks the proposals to one group, and checks reads against them. */
 class GroupLedger {
@@ -39,7 +39,7 @@ class GroupLedger {
 
 /** Runs several groups on several hosts, any of which may be killed and restarted at any time. */
 export class HostedGroups {
-  readonly world: HostWorld;
+  readonly world: SimulatedHosts;
   readonly ids: readonly string[];
   readonly ledgers = new Map<string, GroupLedger>();
   readonly #options: ReadonlyMap<string, Partial<Options>>;
@@ -47,7 +47,7 @@ export class HostedGroups {
   readonly #nodes = new Map<string, Node>();
   readonly #starts = new Map<string, number>();
 
-  constructor(world: HostWorld, ids: readonly string[], groups: ReadonlyMap<string, Partial<Options>>) {
+  constructor(world: SimulatedHosts, ids: readonly string[], groups: ReadonlyMap<string, Partial<Options>>) {
     this.world = world;
     this.ids = ids;
     this.#options = groups;

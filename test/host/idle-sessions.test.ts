@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { clientProcess } from '../support/hosted-cluster.ts';
-import { HostWorld, type Node } from './world.ts';
+import { type Node, SimulatedHosts } from '../support/simulated-hosts.ts';
 
 const TIMEOUT_MS = 20_000;
 const STEP_MS = 1000;
 
 /** Starts one group on three hosts, and counts the Raft messages that its replicas send. */
 async function idleGroup() {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const hosts = [await world.host('n1'), await world.host('n2'), await world.host('n3')];
   const counted = { messages: 0 };
   const nodes = await world.bootstrap('orders', hosts, {

@@ -5,12 +5,12 @@ import { RaftNode } from '../../src/index.ts';
 import type { RestingReplica } from '../../src/transport/contract.ts';
 import { ManualClock } from '../node/manual-clock.ts';
 import { Total } from '../node/nodes.ts';
+import { SimulatedHosts } from '../support/simulated-hosts.ts';
 import { plainHeartbeatBody } from './heartbeat-body.ts';
-import { HostWorld } from './world.ts';
 
 describe('host.nodes', () => {
   async function hostWith(groups: readonly string[]) {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const host = await world.host('a');
     const bootstrap = { members: [{ id: 'a', address: 'a' }] };
     const open = (group: string) => world.settle(host.open(group, { stateMachine: new Total(), bootstrap }));

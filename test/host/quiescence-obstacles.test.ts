@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { type RaftHost, snapshotPolicy } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
 import { linksBetween } from '../support/cluster.ts';
-import { HostWorld, type Node, type Options } from './world.ts';
+import { type Node, type Options, SimulatedHosts } from '../support/simulated-hosts.ts';
 
 /** Starts one group on these hosts. `stepsWhenIdle` counts how often its leader runs in two idle seconds. */
 async function group(ids: readonly string[], options: Partial<Options> = {}) {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const hosts: RaftHost[] = [];
   for (const id of ids) hosts.push(await world.host(id));
   let steps = 0;
@@ -87,7 +87,7 @@ describe('a hosted group becomes quiescent', () => {
 });
 
 it('a quiescent leader that wakes without an input starts its timers from the present', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const steps: { now: number; rests: boolean; writes: number; wokeAt: number | null }[] = [];
   const [leader] = (await world.bootstrap('orders', [await world.host('n1')], {
     snapshots: snapshotPolicy({ keepEntries: 0 }),

@@ -3,14 +3,14 @@ import type { RaftHost } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
 import { linksBetween } from '../support/cluster.ts';
 import { leaderOf } from '../support/replicas.ts';
-import { HostWorld, type Node } from './world.ts';
+import { type Node, SimulatedHosts } from '../support/simulated-hosts.ts';
 
 /**
  * Starts three hosts with these groups. `sentInASecond` counts the messages that they send in the next
  * second.
  */
 async function world(groups: readonly string[]) {
-  const made = new HostWorld();
+  const made = new SimulatedHosts();
   const hosts: RaftHost[] = [await made.host('n1'), await made.host('n2'), await made.host('n3')];
   const nodes = new Map<string, Node[]>();
   for (const group of groups) nodes.set(group, await made.bootstrap(group, hosts));

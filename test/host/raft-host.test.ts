@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import type { RaftHost } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
 import { leaderOf } from '../support/replicas.ts';
-import { HostWorld, type Node, type Options } from './world.ts';
+import { type Node, type Options, SimulatedHosts } from '../support/simulated-hosts.ts';
 
 const ids = ['n1', 'n2', 'n3'];
 
-async function three(world: HostWorld): Promise<RaftHost[]> {
+async function three(world: SimulatedHosts): Promise<RaftHost[]> {
   return [await world.host('n1'), await world.host('n2'), await world.host('n3')];
 }
 
@@ -15,7 +15,7 @@ const options = (): Options => ({ stateMachine: new Total(), bootstrap });
 
 describe('several Raft groups that share three multi-group hosts', () => {
   it('each have their own cluster id, leader and log', async () => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const hosts = await three(world);
     const [orders, users] = [await world.bootstrap('orders', hosts), await world.bootstrap('users', hosts)];
     const clusterOf = ([node]: Node[]): unknown => node?.status().clusterId;
@@ -34,7 +34,7 @@ describe('several Raft groups that share three multi-group hosts', () => {
   });
 
   it('can be closed and reopened individually, keeping their logs and counting each reopening as a restart (higher boot number)', async () => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const hosts = await three(world);
     const [orders, users] = [await world.bootstrap('orders', hosts), await world.bootstrap('users', hosts)];
     await world.settle(leaderOf(orders).propose(5));
@@ -55,7 +55,7 @@ describe('several Raft groups that share three multi-group hosts', () => {
   });
 
   it('can be opened again while their closing leader is still transferring its leadership', async () => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const hosts = await three(world);
     const leader = leaderOf(await world.bootstrap('orders', hosts));
     const host = hosts.find(({ id }) => id === leader.id) as RaftHost;
@@ -69,7 +69,7 @@ describe('several Raft groups that share three multi-group hosts', () => {
   });
 
   it('all survive a power loss on every host', async () => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const hosts = await three(world);
     const groups = ['a', 'b', 'c', 'd'];
     const nodesByGroup = new Map<string, Node[]>();
@@ -88,7 +88,7 @@ describe('several Raft groups that share three multi-group hosts', () => {
   });
 
   it('each readmit a host that lost its disk', async () => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const hosts = await three(world);
     const groups = [await world.bootstrap('orders', hosts), await world.bootstrap('users', hosts)];
     for (const nodes of groups) await world.settle(leaderOf(nodes).propose(5));
@@ -106,7 +106,7 @@ describe('several Raft groups that share three multi-group hosts', () => {
   });
 
   it('all reopen the shared storage, with a higher boot number, and continue after a failed disk write', async () => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const hosts = await three(world);
     const groups = [await world.bootstrap('orders', hosts), await world.bootstrap('users', hosts)];
     world.machine('n2').device.failNext('sync', 1);
@@ -118,7 +118,7 @@ describe('several Raft groups that share three multi-group hosts', () => {
   });
 
   it('can have different members and change them independently', async () => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const [n1, n2, n3, n4] = [...(await three(world)), await world.host('n4')];
     const orders = await world.bootstrap('orders', [n1, n2, n3] as RaftHost[]);
     const users = await world.bootstrap('users', [n4, n3, n2] as RaftHost[]);
@@ -138,7 +138,7 @@ describe('several Raft groups that share three multi-group hosts', () => {
 });
 
 it('a group that was removed from a host leaves no data there, and can rejoin as a new server', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const hosts = await three(world);
   const [orders] = [await world.bootstrap('orders', hosts), await world.bootstrap('users', hosts)];
   for (let i = 0; i < 5; i += 1) await world.settle(leaderOf(orders).propose(1));
@@ -156,7 +156,7 @@ it('a group that was removed from a host leaves no data there, and can rejoin as
 
 it('closing a host while a group is being opened leaves nothing running', async () => {
   for (let afterMs = 0; afterMs < 6; afterMs += 0.2) {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const host = await world.host('n1');
     const opened: Promise<unknown> = host.open('orders', options()).then(
       (node) => node.status().state,
@@ -170,7 +170,7 @@ it('closing a host while a group is being opened leaves nothing running', async 
 });
 
 it('a host whose disk hangs closes within about the same time as a standalone node', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const hosts = await three(world);
   const [orders] = [await world.bootstrap('orders', hosts), await world.bootstrap('users', hosts)];
   world.machine('n2').device.stall();

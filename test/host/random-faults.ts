@@ -1,7 +1,7 @@
 import type { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
 import { linksBetween } from '../support/cluster.ts';
+import { type Options, SimulatedHosts } from '../support/simulated-hosts.ts';
 import { HostedGroups } from './hosted-groups.ts';
-import { HostWorld, type Options } from './world.ts';
 
 const raft: readonly Partial<Options>[] = [
   {},
@@ -58,7 +58,7 @@ function injectFault(groups: HostedGroups, random: SimulatedRandom): () => void 
  * group is healthy.
  */
 export async function runWithRandomFaults(seed: number, steps: number): Promise<HostedGroups> {
-  const world = new HostWorld(seed);
+  const world = new SimulatedHosts(seed);
   const random = world.simulation.random.stream('what happens');
   const ids = ['n1', 'n2', 'n3', 'n4', 'n5'].slice(0, random.chance(700) ? 3 : 5);
   const options = new Map(

@@ -6,7 +6,7 @@ import { memoryStorage, type Storage } from '../../src/storage/index.ts';
 import { memoryNetwork } from '../../src/transport/index.ts';
 import { Total } from '../node/nodes.ts';
 import { stillHeld } from '../support/garbage.ts';
-import { HostWorld, type Node, type Options } from './world.ts';
+import { type Node, type Options, SimulatedHosts } from '../support/simulated-hosts.ts';
 
 const members = [{ id: 'a', address: 'a' }];
 const raft = { heartbeatIntervalMs: 5, electionTimeoutMinMs: 20, electionTimeoutMaxMs: 40 };
@@ -61,7 +61,7 @@ describe('a host that keeps running', () => {
   );
 
   it('holds no state machine of a closed group whose log stays on disk', async () => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const host = await world.host('a');
     const openAndClose = async (): Promise<WeakRef<Total>> => {
       const stateMachine = new Total();
@@ -138,7 +138,7 @@ describe('closing a host', () => {
   it('makes an open in progress fail with Closed, whatever step it has reached', async () => {
     const outcomes = new Set<unknown>();
     for (let afterMs = 0; !outcomes.has('opened'); afterMs += 0.2) {
-      const world = new HostWorld();
+      const world = new SimulatedHosts();
       const host = await world.host('a');
       const outcome = host.open('orders', options()).then(
         () => 'opened',

@@ -4,8 +4,8 @@ import { fileStorage, memoryStorage, type StoragePlatform } from '../../src/stor
 import { Total } from '../node/nodes.ts';
 import { noHistory } from '../promises/releases.ts';
 import { Machine } from '../storage/disk/machine.ts';
+import { type Node, SimulatedHosts } from '../support/simulated-hosts.ts';
 import { pause, present, release0_1_0_2, StoredGroups } from './stored-groups.ts';
-import { HostWorld, type Node } from './world.ts';
 
 const power = { power: true };
 
@@ -142,7 +142,7 @@ it('removing a group also deletes its quarantined log', async () => {
 });
 
 it('a group whose open fails leaves no record, and one that existed keeps its data', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const platform = world.machine('n1').platform();
   const disk: Disk = {
     ...platform.disk,

@@ -6,8 +6,8 @@ import { StorageFailed } from '../../src/storage/errors.ts';
 import { fileStorage, memoryStorage } from '../../src/storage/index.ts';
 import { Total } from '../node/nodes.ts';
 import { Machine } from '../storage/disk/machine.ts';
+import { type Node, SimulatedHosts } from '../support/simulated-hosts.ts';
 import { pause, StoredGroups } from './stored-groups.ts';
-import { HostWorld, type Node } from './world.ts';
 
 const power = { power: true };
 const bootstrap = { members: [{ id: 'n1', address: 'n1' }] };
@@ -15,7 +15,7 @@ const names = (count: number): string[] => Array.from({ length: count }, (_, at)
 
 /** A host whose disk calls `before` ahead of each operation that opens, lists or removes a path. */
 class WatchedHost {
-  readonly world = new HostWorld();
+  readonly world = new SimulatedHosts();
   readonly platform = this.world.machine('n1').platform();
   before: (operation: 'open' | 'list' | 'remove', path: string) => Promise<void> | undefined = () =>
     undefined;

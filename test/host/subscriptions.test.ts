@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { Closed, type Observer } from '../../src/index.ts';
 import type { Node } from '../node/nodes.ts';
 import { Emitter, Reader } from '../node/subscriptions/streams.ts';
-import { HostWorld } from './world.ts';
+import { SimulatedHosts } from '../support/simulated-hosts.ts';
 
 it('an idle subscription lets a hosted group become quiescent, and ends with the host', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const hosts = [await world.host('a'), await world.host('b'), await world.host('c')];
   const bootstrap = { members: hosts.map(({ id }) => ({ id, address: id })) };
   let sent = 0;

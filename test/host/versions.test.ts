@@ -5,7 +5,7 @@ import { inspectDirectory } from '../../src/storage/offline/inspection.ts';
 import { Counter, DOUBLE } from '../node/versions/counter.ts';
 import { bytesOf } from '../support/chunks.ts';
 import { rebuild } from '../support/rebuilding.ts';
-import { HostWorld, type Node, type Options } from './world.ts';
+import { type Node, type Options, SimulatedHosts } from '../support/simulated-hosts.ts';
 
 const oneToTwo = { min: 1, max: 2 };
 
@@ -24,7 +24,7 @@ function openGroup(
 }
 
 it('an idle group stays quiescent while its members are polled, and switches once the last one is reopened', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const ids = ['n1', 'n2', 'n3'];
   const hosts = [await world.host('n1'), await world.host('n2'), await world.host('n3')] as const;
   const sent: string[] = [];
@@ -54,7 +54,7 @@ it('an idle group stays quiescent while its members are polled, and switches onc
 it.each(['a backup', 'a survivor'])(
   'a group that is rebuilt from %s keeps its active version',
   async (source) => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const machine = world.machine('n1');
     const host = await world.host('n1');
     const node = await world.settle(openGroup(host, ['n1'], oneToTwo));

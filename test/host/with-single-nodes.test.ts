@@ -9,8 +9,8 @@ import { OwnStorage } from '../promises/programs/own-storage.ts';
 import { builtRelease, noHistory } from '../promises/releases.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { electedAmong } from '../support/replicas.ts';
+import type { Node } from '../support/simulated-hosts.ts';
 import { eventually, until } from '../support/waiting.ts';
-import type { Node } from './world.ts';
 
 type Release = typeof present & typeof presentStorage & typeof presentTransport;
 

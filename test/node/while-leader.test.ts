@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { Closed, type Leadership } from '../../src/index.ts';
 import { defaultRaftOptions } from '../../src/raft/options.ts';
-import { HostWorld } from '../host/world.ts';
 import { stillHeld } from '../support/garbage.ts';
+import { SimulatedHosts } from '../support/simulated-hosts.ts';
 import { type Node, Total } from './nodes.ts';
 import { withStreams } from './subscriptions/streams.ts';
 
@@ -81,7 +81,7 @@ it('work that returns runs once per leadership, and work that throws rejects the
   }));
 
 it('a node keeps nothing of a call that has ended', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const [node] = (await world.bootstrap('group', [await world.host('a')])) as [Node];
   const call = async (): Promise<WeakRef<object>> => {
     const controller = new AbortController();
@@ -122,7 +122,7 @@ describe('with checkQuorum: false', () => {
     ));
 
   it('work continues while its group is quiescent or wakes, and is aborted if its host is cut off', async () => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const ids = ['a', 'b', 'c'];
     const hosts = [];
     for (const id of ids) hosts.push(await world.host(id));

@@ -3,9 +3,13 @@ import { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
 import { Hardware } from '../../lab/world/simulated/hardware.ts';
 import { SimulatedNetwork } from '../../lab/world/simulated/network/network.ts';
 import { simulatedTransport } from '../../lab/world/simulated/network/transport.ts';
-import { RaftHost, type RaftHostOptions } from '../../src/index.ts';
+import { type GroupOptions, RaftHost, type RaftHostOptions, type RaftNode } from '../../src/index.ts';
 import { fileStorage, type StoragePlatform } from '../../src/storage/index.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../src/transport/wire.ts';
+import { Total } from '../node/nodes.ts';
+
+export type Node = RaftNode<number, number, string, number>;
+export type Options = GroupOptions<number, number, string, number>;
 
 /** One minute of simulated time. */
 const TIMEOUT_US = 60_000_000;
@@ -39,6 +43,31 @@ export class SimulatedHosts {
   /** Opens a host in a new process on a machine. */
   host(id: string, options: Partial<RaftHostOptions> = {}): Promise<RaftHost> {
     return this.settle(this.machine(id).open(options));
+  }
+
+  /**
+   * Opens a group, by default of `Total`, on these hosts with all of them in its bootstrap list. Resolves once every replica knows
+   * the leader.
+   */
+  async bootstrap(
+    group: string,
+    hosts: readonly RaftHost[],
+    options: Partial<Options> = {},
+  ): Promise<Node[]> {
+    const members = hosts.map(({ id }) => ({ id, address: id }));
+    const nodes = await this.settle(
+      Promise.all(
+        hosts.map((host) =>
+          host.open<number, number, string, number>(group, {
+            stateMachine: new Total(),
+            bootstrap: { members },
+            ...options,
+          }),
+        ),
+      ),
+    );
+    await this.until(() => nodes.every((node) => node.status().leader !== null));
+    return nodes;
   }
 
   /** Runs the simulation until the promise has settled. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { snapshotPolicy } from '../../../src/index.ts';
 import { memoryStorage } from '../../../src/storage/index.ts';
-import { HostWorld } from '../../host/world.ts';
 import { bytesOf } from '../../support/chunks.ts';
+import { SimulatedHosts } from '../../support/simulated-hosts.ts';
 import type { Node } from '../nodes.ts';
 import { consistencyMessageIn, DigestedLedger, Ledger, Ledgers, ones, withLedgers } from './ledgers.ts';
 
@@ -141,7 +141,7 @@ describe('repairState', () => {
     }));
 
   it('repairs one group of a host on disk, leaves the others alone, and lets the group quiesce again', async () => {
-    const world = new HostWorld();
+    const world = new SimulatedHosts();
     const ids = ['a', 'b', 'c'];
     const bootstrap = { members: ids.map((id) => ({ id, address: id })) };
     const hosts = [await world.host('a'), await world.host('b'), await world.host('c')];

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { HostWorld, type Node } from '../../host/world.ts';
+import { type Node, SimulatedHosts } from '../../support/simulated-hosts.ts';
 import { Total } from '../nodes.ts';
 
 it('each group on a host forwards commands to its own leader, even after one group is reopened', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const ids = ['n1', 'n2', 'n3'];
   const hosts = [await world.host('n1'), await world.host('n2'), await world.host('n3')];
   const options = { forwardProposals: true };

@@ -5,16 +5,16 @@ import type { Disk } from '../../../src/platform/disk.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import { fileStorage, SnapshotDamaged } from '../../../src/storage/index.ts';
 import { memoryNetwork } from '../../../src/transport/index.ts';
-import { HostWorld, type Node } from '../../host/world.ts';
 import { bytesOf } from '../../support/chunks.ts';
 import { rebuild } from '../../support/rebuilding.ts';
+import { type Node, SimulatedHosts } from '../../support/simulated-hosts.ts';
 import { StateDisk, StoredTotal } from './stored-total.ts';
 
 const members = [{ id: 'a', address: 'a' }];
 
 /** A sole voter with the production storage on a simulated disk. */
 class Server {
-  readonly world = new HostWorld();
+  readonly world = new SimulatedHosts();
   readonly machine = this.world.machine('a');
   readonly disk = new StateDisk();
   readonly events: string[] = [];
@@ -163,7 +163,7 @@ describe.each([
 });
 
 it('a snapshot that was returned unverified yields no content until all of it has been verified', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const machine = world.machine('a');
   const open = async () =>
     (await fileStorage({ directory: '/data', platform: machine.platform() }).open({ id: 'a' })).snapshots(
@@ -185,7 +185,7 @@ it('a snapshot that was returned unverified yields no content until all of it ha
 });
 
 it('a quarantined replica on a host rejoins with its old files in place', async () => {
-  const world = new HostWorld();
+  const world = new SimulatedHosts();
   const ids = ['a', 'b', 'c'];
   const disks = ids.map(() => new StateDisk());
   const open = async (at: number): Promise<Node> => {
