@@ -57,7 +57,14 @@ export function isInJobRetry({ attempt = 1, parent }: Call): boolean {
 
 export function outcomeOf({ role, shape }: Call, result: unknown, atMs: number): Call['outcome'] {
   // The result may be that of `expect`, which throws when a property that it lacks is read.
-  const [value, rows, columns, rowsAffected, status, headers] = ['value', 'rows', 'columns', 'rowsAffected', 'status', 'headers'].map((name) => (name in Object(result) ? Object(result)[name] : undefined));
+  const [value, rows, columns, rowsAffected, status, headers] = [
+    'value',
+    'rows',
+    'columns',
+    'rowsAffected',
+    'status',
+    'headers',
+  ].map((name) => (name in Object(result) ? Object(result)[name] : undefined));
   if (typeof status === 'number' && (role === 'fetch' || headers !== undefined))
     return {
       kind: status >= 500 || status === 429 ? 'failed' : 'ok',

@@ -14,14 +14,17 @@ it.each(Object.entries<Example>(applications))('the bug is found when %s', async
 });
 
 // The job does not call `fetch`, so it cannot get a status.
-it.each(faultKinds.filter((kind) => kind !== 'error-response'))('a correct daily job passes under the fault %s', async (kind) => {
-  const options = applications['a daily job is not idempotent'](true);
-  const { faults } = await serviceUnderFaults({
-    ...options,
-    seed: 1,
-    runs: 2,
-    durationMs: 2000,
-    faults: [kind],
-  });
-  expect(faults).toBeGreaterThan(0);
-});
+it.each(faultKinds.filter((kind) => kind !== 'error-response'))(
+  'a correct daily job passes under the fault %s',
+  async (kind) => {
+    const options = applications['a daily job is not idempotent'](true);
+    const { faults } = await serviceUnderFaults({
+      ...options,
+      seed: 1,
+      runs: 2,
+      durationMs: 2000,
+      faults: [kind],
+    });
+    expect(faults).toBeGreaterThan(0);
+  },
+);

@@ -19,7 +19,6 @@ const SMALL: Options = {
   app: ({ kv }) => kv.put('key', 1),
 };
 
-
 it('a failure is shrunk, names the line of the call, has a report, and can be replayed', async () => {
   const html = join(temporaryFolder(), 'reports', 'failure.html');
   const options = {
