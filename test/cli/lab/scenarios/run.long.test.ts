@@ -301,7 +301,7 @@ describe('kontiki run with invalid input', () => {
     expect(stderrOf(env).replaceAll(folder, 'DIR').replaceAll(sep, '/').split('\n')).toEqual([
       '--seed: found "x", expected an integer from 0 to 4294967295',
       '--runs: found "0", expected an integer from 1 to 1000000',
-      'found the unknown option --sede, expected one of --seed, --runs, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help; did you mean --seed?',
+      'found the unknown option --sede, expected one of --app, --machine, --command, --test, --seed, --runs, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help; did you mean --seed?',
       'DIR/wrong.yaml:1:11: duration: found 5, expected a unit after the number: 5ms, 5s or 5m',
       'DIR/wrong.yaml:2:1: found the unknown key "nam", expected one of name, description, cluster, network, disk, workload, duration, timeline, expect; did you mean name?',
       'DIR/none.yaml: no such file',
