@@ -17,6 +17,11 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     '(true &&',
   ],
   'due-snapshot-lost-at-restart': ['src/node/state/snapshots/snapshot-taker.js', 'this.#count(at, 0);', ';'],
+  'host-keeps-a-rolled-back-log': [
+    'lab/features/hosts/host-checks.js',
+    "hasFault(scenario, 'old-volume') &&",
+    'false &&',
+  ],
   'idle-leader-wakes-in-the-past': ['src/node/runtime/replica.js', 'core.tick(this.#now(core));', ';'],
   'late-heartbeat-blocks-bootstrap': [
     'src/node/cluster/cluster-startup.js',

@@ -9,7 +9,7 @@ import {
   WakesAtRest,
   watchAtRestMs,
 } from '../../checkers/liveness/hosts-at-rest.ts';
-import { isBaselineCalm } from '../../scenario/fault-traits.ts';
+import { hasFault, isBaselineCalm } from '../../scenario/fault-traits.ts';
 import { usesClientProtocol } from '../../workload/external-clients.ts';
 import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import { BACKOFF_MS_MAX } from '../../world/simulated/network/stream.ts';
@@ -175,8 +175,11 @@ export class HostChecks {
     const connections = cluster.wiring.timersPerPeer * (cluster.machines.size - 1);
     for (const machine of cluster.machines.values()) {
       const { id, hostUsage } = machine;
+      // A replica on a rolled-back volume quarantines its log, and must report that copy.
+      const keepsRolledBackLog = (group: GroupId): boolean =>
+        hasFault(scenario, 'old-volume') && machine.nodeOf(group)?.status().quarantined !== undefined;
       const mayKeepFiles = (group: GroupId): boolean =>
-        scenario.cluster.deletesLogs === false || machine.hadStorageFault(group);
+        scenario.cluster.deletesLogs === false || machine.hadStorageFault(group) || keepsRolledBackLog(group);
       const message =
         findExcess(id, groups, hostUsage, connections) ?? findLeftovers(id, hostUsage, mayKeepFiles);
       if (message !== null) return message;
