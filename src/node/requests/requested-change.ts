@@ -19,10 +19,10 @@ export type ResolvedChange =
 /** Fills in the incarnation and address of each new member from the recent join requests. */
 export function resolveChange(requested: RequestedChange, state: RaftState): ResolvedChange {
   const configuration = currentConfiguration(state);
-  const missing: NodeId[] = [];
+  const missing: RequestedMember[] = [];
   const resolve = (member: RequestedMember): Member | null => {
     const found = memberOf(member, state);
-    if (found === null) missing.push(member.id);
+    if (found === null) missing.push(member);
     return found;
   };
   const { add, replace, promote, demote, remove, update } = requested;
@@ -46,7 +46,7 @@ export function resolveChange(requested: RequestedChange, state: RaftState): Res
     const found = resolve(by ?? { id });
     if (found !== null) replaced.push({ id, by: found });
   }
-  if (missing.length > 0) return { missing };
+  if (missing.length > 0) return withoutJoinRequests(missing, state);
   return {
     change: {
       add: added,
@@ -57,6 +57,17 @@ export function resolveChange(requested: RequestedChange, state: RaftState): Res
       update: update ?? [],
     },
   };
+}
+
+/** A server that is a member sends no join request, so a change must not wait for one. */
+function withoutJoinRequests(servers: readonly RequestedMember[], state: RaftState): ResolvedChange {
+  const member = servers.find(
+    ({ id, incarnation }) =>
+      incarnation !== undefined && isMember(currentConfiguration(state), { id, incarnation }),
+  );
+  return member === undefined
+    ? { missing: servers.map(({ id }) => id) }
+    : { refused: 'already-member', why: `${member.id} is already a member` };
 }
 
 const idOf = (named: NamedMember): NodeId => (typeof named === 'string' ? named : named.id);

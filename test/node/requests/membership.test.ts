@@ -144,6 +144,11 @@ describe('a membership change', () => {
     expect(await reasonOf(leader.changeMembership({ remove: ['n9'] }))).toBe('unknown-member');
     expect(await reasonOf(leader.changeMembership({ replace: [{ id: 'n9' }] }))).toBe('unknown-member');
     expect(await reasonOf(leader.changeMembership({ add: [{ id: 'n2' }] }))).toBe('already-member');
+    for (const { id, incarnation } of leader.status().configuration.voters) {
+      const by = { id, incarnation };
+      expect(await reasonOf(leader.changeMembership({ add: [by] }))).toBe('already-member');
+      expect(await reasonOf(leader.changeMembership({ replace: [{ id, by }] }))).toBe('already-member');
+    }
     expect(await reasonOf(leader.changeMembership({ demote: ['n1', 'n2'] }))).toBe('no-voters-left');
     expect(await reasonOf(leader.changeMembership({ remove: ['n2'] }, { expected: '9.9' }))).toBe(
       'configuration-changed',
