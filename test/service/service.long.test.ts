@@ -149,9 +149,22 @@ it('a crash of the worker aborts the locks, and is an error of the service', asy
   expect((await service.liveness()).ok).toBe(false);
 });
 
+it('an uncaught error in the worker fails the service with that cause', async () => {
+  const apply = '() => void setImmediate(() => { throw new Error("late") })';
+  const service = await started({
+    module: moduleWith(`export const machine = () => ({ stateMachine: { apply: ${apply}, query() {} } });`),
+  });
+  const failed = once(service, 'error');
+  await Promise.allSettled([service.machine().propose(1)]);
+  expect(await failed).toMatchObject([{ reason: 'worker-crashed', cause: { message: 'late' } }]);
+});
+
 it('a module that cannot be used, a worker that cannot start and an aborted wait each fail the start', async () => {
   await expect(started({ module: moduleWith('export default 1;') })).rejects.toThrow(
     'module: expected it to export',
+  );
+  await expect(started({ module: moduleWith('export const machine = () => ({});') })).rejects.toThrow(
+    'expected `machine` to return { stateMachine }',
   );
   await expect(started({ module: moduleWith('throw new Error("boom");') })).rejects.toThrow(
     'module: Error: boom',

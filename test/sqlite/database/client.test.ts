@@ -371,3 +371,12 @@ it('a closed client refuses every call until it reconnects', async () => {
   db.reconnect();
   expect(await valuesOf(db, 'SELECT v FROM t')).toEqual([]);
 });
+
+it('a transaction that gets the lock after its client was closed gives it back', async () => {
+  const { client } = await sqlCluster({ migrations });
+  const db = client('remote');
+  const beginning = db.transaction();
+  db.close();
+  expect((await beginning).closed).toBe(true);
+  expect((await client().execute('INSERT INTO t (v) VALUES (1)')).rowsAffected).toBe(1);
+});

@@ -101,6 +101,26 @@ it('a new function is refused until every member has reported it, and then also 
     await write();
   }));
 
+it('a migration that calls a new function waits until every member has it', () =>
+  play(async (cluster) => {
+    const steps = [FIRST, 'INSERT INTO runs VALUES (slug())'];
+    await cluster.deploy([FIRST]);
+    cluster.options = { driver: driverWith({ slug: '() => 1' }) };
+    await cluster.deploy(steps, ['n1', 'n2']);
+    await cluster.lead('n1');
+    const { options } = cluster;
+    cluster.options = {};
+    await cluster.deploy(steps, ['n3']);
+    await expect(cluster.leader.activateVersion(2)).rejects.toThrow(
+      'n3 has not reported the function slug()',
+    );
+    expect(await cluster.runs()).toEqual([]);
+    cluster.options = options;
+    await cluster.deploy(steps, ['n3']);
+    await cluster.leader.activateVersion(2);
+    expect(await cluster.runs()).toEqual([1]);
+  }));
+
 it('a write with a function that only the followers have changes no replica', () =>
   play(async (cluster) => {
     await cluster.deploy([FIRST]);
