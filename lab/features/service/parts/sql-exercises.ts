@@ -10,6 +10,7 @@ const insert = (key: string): string => `INSERT INTO registers VALUES ('${key}',
 const increment = (key: string): string =>
   `INSERT INTO registers VALUES ('${key}', 1) ON CONFLICT (key) DO UPDATE SET value = value + 1`;
 
+/** The names of those that take the write lock end with "transaction". */
 export const SQL_EXERCISES: Readonly<Record<string, Exercise>> = {
   async 'values of every type'({ sql }, key) {
     const values = [new Uint8Array([1, 2]), true, new Date(5), null, 1.5, 7n, 'é'];
@@ -104,7 +105,7 @@ export const SQL_EXERCISES: Readonly<Record<string, Exercise>> = {
     }
     await expectValue(sql, key, undefined);
   },
-  async 'a deferred constraint'({ sql }, key) {
+  async 'a deferred constraint in a transaction'({ sql }, key) {
     await sql.execute(
       'CREATE TABLE IF NOT EXISTS children (key REFERENCES registers DEFERRABLE INITIALLY DEFERRED)',
     );
