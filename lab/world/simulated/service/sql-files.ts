@@ -73,7 +73,11 @@ export class SqlFiles {
         new FileAccess(own, driver, this.#closers, this.#references, shared),
       ];
       // If the whole instance dies, `onKilled` closes its files.
-      own.onKill(() => thread.alive && access.release());
+      own.onKill(() => {
+        if (!thread.alive) return;
+        access.release();
+        if (module === WRITER_MODULE) shared.volume.unlockStaged();
+      });
       if (module !== WRITER_MODULE) {
         this.#readers.set(own.name, child);
         serveQueries(child.parent, () => access.connect, queryClock(own));

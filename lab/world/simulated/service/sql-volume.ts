@@ -87,6 +87,21 @@ export class SqlVolume {
     this.onChanged();
   }
 
+  /**
+   * Gives a staged database new inodes if a dead writer still has it open. A real process takes its locks with it, but
+   * here the driver may keep a closed connection, which would prevent the next writer from leaving WAL mode.
+   */
+  unlockStaged(): void {
+    const staged = join(this.directory, 'staged.db');
+    if (!fs.existsSync(`${staged}-shm`)) return;
+    fs.rmSync(`${staged}-shm`);
+    for (const path of [staged, `${staged}-wal`].filter((one) => fs.existsSync(one))) {
+      fs.copyFileSync(path, `${path}-image`);
+      fs.renameSync(`${path}-image`, path);
+    }
+    this.onChanged();
+  }
+
   /** Keeps, loses or tears each unsynced page and frame. No connection may be open. */
   losePower(random: SimulatedRandom): void {
     for (const [name, current] of this.read()) {
