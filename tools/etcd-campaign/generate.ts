@@ -37,6 +37,8 @@ export class OperationGenerator {
   readonly #watches: OpenWatch[] = [];
   /** The entries as they were last read, which may be out of date. */
   readonly #seen = new Map<string, Entry<string>>();
+  /** The revisions that were read in more than one page. */
+  readonly #listed = new Set<number>();
   #revision = 1;
   #lastLease = 0;
   #lastWatch = 0;
@@ -99,8 +101,11 @@ export class OperationGenerator {
   *#read(): Steps {
     const options = { ...this.#limitOption(), ...this.#revisionOption() };
     let page = yield* this.#send({ kind: 'range', keys: this.#selector(), ...options });
+    const { revision = 0 } = page;
+    if (page.hasMore) this.#listed.add(revision);
     while (page.hasMore && this.#random.chance(700)) {
       yield* this.#send(this.#single());
+      if (this.#dependsOnReplica(revision)) return;
       page = yield* this.#send({ kind: 'next-page' });
     }
   }
@@ -170,7 +175,13 @@ export class OperationGenerator {
   /** Returns a revision near the current one, near the end of the history, or between them. */
   #someRevision(): number {
     const age = this.#pick([0, 0, HISTORY_REVISIONS, this.#random.integer(0, HISTORY_REVISIONS)]);
-    return Math.max(1, this.#revision - age + this.#random.integer(-3, 4));
+    const revision = Math.max(1, this.#revision - age + this.#random.integer(-3, 4));
+    return this.#dependsOnReplica(revision) ? this.#someRevision() : revision;
+  }
+
+  /** A replica that has begun a listing can still read its revision after it has left the history. etcd cannot. */
+  #dependsOnReplica(revision: number): boolean {
+    return revision < this.#revision - HISTORY_REVISIONS && this.#listed.has(revision);
   }
 
   #near(key: string, field: 'version' | 'createRevision' | 'modRevision' | 'lease'): number {

@@ -83,7 +83,7 @@ function callsOf(any: () => Coordinator<string>): Calls {
     range: async ({ keys, limit, revision }) => pageOf(await any().kv.range({ ...keys, limit, revision })),
     'next-page': async () => pageOf(await any().kv.range(next ?? {})),
     put: ({ key, value, lease, ifRevision, previous }) =>
-      any().kv.put(key, value, { lease, ifRevision, previous }),
+      any().kv.put(key, value, { lease, previous, ...(ifRevision === undefined ? {} : { ifRevision }) }),
     delete: ({ keys, previous }) => any().kv.delete(keys, { previous }),
     transaction: ({ compare, success, failure }) => any().kv.transaction({ compare, success, failure }),
     grant: async () => ({ lease: (await any().leases.grant({ ttlMs: LEASE_MS, keepAlive: false })).id }),
