@@ -11,6 +11,8 @@ import {
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
+import { GroupRegistry } from '../../../src/host/group-registry.ts';
+import { fileStorage } from '../../../src/storage/index.ts';
 import { clusterUnderLoad, soon } from './supervised.ts';
 
 const common = {
@@ -79,13 +81,26 @@ function damage(directory, backend, kind, how) {
   for (const name of chosen) damages[how](join(directory, name));
 }
 
+/** A registry has a floor only after its second snapshot, and a member may have registered all groups in its first. */
+async function compactRegistry({ id, directory, storage }) {
+  const instance = await fileStorage({ ...storage, directory: join(directory, 'raft') }).open({
+    id,
+    isShared: true,
+  });
+  const registry = await GroupRegistry.open(instance);
+  await registry.append([registry.find('default')]);
+  await registry.close();
+  await instance.close();
+}
+
 /** Gives the member snapshots, compaction points and, through a restart, LevelDB tables and a checkpointed database. */
-async function createAllKinds(cluster, victim) {
+async function createFiles(cluster, victim, kind) {
   await cluster.writes(30);
   for (const group of ['default', 'sql'])
     expect(await cluster.cli('snapshot', '--member', 'n1', '--group', group)).toMatchObject({ code: 0 });
   await cluster.writes(10);
   await victim.kill();
+  if (kind === "registry's floor") await compactRegistry(victim.options);
   victim.start();
   await soon(cluster.expectHealth);
   await cluster.writes(20);
@@ -121,7 +136,7 @@ describe.each([
     // The first member is the one that could bootstrap a second cluster.
     const [victim, other] = cluster.members;
     const mayChangeRows = how === 'corrupted' && ['database', 'WAL'].includes(kind);
-    await createAllKinds(cluster, victim);
+    await createFiles(cluster, victim, kind);
     if (when === 'running') {
       for (const group of ['default', 'sql']) await cluster.cli('transfer-leader', 'n1', '--group', group);
       damage(victim.options.directory, backend, kind, how);
