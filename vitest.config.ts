@@ -90,7 +90,8 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'fuzzer', include: fuzzer, isolate: false, testTimeout, hookTimeout: testTimeout },
+        // Node never unloads a mutated build, so a worker that ran many files would run out of memory.
+        test: { name: 'fuzzer', include: fuzzer, isolate: true, testTimeout, hookTimeout: testTimeout },
       },
     ],
   },
