@@ -112,7 +112,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
     logger.info(event, `leadership transfer to ${event.to} ended: ${event.outcome}`),
   );
   node.on('stalled', (event) =>
-    logger.error(event, `the ${event.what} has not responded for ${event.forMs} ms`),
+    logger.error(event, `the ${event.what} has not responded for ${Math.round(event.forMs)} ms`),
   );
   node.on('stall-ended', (event) => logger.info(event, `the ${event.what} is responding again`));
   node.on('no-transfer-target', (event) =>
