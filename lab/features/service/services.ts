@@ -56,7 +56,8 @@ export class Services implements Extension {
   readonly #restores: Restores;
   readonly #parts: readonly ServiceDriver[];
   readonly #losses: DataLosses;
-  readonly #allMigrations = new Set<number>();
+  /** The merge of all releases. It keeps a rename, because undoing one would hide that it has held the migrations back. */
+  #lastRelease = { migrations: [] as number[], renamed: false };
 
   constructor(run: SimulatedRun, spec: ServiceSpec) {
     const { simulation, cluster, scenario } = run;
@@ -87,7 +88,7 @@ export class Services implements Extension {
     this.#parts = serviceParts.flatMap((part) => part.simulate?.(context) ?? []);
     this.#restores = new Restores(run, {
       ...context,
-      options: (boot) => this.#optionsOf({ migrations: [...this.#allMigrations], renamed: false }, boot),
+      options: (boot) => this.#optionsOf(this.#lastRelease, boot),
     });
     const groups = { default: true, sql: context.hasSql, machine: spec.machine };
     this.#groups = (['default', 'sql', 'machine'] as const)
@@ -185,7 +186,10 @@ export class Services implements Extension {
     if (fault.kind === 'restore') return this.#takeForRestore(fault, on);
     if (fault.kind === 'delete-directory') return this.#deleteDirectories(on);
     if (fault.kind !== 'deploy') return undefined;
-    for (const number of fault.migrations) this.#allMigrations.add(number);
+    this.#lastRelease = {
+      migrations: [...new Set([...this.#lastRelease.migrations, ...fault.migrations])],
+      renamed: this.#lastRelease.renamed || fault.renamed,
+    };
     const instances = this.#instances.filter(({ runsOn }) => fault.on.kind === 'all' || on.includes(runsOn));
     // A doubtful file would hold back the initial migration too, without which the workload has no tables.
     const hasTables = this.#instances.some(
@@ -224,7 +228,7 @@ export class Services implements Extension {
 
   /** The last deploy has the migrations of all releases, as if their branches had been merged, so each must then run. */
   async #checkAndClose(): Promise<void> {
-    const migrations = [...this.#allMigrations];
+    const { migrations } = this.#lastRelease;
     const hasSql = this.#driver !== null;
     await this.#step('answer all SQL calls', () => this.#until(() => this.#sql.isIdle));
     for (const removed of this.#deployment.all.filter(
@@ -240,7 +244,7 @@ export class Services implements Extension {
     await this.#awaitReadiness();
     if (hasSql) await this.#step('read its migrations', () => this.#checkMigrations([]));
     await this.#step('finish the last deploy', () =>
-      this.#deployment.roll(this.#instances, { migrations, renamed: false }, false),
+      this.#deployment.roll(this.#instances, this.#lastRelease, false),
     );
     await this.#awaitReadiness();
     const { nowMs } = this.#run.cluster;
