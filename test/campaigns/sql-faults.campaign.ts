@@ -10,8 +10,27 @@ it(`${RUNS} service scenarios violate nothing`, async () => {
   expect(await firstServiceViolation(FIRST_SEED, RUNS)).toBeNull();
 });
 
+/** The text that a scenario needs to reach the mutants with such a name. A run takes seconds, so the others are skipped. */
+const NEEDS: [mutant: RegExp, scenario: RegExp][] = [
+  [/^renamed-/, /renamed:/],
+  [/^doubtful-/, /doubtful:/],
+  [/migration/, /deploy:/],
+  [/^wiped-/, /old-volume:/],
+  [/^deleted-directory/, /delete-directory:|source: memory/],
+  [/last-copy/, /source: memory/],
+  [/^(backup|restore)-/, /restore:/],
+  [/^service-stays/, /probes:/],
+  [/isolate/, /isolate:/],
+  [/^memory-guard/, /heap:/],
+  [/fills-every-disk|full-member/, /disks:/],
+  [/skips-its-sync/, /power: true/],
+  [/caller-left|^hung-writer/, /rate-recovers:/],
+  [/^shared-commit/, /shared-commits:/],
+];
+
 it.each([...serviceMutants, ...sqlDatabaseMutants])('service scenarios detect $name', async ({ name }) => {
-  const violation = await firstServiceViolation(1, 100, name);
+  const needed = NEEDS.find(([mutant]) => mutant.test(name))?.[1];
+  const violation = await firstServiceViolation(1, RUNS, name, (_, text) => needed?.test(text) ?? true);
   console.log(`${name}: ${violation?.slice(0, 200)}`);
   expect(violation).not.toBeNull();
 });

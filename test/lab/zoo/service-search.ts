@@ -9,12 +9,13 @@ export async function firstServiceViolation(
   from: number,
   count: number,
   mutant?: string,
-  isRelevant: (scenario: ownBuild.Scenario) => boolean = () => true,
+  isRelevant: (scenario: ownBuild.Scenario, text: string) => boolean = () => true,
 ): Promise<string | null> {
   const { parseScenario, runScenario } = mutant === undefined ? ownBuild : await mutatedBuild(mutant);
   for (let seed = from; seed < from + count; seed += 1) {
-    const scenario = parseScenario(toYaml(generateService(SimulatedRandom.fromSeed(seed))));
-    if (!isRelevant(scenario)) continue;
+    const text = toYaml(generateService(SimulatedRandom.fromSeed(seed)));
+    const scenario = parseScenario(text);
+    if (!isRelevant(scenario, text)) continue;
     const { verdict, violation } = await runScenario(scenario, { seed, tellsSteps: false });
     if (verdict === 'violated') return `seed ${seed}: ${violation?.checker}: ${violation?.message}`;
   }
