@@ -10,7 +10,7 @@ it(`${RUNS} service scenarios violate nothing`, async () => {
   expect(await firstServiceViolation(FIRST_SEED, RUNS)).toBeNull();
 });
 
-/** The text that a scenario needs to reach the mutants with such a name. A run takes seconds, so the others are skipped. */
+/** Maps the names of mutants to the setting that exposes them. Scenarios without that setting are skipped to save time. */
 const NEEDS: [mutant: RegExp, scenario: RegExp][] = [
   [/^renamed-/, /renamed:/],
   [/^doubtful-/, /doubtful:/],

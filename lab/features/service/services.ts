@@ -56,7 +56,10 @@ export class Services implements Extension {
   readonly #restores: Restores;
   readonly #parts: readonly ServiceDriver[];
   readonly #losses: DataLosses;
-  /** The merge of all releases. It keeps a rename, because undoing one would hide that it has held the migrations back. */
+  /**
+   * The release of the last deploy, which merges all earlier ones. Renamed files keep their new names. Restoring the old
+   * names would hide a bug in which a rename blocks later migrations.
+   */
   #lastRelease = { migrations: [] as number[], renamed: false };
 
   constructor(run: SimulatedRun, spec: ServiceSpec) {

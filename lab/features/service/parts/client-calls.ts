@@ -36,7 +36,7 @@ export const clientCallsPart: ServicePart = {
     let [keys, isStopped] = [0, false];
     const exerciseOne = async (service: Service, isExcused: (error: unknown) => boolean): Promise<void> => {
       const [name, exercise] = pick(random, exercises);
-      // A transaction whose caller is cut off keeps the lock until its lease ends, and no rate is served meanwhile.
+      // A transaction whose caller is cut off keeps the lock until its lease ends, which blocks the measured writes.
       if (run.scenario.expect.rateRecovers && name.endsWith('transaction')) return;
       try {
         await exercise(service, `exercise${++keys}`);

@@ -10,7 +10,7 @@ const insert = (key: string): string => `INSERT INTO registers VALUES ('${key}',
 const increment = (key: string): string =>
   `INSERT INTO registers VALUES ('${key}', 1) ON CONFLICT (key) DO UPDATE SET value = value + 1`;
 
-/** The names of those that take the write lock end with "transaction". */
+/** If an exercise takes the write lock, its name must end with "transaction". */
 export const SQL_EXERCISES: Readonly<Record<string, Exercise>> = {
   async 'values of every type'({ sql }, key) {
     const values = [new Uint8Array([1, 2]), true, new Date(5), null, 1.5, 7n, 'é'];
