@@ -148,3 +148,42 @@ it('updates by key that return rows are tried every time, but applied in few rou
     expect(methods.filter((method) => method === 'try')).toHaveLength(20);
     expect(methods.filter((method) => method === 'run').length).toBeLessThan(5);
   }));
+
+describe('behind a backlog, the writes of several turns', () => {
+  const playWithBacklog = (script) =>
+    play(async (cluster) => {
+      const [sent, answers] = [[], []];
+      const propose = ([kind, , statements]) => {
+        sent.push(kind === 'each' ? statements.length : kind);
+        return new Promise((resolve) => answers.push(resolve));
+      };
+      const db = new SqlClient({ propose }, { platform: { clock: cluster.thread.clock } });
+      for (const number of numbers(32)) void db.batch([write(number, 0)]);
+      sent.length = 0;
+      for (const number of numbers(3)) {
+        void db.execute(write(number, 0));
+        await cluster.sleep(5);
+      }
+      expect(sent).toEqual([]);
+      await script({ cluster, db, sent, answers });
+    });
+
+  it.each([
+    ['after 50 ms', ({ cluster }) => cluster.sleep(35), [3]],
+    ['when the backlog has gone', ({ answers }) => answers[0]([]), [3]],
+    ['before a later write', ({ db }) => void db.batch([write(3, 0)]), [3, 'write']],
+    ['before a later transaction', ({ db }) => void db.transaction(), [3, 'lock']],
+    [
+      'when it is full',
+      ({ db }) => void numbers(3).map(() => db.execute(write(0, 0).sql, ['x'.repeat(20_000)])),
+      [5],
+    ],
+    ['when the client closes', ({ db }) => db.close(), [3]],
+  ])('are sent as one command %s', (_, act, expected) =>
+    playWithBacklog(async (context) => {
+      await act(context);
+      await context.cluster.sleep(2);
+      expect(context.sent).toEqual(expected);
+    }),
+  );
+});

@@ -56,6 +56,9 @@ export const loadPart: ServicePart = {
   settings: { load },
   steps: { surge },
   situations: {
+    'src/sqlite/database/client/write-groups.js': {
+      'a group of writes stays open behind a backlog': 'this.#sendLingering = send;',
+    },
     'src/node/requests/batcher.js': {
       'a trial ends in the middle of a batch': ['const isCut = admitted < offered;', 'admitted < offered'],
       'a call is dropped from a backlog': 'proposal.request.fail(error);',

@@ -181,6 +181,7 @@ export class SqlClient {
       busyTimeoutMs = BUSY_TIMEOUT_MS,
       idleTimeoutMs = 2 * busyTimeoutMs,
     } = this.#options;
+    this.#groups.flush();
     const deadline = this.#link.clock.now() + busyTimeoutMs;
     const hold =
       this.#shared === null
@@ -199,6 +200,7 @@ export class SqlClient {
   /** Rolls back the open transactions, and refuses later calls. */
   close(): void {
     this.closed = true;
+    this.#groups.flush();
     for (const transaction of this.#transactions) transaction.close();
     this.#direct?.close();
     this.#link.close();
@@ -228,6 +230,7 @@ export class SqlClient {
 
   async #write(commandWith: CommandWith): Promise<ResultSet[]> {
     this.#assertOpen();
+    this.#groups.flush();
     return this.#decode(await this.#groups.track(this.#writes.propose<WireResult[]>(commandWith)));
   }
 

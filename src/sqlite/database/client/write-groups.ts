@@ -1,29 +1,43 @@
 import { ProposalDropped } from '../../../common/errors.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
 import { type Failure, ROW_CHANGE, type WireResult, type WireStatement } from '../protocol.ts';
 import { SqlError } from '../statements.ts';
 
 type Outcomes = readonly (WireResult | Failure)[];
 
+interface Group {
+  readonly statements: WireStatement[];
+  bytes: number;
+  readonly outcomes: Promise<Outcomes>;
+}
+
 /** A group is sent once it has about this size, and a larger statement is sent alone. */
 const GROUP_BYTES = 32 * 1024;
+/** This many unanswered writes are a backlog. */
+const BACKLOG_WRITES = 32;
+/** A group's timeout begins when it is sent, so its wait must be short. */
+const LINGER_MS = 50;
 
 /**
  * Sends the small writes that concurrent callers make in one event-loop turn as one command, in which each succeeds
  * or fails by itself. A command in a session costs about as much as an insert does.
+ *
+ * Behind a backlog, a group also takes the writes of later turns. Calls that arrive one by one would otherwise queue up as
+ * small commands, of which a session's window holds too few to catch up.
  */
 export class WriteGroups {
   readonly #clock: Clock;
   readonly #send: (statements: readonly WireStatement[]) => Promise<Outcomes>;
-  #next: {
-    readonly statements: WireStatement[];
-    bytes: number;
-    readonly outcomes: Promise<Outcomes>;
-  } | null = null;
+  readonly #timer: Timer;
+  #next: Group | null = null;
+  /** Sends the group that has stayed open beyond its turn, if there is one. */
+  #sendLingering: (() => void) | null = null;
   #pending = 0;
 
   constructor(clock: Clock, send: (statements: readonly WireStatement[]) => Promise<Outcomes>) {
     this.#clock = clock;
+    this.#timer = new Timer(clock);
     this.#send = send;
   }
 
@@ -31,14 +45,7 @@ export class WriteGroups {
   add(statement: WireStatement): Promise<WireResult | null> | null {
     const bytes = this.#pending === 0 ? GROUP_BYTES : bytesInGroup(statement);
     if (bytes >= GROUP_BYTES) return null;
-    if (this.#next === null || this.#next.bytes >= GROUP_BYTES) {
-      const statements: WireStatement[] = [];
-      const outcomes = new Promise<void>((resolve) => this.#clock.endOfTurn(resolve)).then(() => {
-        if (this.#next?.statements === statements) this.#next = null;
-        return this.#send(statements);
-      });
-      this.#next = { statements, bytes: 0, outcomes: this.track(outcomes) };
-    }
+    if (this.#next === null || this.#next.bytes >= GROUP_BYTES) this.#next = this.#open();
     this.#next.bytes += bytes;
     const at = this.#next.statements.push(statement) - 1;
     return this.#next.outcomes.then(
@@ -58,8 +65,40 @@ export class WriteGroups {
     return write.finally(this.#onSettled);
   }
 
+  /** Sends the writes of earlier turns. Call it before any other command, which must not overtake them. */
+  readonly flush = (): void => {
+    const send = this.#sendLingering;
+    this.#sendLingering = null;
+    this.#timer.stop();
+    send?.();
+  };
+
+  #open(): Group {
+    this.flush();
+    const statements: WireStatement[] = [];
+    const outcomes = new Promise<Outcomes>((resolve) => {
+      const isOpen = (): boolean => this.#next?.statements === statements;
+      const send = (): void => {
+        if (isOpen()) this.#next = null;
+        resolve(this.#send(statements));
+      };
+      this.#clock.endOfTurn(() => {
+        if (!isOpen() || !this.#isBehindBacklog) return send();
+        this.#sendLingering = send;
+        this.#timer.start(LINGER_MS, this.flush);
+      });
+    });
+    return { statements, bytes: 0, outcomes: this.track(outcomes) };
+  }
+
+  /** The open group counts as pending too. */
+  get #isBehindBacklog(): boolean {
+    return this.#pending > BACKLOG_WRITES;
+  }
+
   readonly #onSettled = (): void => {
     this.#pending -= 1;
+    if (!this.#isBehindBacklog) this.flush();
   };
 }
 
