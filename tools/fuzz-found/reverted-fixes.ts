@@ -9,6 +9,11 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     '(!lostEntries && votedFor',
     '(false && votedFor',
   ],
+  'client-dials-before-a-member-listens': [
+    'lab/world/simulated/network/dial.js',
+    '?? address.replace(',
+    '?? address ?? address.replace(',
+  ],
   'close-during-a-state-repair': ['src/node/runtime/lifecycle.js', 'this.#parts.consistency.end();', ''],
   'closing-leader-reopened': 'closing-leader-cannot-be-reopened',
   'compaction-during-a-load': [

@@ -70,7 +70,8 @@ class SimulatedConnection implements DialledChannel {
     this.#call = call;
     const { network, process, clock, sharesLinksOf } = client;
     const { address } = call.to;
-    const machine = network.endpoint(address)?.machine ?? address;
+    // The replica may begin to listen while the connection is on its way, and the faults of its machine must then apply.
+    const machine = network.endpoint(address)?.machine ?? address.replace(/:\d+$/, '');
     const { name } = process;
     this.#up = new SimulatedStream(network, { from: sharesLinksOf, to: machine }, `${name} -> ${machine}`);
     this.#down = new SimulatedStream(network, { from: machine, to: sharesLinksOf }, `${machine} -> ${name}`);
