@@ -26,7 +26,7 @@ export function onDisk(connection: DriverConnection, path: string, disk: SqlDisk
   const model = new ConnectionModel(connection, path, disk);
   return {
     function: (...parameters) => connection.function(...parameters),
-    close: () => model.emptying(() => connection.close()),
+    close: () => model.close(),
     exec: (sql) => model.exec(sql),
     prepare: (sql) => model.prepare(sql),
   };
@@ -36,6 +36,8 @@ class ConnectionModel {
   readonly #connection: DriverConnection;
   readonly #path: string;
   readonly #disk: SqlDisk;
+  /** The keys keep the statements from being garbage-collected, which their iterators may not. */
+  readonly #scans = new Map<DriverStatement, Iterator<unknown>>();
   #isReader = false;
   #syncs = true;
   /** Whether a write has failed, and the product has not rolled back since. */
@@ -57,21 +59,38 @@ class ConnectionModel {
     if (sql.endsWith('ROLLBACK')) this.#hasFailed = false;
     if (sql.startsWith('PRAGMA application_id =')) this.#isCheckpointing = true;
     this.#disk.volume.onChanged();
-    if (sql.includes('wal_checkpoint')) return this.emptying(run);
+    if (sql.includes('wal_checkpoint')) return this.#emptying(run);
     return MAY_WRITE.test(sql) && !sql.includes('COMMIT') ? this.#write(run) : run();
   }
 
   prepare(sql: string): unknown {
     const statement = this.#connection.prepare(sql) as DriverStatement;
-    if (this.#isReader) return statement;
+    if (this.#isReader) return this.#notingScans(statement);
     if (sql === 'COMMIT') return intercept(statement, (run) => this.#commit(run));
     if (/^PRAGMA main.wal_checkpoint/.test(sql)) return intercept(statement, (run) => this.#checkpoint(run));
-    if (/^PRAGMA journal_mode/.test(sql)) return intercept(statement, (run) => this.emptying(run));
+    if (/^PRAGMA journal_mode/.test(sql)) return intercept(statement, (run) => this.#emptying(run));
     return MAY_WRITE.test(sql) ? intercept(statement, (run) => this.#write(run)) : statement;
   }
 
+  /** A real process takes its read locks with it. Here, the unfinished scan of a killed one would block all later checkpoints. */
+  close(): unknown {
+    for (const scan of this.#scans.values()) scan.return?.();
+    this.#scans.clear();
+    return this.#emptying(() => this.#connection.close());
+  }
+
+  #notingScans(statement: DriverStatement): DriverStatement {
+    const iterate = statement.iterate.bind(statement);
+    const value: DriverStatement['iterate'] = (...values) => {
+      const rows = iterate(...values);
+      this.#scans.set(statement, rows);
+      return rows;
+    };
+    return Object.defineProperty(statement, 'iterate', { value });
+  }
+
   /** Runs a call that may empty or delete the WAL, before which SQLite syncs the database file. */
-  emptying(run: () => unknown): unknown {
+  #emptying(run: () => unknown): unknown {
     const result = run();
     const { volume } = this.#disk;
     volume.onChanged();
