@@ -5,6 +5,8 @@ export interface SpaceHooks {
   readonly isPaused: boolean;
   /** Measures between two statements, when none has temporary files. Resolves with null if it cannot. */
   measure(): Promise<DiskUsage | null>;
+  /** Begins a checkpoint, which frees the space of a long WAL unless a snapshot or another program still reads it. */
+  checkpoint(): void;
 }
 
 export interface DiskUsage {

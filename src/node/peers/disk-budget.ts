@@ -1,3 +1,4 @@
+import { backoffMs } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { MemberId, NodeId } from '../../raft/identity.ts';
@@ -28,6 +29,8 @@ const CHANGE_MIN = 1 / 32;
 const UNTRIED_GROWTH = 16;
 /** SQLite's limit on the size of a row. */
 const ROW_BYTES_MAX = 1e9;
+/** A checkpoint that a reader blocks adds a page to the WAL, so it is repeated less and less often. */
+const CHECKPOINT_DELAYS = { fromMs: 1000, toMs: 60_000 };
 const NO_ROOM: DiskRoom = { databaseBytesMax: 0, filesBytesMax: 0 };
 
 /**
@@ -46,12 +49,14 @@ export class DiskBudget implements BootService, RoomSource {
   readonly #negotiation: Negotiation;
   readonly #writer: SpaceHooks;
   readonly #parts: DiskBudgetParts;
+  readonly #clock: Clock;
   readonly #timer: Timer;
   readonly #reports = new Map<NodeId, DiskRoom>();
   #own: { readonly usage: DiskUsage; readonly room: DiskRoom } | null = null;
   #shared: SharedRoom | null = null;
   #sent = { room: NO_ROOM, lastIndex: 0, repeats: REPEATS };
   #isMeasuring = false;
+  #checkpoints = { attempts: 0, nextAt: 0 };
   /** The growth that was set aside for untried commands so far, and the part of it that a measurement has included. */
   #untriedBytes = 0;
   #measuredBytes = 0;
@@ -69,6 +74,7 @@ export class DiskBudget implements BootService, RoomSource {
     this.#negotiation = negotiation;
     this.#writer = writer;
     this.#parts = parts;
+    this.#clock = clock;
     this.#timer = new Timer(clock);
     negotiation.handle(REPORT, ({ id }, body) => {
       const room = parseRoom(body);
@@ -134,6 +140,20 @@ export class DiskBudget implements BootService, RoomSource {
     this.#own = { usage, room: this.#roomFor(usage, wasWriting || this.#parts.taker.isWriting) };
     this.#update();
     this.#report(this.#own.room);
+    this.#reclaimWal(usage);
+  }
+
+  /**
+   * A WAL grows behind a digest or a long reader, and normally shrinks at the next commit. But once it has taken the
+   * reserve, the replica accepts no entries, so that commit would never come.
+   */
+  #reclaimWal({ freeBytes, walBytes, headroomBytes }: DiskUsage): void {
+    const [{ attempts, nextAt }, now] = [this.#checkpoints, this.#clock.now()];
+    if (freeBytes >= this.#reserveBytes || walBytes <= headroomBytes) this.#checkpoints.attempts = 0;
+    else if (attempts === 0 || now >= nextAt) {
+      this.#checkpoints = { attempts: attempts + 1, nextAt: now + backoffMs(CHECKPOINT_DELAYS, attempts) };
+      this.#writer.checkpoint();
+    }
   }
 
   stop(): void {

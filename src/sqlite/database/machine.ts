@@ -133,6 +133,7 @@ function writerHooksOf(state: ReplicaState, options: SqlDatabaseOptions): Writer
         return state.space.isPaused;
       },
       measure: () => link.ask('measure').catch(() => null),
+      checkpoint: () => state.forceCheckpoint(),
     },
     functions,
   };

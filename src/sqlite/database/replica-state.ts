@@ -127,7 +127,7 @@ export class ReplicaState {
       upcoming: () => this.#upcoming(),
       isServingTransaction: () => this.lock.stampOf(this.servedTicket) !== undefined,
       onSchemaChanged: () => this.trials.small.clear(),
-      onCheckpointBlocked: () => void this.pool.makeWayFor(() => this.stream.commit(true)),
+      onCheckpointBlocked: () => this.forceCheckpoint(),
     });
     this.trials = new WriteTrials(this, clock);
   }
@@ -205,6 +205,11 @@ export class ReplicaState {
       if (!isAccident || attempt === MIGRATION_ATTEMPTS_MAX) throw error;
       return this.tryMigration(trial, attempt + 1);
     }
+  }
+
+  /** Queries make way for it. The pool is stopped while the database is replaced or closed, and then nothing happens. */
+  forceCheckpoint(): void {
+    void this.pool.makeWayFor(() => this.stream.commit(true));
   }
 
   /** A generator would not release the snapshot if it were closed before its first chunk. */

@@ -1,4 +1,9 @@
+import { join } from 'node:path';
+import { fileStorage } from 'kontiki/storage';
 import { expect, it } from 'vitest';
+import { connectSqlite } from '../../../bench/support/sqlite-driver.ts';
+import { SimulatedDisk } from '../../../lab/world/simulated/disk/disk.ts';
+import { SqlFiles } from '../../../lab/world/simulated/service/sql-files.ts';
 import { encodeRoom, parseRoom } from '../../../src/node/peers/disk-room.ts';
 import { Deployments, FIRST } from '../migrations/deployments.ts';
 import { valuesOf } from './sql-cluster.ts';
@@ -110,6 +115,38 @@ it('a refused write that ends the writer does not fail a snapshot', () =>
     const snapshot = cluster.leader.snapshot();
     await expect(db.execute(grow(1))).rejects.toThrow('SQLITE_INTERRUPT');
     expect(await snapshot).not.toBeNull();
+  }));
+
+it('a member whose WAL has nearly filled its disk behind a reader resumes when the reader ends', () =>
+  Deployments.play(async (cluster) => {
+    cluster.limitDisk('n3', 20 * MIB);
+    const { thread, devices } = cluster;
+    const disk = new SimulatedDisk(devices.get('n3')).forProcess(thread);
+    const platform = { disk, clock: thread.clock, random: thread.random };
+    const files = new SqlFiles();
+    cluster.disks.set('n3', {
+      files,
+      storage: fileStorage({ directory: '/n3', platform, reserveBytes: 8 * MIB }),
+    });
+    await cluster.deploy(SCHEMA);
+    await cluster.lead('n1');
+    const isNearlyFull = () => cluster.nodes.get('n3').status().disk.nearlyFull;
+    const [db, reader] = [cluster.client(), connectSqlite(join(files.directory, 'state.db'))];
+    reader.exec('BEGIN; PRAGMA user_version');
+    for (let round = 0; round < 20; round += 1) {
+      await db.execute(grow(100));
+      await cluster.sleep(1000);
+      await db.execute('DELETE FROM bulk');
+    }
+    const walBytes = files.sizeOf('state.db-wal');
+    await cluster.sleep(60_000);
+    expect(isNearlyFull()).toBe(true);
+    expect(files.sizeOf('state.db-wal') - walBytes).toBeLessThan(50_000);
+    reader.exec('ROLLBACK');
+    reader.close();
+    await cluster.sleep(65_000);
+    expect(isNearlyFull()).toBe(false);
+    expect(await cluster.runs()).toEqual([]);
   }));
 
 it('a report of room keeps its format, and an invalid one is ignored', () => {

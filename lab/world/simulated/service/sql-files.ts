@@ -46,6 +46,10 @@ export class SqlFiles {
   readonly #closers = new Set<() => void>();
   readonly #references = new NativeReferences();
 
+  get directory(): string {
+    return this.#ensureVolume().directory;
+  }
+
   /** The size of a file of the database, such as `state.db`. */
   sizeOf(name: string): number {
     return this.#volume === null ? 0 : fileSizeOf(join(this.#volume.directory, name));
