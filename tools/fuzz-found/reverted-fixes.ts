@@ -64,11 +64,6 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     'undefined',
   ],
   'transfer-names-a-later-leader': 'transfer-names-a-later-leader',
-  'writer-dies-during-an-install': [
-    'lab/world/simulated/service/sql-files.js',
-    'shared.volume.unlockStaged();',
-    ';',
-  ],
 };
 
 export const revertedFixes: ReadonlyMap<string, Mutant | undefined> = new Map(

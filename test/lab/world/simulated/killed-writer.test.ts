@@ -3,6 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { connectSqlite } from '../../../../bench/support/sqlite-driver.ts';
 import { onDisk } from '../../../../lab/world/simulated/service/driver-on-disk.ts';
 import { SqlVolume } from '../../../../lab/world/simulated/service/sql-volume.ts';
+import { Deployments, FIRST, step } from '../../../sqlite/migrations/deployments.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
 
 it('the connection of a process that is killed during a scan blocks no checkpoint', () => {
@@ -19,3 +20,26 @@ it('the connection of a process that is killed during a scan blocks no checkpoin
   reader.close();
   expect(isBlocked()).toBe(false);
 });
+
+it.each([400, 1200])(
+  'a writer that is killed %i µs into an install does not keep the staged database locked',
+  (delayUs) =>
+    Deployments.play(async (cluster) => {
+      await cluster.deploy([FIRST]);
+      await cluster.lead('n3');
+      await cluster.client().execute(step('kept'));
+      await cluster.leader.snapshot();
+      await cluster.leader.close();
+      const { files } = cluster.disks.get('n3');
+      files.delete();
+      const sleepUs = (us) => new Promise((resolve) => cluster.thread.schedule(us, 'test', 'input', resolve));
+      const restarted = cluster.restart('n3', [FIRST]);
+      while (files.sizeOf('staged.db-shm') === 0) await sleepUs(20);
+      await sleepUs(delayUs);
+      files.writer.kill();
+      await restarted;
+      await cluster.sleep(5000);
+      await cluster.lead('n3');
+      expect(await cluster.runs()).toEqual(['kept']);
+    }),
+);
