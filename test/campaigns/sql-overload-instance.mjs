@@ -2,6 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { start } from 'kontiki/service';
 
+const CALLS_PER_TURN_MAX = 2000;
+
 process.on('disconnect', () => process.exit());
 const { id, kv, locks, sql } = await start(JSON.parse(process.argv[2]));
 const lock = await new Promise((resolve) => locks.request(id, (held) => new Promise(() => resolve(held))));
@@ -53,12 +55,21 @@ process.on('message', async ({ name, callers = 0, rate = 0, ms }) => {
   };
   for (let caller = 0; caller < callers; caller += 1) keepCalling();
   for (; elapsed() < ms; await sleep(5)) {
-    for (const due = (elapsed() * rate) / 1000; offered < due; offered += 1) call();
+    // Catching up in one turn would block the event loop for seconds, which rightly costs any application its locks.
+    const due = Math.min((elapsed() * rate) / 1000, offered + CALLS_PER_TURN_MAX);
+    for (; offered < due; offered += 1) call();
     rss = Math.max(rss, process.memoryUsage.rss());
   }
   const medianMs = Float64Array.from(latencies).sort()[latencies.length >> 1];
   // In the first half, the queues are still filling.
   const perSecond = (1000 * lateSuccesses) / (elapsed() - ms / 2);
-  process.send({ perSecond, medianMs, errors, rss, holdsLock: !lock.signal.aborted });
+  process.send({
+    offered: (1000 * offered) / elapsed(),
+    perSecond,
+    medianMs,
+    errors,
+    rss,
+    holdsLock: !lock.signal.aborted,
+  });
 });
 process.send('ready');

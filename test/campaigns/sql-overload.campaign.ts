@@ -46,6 +46,7 @@ it.each<[string, object]>([
         ([result]) => result,
       );
       return {
+        offered: Math.round(all.reduce((sum, one) => sum + one.offered, 0)),
         perSecond: Math.round(all.reduce((sum, one) => sum + one.perSecond, 0)),
         medianMs: Math.round(Math.max(...all.map((one) => one.medianMs))),
         rssMiB: Math.round(Math.max(...all.map((one) => one.rss)) / 2 ** 20),
@@ -62,6 +63,8 @@ it.each<[string, object]>([
     await run({ rate: each / 3, ms: 2 * TIMEOUT_MS });
     const after = await run({ rate: each / 3, ms: 3000 });
     console.log(name, JSON.stringify({ client, sustained, before, during, after }));
+    // The callers share the cores with the members, and may fall short of their rate.
+    expect(during.offered).toBeGreaterThanOrEqual(2 * sustained.perSecond);
     expect(during.perSecond).toBeGreaterThanOrEqual(0.7 * sustained.perSecond);
     // A call waits for one timeout at most. Without that bound, twice as many would be waiting at the end.
     const waitingMax = (3 * each * TIMEOUT_MS) / 1000;
