@@ -95,7 +95,9 @@ async function measureIdle(
 
 async function measureBusy(hosts: readonly ChildProcess[], groups: number): Promise<void> {
   const request = { kind: 'measure', groups, callers: CALLERS, seconds: SECONDS } as const;
-  const replies = await callAll<{ perSecond: number }>(hosts, request);
+  const replies = await callAll<{ perSecond: number; deposed: number }>(hosts, request);
   const perSecond = replies.reduce((sum, one) => sum + one.perSecond, 0);
   row(`${groups} busy group${groups === 1 ? '' : 's'}`, `${Math.round(perSecond).toLocaleString('en')}/s`);
+  const deposed = replies.reduce((sum, one) => sum + one.deposed, 0);
+  if (deposed > 0) console.log(`  The leader changed in ${deposed} of them, whose writes are not counted.`);
 }

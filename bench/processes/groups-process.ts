@@ -80,7 +80,20 @@ async function measureIdleCpu(seconds: number): Promise<{ share: number }> {
 async function measure({ groups, callers, seconds }: GroupsRequest & { kind: 'measure' }): Promise<object> {
   const led = nodes.slice(0, groups).filter((node) => node.status().role === 'leader');
   const results = await Promise.all(
-    led.map((node) => measureLoad(node, { operation: 'propose', callers, valueBytes: 256, seconds })),
+    led.map((node) => {
+      const { term } = node.status();
+      return measureLoad(node, { operation: 'propose', callers, valueBytes: 256, seconds }).catch(
+        (error: unknown) => {
+          // On saturated cores, a few groups sometimes change their leader.
+          const now = node.status();
+          if (now.state !== 'running' || (now.role === 'leader' && now.term === term)) throw error;
+          return null;
+        },
+      );
+    }),
   );
-  return { perSecond: results.reduce((sum, one) => sum + one.perSecond, 0) };
+  return {
+    perSecond: results.reduce((sum, one) => sum + (one?.perSecond ?? 0), 0),
+    deposed: results.filter((one) => one === null).length,
+  };
 }
