@@ -7,47 +7,53 @@ import { commandsFor, PATIENTLY, sql } from '../service/backup/support.ts';
 import { DIST, endpointsOf, started } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
-it('a service with SQL upgrades from 0.4.0 under load, one member at a time, and loses no write', async () => {
-  const release = (await builtRelease('0.4.0')) ?? expect.fail(noHistory);
-  const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a', 'b', 'c')];
-  const [acknowledged, failures]: string[][] = [[], []];
-  const launch = (id: string, build: string) => {
-    const options = JSON.stringify({ id, endpoints, sql, directory: join(folder, id) });
-    const child = fork(new URL('service-upgrade-instance.mjs', import.meta.url), [build, options], {
-      execArgv: [],
-    });
-    onTestFinished(() => void child.kill('SIGKILL'));
-    return child.on('message', ({ name, message }) =>
-      message ? failures.push(message) : acknowledged.push(name),
-    );
-  };
-  const members = new Map(['a', 'b', 'c'].map((id) => [id, launch(id, release)]));
-  const allCommit = () => {
-    const from = acknowledged.length;
-    const commits = ({ pid }) =>
-      acknowledged.slice(from).filter((name) => name.startsWith(`transaction ${pid} `)).length;
-    return expect.poll(() => Math.min(...[...members.values()].map(commits)), PATIENTLY).toBeGreaterThan(20);
-  };
-  await allCommit();
-  for (const [id, former] of members) {
-    former.send('stop');
-    expect(await once(former, 'exit')).toEqual([0, null]);
-    members.set(id, launch(id, join(DIST, '..')));
+it.each(['0.4.0', '0.5.0'] as const)(
+  'a service with SQL upgrades from %s under load, one member at a time, and loses no write',
+  async (name) => {
+    const release = (await builtRelease(name)) ?? expect.fail(noHistory);
+    const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a', 'b', 'c')];
+    const [acknowledged, failures]: string[][] = [[], []];
+    const launch = (id: string, build: string) => {
+      const options = JSON.stringify({ id, endpoints, sql, directory: join(folder, id) });
+      const child = fork(new URL('service-upgrade-instance.mjs', import.meta.url), [build, options], {
+        execArgv: [],
+      });
+      onTestFinished(() => void child.kill('SIGKILL'));
+      return child.on('message', ({ name, message }) =>
+        message ? failures.push(message) : acknowledged.push(name),
+      );
+    };
+    const members = new Map(['a', 'b', 'c'].map((id) => [id, launch(id, release)]));
+    const allCommit = () => {
+      const from = acknowledged.length;
+      const commits = ({ pid }) =>
+        acknowledged.slice(from).filter((name) => name.startsWith(`transaction ${pid} `)).length;
+      return expect
+        .poll(() => Math.min(...[...members.values()].map(commits)), PATIENTLY)
+        .toBeGreaterThan(20);
+    };
     await allCommit();
-  }
-  const kontiki = commandsFor(endpoints);
-  await kontiki.ok('upgrade', '--command-format', '3');
-  await allCommit();
+    for (const [id, former] of members) {
+      former.send('stop');
+      expect(await once(former, 'exit')).toEqual([0, null]);
+      members.set(id, launch(id, join(DIST, '..')));
+      await allCommit();
+    }
+    const kontiki = commandsFor(endpoints);
+    // A database that a later release creates has this format already.
+    if (name === '0.4.0') await kontiki.ok('upgrade', '--command-format', '3');
+    await allCommit();
 
-  const expected = [...acknowledged];
-  const client = await started({ endpoints, sql, role: 'client' });
-  const rows = (await client.sql.execute('SELECT text FROM notes')).rows.map(({ text }) => text);
-  const stored = new Set([...rows, ...(await client.kv.mirror('put ')).keys()]);
-  expect(expected.filter((name) => !stored.has(name))).toEqual([]);
-  expect(new Set(rows).size).toBe(rows.length);
-  for (const group of ['default', 'sql']) await kontiki.ok('check', '--group', group);
-  console.log(
-    `${expected.length} writes were acknowledged, and ${failures.length} failed`,
-    new Set(failures),
-  );
-});
+    const expected = [...acknowledged];
+    const client = await started({ endpoints, sql, role: 'client' });
+    const rows = (await client.sql.execute('SELECT text FROM notes')).rows.map(({ text }) => text);
+    const stored = new Set([...rows, ...(await client.kv.mirror('put ')).keys()]);
+    expect(expected.filter((name) => !stored.has(name))).toEqual([]);
+    expect(new Set(rows).size).toBe(rows.length);
+    for (const group of ['default', 'sql']) await kontiki.ok('check', '--group', group);
+    console.log(
+      `${expected.length} writes were acknowledged, and ${failures.length} failed`,
+      new Set(failures),
+    );
+  },
+);

@@ -6,10 +6,20 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { eventually } from '../node/nodes.ts';
 import { WorkloadCluster } from './0.2.0-cluster.ts';
 import { current, type FullLibrary, release0_2_0, type WorkloadName, workloads } from './0.2.0-workloads.ts';
-import { release0_3_0, release0_4_0 } from './0.3.0-workloads.ts';
+import { release0_3_0, release0_4_0, release0_5_0 } from './0.3.0-workloads.ts';
+import { isMixedInThisRun } from './releases.ts';
 
 // Replicas, hosts, clients, coordinators and admin clients of 0.2.0 work with current ones
-// (docs/promises.md). Some cases run 0.3.0 or 0.4.0 instead.
+// (docs/promises.md). Some cases run a later release instead.
+
+const releases = (
+  [
+    ['0.2.0', release0_2_0],
+    ['0.3.0', release0_3_0],
+    ['0.4.0', release0_4_0],
+    ['0.5.0', release0_5_0],
+  ] as const
+).filter(([name]) => isMixedInThisRun(name));
 
 interface Side {
   readonly kontiki: FullLibrary;
@@ -100,24 +110,32 @@ function expectSameOutcomes({ applied }: WorkloadCluster): void {
 }
 
 // At the activation n1 runs the current code, and n3 the release. The two versions each lead one for each adapter.
-it.for([
-  { what: 'hosts', tls: false, activatedBy: { sqlite: 'n1', level: 'n3', coordination: null } },
-  { what: 'SQLite nodes with TLS', tls: true, activatedBy: { sqlite: 'n3' } },
-  { what: 'Level nodes', tls: false, activatedBy: { level: 'n1' } },
-  {
-    what: 'hosts of 0.3.0 with TLS',
-    tls: true,
-    activatedBy: { sqlite: 'n1', level: 'n3', coordination: null },
-    release: release0_3_0,
-  },
-  { what: 'SQLite nodes of 0.3.0', tls: false, activatedBy: { sqlite: 'n3' }, release: release0_3_0 },
-  {
-    what: 'hosts of 0.4.0 with TLS',
-    tls: true,
-    activatedBy: { sqlite: 'n3', level: 'n1', coordination: null },
-    release: release0_4_0,
-  },
-])(
+it.for(
+  [
+    { what: 'hosts', tls: false, activatedBy: { sqlite: 'n1', level: 'n3', coordination: null } },
+    { what: 'SQLite nodes with TLS', tls: true, activatedBy: { sqlite: 'n3' } },
+    { what: 'Level nodes', tls: false, activatedBy: { level: 'n1' } },
+    {
+      what: 'hosts of 0.3.0 with TLS',
+      tls: true,
+      activatedBy: { sqlite: 'n1', level: 'n3', coordination: null },
+      release: release0_3_0,
+    },
+    { what: 'SQLite nodes of 0.3.0', tls: false, activatedBy: { sqlite: 'n3' }, release: release0_3_0 },
+    {
+      what: 'hosts of 0.4.0 with TLS',
+      tls: true,
+      activatedBy: { sqlite: 'n3', level: 'n1', coordination: null },
+      release: release0_4_0,
+    },
+    {
+      what: 'hosts of 0.5.0 with TLS',
+      tls: true,
+      activatedBy: { sqlite: 'n1', level: 'n3', coordination: null },
+      release: release0_5_0,
+    },
+  ].filter(({ release = release0_2_0 }) => releases.some(([, due]) => due === release)),
+)(
   '$what are upgraded one at a time, activate a version while mixed, and are downgraded',
   async ({ tls, activatedBy, release = release0_2_0 }, context) => {
     const earlier = await release(context);
@@ -183,12 +201,6 @@ async function mixedHosts(earlier: FullLibrary): Promise<{ cluster: WorkloadClus
   await Promise.all(cluster.ids.map((id) => cluster.start(id, id === 'n1' ? current : earlier, 2)));
   return { cluster, group: new Group(cluster, 'coordination', earlier) };
 }
-
-const releases = [
-  ['0.2.0', release0_2_0],
-  ['0.3.0', release0_3_0],
-  ['0.4.0', release0_4_0],
-] as const;
 
 it.for(releases)(
   '%s: coordinators exclude each other under leaders of both versions',

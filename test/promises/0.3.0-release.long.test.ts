@@ -10,12 +10,14 @@ import {
   readService,
   release0_3_0,
   release0_4_0,
+  release0_5_0,
   type ServiceLibrary,
   startService,
   writeService,
 } from './0.3.0-workloads.ts';
+import { isMixedInThisRun } from './releases.ts';
 
-// Services of 0.3.0 and 0.4.0 work in one cluster with current ones (docs/reference/compatibility.md).
+// Services of 0.3.0 and later work in one cluster with current ones (docs/reference/compatibility.md).
 // 0.2.0-release.long.test.ts also runs their nodes, hosts and clients.
 
 const ids = ['n1', 'n2', 'n3'];
@@ -70,10 +72,13 @@ class Services {
   }
 }
 
-const releases = [
-  ['0.3.0', release0_3_0],
-  ['0.4.0', release0_4_0],
-] as const;
+const releases = (
+  [
+    ['0.3.0', release0_3_0],
+    ['0.4.0', release0_4_0],
+    ['0.5.0', release0_5_0],
+  ] as const
+).filter(([name]) => isMixedInThisRun(name));
 
 it.for(releases)(
   '%s: a service with locks, SQL and stamps is upgraded one member at a time, and downgraded',

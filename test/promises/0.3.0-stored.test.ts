@@ -14,12 +14,13 @@ import {
   readService,
   release0_3_0,
   release0_4_0,
+  release0_5_0,
   type ServiceLibrary,
   startService,
   writeService,
 } from './0.3.0-workloads.ts';
 
-// Data that 0.3.0 and 0.4.0 stored opens completely, and its logs replay as they first did (docs/reference/compatibility.md).
+// Data that 0.3.0 and later stored opens completely, and its logs replay as they first did (docs/reference/compatibility.md).
 
 interface Replay {
   readonly outcomes: Outcomes;
@@ -29,7 +30,7 @@ interface Replay {
 type Name = 'database' | 'database-log' | 'sqlite' | 'coordination';
 type Start = 'state' | 'snapshot' | 'beginning';
 
-/** Makes the applications deploy their second migration in UTF-8, as in the recording of 0.4.0. */
+/** Makes the applications deploy their second migration in UTF-8, as in the recordings from 0.4.0 on. */
 function withUtf8(kontiki: ServiceLibrary): ServiceLibrary {
   const resave = (folder: unknown): string => {
     cpSync(`${import.meta.dirname}/../fixtures/0.4.0/2_cents.sql`, `${folder}/2_cents.sql`);
@@ -48,6 +49,7 @@ function withUtf8(kontiki: ServiceLibrary): ServiceLibrary {
 describe.for([
   { version: '0.3.0', release: release0_3_0, asRecorded: (kontiki: ServiceLibrary) => kontiki },
   { version: '0.4.0', release: release0_4_0, asRecorded: withUtf8 },
+  { version: '0.5.0', release: release0_5_0, asRecorded: withUtf8 },
 ])('$version', ({ version, release, asRecorded }) => {
   const fixtures = `${import.meta.dirname}/../fixtures/${version}`;
   const recorded: {

@@ -5,6 +5,7 @@ import type { Connect } from 'kontiki/sqlite';
 import { onTestFinished, type TestContext } from 'vitest';
 import { type FullLibrary, current as full, type Node, type Outcomes } from './0.2.0-workloads.ts';
 import { releaseFolder } from './libraries.ts';
+import type { ReleaseName } from './releases.ts';
 
 // The libraries that run the applications in test/fixtures/0.3.0, and the types of that script.
 
@@ -14,8 +15,9 @@ export const current: ServiceLibrary = { ...full, start };
 
 export const release0_3_0 = (context: TestContext) => serviceRelease('0.3.0', context);
 export const release0_4_0 = (context: TestContext) => serviceRelease('0.4.0', context);
+export const release0_5_0 = (context: TestContext) => serviceRelease('0.5.0', context);
 
-async function serviceRelease(name: '0.3.0' | '0.4.0', context: TestContext): Promise<ServiceLibrary> {
+async function serviceRelease(name: ReleaseName, context: TestContext): Promise<ServiceLibrary> {
   const folder = await releaseFolder(name, context);
   const paths = ['', 'client/', 'storage/', 'transport/', 'coordination/', 'level/', 'sqlite/', 'service/'];
   const modules = await Promise.all(paths.map((path) => import(`${folder}/dist/src/${path}index.js`)));

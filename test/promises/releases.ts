@@ -19,6 +19,15 @@ export type ReleaseName = keyof typeof releases;
 
 export const releaseNames = Object.keys(releases) as readonly ReleaseName[];
 
+/**
+ * Returns whether this run includes the slow tests in which a release shares a cluster with the current code. Of the
+ * releases that have services, the gate runs the first and the latest, and `releases.campaign.ts` those in between.
+ */
+export function isMixedInThisRun(name: ReleaseName): boolean {
+  const isInBetween = releaseNames.slice(releaseNames.indexOf('0.3.0') + 1, -1).includes(name);
+  return isInBetween === (process.env.KONTIKI_RELEASES === 'in-between');
+}
+
 export const noHistory =
   'not run: releases are built from the history of this repository, which this copy does not have ' +
   '(`git fetch --unshallow` gets it)';
