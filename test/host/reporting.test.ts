@@ -112,16 +112,16 @@ describe('an event of the shared transport', () => {
       raise(event);
       return emitted.splice(0).sort();
     };
+    // A group names its peers in its first turn, and a busy host spreads the groups' turns over several of its own.
+    await until(
+      () => groupsThatEmit({ kind: 'connected', peer: 'c' }).length > 0 && groupsThatEmit(lost).length > 1,
+    );
     return { host, groupsThatEmit };
   }
 
   it('reaches the open groups that it concerns', async () => {
     const { host, groupsThatEmit } = await threeGroups();
     const all = ['carts', 'orders', 'users'];
-    // A group names its peers in its first turn, and a busy host spreads the groups' turns over several of its own.
-    await until(
-      () => groupsThatEmit({ kind: 'connected', peer: 'c' }).length > 0 && groupsThatEmit(lost).length > 1,
-    );
     expect(groupsThatEmit(lost)).toEqual(['orders', 'users']);
     expect(groupsThatEmit({ kind: 'connected', peer: 'c' })).toEqual(['carts']);
     expect(groupsThatEmit({ ...lost, peer: 'gone' })).toEqual([]);
