@@ -83,6 +83,8 @@ export function canonical(state: RaftState): string {
       ...state.stall,
       transferredAt: ago(state.stall.transferredAt),
     },
+    // Without reports, which bare cores never get, these have no effect.
+    fitness: undefined,
     wokeAt: ago(state.wokeAt),
     leadingSince: ago(state.leadingSince),
     pacing: {

@@ -150,6 +150,11 @@ export const metricCatalogue = {
     unit: 'count',
     help: 'Proposals that are waiting for their outcome.',
   },
+  raft_proposals_held: {
+    kind: 'gauge',
+    unit: 'count',
+    help: "Proposals of this leader's own callers and clients that wait because its state machine is far behind its log.",
+  },
   raft_proposals_succeeded_total: {
     kind: 'counter',
     unit: 'count',

@@ -36,7 +36,8 @@ export interface RaftOptions {
   /**
    * The replica's priority in elections, from 0 to 100. Below 100, it waits longer before it campaigns, by up
    * to `electionTimeoutMaxMs` at priority 0. The extra delay halves after each timeout in which no leader
-   * appeared.
+   * appeared. A leader prefers successors with a higher priority, and hands over to one after a few election
+   * timeouts, unless it was itself named in `transferLeadership`.
    */
   readonly electionPriority: number;
   /**

@@ -1,5 +1,6 @@
 import type { Context } from './context.ts';
 import { armElectionTimer } from './election/election-timer.ts';
+import { hasFitterPeer } from './election/fitter-successor.ts';
 import { isStalled } from './election/stall.ts';
 import { type NodeId, sameMember } from './identity.ts';
 import type { Index, Term } from './log/entry.ts';
@@ -79,6 +80,7 @@ function isLeaderIdle(state: RaftState): boolean {
   const isBusy =
     change !== null ||
     leadershipTransfer !== null ||
+    hasFitterPeer(state) ||
     // A leader that is still tracking a removed peer is not idle: it needs heartbeats to notify that peer of
     // its removal and then stop tracking it.
     state.progress.some(({ departing }) => departing !== null) ||

@@ -4,6 +4,7 @@ import { onQuorumTimeout } from './election/check-quorum.ts';
 import { onElectionTimeout } from './election/election.ts';
 import { armElectionTimer } from './election/election-timer.ts';
 import { onFailoverTimeout, onPeerLost } from './election/failover.ts';
+import { onFitnessReported, setHandicap } from './election/fitter-successor.ts';
 import type { StepDownResult, TransferResult } from './election/leadership-transfer.ts';
 import {
   advanceLeadershipTransfer,
@@ -15,6 +16,7 @@ import { endLeadershipTransfer } from './election/ongoing-leadership-transfer.ts
 import { becomeFollower, setLeader } from './election/roles.ts';
 import { onDiskHasSpace, onDiskNearlyFull, onStalled, onUnstalled, setIsolated } from './election/stall.ts';
 import { onStallTimeout } from './election/stalled-leader.ts';
+import type { FitnessReport, Handicap } from './election/state.ts';
 import type { Stalled } from './event.ts';
 import type { ClusterId, MemberId, NodeId, ReplicaId, RequestId } from './identity.ts';
 import { issueApply, onApplied, onRestored } from './log/applying.ts';
@@ -242,7 +244,7 @@ export class Raft {
    * Starts a leadership transfer, which ends within `electionTimeoutMaxMs`. The `leadership-transfer-ended`
    * and `leader-changed` events report the outcome.
    *
-   * @param to - The target, or null to choose the most up-to-date voter that is in contact.
+   * @param to - The target, or null to choose the fittest voter that is in contact.
    */
   transferLeadership(now: number, to: NodeId | null): TransferResult {
     if (this.#beginAwake(now)) return transferLeadership(this.#context, to);
@@ -308,6 +310,21 @@ export class Raft {
 
   diskHasSpace(now: number): void {
     if (this.#begin(now)) onDiskHasSpace(this.#context);
+  }
+
+  /** Reports that a handicap has begun or ended. It affects only which member leads; see election/fitness.ts. */
+  setHandicap(now: number, handicap: Handicap, isPresent: boolean): void {
+    if (this.#beginAwake(now)) setHandicap(this.state, handicap, isPresent);
+  }
+
+  /** Delivers the report that a follower has made to the leader of `term`. A leader may then begin a transfer. */
+  fitnessReported(now: number, from: ReplicaId, term: Term, report: FitnessReport): void {
+    if (this.#begin(now)) onFitnessReported(this.#context, from, term, report);
+  }
+
+  /** Reports that a leader, and not an operator, has chosen this replica to lead `term`. */
+  inherits(now: number, term: Term): void {
+    if (this.#begin(now) && term > this.state.fitness.inheritedTerm) this.state.fitness.inheritedTerm = term;
   }
 
   /** Reports that write `writeId` and all earlier writes are durable. */

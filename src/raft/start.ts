@@ -1,6 +1,6 @@
 import type { HardState } from './effect.ts';
 import { armElectionTimer, fullHeadStartMs } from './election/election-timer.ts';
-import { noStall } from './election/state.ts';
+import { noFitness, noStall } from './election/state.ts';
 import type { ClusterId, GroupId, ReplicaId } from './identity.ts';
 import { InvariantViolation } from './invariant-violation.ts';
 import { commitRecoveredPosition } from './log/committed-position.ts';
@@ -139,6 +139,7 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
     leaseForfeited: false,
     campaignsByTransfer: false,
     stall: { ...noStall },
+    fitness: { ...noFitness },
     rests: false,
     wokeAt: null,
     leadingSince: null,

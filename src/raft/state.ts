@@ -1,5 +1,5 @@
 import type { HardState } from './effect.ts';
-import type { OngoingLeadershipTransfer, StallState } from './election/state.ts';
+import type { FitnessState, OngoingLeadershipTransfer, StallState } from './election/state.ts';
 import type { DropReason, Role } from './event.ts';
 import type { ClusterId, GroupId, MemberId, ReplicaId, RequestId } from './identity.ts';
 import type { Index, Position } from './log/entry.ts';
@@ -194,6 +194,8 @@ export interface RaftState {
   campaignsByTransfer: boolean;
   /** Whether the storage or state machine is stalled, or the disk is nearly full. */
   stall: StallState;
+  /** What else decides which member should lead; see election/fitness.ts. */
+  fitness: FitnessState;
   /** Whether the group is idle and has stopped its heartbeats and election timers (quiescence.ts). */
   rests: boolean;
   /**

@@ -29,14 +29,18 @@ export class Backlog {
     this.#endedAt = hasLeftCalls ? now : null;
   }
 
-  /** @param newest - The call at the end of the queue. */
-  drops(call: TimedCall, newest: TimedCall, now: number): boolean {
-    return this.#neededMs > 0 && this.#isLate(call, now) && !this.#isLate(newest, now);
+  /**
+   * @param newest - The call at the end of the queue.
+   * @param afterwardsMs - The time that a call still needs once it has left the queue.
+   */
+  drops(call: TimedCall, newest: TimedCall, now: number, afterwardsMs = 0): boolean {
+    const neededMs = this.#neededMs + afterwardsMs;
+    return this.#neededMs > 0 && isLate(call, now, neededMs) && !isLate(newest, now, neededMs);
   }
+}
 
-  #isLate({ begunAt, timeoutMs }: TimedCall, now: number): boolean {
-    return begunAt + timeoutMs - now < Math.min(this.#neededMs, timeoutMs / 2);
-  }
+function isLate({ begunAt, timeoutMs }: TimedCall, now: number, neededMs: number): boolean {
+  return begunAt + timeoutMs - now < Math.min(neededMs, timeoutMs / 2);
 }
 
 export function droppedFromBacklog(): Overloaded {

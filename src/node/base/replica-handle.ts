@@ -38,5 +38,6 @@ export interface WaitingBoot {
     readonly retirement?: { readonly report: string | null };
     readonly diagnostics: { whyNotAdmitted(): string; whySilent(ids: readonly NodeId[]): string[] };
   };
+  readonly gate?: { readonly isClosed: boolean };
   readonly agreement?: { readonly whyProposalsAreHeld: string | null };
 }

@@ -9,9 +9,10 @@ import { isQuorum, quorumValue } from '../../raft/membership/quorum.ts';
 import { isSilent } from '../../raft/replication/presence.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { StorageSpace } from '../../storage/contract.ts';
+import type { BootActions } from '../base/boot.ts';
 import type { DiskRoom, DiskUsage, RoomSource, SharedRoom, SpaceHooks } from '../base/disk-usage.ts';
 import { type BootService, Change } from '../base/service.ts';
-import { encodeRoom, parseRoom, roomOf } from './disk-room.ts';
+import { encodeRoom, isCramped, parseRoom, roomOf } from './disk-room.ts';
 import type { Negotiation } from './negotiation/negotiation.ts';
 
 export interface DiskBudgetParts {
@@ -51,11 +52,13 @@ export class DiskBudget implements BootService, RoomSource {
   readonly #parts: DiskBudgetParts;
   readonly #clock: Clock;
   readonly #timer: Timer;
+  readonly #input: BootActions['input'];
   readonly #reports = new Map<NodeId, DiskRoom>();
   #own: { readonly usage: DiskUsage; readonly room: DiskRoom } | null = null;
   #shared: SharedRoom | null = null;
   #sent = { room: NO_ROOM, lastIndex: 0, repeats: REPEATS };
   #isMeasuring = false;
+  #isCramped = false;
   #checkpoints = { attempts: 0, nextAt: 0 };
   /** The growth that was set aside for untried commands so far, and the part of it that a measurement has included. */
   #untriedBytes = 0;
@@ -69,7 +72,9 @@ export class DiskBudget implements BootService, RoomSource {
     negotiation: Negotiation,
     writer: SpaceHooks,
     parts: DiskBudgetParts,
+    input: BootActions['input'],
   ) {
+    this.#input = input;
     this.#state = state;
     this.#negotiation = negotiation;
     this.#writer = writer;
@@ -121,8 +126,14 @@ export class DiskBudget implements BootService, RoomSource {
 
   #tick(): void {
     this.#timer.start(MEASURE_EVERY_MS, () => this.#tick());
+    this.#setHandicap(this.isPaused || this.#isCramped);
     if (this.isPaused) this.#report(NO_ROOM);
     else if (!this.#isMeasuring) void this.#measure();
+  }
+
+  #setHandicap(isPresent: boolean): void {
+    if (isPresent !== this.#state.fitness.handicaps.includes('state-space'))
+      this.#input((now, core) => core.setHandicap(now, 'state-space', isPresent));
   }
 
   async #measure(): Promise<void> {
@@ -196,13 +207,12 @@ export class DiskBudget implements BootService, RoomSource {
     const answers = (member: MemberId): boolean => state.role !== 'leader' || !isSilent(state, member);
     // The room of a member that is down must not admit a write that would pause the remaining quorum.
     const counts = isQuorum(configuration, answers) ? answers : () => true;
-    const limit = (name: keyof DiskRoom): number =>
-      Math.min(
-        own[name],
-        quorumValue(configuration, (member) =>
-          counts(member) ? (this.#reports.get(member.id) ?? own)[name] : 0,
-        ),
+    const ofQuorum = (name: keyof DiskRoom): number =>
+      quorumValue(configuration, (member) =>
+        counts(member) ? (this.#reports.get(member.id) ?? own)[name] : 0,
       );
+    const limit = (name: keyof DiskRoom): number => Math.min(own[name], ofQuorum(name));
+    this.#isCramped = isCramped(usage, own, ofQuorum('databaseBytesMax'));
     const [databaseBytesMax, filesBytesMax] = [limit('databaseBytesMax'), limit('filesBytesMax')];
     const member =
       ids.find((id) => this.#reports.get(id)?.databaseBytesMax === databaseBytesMax) ?? state.self.id;

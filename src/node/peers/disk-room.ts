@@ -25,6 +25,23 @@ export function roomOf(usage: DiskUsage, { reserveBytes, snapshotBytes }: Storag
   return { filesBytesMax, databaseBytesMax: Math.floor((usable + fileBytes) / 4) };
 }
 
+/**
+ * Returns whether this member, as the leader, would soon refuse writes that another leader could accept. Both conditions are
+ * needed: a disk that is merely smaller than the others is no reason to move leadership, and nor is one that is as full as they are.
+ *
+ * @param quorumBytesMax - The size that the database may reach on a quorum.
+ */
+export function isCramped(
+  { databaseBytes, headroomBytes }: DiskUsage,
+  own: DiskRoom,
+  quorumBytesMax: number,
+): boolean {
+  const growthBytes = Math.max(0, own.databaseBytesMax - databaseBytes);
+  const isLow = growthBytes < Math.max(headroomBytes, databaseBytes / 4);
+  // Disks of one size differ a little, because their logs and snapshots do.
+  return isLow && quorumBytesMax - databaseBytes > 2 * growthBytes + databaseBytes / 16;
+}
+
 /** A report is two big-endian doubles. A later release may append more. */
 export function encodeRoom({ databaseBytesMax, filesBytesMax }: DiskRoom): Uint8Array {
   const body = Buffer.alloc(16);

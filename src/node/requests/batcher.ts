@@ -4,8 +4,10 @@ import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 
 const LENGTH_MIN = 16;
 
-/** Cuts the batches that a member offers to a leader, which may admit only the beginning of each (see `CommandTrials`). */
+/** Cuts the batches that a member offers to a leader, which may admit only the beginning of each (see `CommandTrials` and `ProposalGate`). */
 export class Batcher {
+  /** Returns how long an appended command would wait for this member's state machine. */
+  applyLagMs = (): number => 0;
   readonly #clock: Pick<Clock, 'now'>;
   readonly #bytesMax: number;
   readonly #backlog = new Backlog();
@@ -20,9 +22,10 @@ export class Batcher {
   /** Rejects the proposals that can no longer finish in time. */
   dropLate(waiting: readonly QueuedProposal[]): void {
     const [now, newest] = [this.#clock.now(), waiting.at(-1) as QueuedProposal];
+    const lagMs = this.applyLagMs();
     let error: Error | undefined;
     for (const proposal of waiting) {
-      if (proposal.isHighPriority || !this.#backlog.drops(proposal, newest, now)) continue;
+      if (proposal.isHighPriority || !this.#backlog.drops(proposal, newest, now, lagMs)) continue;
       error ??= droppedFromBacklog();
       proposal.request.fail(error);
     }

@@ -2,7 +2,7 @@ import type { Index, Term } from '../../raft/log/entry.ts';
 import type { Instruments } from '../base/instruments.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
 import type { Batcher } from './batcher.ts';
-import type { QueuedProposal } from './queued-proposal.ts';
+import { bytesOf, type QueuedProposal } from './queued-proposal.ts';
 
 /** Proposals that are waiting to be forwarded to the leader. Those of one priority are in call order. */
 export class OutgoingProposals {
@@ -13,6 +13,8 @@ export class OutgoingProposals {
   #proposals: QueuedProposal[] = [];
   #bytes = 0;
   #wasHighPriority = false;
+  /** False only if no waiting proposal has high priority. */
+  #hasHighPriority = false;
 
   /**
    * @param returnToQueue - Returns proposals to the local queue, which offers them to this replica's own
@@ -34,6 +36,10 @@ export class OutgoingProposals {
     return this.#proposals.length === 0;
   }
 
+  get hasHighPriority(): boolean {
+    return this.#hasHighPriority;
+  }
+
   /** The total size of the waiting commands, in bytes. */
   get bytes(): number {
     return this.#bytes;
@@ -42,6 +48,7 @@ export class OutgoingProposals {
   add(proposal: QueuedProposal): void {
     this.#bytes += proposal.payload.length;
     this.#proposals.push(proposal);
+    this.#hasHighPriority ||= proposal.isHighPriority;
   }
 
   /**
@@ -63,6 +70,7 @@ export class OutgoingProposals {
     const due = this.#wasHighPriority ? high : normal;
     const batch = this.#batcher.take(due);
     this.#proposals = high.concat(normal);
+    this.#hasHighPriority = high.length > 0;
     this.#bytes = bytesOf(this.#proposals);
     if (batch.length > 0) this.#pending.startCachingOutcomes();
     return batch;
@@ -102,6 +110,7 @@ export class OutgoingProposals {
   requeue(batch: readonly QueuedProposal[]): void {
     for (const { request } of batch) request.inLog = false;
     this.#proposals = [...batch, ...this.#proposals];
+    this.#hasHighPriority ||= batch[0]?.isHighPriority === true;
     this.#bytes = bytesOf(this.#proposals);
   }
 
@@ -123,8 +132,4 @@ export class OutgoingProposals {
     this.#bytes = 0;
     return proposals;
   }
-}
-
-function bytesOf(proposals: readonly QueuedProposal[]): number {
-  return proposals.reduce((sum, { payload }) => sum + payload.length, 0);
 }

@@ -20,6 +20,7 @@ import type { Instruments } from '../base/instruments.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
 import type { PendingRequests } from '../state/pending-requests.ts';
 import { Batcher } from './batcher.ts';
+import { HeldProposals } from './held-proposals.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
 import { CountedProposal, type ProposalTally } from './proposal-tally.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
@@ -62,10 +63,12 @@ interface ProposalQueueParts {
 export class ProposalQueue<Command, Result> {
   /** The proposals that are waiting to be forwarded to the leader. */
   readonly outgoing: OutgoingProposals;
+  /** The proposals that a leader holds back while its state is far behind. They do not wait for `flush` yet. */
+  readonly held: HeldProposals;
+  readonly batcher: Batcher;
   /** Whether no proposal waits for `flush`. Only this class changes it. */
   isEmpty = true;
   readonly #clock: Clock;
-  readonly #batcher: Batcher;
   readonly #timers: SharedTimer;
   readonly #limits: ProposalLimits;
   readonly #codec: CommandCodec<Command>;
@@ -83,7 +86,8 @@ export class ProposalQueue<Command, Result> {
   constructor(parts: ProposalQueueParts, limits: ProposalLimits, codec: CommandCodec<Command>) {
     const { clock, pending, instruments, replica } = parts;
     this.#clock = clock;
-    this.#batcher = new Batcher(clock, limits.batchBytesMax);
+    this.batcher = new Batcher(clock, limits.batchBytesMax);
+    this.held = new HeldProposals(this.batcher);
     this.#codec = codec;
     this.#replica = replica;
     this.#timers = new SharedTimer(clock, limits.timeoutMs);
@@ -95,7 +99,7 @@ export class ProposalQueue<Command, Result> {
       return giveUpProposal(inLog, reason === null ? why : `${why}; ${reason}`, interruption);
     };
     this.#tally = { unsettled: 0, instruments, giveUp };
-    this.outgoing = new OutgoingProposals(this.#batcher, pending, instruments, (proposals) =>
+    this.outgoing = new OutgoingProposals(this.batcher, pending, instruments, (proposals) =>
       this.#requeueFirst(proposals),
     );
   }
@@ -208,7 +212,7 @@ export class ProposalQueue<Command, Result> {
     const forwards = options.forward ?? this.#limits.forward ?? false;
     const waits = options.whenNoLeader === undefined ? forwards : options.whenNoLeader === 'wait';
     // List the fields explicitly: an object spread would take longer than the rest of this method.
-    this.#enqueue({
+    const proposal = {
       kind,
       payload,
       begunAt: this.#clock.now(),
@@ -218,8 +222,15 @@ export class ProposalQueue<Command, Result> {
       isHighPriority,
       message,
       request,
-    });
+    };
+    if (this.held.isHolding && !isHighPriority) this.held.add(proposal);
+    else this.#enqueue(proposal);
     return caller;
+  }
+
+  /** Lets the first `count` held proposals wait for `flush`. */
+  releaseHeld(count: number): void {
+    for (const proposal of this.held.take(count)) this.#enqueue(proposal);
   }
 
   /**
@@ -262,16 +273,16 @@ export class ProposalQueue<Command, Result> {
   /** Sets the first batch aside for a trial, unless one is aside already, and returns it. */
   takeBatch(): readonly QueuedProposal[] {
     if (this.#taken.length > 0) return this.#taken;
-    this.#batcher.dropLate(this.#proposals);
+    this.batcher.dropLate(this.#proposals);
     const queued = this.#takeQueued();
-    this.#taken = this.#batcher.take(queued);
+    this.#taken = this.batcher.take(queued);
     this.#requeueFirst(queued);
     return this.#taken;
   }
 
   /** Like `flush`, for the first `count` proposals of the batch that is aside. The others return to the queue. */
   flushTaken(count: number, propose: Propose, refusal: (refused: Refused) => Error): void {
-    this.#batcher.onAdmitted(count, this.#taken.length);
+    this.batcher.onAdmitted(count, this.#taken.length);
     const admitted = this.#taken.slice(0, count);
     this.#taken = this.#taken.slice(count);
     for (const { request } of admitted) request.inLog = false;
@@ -357,6 +368,7 @@ export class ProposalQueue<Command, Result> {
   /** Rejects all queued proposals, even those that would otherwise be forwarded or wait for a leader. */
   rejectQueued(error: Error): void {
     this.outgoing.refuse(error);
+    this.releaseHeld(this.held.length);
     for (const { request } of this.#takeQueued()) request.fail(error);
   }
 
@@ -403,7 +415,7 @@ export class ProposalQueue<Command, Result> {
   }
 
   #refuseBytes(bytes: number, isHighPriority: boolean): Error | null {
-    const queued = this.#queuedBytes + this.outgoing.bytes;
+    const queued = this.#queuedBytes + this.outgoing.bytes + this.held.bytes;
     const { queuedBytesMax, commandBytesMax } = this.#limits;
     // The reserve begins above the most that normal proposals can take, which may be one large command.
     const bytesMax = isHighPriority

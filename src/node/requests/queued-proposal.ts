@@ -36,4 +36,8 @@ export function batchLength(
   return proposals.length - start;
 }
 
+export function bytesOf(proposals: readonly QueuedProposal[]): number {
+  return proposals.reduce((sum, { payload }) => sum + payload.length, 0);
+}
+
 const EMPTY = new Uint8Array(0);

@@ -12,6 +12,9 @@ const DAMAGED =
   'Start every member that is down. If that elects no leader, stop them all, and give their directories and those of ' +
   'recently removed members to `kontiki recover`';
 
+const FAR_BEHIND =
+  "this leader's state machine is far behind its log, so commands wait their turn; send fewer";
+
 type WaitingReplica = Pick<ReplicaHandle, 'running' | 'lost'>;
 
 /** Explains why reads are not being granted, for error messages. */
@@ -35,7 +38,8 @@ export function whyReadsWait(replica: WaitingReplica): string {
 export function whyProposalsWait(replica: WaitingReplica): string | null {
   const { running } = replica;
   const isDecided = running !== null && running.state.leader !== null && quorumOf(running.state).reachable;
-  return isDecided ? (running.agreement?.whyProposalsAreHeld ?? null) : whyReadsWait(replica);
+  if (!isDecided) return whyReadsWait(replica);
+  return running.agreement?.whyProposalsAreHeld ?? (running.gate?.isClosed ? FAR_BEHIND : null);
 }
 
 /**

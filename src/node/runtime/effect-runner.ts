@@ -11,6 +11,7 @@ import { type BootService, Change } from '../base/service.ts';
 import type { WriterHooks } from '../base/writer.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
 import type { Applier } from '../state/applier.ts';
+import type { ApplyPace } from '../state/apply-pace.ts';
 import { SnapshotContent } from '../state/snapshots/snapshot-content.ts';
 import { SnapshotReceiver } from '../state/snapshots/snapshot-receiver.ts';
 import type { SnapshotTaker } from '../state/snapshots/snapshot-taker.ts';
@@ -48,6 +49,7 @@ export class EffectRunner implements BootService {
   readonly #actions: BootActions;
   readonly #receiver: SnapshotReceiver;
   readonly #watch: StallWatch;
+  readonly #pace: ApplyPace;
   readonly #writer: EffectRunnerParts['writer'];
   /** The index of the committed position that the storage has. */
   #savedIndex: Index;
@@ -59,8 +61,10 @@ export class EffectRunner implements BootService {
     settings: StallLimits & { readonly clock: Clock },
     { applier, taker, consistency, writer }: EffectRunnerParts,
     actions: BootActions,
+    pace: ApplyPace,
   ) {
     this.#boot = boot;
+    this.#pace = pace;
     this.#applier = applier;
     this.#taker = taker;
     this.#writer = writer;
@@ -296,6 +300,7 @@ export class EffectRunner implements BootService {
   #apply({ from, to }: ApplyEffect): void {
     this.#applier.persistent?.confirm(this.#boot.core.state);
     this.#replaceOrphan();
+    this.#pace.onBatchBegun();
     const cached = this.#boot.core.cachedEntries(from, to);
     if (cached === null) {
       this.#applyFromStorage(from, to);
@@ -311,6 +316,7 @@ export class EffectRunner implements BootService {
       return;
     }
     this.#watch.applyBegun();
+    this.#pace.onBatchPending();
     outcome.then(
       () => {
         this.#watch.applyEnded();
@@ -328,6 +334,7 @@ export class EffectRunner implements BootService {
 
   async #applyFromStorage(from: number, to: number): Promise<void> {
     const { applyBytesMax: bytesMax } = this.#boot.core.state.options;
+    this.#pace.onBatchPending();
     for (let next = from; next <= to; ) {
       let entries: Entry[];
       try {
@@ -353,11 +360,15 @@ export class EffectRunner implements BootService {
   }
 
   #applied(to: number): void {
-    this.#actions.input((now, core) => core.applied(now, to));
+    this.#actions.input((now, core) => {
+      core.applied(now, to);
+      this.#pace.onBatchEnded(now);
+    });
   }
 
   async #restore(snapshot: SnapshotMeta): Promise<void> {
     const { core, snapshots } = this.#boot;
+    this.#pace.reset();
     const content = new SnapshotContent(snapshots, snapshot, core.state.options.snapshotChunkBytes);
     this.#replaceOrphan();
     await this.#applier.idle();

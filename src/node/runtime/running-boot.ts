@@ -7,6 +7,7 @@ import type { BootService } from '../base/service.ts';
 import { ClusterStartup, type ClusterStartupSettings } from '../cluster/cluster-startup.ts';
 import type { Consistency } from '../peers/consistency/consistency.ts';
 import { DiskBudget, type DiskBudgetParts } from '../peers/disk-budget.ts';
+import { FitnessReports } from '../peers/fitness/fitness-reports.ts';
 import { MemoryGuard } from '../peers/memory-guard.ts';
 import { Negotiation } from '../peers/negotiation/negotiation.ts';
 import { SharedFunctions } from '../peers/negotiation/shared-functions.ts';
@@ -18,6 +19,7 @@ import { VersionAgreement, type VersionAgreementParts } from '../peers/versions/
 import { type CommandTrialParts, CommandTrials } from '../requests/command-trials.ts';
 import { Forwarding } from '../requests/forwarding/forwarding.ts';
 import { LogReserves } from '../requests/log-reserves.ts';
+import { ProposalGate } from '../requests/proposal-gate.ts';
 import type { ProposalQueue } from '../requests/proposal-queue.ts';
 import { StampKeeper } from '../requests/stamp-keeper.ts';
 import { TimeKeeper } from '../requests/time-keeper.ts';
@@ -61,6 +63,7 @@ export class RunningBoot {
   readonly memory: MemoryGuard | null;
   readonly time: TimeKeeper;
   readonly reserves: LogReserves;
+  readonly gate: ProposalGate;
   readonly startup: ClusterStartup;
   readonly repair: LogRepair;
   readonly quarantines: QuarantineList;
@@ -91,15 +94,17 @@ export class RunningBoot {
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
     this.quarantines = new QuarantineList(boot, persistent, clock);
     this.reserves = new LogReserves(this.time);
+    this.gate = new ProposalGate(state, clock, parts, actions);
     this.trials =
       writer &&
       stampKeeper &&
       new CommandTrials(state, parts, { writer, agreement, stamps: stampKeeper, actions });
     this.functions = writer && new SharedFunctions(state, clock, negotiation, writer.functions);
-    this.budget = writer && new DiskBudget(state, clock, negotiation, writer.space, parts);
+    this.budget = writer && new DiskBudget(state, clock, negotiation, writer.space, parts, actions.input);
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
     const forwardingParts = {
       trials: this.trials,
+      gate: this.gate,
       instruments,
       stamps,
       negotiation,
@@ -107,7 +112,7 @@ export class RunningBoot {
       reserves: this.reserves,
     };
     this.forwarding = new Forwarding(boot, clock, parts.queue.outgoing, forwardingParts, actions);
-    this.effects = new EffectRunner(boot, settings, parts, actions);
+    this.effects = new EffectRunner(boot, settings, parts, actions, this.gate.pace);
     // The order matters for messages: each is offered to the services from the top, until one consumes it.
     // Negotiation and forwarding must precede the repair, because they also use its kinds of message.
     const services = [
@@ -120,6 +125,8 @@ export class RunningBoot {
       negotiation,
       new SharedBoots(state, clock, negotiation, actions.input),
       new ReadWindow(state, negotiation, actions.input),
+      new FitnessReports(state, clock, { negotiation, pace: this.gate.pace, input: actions.input }),
+      this.gate,
       this.admission,
       this.forwarding,
       this.repair,

@@ -123,6 +123,7 @@ export function metricsOf(
 
     raft_proposals_total: requests.proposal.total,
     raft_proposals_pending: pendingOf(requests.proposal),
+    raft_proposals_held: parts.queue.held.length,
     raft_proposals_succeeded_total: requests.proposal.succeeded,
     raft_proposals_failed_total: byReason(requests.proposal.failedBy),
     raft_reads_total: requests.read.total,

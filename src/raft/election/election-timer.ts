@@ -2,6 +2,8 @@ import type { Context } from '../context.ts';
 import { canLeadAlone, mayCampaign, selfIsSoleVoter } from '../membership/membership.ts';
 import type { RaftOptions } from '../options.ts';
 import type { RaftState } from '../state.ts';
+import { gradeOf } from './fitness.ts';
+import { Grade } from './state.ts';
 
 /**
  * Restarts the election timer with a new random timeout (paper 5.2: equal timeouts cause repeated split
@@ -27,14 +29,11 @@ export function armElectionTimer(context: Context): void {
 }
 
 /**
- * Returns the extra delay before this replica campaigns. A replica that is restoring a snapshot, or has a
- * stalled or isolated state machine or a nearly full disk, always uses the maximum delay, so that it leads only if no
- * other replica can.
+ * Returns the extra delay before this replica campaigns, which follows from its fitness (fitness.ts). A replica
+ * that is not sound always uses the maximum delay, so that it leads only if no other replica can.
  */
-export function currentHeadStartMs({ headStartMs, options, stall, restoring }: RaftState): number {
-  const isHealthy =
-    !stall.stateMachineStalled && !stall.isolated && !stall.diskNearlyFull && restoring === null;
-  return isHealthy ? headStartMs : options.electionTimeoutMaxMs;
+export function currentHeadStartMs(state: RaftState): number {
+  return gradeOf(state) === Grade.sound ? state.headStartMs : state.options.electionTimeoutMaxMs;
 }
 
 /**

@@ -196,8 +196,10 @@ function preVoteRequest({ hardState, log }: RaftState): RequestPreVote {
 
 /** Starts a campaign at the request of the current leader, skipping the PreVote phase. */
 export function campaignByTransfer(context: Context, reason: string): void {
+  const { state } = context;
   campaign(context, reason);
-  context.state.campaignsByTransfer = true;
+  state.campaignsByTransfer = true;
+  state.fitness.transferredTerm = state.hardState.term;
 }
 
 /**

@@ -2,15 +2,16 @@ import type { Context } from '../context.ts';
 import { drop, emit, nextRequestId, send } from '../context.ts';
 import type { NodeId, ReplicaId, RequestId } from '../identity.ts';
 import { isVoter } from '../membership/configuration.ts';
-import { canLeadAlone, currentConfiguration, mayCampaign } from '../membership/membership.ts';
+import { canLeadAlone, currentConfiguration } from '../membership/membership.ts';
 import { onLeaderContact } from '../replication/append-entries.ts';
 import { hasRecentMessageOnly, isInContact } from '../replication/presence.ts';
 import { type Progress, progressOf } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
 import { campaignByTransfer } from './election.ts';
+import { compareFitness, fitnessOfPeer, gradeOf } from './fitness.ts';
 import { endLeadershipTransfer } from './ongoing-leadership-transfer.ts';
 import { becomeFollower } from './roles.ts';
-import { isStalled } from './stall.ts';
+import { Grade } from './state.ts';
 
 /**
  * Leadership transfer (dissertation 3.10). The leader stops accepting proposals, brings the target voter's
@@ -51,13 +52,18 @@ export type StepDownResult =
 /**
  * Starts a leadership transfer, or returns the reason why none can start.
  *
- * @param to - The voter that is to become leader, or null to choose the voter with the longest log among
- *   those in recent contact.
+ * @param to - The voter that is to become leader, or null to choose the fittest voter among those in
+ *   recent contact.
  */
 export function transferLeadership(context: Context, to: NodeId | null): TransferResult {
   const { state } = context;
   if (state.role !== 'leader') return refused('not-leader', 'this replica is not the leader');
-  if (to === state.self.id) return refused('already-leader', `${to} is already the leader`);
+  if (to === state.self.id) {
+    // The caller wants this replica to lead, so it must not hand over for its priority (fitness.ts).
+    state.fitness.transferredTerm = state.hardState.term;
+    state.fitness.inheritedTerm = 0;
+    return refused('already-leader', `${to} is already the leader`);
+  }
   if (state.leadershipTransfer !== null) {
     return refused(
       'transfer-in-progress',
@@ -71,14 +77,23 @@ export function transferLeadership(context: Context, to: NodeId | null): Transfe
       bestTransferTarget(state, () => true) ?? bestTransferTarget(state, () => true, hasRecentMessageOnly);
     if (best === null)
       return refused('nobody-fit', 'no other voter with free disk space has been in contact recently');
-    return beginLeadershipTransfer(context, best, { thenStepDown: false, reason: 'requested' });
+    state.fitness.yieldedTerm = state.hardState.term + 1;
+    return beginLeadershipTransfer(context, best, {
+      thenStepDown: false,
+      isNamed: false,
+      reason: 'requested',
+    });
   }
   const target = state.progress.find((progress) => progress.member.id === to && mayTakeOver(state, progress));
   if (target === undefined) return refused('not-a-voter', `${to} is not a voter in this cluster`);
   // A transfer target with a nearly full disk would ignore TimeoutNow (see handleTimeoutNow). A leader that
   // has sent TimeoutNow can no longer use its read lease, so it would lose the lease for nothing.
   if (target.nearlyFull) return refused('nobody-fit', `the disk of ${to} is nearly full`);
-  return beginLeadershipTransfer(context, target, { thenStepDown: false, reason: 'requested' });
+  return beginLeadershipTransfer(context, target, {
+    thenStepDown: false,
+    isNamed: true,
+    reason: 'requested',
+  });
 }
 
 /** Steps down on request, and delays this replica's next campaign so that another replica is elected. */
@@ -86,14 +101,16 @@ export function stepDown(context: Context): StepDownResult {
   const { state } = context;
   if (state.role !== 'leader') return { accepted: false, reason: 'not-leader' };
   if (canLeadAlone(state)) return { accepted: false, reason: 'sole-voter' };
+  state.fitness.yieldedTerm = state.hardState.term + 1;
   stepDownAndYield(context, 'it was asked to step down');
   return { accepted: true };
 }
 
+/** @param options - `isNamed` is true if the caller of `transferLeadership` has named the target. */
 export function beginLeadershipTransfer(
   context: Context,
   { member }: Progress,
-  options: { readonly thenStepDown: boolean; readonly reason: string },
+  options: { readonly thenStepDown: boolean; readonly isNamed: boolean; readonly reason: string },
 ): TransferResult {
   const { state } = context;
   const leadershipTransferId = nextRequestId(state);
@@ -104,6 +121,7 @@ export function beginLeadershipTransfer(
     thenStepDown: options.thenStepDown,
     sent: false,
   };
+  state.fitness.heir = options.isNamed ? null : { id, term: state.hardState.term + 1 };
   state.timers.leadershipTransfer = state.now + state.options.electionTimeoutMaxMs;
   emit(context, { kind: 'leadership-transfer-begun', leadershipTransferId, to: id, reason: options.reason });
   return { accepted: true, leadershipTransferId, to: id };
@@ -143,14 +161,13 @@ export function handleTimeoutNow(context: Context, from: ReplicaId): void {
   onLeaderContact(context, from);
   // The replica may campaign even if it recently promised not to vote, or has just restarted. Those waiting
   // periods protect the current leader, and that leader itself sent this TimeoutNow.
-  if (isStalled(state) || state.restoring !== null || !mayCampaign(state))
-    drop(context, from.id, 'not-fit-to-lead');
+  if (gradeOf(state) === Grade.unable) drop(context, from.id, 'not-fit-to-lead');
   else campaignByTransfer(context, `leadership transfer from ${from.id}`);
 }
 
 /**
- * Returns the best target for a leadership transfer: the eligible voter with the longest log among those that
- * are in recent contact, have free disk space and are not isolated. Returns null if there is none.
+ * Returns the best target for a leadership transfer: the fittest eligible voter, and among equals the one with the
+ * longest log. It must be in recent contact, have free disk space and not be isolated. Returns null if there is none.
  */
 export function bestTransferTarget(
   state: RaftState,
@@ -167,9 +184,14 @@ export function bestTransferTarget(
       !isEligible(progress)
     )
       continue;
-    if (best === null || progress.matchIndex > best.matchIndex) best = progress;
+    if (best === null || compareTargets(state, progress, best) > 0) best = progress;
   }
   return best;
+}
+
+function compareTargets(state: RaftState, one: Progress, other: Progress): number {
+  const difference = compareFitness(fitnessOfPeer(state, one), fitnessOfPeer(state, other));
+  return difference || one.matchIndex - other.matchIndex;
 }
 
 function mayTakeOver(state: RaftState, { member, departing }: Progress): boolean {

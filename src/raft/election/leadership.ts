@@ -29,6 +29,7 @@ export function becomeLeader(context: Context): void {
 
   state.leadingSince = state.now;
   state.leaseForfeited = false;
+  state.fitness.peers = [];
   for (const known of state.boots) known.sinceRound = 0;
   resetReadsOnElection(state);
   watchStall(state);

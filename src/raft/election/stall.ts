@@ -3,19 +3,13 @@ import type { Impairment, Stalled } from '../event.ts';
 import type { NodeId } from '../identity.ts';
 import type { Index } from '../log/entry.ts';
 import type { RaftState } from '../state.ts';
+import { currentBackoffMs } from './transfer-backoff.ts';
 
 /**
  * Tracks whether the replica is stalled: its storage or state machine has stopped making progress while the
  * process keeps running, or its disk is nearly full (replication/disk-space.ts). A stalled replica avoids
  * campaigning until it recovers. See stalled-leader.ts for what a stalled leader does.
  */
-
-/**
- * A leader whose disk or state machine is stalled waits longer (backs off) before each successive leadership
- * transfer. The backoff is reset to zero once the time since the last transfer exceeds the current backoff
- * multiplied by this factor.
- */
-const BACKOFF_RESET_FACTOR = 16;
 
 export function isStalled({ stall }: RaftState): boolean {
   return stall.storageStalled || stall.stateMachineStalled || stall.diskNearlyFull || stall.isolated;
@@ -73,15 +67,12 @@ function clearStallIfRecovered(state: RaftState): void {
  * leader.
  */
 export function watchStall(state: RaftState): void {
-  const { stall, timers, now } = state;
+  const { timers, now } = state;
   if (state.role !== 'leader' || !isStalled(state)) return;
-  const { transferredAt } = stall;
-  if (transferredAt !== null && now - transferredAt > BACKOFF_RESET_FACTOR * stall.patienceMs)
-    stall.patienceMs = 0;
   // Right after an election or a clock jump, the leader does not know yet which peers are reachable, so it
   // waits one election timeout before it chooses a peer to transfer leadership to.
   const untilContactMs = state.quorumConfirmedAt === null ? state.options.electionTimeoutMaxMs : 0;
-  timers.stall ??= now + Math.max(stall.patienceMs, untilContactMs);
+  timers.stall ??= now + Math.max(currentBackoffMs(state), untilContactMs);
 }
 
 export function describeImpairment(cause: Impairment): string {

@@ -8,14 +8,16 @@ import { othersHaveSpace, reportsFreeSpace } from '../replication/disk-space.ts'
 import { isInContact } from '../replication/presence.ts';
 import type { Progress } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
+import { fitnessOfPeer } from './fitness.ts';
 import { beginLeadershipTransfer, bestTransferTarget, stepDownAndYield } from './leadership-transfer.ts';
 import { describeImpairment, firstPendingWriteIndex, isStalled } from './stall.ts';
-import type { StallState } from './state.ts';
+import { Grade, type StallState } from './state.ts';
+import { increaseBackoff } from './transfer-backoff.ts';
 
 /**
  * A stalled leader keeps sending heartbeats, which stop the followers from campaigning, so the cluster could
  * make no progress indefinitely (hashicorp/raft issue 503). The leader therefore transfers leadership to a
- * peer that is known not to have the same problem:
+ * peer that has not reported a stall of its own (fitness.ts), and is known not to have the same problem:
  *
  * - If its storage is stalled, to a peer that has persisted an entry that the leader is still waiting to
  *   persist.
@@ -29,15 +31,8 @@ import type { StallState } from './state.ts';
  * disk, no new entry can reach them, so none of them can ever prove that its disk works. The leader then
  * steps down, and the others elect a replica with the most up-to-date log among them.
  *
- * If all disks are slow, leadership would rotate endlessly. So after each such transfer a replica doubles the
- * time that it waits before the next one. This backoff is reset after a long period without a transfer.
+ * If all disks are slow, a backoff keeps leadership from rotating endlessly (transfer-backoff.ts).
  */
-
-/**
- * The longest time that a leader whose disk or state machine is stalled waits between attempts to transfer
- * leadership, as a multiple of `electionTimeoutMaxMs`.
- */
-const BACKOFF_MAX = 64;
 
 /**
  * Tries to transfer leadership if this leader's storage or state machine is still stalled, or its disk is
@@ -72,15 +67,11 @@ export function onStallTimeout(context: Context): void {
   // which this attempt times out. Add the backoff, so that if this attempt fails, the leader waits the full
   // backoff before it tries again.
   timers.stall += stall.patienceMs;
-  beginLeadershipTransfer(context, to, { thenStepDown: true, reason: describeImpairment(cause) });
-}
-
-function increaseBackoff({ stall, options, now }: RaftState): void {
-  stall.transferredAt = now;
-  stall.patienceMs = Math.min(
-    Math.max(options.electionTimeoutMaxMs, 2 * stall.patienceMs),
-    BACKOFF_MAX * options.electionTimeoutMaxMs,
-  );
+  beginLeadershipTransfer(context, to, {
+    thenStepDown: true,
+    isNamed: false,
+    reason: describeImpairment(cause),
+  });
 }
 
 const isWaitingForLeaderDisk = ({ loading, transfer }: Progress): boolean =>
@@ -115,6 +106,7 @@ function othersCanContinue(state: RaftState, cause: Impairment): boolean {
  */
 function isHealthyTarget(state: RaftState, progress: Progress): boolean {
   const { storageStalled, diskNearlyFull } = state.stall;
+  if (fitnessOfPeer(state, progress).grade === Grade.unable) return false;
   if (diskNearlyFull && !reportsFreeSpace(progress)) return false;
   if (!storageStalled || (diskNearlyFull && othersHaveSpace(state))) return true;
   return hasPersistedPendingEntry(state, progress);

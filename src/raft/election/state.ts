@@ -1,8 +1,9 @@
-import type { MemberId, NodeId, RequestId } from '../identity.ts';
+import type { MemberId, NodeId, ReplicaId, RequestId } from '../identity.ts';
+import type { Index, Term } from '../log/entry.ts';
 
 /**
- * The Raft core's state for leadership transfers, and for the stalls of a leader's storage or state machine
- * that trigger a transfer.
+ * The Raft core's state for leadership transfers, and for the stalls and differences in fitness that trigger a
+ * transfer.
  */
 
 /**
@@ -39,8 +40,7 @@ export interface StallState {
    */
   spareBytes: number;
   /**
-   * The current backoff: how long a leader whose disk or state machine is stalled waits before it tries to
-   * transfer leadership.
+   * How long a leader waits before it begins another transfer by itself; see transfer-backoff.ts.
    */
   patienceMs: number;
   transferredAt: number | null;
@@ -61,4 +61,73 @@ export const noStall: StallState = {
   patienceMs: 0,
   transferredAt: null,
   told: false,
+};
+
+/** How promptly a member would answer as the leader. Higher is better. The numbers are sent to peers. */
+export const Grade = {
+  /** The member is stalled, is restoring a snapshot, or may not campaign. It ignores TimeoutNow. */
+  unable: 0,
+  /** The member has a `Handicap`. */
+  handicapped: 1,
+  sound: 2,
+} as const;
+export type Grade = (typeof Grade)[keyof typeof Grade];
+
+/**
+ * A condition under which a leader works, but refuses or delays calls that another member could serve.
+ *
+ * - `apply-backlog`: the state machine needs more than about an election timeout to catch up with the log.
+ * - `state-space`: the state machine's own files have almost no room to grow, although a quorum's have.
+ */
+export type Handicap = 'apply-backlog' | 'state-space';
+
+/** How well a member would lead; see fitness.ts. */
+export interface Fitness {
+  readonly grade: Grade;
+  /** From 0 to 100, like `electionPriority`. */
+  readonly priority: number;
+}
+
+/** What a follower reports to its leader. */
+export interface FitnessReport extends Fitness {
+  /** Whether committed entries have been waiting for its state machine for most of the time. */
+  readonly isBusy: boolean;
+  /** Whether a quorum has recently answered the follower itself. Without one, its campaign would only depose the leader. */
+  readonly reachesQuorum: boolean;
+}
+
+export interface ReportedFitness {
+  readonly from: ReplicaId;
+  readonly report: FitnessReport;
+  /** The leader's time and commit index when the report arrived. */
+  readonly at: number;
+  readonly commitIndex: Index;
+  /** The time since which all of the peer's reports have been clearly fitter than the leader, or null if this one is not. */
+  readonly fitterSince: number | null;
+}
+
+export interface FitnessState {
+  handicaps: readonly Handicap[];
+  /** The latest report of each peer. The list is cleared when this replica is elected. */
+  peers: readonly ReportedFitness[];
+  /** The latest term in which this replica was the target of a transfer, or 0. */
+  transferredTerm: Term;
+  /**
+   * The latest term for which a leader has announced that it chose this replica by itself, or 0. Any other transfer counts
+   * as an operator's choice, because the announcement can be lost, and releases up to 0.5.0 make none.
+   */
+  inheritedTerm: Term;
+  /** The term after the one in which this replica was last asked to give up its leadership, or null. */
+  yieldedTerm: Term | null;
+  /** The target of this replica's latest transfer, if the replica chose it by itself. The embedder announces that. */
+  heir: { readonly id: NodeId; readonly term: Term } | null;
+}
+
+export const noFitness: FitnessState = {
+  handicaps: [],
+  peers: [],
+  transferredTerm: 0,
+  inheritedTerm: 0,
+  yieldedTerm: null,
+  heir: null,
 };

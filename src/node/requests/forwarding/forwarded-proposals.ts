@@ -7,12 +7,13 @@ import type { ProposeAnswer, ProposeRequest } from '../../../raft/message.ts';
 import type { ProposeResult } from '../../../raft/raft.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import type { CommandTrials } from '../command-trials.ts';
+import type { ProposalGate } from '../proposal-gate.ts';
 import type { PartialAnswer } from './partial-answer.ts';
 
 type Answer = ProposeAnswer | PartialAnswer;
 
 /** A request that has passed its trial may have lost the proposals at its end. */
-type Request = ProposeRequest & { readonly isCut?: boolean };
+type Request = ProposeRequest & { readonly isTried?: boolean; readonly isCut?: boolean };
 
 /**
  * A member that forwards proposals to this leader, and the answer to its latest request, cached in case the
@@ -36,6 +37,7 @@ export interface ForwardedProposalsActions {
   send(to: ReplicaId, answer: Answer): void;
   takesPartialAnswers(sender: ReplicaId): boolean;
   readonly trials?: CommandTrials | null;
+  readonly gate?: Pick<ProposalGate, 'admit'>;
 }
 
 /**
@@ -105,19 +107,27 @@ export class ForwardedProposals {
       release: (tried) =>
         this.receive(
           from,
-          { ...request, proposals: tried, isCut: tried.length < proposals.length },
+          { ...request, proposals: tried, isTried: true, isCut: tried.length < proposals.length },
           isHighPriority,
         ),
     });
     if (isHeld) return null;
-    const result = this.#actions.propose(proposals, from, isHighPriority);
+    const count = isHighPriority || request.isTried ? proposals.length : this.#admit(from, proposals.length);
+    // After this refusal, a sender of any release keeps the proposals in its queue, and offers them again.
+    if (count === 0) return { ...refused, reason: 'transferring-leadership' };
+    const isCut = count < proposals.length;
+    const result = this.#actions.propose(isCut ? proposals.slice(0, count) : proposals, from, isHighPriority);
     if (result === null) return null;
     if (!result.accepted) {
       return { ...refused, reason: result.reason === 'overloaded' ? result.bound : result.reason };
     }
     const first = { index: result.from, term: result.term };
     const answer = { kind: 'ProposeAnswer', requestId, accepted: true, first } as const;
-    return request.isCut ? { ...answer, count: proposals.length } : answer;
+    return isCut || request.isCut ? { ...answer, count } : answer;
+  }
+
+  #admit(from: ReplicaId, count: number): number {
+    return this.#actions.gate?.admit(from.id, count, () => this.#actions.takesPartialAnswers(from)) ?? count;
   }
 }
 

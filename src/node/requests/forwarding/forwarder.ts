@@ -63,6 +63,8 @@ export class Forwarder {
   readonly #actions: ForwarderActions;
   #inFlight: InFlightRequest | null = null;
   #lastSequence = 0;
+  /** Whether the leader has just deferred a batch of normal priority. High-priority proposals skip the pause after that. */
+  #isNormalRefused = false;
   /**
    * The known state of the leader of `term`. `takes` says whether its release accepts forwarded proposals,
    * and is null until it has answered. `wasAsked` is true once it has been sent a feature query.
@@ -121,7 +123,8 @@ export class Forwarder {
       this.#leader = unprobedLeader(term);
       if (this.#inFlight === null) this.#timer.stop();
     }
-    if (!this.#timer.isRunning && !this.#leader.isDeposed) this.#forwardNext();
+    const overtakes = this.#isNormalRefused && this.#outgoing.hasHighPriority;
+    if ((!this.#timer.isRunning || overtakes) && !this.#leader.isDeposed) this.#forwardNext();
   }
 
   /** @param count - How many of the proposals the leader has accepted, if not all. */
@@ -184,6 +187,7 @@ export class Forwarder {
   #forwardNext(): void {
     const { hardState, owed, stall, self } = this.#state;
     const to = owed.acknowledgement?.leader;
+    this.#isNormalRefused = false;
     if (to === undefined) return;
     if (stall.diskNearlyFull) {
       // Refuse instead of forwarding: the leader would commit the command, but with a nearly full disk this
@@ -235,6 +239,7 @@ export class Forwarder {
       this.#outgoing.requeue(proposals);
     } else if (reason === 'transferring-leadership') {
       this.#outgoing.requeue(proposals);
+      this.#isNormalRefused = proposals[0]?.isHighPriority === false;
       this.#arm();
     } else if (reason !== 'not-received') {
       for (const { request } of proposals) request.fail(overloadedAt(to.id, reason));

@@ -11,6 +11,7 @@ import type { SessionStamps } from '../../sessions/session-stamps.ts';
 import type { CommandTrials } from '../command-trials.ts';
 import type { LogReserves } from '../log-reserves.ts';
 import type { OutgoingProposals } from '../outgoing-proposals.ts';
+import type { ProposalGate } from '../proposal-gate.ts';
 import { answerForwardingProbe } from './capability-probe.ts';
 import { ForwardedProposals } from './forwarded-proposals.ts';
 import { Forwarder } from './forwarder.ts';
@@ -24,6 +25,7 @@ interface ForwardingParts {
   readonly agreement: { readonly holdsProposals: boolean };
   readonly reserves: LogReserves;
   readonly trials: CommandTrials | null;
+  readonly gate: ProposalGate;
 }
 
 /**
@@ -42,7 +44,7 @@ export class Forwarding implements BootService {
     boot: Boot,
     clock: Clock,
     outgoing: OutgoingProposals,
-    { instruments, stamps, negotiation, agreement, reserves, trials }: ForwardingParts,
+    { instruments, stamps, negotiation, agreement, reserves, trials, gate }: ForwardingParts,
     actions: BootActions,
   ) {
     const { state } = boot.core;
@@ -61,6 +63,7 @@ export class Forwarding implements BootService {
         return isKnown && negotiation.supports(sender, PARTIAL_TOPIC);
       },
       trials,
+      gate,
       propose: (proposals, forwardedBy, isHighPriority) => {
         // This refusal makes the sender try again after a pause.
         if (agreement.holdsProposals) return { accepted: false, reason: 'transferring-leadership' };
@@ -77,7 +80,6 @@ export class Forwarding implements BootService {
       const request = parsePriorityRequest(body);
       if (request !== null) this.#forwarded.receive(from, request, true);
     });
-    if (trials === null) return;
     negotiation.handle(PARTIAL_TOPIC, (from, body) => {
       const answer = parsePartialAnswer(body);
       if (answer !== null) this.#forwarder.onAnswer(from, answer, answer.count);

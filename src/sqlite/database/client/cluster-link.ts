@@ -62,16 +62,18 @@ export class ClusterLink {
 
   async propose<Result>(plain: SqlCommand): Promise<Result> {
     const command = withTimeout(plain, this.#options.timeoutMs);
+    // A renewal that waited in a queue would let the ticket expire, because time passes in the log meanwhile.
+    const options = plain[0] === 'renew' ? { ...this.#options, priority: 'high' as const } : this.#options;
     for (;;) {
       const session = this.#sessions.find(({ room }) => room > 0);
       let sequence = 0;
       try {
         if (this.#cluster.session === undefined)
-          return (await this.#cluster.propose(command, this.#options)) as Result;
+          return (await this.#cluster.propose(command, options)) as Result;
         if (session === undefined) await this.#openSession();
         else {
           const before = session.lastSequence;
-          const result = session.propose(command, this.#options);
+          const result = session.propose(command, options);
           if (session.lastSequence > before) sequence = session.lastSequence;
           return (await result) as Result;
         }

@@ -1,0 +1,157 @@
+import { describe, expect, it } from 'vitest';
+import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
+import { countOf, equals, SlowCluster } from './slow-cluster.ts';
+
+const backlogOf = ({ leader }: SlowCluster) => leader.status().lastIndex - leader.status().appliedIndex;
+
+/** Runs the script on three members that each apply 100 commands per second. */
+const amongSlowMembers = (script: (cluster: SlowCluster) => Promise<void>) =>
+  SlowCluster.play(async (cluster) => {
+    await cluster.lead('n1', equals);
+    cluster.setApplyMs(10);
+    await script(cluster);
+  });
+
+describe('a leader that applies more slowly than its followers', () => {
+  it('hands over during a lasting surge', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      cluster.applyMs.n1 = 10;
+      await cluster.offer(cluster.followers[0], 300, 5);
+      const { outcomes } = await cluster.offer(
+        cluster.followers.find(({ id }) => id !== 'n1'),
+        300,
+        5,
+      );
+      expect(countOf(await outcomes, 'ok')).toBe(1500);
+      expect(cluster.transfers).toMatchObject([{ from: 'n1' }]);
+    }));
+
+  it.each([
+    { load: 'a rate that it sustains', perSecond: 90, seconds: 10 },
+    { load: 'a short surge', perSecond: 250, seconds: 1 },
+  ])('stays under $load', ({ perSecond, seconds }) =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      cluster.applyMs.n1 = 10;
+      const { outcomes } = await cluster.offer(cluster.leader, perSecond, seconds);
+      expect(countOf(await outcomes, 'ok')).toBe(perSecond * seconds);
+      await cluster.sleep(10_000);
+      expect(cluster.transfers).toEqual([]);
+    }),
+  );
+
+  it('stays, and holds nothing, during one long command', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      cluster.applyMs.n1 = 8000;
+      const long = cluster.leader.propose(1);
+      await cluster.sleep(100);
+      cluster.applyMs.n1 = 0;
+      const { outcomes } = await cluster.offer(cluster.leader, 100, 7, 10_000);
+      expect(cluster.leader.metrics().raft_proposals_held).toBe(0);
+      await long;
+      expect(countOf(await outcomes, 'ok')).toBe(700);
+      expect(cluster.transfers).toEqual([]);
+    }));
+});
+
+describe('a slow leader without a fitter follower', () => {
+  it.each(['n1', 'n2'])('keeps its rate and its role during a surge on %s, and recovers at once', (id) =>
+    amongSlowMembers(async (cluster) => {
+      const surge = await cluster.offer(cluster.node(id), 300, 15);
+      expect(backlogOf(cluster)).toBeLessThan(100);
+      await cluster.offer(cluster.node(id), 20, 4);
+      const after = await cluster.offer(cluster.node(id), 20, 3, 200);
+      expect(countOf(await surge.outcomes, 'ok')).toBeGreaterThan(1500);
+      expect(countOf(await surge.outcomes, 'OutcomeUnknown')).toBeLessThan(150);
+      expect(countOf(await after.outcomes, 'ok')).toBe(60);
+      expect(cluster.transfers).toEqual([]);
+    }),
+  );
+
+  it('keeps its role if the followers are only a little faster', () =>
+    amongSlowMembers(async (cluster) => {
+      cluster.applyMs.n1 = 14;
+      await cluster.offer(cluster.leader, 300, 15);
+      expect(cluster.transfers).toEqual([]);
+    }));
+
+  it('bounds its log also for a follower that takes no partial answers, as in release 0.5.0', () =>
+    amongSlowMembers(async (cluster) => {
+      // The leader never learns the follower's features, and the follower finds out through its probe.
+      cluster.fate = (message) => (extensionIn(message)?.topic === 'features' ? 0 : 1);
+      await cluster.offer(cluster.node('n2'), 300, 15, 1000);
+      expect(backlogOf(cluster)).toBeLessThan(400);
+    }));
+
+  it.each(['n1', 'n2'])('completes a burst on %s that just fits its timeout, in call order', (id) =>
+    amongSlowMembers(async (cluster) => {
+      const totals: Promise<number>[] = [];
+      for (let turn = 0; turn < 30; turn += 1) {
+        for (let call = 0; call < 30; call += 1)
+          totals.push(cluster.node(id).propose(1, { timeoutMs: 9000 }));
+        await cluster.sleep(20);
+      }
+      expect(await Promise.all(totals)).toEqual(totals.map((_, at) => at + 1));
+    }),
+  );
+
+  it.each([
+    { surging: 'n1', quiet: 'n2' },
+    { surging: 'n2', quiet: 'n1' },
+  ])('serves the few calls of $quiet beside a surge on $surging', ({ surging, quiet }) =>
+    amongSlowMembers(async (cluster) => {
+      const surge = cluster.offer(cluster.node(surging), 300, 15);
+      await cluster.sleep(3000);
+      const { outcomes } = await cluster.offer(cluster.node(quiet), 10, 10, 1500);
+      expect(countOf(await outcomes, 'ok')).toBe(100);
+      await surge;
+    }),
+  );
+
+  it.each(['n1', 'n2'])('holds no high-priority command of %s, and no membership change', (id) =>
+    amongSlowMembers(async (cluster) => {
+      const surge = cluster.offer(cluster.node(id), 300, 12, 10_000);
+      await cluster.sleep(6000);
+      expect(cluster.leader.metrics().raft_proposals_held > 0).toBe(id === 'n1');
+      for (let call = 0; call < 5; call += 1)
+        await cluster.node(id).propose(1, { priority: 'high', timeoutMs: 650 });
+      await cluster.leader.changeMembership({ demote: ['n3'] }, { timeoutMs: 1500 });
+      await surge;
+    }),
+  );
+
+  it('admits everything again soon after its commands have become quick', () =>
+    amongSlowMembers(async (cluster) => {
+      await cluster.offer(cluster.leader, 1000, 5, 10_000);
+      cluster.setApplyMs(0);
+      await cluster.sleep(300);
+      expect(cluster.leader.metrics().raft_proposals_pending).toBe(0);
+    }));
+
+  it('rejects the commands that it holds when it closes, and says that they were not proposed', () =>
+    SlowCluster.play(async (cluster) => {
+      const { leader } = await cluster.bootstrap(['n1']);
+      cluster.setApplyMs(10);
+      const { outcomes } = await cluster.offer(leader, 300, 5, 60_000);
+      const held = leader.metrics().raft_proposals_held;
+      await leader.close();
+      expect(held).toBeGreaterThan(800);
+      expect(countOf(await outcomes, 'Closed')).toBe(held);
+    }));
+});
+
+describe('a follower whose state is far behind', () => {
+  it.each(['n2', 'n3'])('lets the other follower win the election, if it is %s', (slow) =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', equals);
+      cluster.applyMs[slow] = 20;
+      await (await cluster.offer(cluster.leader, 300, 2)).outcomes;
+      await cluster.sleep(200);
+      cluster.isolate('n1');
+      await cluster.until(() => ['n2', 'n3'].some((id) => cluster.node(id).status().role === 'leader'));
+      expect(cluster.node(slow).status().role).not.toBe('leader');
+    }),
+  );
+});
