@@ -1,7 +1,7 @@
 import { resolveSessionLimits } from '../../../src/node/sessions/session-limits.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { ClusterSpec } from '../../scenario/scenario.ts';
-import { groupOfLog, logOfPath } from './log-files.ts';
+import { groupOfLog, isQuarantined, logOfPath } from './log-files.ts';
 
 /**
  * The property of hosts whose faults have healed and whose clients have stopped.
@@ -70,9 +70,10 @@ export function findExcess(
  */
 export function findLeftovers(
   id: NodeId,
-  { paths, inheritedPaths, removedLogs }: HostUsage,
+  { paths: allPaths, inheritedPaths, removedLogs }: HostUsage,
   mayKeepFiles: (group: GroupId) => boolean,
 ): string | null {
+  const paths = allPaths.filter((path) => !isQuarantined(path));
   const logs = new Map<GroupId, string>();
   for (const log of new Set(paths.flatMap((path) => logOfPath(path) ?? []))) {
     const group = groupOfLog(log);

@@ -9,3 +9,6 @@ export function logOfPath(path: string): string | null {
 export function groupOfLog(log: string): GroupId {
   return log.replace(/\.[0-9a-f]{16}$/, '');
 }
+
+/** Whether a path belongs to a quarantined storage, which only an operator deletes (docs/reference/damage.md#quarantined-copies). */
+export const isQuarantined = (path: string): boolean => /\/damaged-\d+(\/|$)/.test(path);

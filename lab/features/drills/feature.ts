@@ -5,10 +5,12 @@ import type { Feature } from '../contract.ts';
 import { Drills } from './drills.ts';
 import { findUnerased } from './erased.ts';
 import { withDrills } from './generate.ts';
+import { keepsQuarantines, QuarantinedLogs } from './quarantined.ts';
 import { findUnscrubbed, scrubFindsAllRot } from './scrubbed.ts';
 import { drill } from './settings.ts';
 
 const scrubRepairs = 'scrub-repairs';
+const quarantineKeeps = 'quarantine-keeps';
 
 /** The `drill` steps, and the other checks that use the offline tools on the data directories. */
 export const drillsFeature: Feature = {
@@ -34,14 +36,19 @@ export const drillsFeature: Feature = {
     [scrubRepairs]:
       scrubFindsAllRot(scenario) &&
       'Scrubs find damaged blocks that nothing else reads, and the replica repairs them.',
+    [quarantineKeeps]:
+      keepsQuarantines(scenario) &&
+      'A quarantined log can be opened, and holds the entries that were durable.',
   }),
   notOnProcesses: (scenario) => ({ 'recovery drills: they are skipped': hasFault(scenario, 'drill') }),
   simulate(run) {
     const { scenario, simulation, cluster, report, runUntil, isOver } = run;
     const drills = hasFault(scenario, 'drill') ? new Drills(run) : undefined;
     const rotted = new Set<string>();
+    const quarantined = keepsQuarantines(scenario) ? new QuarantinedLogs() : undefined;
     return {
       observe(world) {
+        quarantined?.observe(world);
         if (world.kind === 'rotted' && world.what === 'blocks') rotted.add(world.replica);
       },
       servesClients: drills !== undefined,
@@ -53,6 +60,8 @@ export const drillsFeature: Feature = {
         if (cluster.members.some((id) => rotted.has(id))) run.examined.add(scrubRepairs);
         if (!isOver()) report(scrubRepairs, damage);
         if (!isOver()) report(hostsAtRest.name, await findUnerased(scenario, cluster, random));
+        if (!isOver()) report(quarantineKeeps, (await quarantined?.findIncomplete(cluster, random)) ?? null);
+        if (quarantined?.hasExamined) run.examined.add(quarantineKeeps);
         if (!isOver()) await drills?.finish();
       },
     };

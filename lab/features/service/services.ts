@@ -16,6 +16,7 @@ import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { Extension, SimulatedRun } from '../../world/simulated/extension.ts';
 import type { Boot, Running } from '../../world/simulated/service/instance.ts';
 import type { SimulatedServiceOptions } from '../../world/simulated/service/service-process.ts';
+import { removeDelays } from '../calls/prompt-service.ts';
 import { DataLosses, LOSS_HANDLED_WITHIN_MS } from './data-losses.ts';
 import { Deployment, type Instance } from './deployment.ts';
 import { JobWorkload } from './job-workload.ts';
@@ -29,6 +30,7 @@ import { findSqlDriver } from './sql-driver.ts';
 import { SqlSerializable } from './sql-serializable.ts';
 import { SqlWorkload } from './sql-workload.ts';
 import { ServiceSubject } from './subject.ts';
+import { callOn, type ValidCall, validCalls } from './valid-calls.ts';
 
 const TTL_MS = 1500;
 /** The limit for each step after the faults. A job that has lost its company waits for 30 leases. */
@@ -246,6 +248,7 @@ export class Services implements Extension {
       );
     await this.#awaitReadiness();
     if (hasSql) await this.#step('read its migrations', () => this.#checkMigrations([]));
+    await this.#checkLiveInstances();
     await this.#step('finish the last deploy', () =>
       this.#deployment.roll(this.#instances, this.#lastRelease, false),
     );
@@ -262,6 +265,41 @@ export class Services implements Extension {
     await this.#step('close', () => this.#close());
     await this.#restores.restoreAll();
     this.#recovers.hasExamined = !this.#run.isOver();
+  }
+
+  /**
+   * Checks the instances that have lived through the faults, because the last deploy would hide what they have got wrong in
+   * memory. Some have clients with timeouts that are too short for a slow network, so the delays are removed meanwhile.
+   */
+  async #checkLiveInstances(): Promise<void> {
+    const { cluster } = this.#run;
+    const { nowMs } = cluster;
+    const restoreDelays = removeDelays(cluster);
+    for (const instance of this.#instances)
+      for (const [name, call] of validCalls(this.#spec, this.#driver !== null))
+        await this.#step(`serve ${name} on ${instance.id} before its last deploy`, () =>
+          this.#repeatUntilServed(instance, call),
+        );
+    if (this.#spec.jobs)
+      await this.#step('run its job before its last deploy', () =>
+        this.#until(() => this.#jobs.hasFinishedSince(nowMs)),
+      );
+    await this.#awaitReadiness();
+    await this.#step('agree on its state before its last deploy', () => this.#checkConsistency());
+    restoreDelays();
+  }
+
+  /** @throws the last error, if the call keeps failing for half of a step's time. */
+  async #repeatUntilServed(instance: Instance, call: ValidCall): Promise<void> {
+    let failure: unknown = null;
+    await this.#until(async () => {
+      failure = await callOn(instance, call).then(
+        () => null,
+        (error: unknown) => error,
+      );
+      return failure === null;
+    }, STEP_WITHIN_MS / 2);
+    if (failure !== null) throw failure;
   }
 
   #deleteDirectories(on: readonly NodeId[]): FaultHandle {

@@ -52,6 +52,11 @@ it.each([
     /instead of quarantining it/,
     scenario('{at: 500ms, for: 1s, old-volume: {on: n3}}'),
   ],
+  [
+    'quarantine-loses-the-identity',
+    /its quarantined copies can be read only up to entry 0/,
+    scenario('{at: 500ms, for: 1s, old-volume: {on: n3}}'),
+  ],
 ])('the mutant %s is caught', async (mutant, message, text) => {
   const run = await firstViolation(await mutatedBuild(mutant), text, 3);
   expect(run?.violation?.message).toMatch(message);

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseScenario, runScenario, type Scenario } from '../../../lab/index.ts';
+import { firstViolation } from './first-violation.ts';
+import { mutatedBuild } from './mutated-build.ts';
 import { firstServiceViolation } from './service-search.ts';
 
 // `npm run campaign sql` runs more scenarios, and all mutants.
@@ -45,4 +47,14 @@ timeline:
   - {at: 4s, restore: {on: n2, source: survivor}}
 `);
   expect((await runScenario(scenario, { seed: 1 })).violation).toBeNull();
+});
+
+it('the instances are checked before the last deploy restarts them', async () => {
+  const text = `
+workload: {clients: 1, operations-per-second: 3, service: {alone: true, jobs: false}}
+duration: 6s
+timeline: [{at: 500ms, for: 4s, partition: one follower}]
+expect: {recovery-within: 30s}`;
+  const run = await firstViolation(await mutatedBuild('sql-client-stays-busy-after-a-timeout'), text, 2);
+  expect(run?.violation?.message).toMatch(/did not serve a transaction on n\d before its last deploy/);
 });

@@ -51,6 +51,14 @@ export const recoveryMutants: readonly Mutant[] = [
     edits: [{ find: "hasNothingToKeep ? null : 'it was copied or rolled back'", plant: 'null' }],
   },
   {
+    name: 'quarantine-loses-the-identity',
+    description:
+      'A quarantined storage lacks its identity file, without which none of its files can be read.',
+    source: 'docs/reference/damage.md',
+    file: 'src/storage/disk/recovery/quarantine.js',
+    edits: [{ find: 'await copyIdentity(disk, directory, folder);', plant: '' }],
+  },
+  {
     name: 'verify-calls-a-torn-write-damage',
     description: '`kontiki verify` reports the remains of an interrupted write as damage.',
     source: 'docs/reference/recovery.md',

@@ -46,6 +46,23 @@ export const serviceMutants: readonly Mutant[] = [
     edits: [{ find: "versionActivation: 'automatic'", plant: "versionActivation: 'explicit'" }],
   },
   {
+    name: 'sql-client-stays-busy-after-a-timeout',
+    description:
+      'Once a command of an SQL client has timed out, all its transactions fail until it is restarted.',
+    source: 'A review of Kontiki 0.5.0',
+    file: 'src/sqlite/database/client/cluster-link.js',
+    edits: [
+      {
+        find: 'session?.giveUp(sequence);',
+        plant: "session?.giveUp(sequence); this.isBroken ||= error.reason === 'timed-out';",
+      },
+      {
+        find: 'const sentAt = this.clock.now();',
+        plant: 'if (isTransaction && this.isBroken) break; const sentAt = this.clock.now();',
+      },
+    ],
+  },
+  {
     name: 'wiped-group-stays-closed',
     description: 'A member that is put back to an old copy of its volume promises to rejoin, and never does.',
     source: 'Kontiki 0.3.0; etcd#13509',

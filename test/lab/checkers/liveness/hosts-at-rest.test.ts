@@ -14,3 +14,9 @@ it('a restarted host may have more than three snapshot files of a log only until
   expect(leftovers(paths.slice(1), paths.slice(0, 3))).toBeNull();
   expect(leftovers(paths, paths.slice(0, 3))).toMatch(/4 snapshot files of 'jobs'; at most 3/);
 });
+
+it('the snapshots in a quarantined storage are no leftovers', () => {
+  const quarantined = paths.map((path) => path.replace('/data', '/data/damaged-1'));
+  expect(leftovers([...quarantined, ...paths.slice(1)], [])).toBeNull();
+  expect(leftovers([...quarantined, ...paths], [])).toMatch(/4 snapshot files/);
+});
