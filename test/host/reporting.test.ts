@@ -146,7 +146,9 @@ describe('an event of the shared transport', () => {
 
   it('is logged once, with many groups or with none', async () => {
     const { lines, logger } = capturingLogger();
-    (await threeGroups({ logger })).groupsThatEmit(lost);
+    const { groupsThatEmit } = await threeGroups({ logger });
+    lines.length = 0;
+    groupsThatEmit(lost);
     (await openHost({ logger })).raise(lost);
     const expected = expect.objectContaining({ replica: 'a', msg: 'transport: b: reset' });
     expect(lines.filter(({ msg }) => msg.startsWith('transport'))).toEqual([expected, expected]);
