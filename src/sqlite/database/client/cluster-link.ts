@@ -51,7 +51,7 @@ export class ClusterLink {
   #sessions: ClientSession<SqlCommand, unknown>[] = [];
   #hasTurns = false;
   #opening: Promise<unknown> | null = null;
-  readonly #tickets: TicketLimit;
+  readonly #tickets: TicketLimit<HeldTicket>;
 
   constructor(cluster: SqlCluster, clock: Clock, timeoutMs: number | undefined) {
     this.clock = clock;
@@ -101,7 +101,9 @@ export class ClusterLink {
    */
   async lock(isTransaction: boolean, deadline: number): Promise<HeldTicket> {
     do {
-      if (isTransaction && !(await this.#tickets.enter(deadline))) break;
+      const entered = !isTransaction || (await this.#tickets.enter(deadline));
+      if (entered === false) break;
+      if (entered !== true) return entered;
       const sentAt = this.clock.now();
       const [ticket, isGranted, time] = await this.propose<[Ticket, boolean, number?]>([
         'lock',
@@ -117,18 +119,11 @@ export class ClusterLink {
       };
       this.#hasTurns = held.hasTurns;
       if (isGranted) return held;
-      try {
-        const timeoutMs = Math.max(1, Math.ceil(deadline - this.clock.now()));
-        const query: SqlQuery = isTransaction && held.hasTurns ? ['wait', ticket, 'time'] : ['wait', ticket];
-        const granted = await this.read<boolean | number>(query, { consistency: 'local', timeoutMs });
-        if (typeof granted === 'number') held.grantedAfter += Math.max(0, granted - Number(time));
-        if (granted !== false) return held;
-        held.forget();
-      } catch (error) {
-        void held.release();
-        if (error instanceof ReadFailed && ['timed-out', 'behind'].includes(error.reason as string)) break;
-        throw error;
-      }
+      const waitsUntil = Math.max(deadline, isTransaction ? this.#tickets.wantedUntil : 0);
+      const query: SqlQuery = isTransaction && held.hasTurns ? ['wait', ticket, 'time'] : ['wait', ticket];
+      const grant = this.#untilGranted(held, query, { joinedAt: Number(time), waitsUntil });
+      const granted = await (waitsUntil > deadline ? this.#passingOnAfter(deadline, grant) : grant);
+      if (granted !== null) return granted;
     } while (this.clock.now() < deadline);
     throw busy();
   }
@@ -149,6 +144,45 @@ export class ClusterLink {
   close(): void {
     for (const session of this.#sessions.splice(0))
       if (session.unanswered.length === 0) session.close(this.#options).catch(() => {});
+  }
+
+  /**
+   * Resolves with the ticket once it has the lock, or with null if it has expired.
+   *
+   * @param times.joinedAt - The time in the stamp with which the ticket joined the queue.
+   */
+  async #untilGranted(
+    held: HeldTicket,
+    query: SqlQuery,
+    { joinedAt, waitsUntil }: { joinedAt: number; waitsUntil: number },
+  ): Promise<HeldTicket | null> {
+    try {
+      const timeoutMs = Math.max(1, Math.ceil(waitsUntil - this.clock.now()));
+      const granted = await this.read<boolean | number>(query, { consistency: 'local', timeoutMs });
+      if (typeof granted === 'number')
+        return { ...held, grantedAfter: held.grantedAfter + Math.max(0, granted - joinedAt) };
+      if (granted) return held;
+      held.forget();
+      return null;
+    } catch (error) {
+      void held.release();
+      const isLate = error instanceof ReadFailed && ['timed-out', 'behind'].includes(error.reason as string);
+      throw isLate ? busy() : error;
+    }
+  }
+
+  /** Settles like `grant`, but fails at the deadline. A later grant then goes to another caller. */
+  #passingOnAfter(deadline: number, grant: Promise<HeldTicket | null>): Promise<HeldTicket | null> {
+    return new Promise((resolve, reject) => {
+      const timer = new Timer(this.clock);
+      timer.start(Math.max(0, deadline - this.clock.now()), () => reject(busy()));
+      grant
+        .then((held) => {
+          if (timer.isRunning) resolve(held);
+          else if (held !== null && !this.#tickets.passOn(held)) void held.release();
+        }, reject)
+        .finally(() => timer.stop());
+    });
   }
 
   #keep(ticket: Ticket, isTransaction: boolean): Omit<HeldTicket, 'hasTurns' | 'grantedAfter'> {

@@ -1,9 +1,9 @@
-import { Backlog, type TimedCall } from '../../../common/requests/backlog.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 
-interface Waiter extends TimedCall {
-  end(isAdmitted: boolean): void;
+interface Waiter<Held> {
+  readonly calledAt: number;
+  end(outcome: Held | boolean): void;
 }
 
 /** One ticket has the lock while the next waits for it. More would wait for so long that they need renewals. */
@@ -12,23 +12,28 @@ const TICKETS_MAX = 2;
 /**
  * Limits the tickets of one client's transactions. The other callers wait locally, because each ticket is renewed by
  * commands that store the whole queue, and the renewals of a thousand would leave no time for anything else.
+ *
+ * **Why overload wastes no work.** Under lasting overload, each caller takes its ticket just before its deadline. The ticket
+ * then keeps its place, and passes to the caller that has waited longest. So no caller has to be turned away on a guess.
  */
-export class TicketLimit {
+export class TicketLimit<Held extends { readonly grantedAfter: number }> {
   readonly #clock: Clock;
-  readonly #waiting = new Set<Waiter>();
-  /** A turn lasts until all tickets have been replaced, which is about as long as a new one waits for the lock. */
-  readonly #backlog = new Backlog();
+  readonly #waiting = new Set<Waiter<Held>>();
   readonly #onLeft = new Set<() => void>();
-  #newest: Waiter | null = null;
+  #latestDeadline = 0;
   #taken = 0;
-  #returned = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   get isInUse(): boolean {
-    return this.#taken > this.#returned;
+    return this.#taken > 0;
+  }
+
+  /** The time until which a waiting caller could use a ticket that is passed on, or 0 if no caller waits. */
+  get wantedUntil(): number {
+    return this.#waiting.size > 0 ? this.#latestDeadline : 0;
   }
 
   /** Resolves when a ticket is next given up, or after this time. */
@@ -45,34 +50,37 @@ export class TicketLimit {
     });
   }
 
-  /** Waits until the caller may take a ticket. Gives false once that could not get the lock before the deadline. */
-  enter(deadline: number): Promise<boolean> {
+  /** Resolves with true if the caller may take a ticket, with a ticket that has the lock, or with false at the deadline. */
+  enter(deadline: number): Promise<Held | boolean> {
     return new Promise((resolve) => {
-      const [timer, begunAt] = [new Timer(this.#clock), this.#clock.now()];
-      const end = (isAdmitted: boolean): void => {
+      const [timer, calledAt] = [new Timer(this.#clock), this.#clock.now()];
+      const end = (outcome: Held | boolean): void => {
         this.#waiting.delete(waiter);
         timer.stop();
-        if (isAdmitted) this.#taken += 1;
-        resolve(isAdmitted);
+        if (outcome === true) this.#taken += 1;
+        resolve(outcome);
       };
-      const waiter = { begunAt, timeoutMs: Math.max(0, deadline - begunAt), end };
-      if (this.#taken - this.#returned < TICKETS_MAX) return end(true);
+      const waiter = { calledAt, end };
+      if (this.#taken < TICKETS_MAX) return end(true);
       this.#waiting.add(waiter);
-      this.#newest = waiter;
-      timer.start(waiter.timeoutMs, () => end(false));
+      this.#latestDeadline = Math.max(this.#latestDeadline, deadline);
+      timer.start(Math.max(0, deadline - calledAt), () => end(false));
     });
   }
 
+  /** Offers a ticket that has the lock, and whose caller has left. Returns whether another caller has taken it. */
+  passOn(held: Held): boolean {
+    const [first] = this.#waiting;
+    // A transaction's SQL sees the time of the grant, which must not precede its call.
+    if (first === undefined || first.calledAt > held.grantedAfter) return false;
+    first.end(held);
+    return true;
+  }
+
   leave(): void {
-    const now = this.#clock.now();
-    this.#returned += 1;
+    this.#taken -= 1;
     for (const listener of this.#onLeft) listener();
-    if (this.#returned % TICKETS_MAX === 0 || this.#waiting.size === 0)
-      this.#backlog.onTurnEnded(now, this.#waiting.size > 0);
-    for (const waiter of this.#waiting) {
-      const isAdmitted = !this.#backlog.drops(waiter, this.#newest ?? waiter, now);
-      waiter.end(isAdmitted);
-      if (isAdmitted) return;
-    }
+    const [first] = this.#waiting;
+    first?.end(true);
   }
 }
