@@ -2,6 +2,7 @@ import { join, resolve } from 'node:path';
 import { loadLevel } from '../platform/files/level-module.ts';
 import { verifyTables } from '../platform/files/leveldb/verify-tables.ts';
 import { createMarkerFile, fileNamesIn } from '../platform/files/node-file-probes.ts';
+import { pinnedPath } from '../platform/files/pinned-directories.ts';
 import type { AnyLevel } from './checked-database.ts';
 
 const guarded = new WeakSet<AnyLevel>();
@@ -15,7 +16,7 @@ export function directoryOf(level: AnyLevel): string | null {
 
 export async function createLevel(directory: string, encodings: object): Promise<AnyLevel> {
   const Level = await loadLevel();
-  return guardTables(new Level<unknown, unknown>(directory, encodings) as AnyLevel);
+  return guardTables(new Level<unknown, unknown>(pinnedPath(directory), encodings) as AnyLevel);
 }
 
 /** Makes a database with files verify its tables at every opening that has not begun. A new one opens by itself in a microtask. */

@@ -69,7 +69,8 @@ export function levelStateMachine<Key, Value, Command, Result, Query, Answer>(
   const { versions, events, timedSince, timers } = options;
   const [database, directory] =
     options.database === undefined ? ownDatabase(options) : givenDatabase(options.database as AnyLevel);
-  const store = new LevelStore(database, removalOf(database, directory, options.destroy?.bind(options)));
+  const removal = removalOf(database, directory, options.destroy?.bind(options));
+  const store = new LevelStore(database, removal, options.database === undefined ? directory : null);
   const change = <T>(work: (db: LevelTransaction<Key, Value>) => T | Promise<T>): Promise<T> =>
     new Transaction<Key, Value>(store).run(work);
   const snapshot = (): AsyncIterable<Uint8Array> =>

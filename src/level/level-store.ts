@@ -2,6 +2,7 @@ import type { AbstractSnapshot } from 'abstract-level';
 import { StateDamaged } from '../common/errors.ts';
 import type { Persistence, StateCommit, StoredState } from '../node/base/persistence.ts';
 import { unsupportedFormat } from '../node/state/persistence/unsupported-format.ts';
+import { type Pin, pinDirectory } from '../platform/files/pinned-directories.ts';
 import type { Change, CheckedDatabase, Row } from './checked-database.ts';
 import {
   anchorKey,
@@ -43,6 +44,8 @@ export class LevelStore implements Persistence {
   readonly quarantine?: () => Promise<string>;
   readonly quarantined?: NonNullable<Removal['listKept']>;
   readonly #destroy: Removal['destroy'];
+  readonly #directory: string | null;
+  #pin: Pin | null = null;
   /** The queries that a commit must wait for, because the database has no explicit snapshots. */
   readonly #queries = new Set<Promise<unknown>>();
   #head: Head = emptyHead;
@@ -50,7 +53,13 @@ export class LevelStore implements Persistence {
   #syncs: Promise<unknown> = Promise.resolve();
   #hasFailedWrite = false;
 
-  constructor(database: CheckedDatabase, { destroy, keep, listKept }: Removal) {
+  /** @param directory - The directory of a database that the adapter creates itself, or null. */
+  constructor(
+    database: CheckedDatabase,
+    { destroy, keep, listKept }: Removal,
+    directory: string | null = null,
+  ) {
+    this.#directory = directory;
     if (listKept !== undefined) this.quarantined = listKept;
     this.database = database;
     this.#destroy = destroy;
@@ -69,6 +78,7 @@ export class LevelStore implements Persistence {
   }
 
   async open(): Promise<StoredState | null> {
+    if (this.#directory !== null) this.#pin ??= pinDirectory(this.#directory);
     await this.database.open();
     this.#adopt(await this.#readHead());
     await this.#deleteOtherGenerations();
@@ -148,7 +158,7 @@ export class LevelStore implements Persistence {
 
   close(): Promise<void> {
     this.uncommitted.clear();
-    return this.database.close();
+    return this.database.close().finally(() => this.#pin?.release());
   }
 
   /** Runs `read` on the committed state, and hides later commits from it until it settles. */

@@ -7,6 +7,7 @@ import {
   tooManyQuarantined,
 } from '../node/state/persistence/quarantine.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
+import { pinnedPath } from '../platform/files/pinned-directories.ts';
 import type { CheckedDatabase } from './checked-database.ts';
 import { ownKeys, quarantinedKeys } from './layout.ts';
 
@@ -42,7 +43,7 @@ export function removalOf(
       ? { parent: directory, prefix: 'quarantined-' }
       : { parent: dirname(directory), prefix: `${basename(directory)}-quarantined-` };
   return {
-    destroy: destroy ?? (() => Object(database.level.constructor).destroy(directory)),
+    destroy: destroy ?? (() => Object(database.level.constructor).destroy(pinnedPath(directory))),
     listKept: () => quarantinedFolders(nodeDisk(), place.parent, place.prefix),
     async keep() {
       await database.close();

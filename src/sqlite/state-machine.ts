@@ -17,6 +17,7 @@ import type { Clock } from '../platform/clock.ts';
 import type { Disk } from '../platform/disk.ts';
 import { nodeDisk } from '../platform/files/node-disk.ts';
 import { fileSizeOf } from '../platform/files/node-file-probes.ts';
+import { type Link, type Pin, pinDirectory, reachablePath } from '../platform/files/pinned-directories.ts';
 import { labHooks } from '../platform/lab-hooks.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
 import { messageOf } from '../platform/thrown-value.ts';
@@ -60,6 +61,8 @@ export function sqliteStateMachine<Command, Result, Query, Answer>(
 export interface SqlitePlatform extends Pick<WalPlatform, 'checkpointBytes' | 'warn'> {
   readonly disk?: Disk;
   readonly clock?: Clock;
+  /** The link in the directory's path, if another process of this member has followed it already. */
+  readonly link?: Link | null | undefined;
 }
 
 export class Sqlite<Command, Result, Query, Answer>
@@ -70,6 +73,8 @@ export class Sqlite<Command, Result, Query, Answer>
   readonly #options: SqliteOptions<Command, Result, Query, Answer>;
   readonly #platform: WalPlatform;
   readonly #clock: Clock;
+  readonly #link: Link | null;
+  #pin: Pin | null = null;
   readonly #directory: StateDirectory;
   readonly #forCommands = connectionOf(() => this.#state.commands);
   readonly #forQueries = connectionOf(() => this.#state.queries);
@@ -89,11 +94,12 @@ export class Sqlite<Command, Result, Query, Answer>
   /** A simulation replaces the platform. Its disk must use real files, because SQLite opens them too. */
   constructor(
     options: SqliteOptions<Command, Result, Query, Answer> & { readonly mayHaveJournal?: boolean },
-    { disk = nodeDisk(), clock = nodeClock(), checkpointBytes, warn }: SqlitePlatform = {},
+    { disk = nodeDisk(), clock = nodeClock(), checkpointBytes, warn, link }: SqlitePlatform = {},
   ) {
     this.#options = options;
-    this.#platform = { disk, connect: options.connect, checkpointBytes, warn };
+    this.#platform = { disk, connect: (path) => options.connect(reachablePath(path)), checkpointBytes, warn };
     this.#clock = clock;
+    this.#link = link ?? null;
     const { connect, versionMin = 1, mayHaveJournal = false } = options;
     const steps = stepsOf(options.migrations ?? (mayHaveJournal ? undefined : ['']));
     const migrator = new Migrator({
@@ -297,6 +303,7 @@ export class Sqlite<Command, Result, Query, Answer>
   async #open(isRestart: boolean): Promise<StoredState | null> {
     const { currentPath } = this.#directory;
     this.#testDriver();
+    this.#pin ??= pinDirectory(this.#directory.path, this.#link);
     const damage = await this.#directory.open(isRestart);
     if (damage !== null) throw new StateDamaged(damage);
     try {
@@ -389,7 +396,9 @@ export class Sqlite<Command, Result, Query, Answer>
   async #close(): Promise<void> {
     this.#isClosed = true;
     await this.#turn;
-    await this.#closeCurrent().finally(() => this.#directory.close());
+    await this.#closeCurrent()
+      .finally(() => this.#directory.close())
+      .finally(() => this.#pin?.release());
   }
 
   #inTurn<T>(operation: () => Promise<T>): Promise<T> {

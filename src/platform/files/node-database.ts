@@ -2,6 +2,7 @@ import type { Database, OpenDatabase } from '../database.ts';
 import { loadLevel } from './level-module.ts';
 import { verifyTables } from './leveldb/verify-tables.ts';
 import { MappedTables } from './mapped-tables.ts';
+import { pinnedPath } from './pinned-directories.ts';
 
 interface Range {
   readonly gte?: Uint8Array;
@@ -74,7 +75,7 @@ export function nodeOpenDatabase(): OpenDatabase {
   let hasWarned = false;
   const open = (directory: string): Database => {
     if (Loaded === null) throw new Error('LevelDB is not loaded yet: await `load` first');
-    return new Loaded(directory, {
+    return new Loaded(pinnedPath(directory), {
       keyEncoding: 'view',
       valueEncoding: 'view',
       compression: false,

@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import type { Disk, DiskFile } from '../disk.ts';
 import { spaceOf } from './free-space.ts';
 import { lock } from './node-lock.ts';
+import { pinnedPath } from './pinned-directories.ts';
 import { isUnflushableDirectory, windowsDisk } from './windows-disk.ts';
 
 const open = promisify(fs.open);
@@ -39,7 +40,26 @@ const randomZerosAheadBytes = (): number => randomInt(640, 1025) * 1024;
 
 /** Returns a `Disk` that uses the local file system. */
 export function nodeDisk(): Disk {
-  return isWindows ? windowsDisk(systemDisk()) : systemDisk();
+  return throughPins(isWindows ? windowsDisk(systemDisk()) : systemDisk());
+}
+
+/** Sends every call for a pinned directory to the target of its link. */
+function throughPins(disk: Disk): Disk {
+  const { nameFolding, fileId } = disk;
+  return {
+    ...disk,
+    open: (path, options) => disk.open(pinnedPath(path), options),
+    list: (directory) => disk.list(pinnedPath(directory)),
+    makeDirectory: (directory) => disk.makeDirectory(pinnedPath(directory)),
+    rename: (from, to) => disk.rename(pinnedPath(from), pinnedPath(to)),
+    remove: (path) => disk.remove(pinnedPath(path)),
+    removeDirectory: (directory) => disk.removeDirectory(pinnedPath(directory)),
+    syncDirectory: (directory) => disk.syncDirectory(pinnedPath(directory)),
+    space: (directory) => disk.space(pinnedPath(directory)),
+    ...(nameFolding && { nameFolding: (directory, name) => nameFolding(pinnedPath(directory), name) }),
+    ...(fileId && { fileId: (path) => fileId(pinnedPath(path)) }),
+    lock: (directory, options) => disk.lock(pinnedPath(directory), options),
+  };
 }
 
 function systemDisk(): Disk {

@@ -8,24 +8,25 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
+import { pinnedPath } from './pinned-directories.ts';
 
 /**
  * Returns the size of a local file, or 0 if it is missing. Like `createMarkerFile`, it is synchronous, for code
  * that runs between the calls of a synchronous database driver.
  */
 export function fileSizeOf(path: string): number {
-  return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  return statSync(pinnedPath(path), { throwIfNoEntry: false })?.size ?? 0;
 }
 
 /** Shortens a local file. This releases the process's POSIX locks on it. */
 export function truncateFile(path: string, bytes: number): void {
-  truncateSync(path, bytes);
+  truncateSync(pinnedPath(path), bytes);
 }
 
 /** Returns a number that changes when a local file is replaced by another, or null if the file cannot be found. */
 export function fileIdOf(path: string): bigint | null {
   try {
-    return statSync(path, { bigint: true }).ino;
+    return statSync(pinnedPath(path), { bigint: true }).ino;
   } catch {
     return null;
   }
@@ -34,7 +35,7 @@ export function fileIdOf(path: string): bigint | null {
 /** Returns the names in a local directory, or none if it cannot be read. */
 export function fileNamesIn(directory: string): string[] {
   try {
-    return readdirSync(directory);
+    return readdirSync(pinnedPath(directory));
   } catch {
     return [];
   }
@@ -43,7 +44,7 @@ export function fileNamesIn(directory: string): string[] {
 /** Writes a small file if the disk allows it. The file is not synced. */
 export function createMarkerFile(path: string, text: string): void {
   try {
-    writeFileSync(path, text);
+    writeFileSync(pinnedPath(path), text);
   } catch {
     // The caller is reporting an earlier error, which matters more than this one.
   }
@@ -52,8 +53,8 @@ export function createMarkerFile(path: string, text: string): void {
 /** Makes a file that another library has created as private as those of `Disk`, if it exists and its file system can. */
 export function restrictFile(path: string): void {
   try {
-    const { mode } = statSync(path);
-    if ((mode & 0o007) !== 0) chmodSync(path, mode & 0o770);
+    const { mode } = statSync(pinnedPath(path));
+    if ((mode & 0o007) !== 0) chmodSync(pinnedPath(path), mode & 0o770);
   } catch {
     // Some volumes have fixed permissions, and some files belong to another user of the same group.
   }

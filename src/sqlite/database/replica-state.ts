@@ -4,6 +4,7 @@ import type { StateCommit, StoredState } from '../../node/base/persistence.ts';
 import type { ApplyMeta, RestoreMeta } from '../../node/base/state-machine.ts';
 import type { WriterHost } from '../../node/base/writer.ts';
 import { nodeDisk } from '../../platform/files/node-disk.ts';
+import { type Pin, pinDirectory } from '../../platform/files/pinned-directories.ts';
 import { type Spawn, spawnInThread } from '../../platform/processes.ts';
 import { nodeClock } from '../../platform/system/node-clock.ts';
 import { spawnProcess } from '../../platform/system/node-processes.ts';
@@ -70,6 +71,7 @@ export class ReplicaState {
   readonly #directory: StateDirectory;
   readonly #closeTimer: Timer;
   readonly #watch: DatabaseWatch;
+  #pin: Pin | null = null;
   #snapshots = 0;
   #phase: 'new' | 'damaged' | 'open' | 'closed' = 'new';
 
@@ -114,7 +116,7 @@ export class ReplicaState {
     this.link = new WriterLink({
       clock,
       space: this.space,
-      writer: () => ({ ...settings, isAttached: this.stopReplica !== null }),
+      writer: () => ({ ...settings, link: this.#pin?.link, isAttached: this.stopReplica !== null }),
       spawn: (program, owner) => (this.#hasProcess ? spawn : inThread)(program, owner),
       onDied: (cause) => {
         this.stream.onWriterDied();
@@ -147,6 +149,7 @@ export class ReplicaState {
   async open(): Promise<StoredState | null> {
     if (this.#phase !== 'new') throw new Error('the SQLite state machine is closed: create a new one');
     this.#phase = 'damaged';
+    this.#pin = pinDirectory(this.#directory.path);
     const found = await this.link
       .open()
       .catch((error: unknown) => (error instanceof StateDamaged ? error : Promise.reject(error)));
@@ -274,7 +277,7 @@ export class ReplicaState {
     await Promise.all([this.pool.stop(), this.functions.saved]);
     if (hasWriter) await this.link.ask('close').catch(() => {});
     this.#closeTimer.stop();
-    await this.link.end(closed());
+    await this.link.end(closed()).finally(() => this.#pin?.release());
   }
 
   /** A function cannot be sent to a process, and a test harness that drives the state machine may simulate time. */

@@ -33,16 +33,16 @@ export interface SpaceWaiter {
 
 /** The locked directory of a database. It replaces the database's files atomically. */
 export class StateDirectory {
+  readonly path: string;
   readonly currentPath: string;
   readonly stagedPath: string;
   readonly scratchPath: string;
   readonly #disk: Disk;
-  readonly #directory: string;
   #lock: DirectoryLock | null = null;
 
   constructor(disk: Disk, directory: string) {
     this.#disk = disk;
-    this.#directory = directory;
+    this.path = directory;
     this.currentPath = this.#pathOf(CURRENT);
     this.stagedPath = this.#pathOf(STAGED);
     this.scratchPath = this.#pathOf(SCRATCH);
@@ -55,9 +55,9 @@ export class StateDirectory {
    * @returns The reason why the database must not be opened, or null.
    */
   async open(keepsStaged = false): Promise<string | null> {
-    await this.#disk.makeDirectory(this.#directory);
-    this.#lock = await this.#disk.lock(this.#directory);
-    const names = await this.#disk.list(this.#directory);
+    await this.#disk.makeDirectory(this.path);
+    this.#lock = await this.#disk.lock(this.path);
+    const names = await this.#disk.list(this.path);
     for (const name of [STAGED, READY]) if (names.includes(name)) await this.#refuseForeign(name);
     if (!keepsStaged) await this.removeStaged();
     if (names.includes(READY)) await this.#installReady();
@@ -99,7 +99,7 @@ export class StateDirectory {
     if (fileSizeOf(`${this.stagedPath}-wal`) > 0)
       throw new Error(`SQLite could not checkpoint ${this.stagedPath}`);
     await this.#disk.rename(this.stagedPath, this.#pathOf(READY));
-    await this.#disk.syncDirectory(this.#directory);
+    await this.#disk.syncDirectory(this.path);
     await this.#installReady();
   }
 
@@ -115,15 +115,15 @@ export class StateDirectory {
 
   /** Moves the closed database into a folder beside it, and returns that folder. */
   async quarantineCurrent(): Promise<string> {
-    const directory = this.#directory;
+    const directory = this.path;
     const present = await this.#disk.list(directory);
     const names = [CURRENT, ...companionsOf(CURRENT), DAMAGED].filter((name) => present.includes(name));
     return quarantineFiles(this.#disk, { directory, names, parent: directory, prefix: STATE_QUARANTINE });
   }
 
   async quarantined(): Promise<QuarantinedCopy[]> {
-    const hasAny = fileNamesIn(this.#directory).some((name) => isQuarantineName(name, STATE_QUARANTINE));
-    return hasAny ? quarantinedFolders(this.#disk, this.#directory, STATE_QUARANTINE) : [];
+    const hasAny = fileNamesIn(this.path).some((name) => isQuarantineName(name, STATE_QUARANTINE));
+    return hasAny ? quarantinedFolders(this.#disk, this.path, STATE_QUARANTINE) : [];
   }
 
   /** A crash can leave a staged database without its header, but never with that of another program. */
@@ -139,17 +139,17 @@ export class StateDirectory {
   async #installReady(): Promise<void> {
     await this.removeCurrent();
     await this.#disk.rename(this.#pathOf(READY), this.currentPath);
-    await this.#disk.syncDirectory(this.#directory);
+    await this.#disk.syncDirectory(this.path);
   }
 
   async #remove(...names: string[]): Promise<void> {
-    const present = (await this.#disk.list(this.#directory)).filter((name) => names.includes(name));
+    const present = (await this.#disk.list(this.path)).filter((name) => names.includes(name));
     for (const name of present) await this.#disk.remove(this.#pathOf(name)).catch(nullWhenMissing);
-    if (present.length > 0) await this.#disk.syncDirectory(this.#directory);
+    if (present.length > 0) await this.#disk.syncDirectory(this.path);
   }
 
   #pathOf(name: string): string {
-    return join(this.#directory, name);
+    return join(this.path, name);
   }
 }
 

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import { nullWhenMissing } from '../../platform/disk.ts';
+import { pinnedPath } from '../../platform/files/pinned-directories.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { DirectoryLoss } from '../local-files.ts';
 import type { Backend } from './backends/backend.ts';
@@ -20,7 +21,8 @@ interface WatchedStorage {
 
 /**
  * Notices that another program has deleted, moved or replaced the files of an open storage. Writes and syncs of a
- * deleted file still succeed, so the replica would otherwise acknowledge entries that no restart finds.
+ * deleted file still succeed, so the replica would otherwise acknowledge entries that no restart finds. A link to the
+ * directory that is merely missing is no loss, because the files are intact (platform/files/pinned-directories.ts).
  */
 export class DirectoryWatch {
   readonly #settings: FileStorageSettings;
@@ -90,7 +92,8 @@ export class DirectoryWatch {
   }
 
   async #findMissing(): Promise<string | null> {
-    const { directory, platform } = this.#settings;
+    const { directory, platform, pin } = this.#settings;
+    if (pin?.isRedirected()) return 'its path now leads to another directory';
     const own = this.#storage.identity();
     const names = await platform.disk.list(directory).catch(nullWhenMissing);
     if (names === null) return 'the directory was deleted or moved';
@@ -123,14 +126,16 @@ export class DirectoryWatch {
    */
   async #beginQuarantine(what: string, replacesOwnIdentity: boolean): Promise<void> {
     if (this.#isStopped) return;
-    const { directory, platform } = this.#settings;
+    const { directory, platform, pin } = this.#settings;
     const { disk } = platform;
+    // The mark belongs where a restart will look. The files at the link's former target stay as they are.
+    if (pin?.isRedirected()) pin.release();
     const own = this.#storage.identity();
     const found = await readIdentity(disk, directory);
     if (found.kind === 'found' && !(replacesOwnIdentity && found.identity.incarnation === own.incarnation))
       return;
     await disk.makeDirectory(directory);
-    await disk.syncDirectory(dirname(directory));
+    await disk.syncDirectory(dirname(pinnedPath(directory)));
     this.#folder ??= await freeQuarantineFolder(disk, directory);
     const folder = this.#folder;
     await disk.makeDirectory(`${directory}/${folder}`);

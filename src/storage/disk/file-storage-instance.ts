@@ -477,7 +477,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     for (const snapshots of this.#snapshots.values()) await snapshots.idle();
     await Promise.allSettled([...this.#removals, this.#spareSpaceChanges, this.#open?.eraser.idle()]);
     await this.#closeFiles();
-    await this.#lock.release();
+    await this.#lock.release().finally(() => this.#settings.pin?.release());
   }
 
   /** Closes every file and ignores errors, since no acknowledged data depends on a successful close. */

@@ -1,3 +1,4 @@
+import type { Pin } from '../../platform/files/pinned-directories.ts';
 import type { CodecName } from './format/block-header.ts';
 import type { ScrubPace } from './log/scrub.ts';
 import type { StoragePlatform } from './storage-platform.ts';
@@ -5,6 +6,8 @@ import type { StoragePlatform } from './storage-platform.ts';
 /** The options of a file storage, with defaults filled in. */
 export interface FileStorageSettings {
   readonly directory: string;
+  /** Present while a replica has a local directory open. It is released together with the directory's lock. */
+  readonly pin?: Pin;
   readonly backend: 'files' | 'level';
   readonly codec: CodecName;
   readonly shards: number;

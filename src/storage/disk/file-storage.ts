@@ -1,5 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import type { DirectoryLock } from '../../platform/disk.ts';
+import { type Link, pinDirectory, pinnedPath } from '../../platform/files/pinned-directories.ts';
 import { labHooks } from '../../platform/lab-hooks.ts';
 import { platformKey, validateOptions } from '../../raft/option-validation.ts';
 import type { Storage, StorageOpenRequest } from '../contract.ts';
@@ -40,7 +41,20 @@ const SCRUB_BYTES_PER_SECOND = 4 * 1024 * 1024;
  */
 export function fileStorage(options: FileStorageOptions): Storage {
   const settings = fileStorageSettings(options);
-  return { open: (request) => openDirectory(settings, request) };
+  if (options[platformKey(options)] !== undefined)
+    return { open: (request) => openDirectory(settings, request) };
+  let link: Link | null = null;
+  return {
+    open(request) {
+      // The storage can reopen while a link in its path is missing.
+      const pin = pinDirectory(settings.directory, link);
+      link = pin.link;
+      return openDirectory({ ...settings, pin }, request).catch((error: unknown) => {
+        pin.release();
+        throw error;
+      });
+    },
+  };
 }
 
 /**
@@ -87,7 +101,7 @@ export async function openDirectory(
   await loadBackend(settings);
   try {
     await platform.disk.makeDirectory(directory);
-    await platform.disk.syncDirectory(dirname(directory));
+    await platform.disk.syncDirectory(dirname(pinnedPath(directory)));
     const lock = await platform.disk.lock(directory);
     try {
       const found = await readIdentity(platform.disk, directory);

@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import type { QueryContext } from '../../../node/base/state-machine.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import { pinnedPath } from '../../../platform/files/pinned-directories.ts';
 import type { Child, ChildExit, Spawn, WorkLimits } from '../../../platform/processes.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { EachAnswer, Failure } from '../protocol.ts';
@@ -202,7 +203,8 @@ export class QueryPool {
   }
 
   #start(): void {
-    const { driver, path, limits, processesMax, spawn } = this.#settings;
+    const { driver, limits, processesMax, spawn } = this.#settings;
+    const path = pinnedPath(this.#settings.path);
     this.#saturatedReviews = 0;
     if (this.#processes.length > processesMax) return;
     const obstacle = this.#settings.whyUnopenable?.();

@@ -3,6 +3,7 @@ import type { StoredState } from '../../../node/base/persistence.ts';
 import { WRITER_RESTARTED } from '../../../node/base/writer.ts';
 import { backoffMs } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import { pinnedPath } from '../../../platform/files/pinned-directories.ts';
 import type { Child, ChildExit, Spawn } from '../../../platform/processes.ts';
 import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
@@ -192,7 +193,7 @@ export class WriterLink {
     const writer = this.#settings.writer();
     this.#exited = new Promise((resolve) => {
       this.#child = spawn(
-        { module: WRITER_MODULE, directory: writer.directory },
+        { module: WRITER_MODULE, directory: pinnedPath(writer.directory) },
         {
           onMessage: (reply: Reply) => {
             this.#onReply(reply);

@@ -5,6 +5,7 @@ import { hooks, type Stamp, type StampHooks } from '../../../node/base/state-mac
 import { WRITER_RESTARTED } from '../../../node/base/writer.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { nodeDisk } from '../../../platform/files/node-disk.ts';
+import { type Link, pinnedPath } from '../../../platform/files/pinned-directories.ts';
 import type { Parent } from '../../../platform/processes.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';
@@ -28,6 +29,8 @@ import { isSmall, returnsStoredValues, SMALL_SQL_LENGTH_MAX, SmallWrites } from 
 export interface WriterSettings {
   readonly driver: string;
   readonly directory: string;
+  /** The link in the directory's path, which may be missing when a writer starts. */
+  readonly link?: Link | null | undefined;
   readonly steps: StepList | null;
   /** Whether a node uses the hooks of migrations. */
   readonly isAttached: boolean;
@@ -86,18 +89,18 @@ export class Writer {
     weights: Map<string, number>;
   } | null = null;
 
-  constructor({ directory, steps, isAttached }: WriterSettings, platform: WriterPlatform) {
+  constructor({ directory, link, steps, isAttached }: WriterSettings, platform: WriterPlatform) {
     this.#engine = new Sqlite(
       {
         directory,
         migrations: steps === null ? undefined : listOf(steps),
-        connect: platform.connect,
+        connect: (path) => platform.connect(pinnedPath(path)),
         rules: 2,
         mayHaveJournal: true,
         apply: (db, body) => body(db),
         query: (db, body) => body(db),
       },
-      platform,
+      { ...platform, link },
     );
     if (isAttached) this.#engine.migrator.attach(platform.stop);
     this.#persistence = this.#engine[hooks].persistence as Required<Persistence>;
