@@ -28,7 +28,7 @@ const GROUPS_PER_MESSAGE = 500;
  * its disk, and no replica contacts it any more, so with a new disk it would bootstrap a second cluster. A replica
  * listens for two election timeouts before it bootstraps, and the announcements are repeated many times in that period.
  *
- * They travel as a host heartbeat whose body is a JSON object, which earlier releases ignore as malformed.
+ * They travel as host notices (see `HostNotices`), and are encoded here only once, because they can be long.
  */
 export class GroupAnnouncer {
   readonly #id: NodeId;
@@ -79,16 +79,13 @@ export class GroupAnnouncer {
       if (audience.groups.delete(group)) audience.bodies = null;
   }
 
-  /** @returns False if the body is that of an ordinary host heartbeat. */
-  receive(from: ReplicaId, body: Uint8Array): boolean {
-    if (body[0] !== '{'.charCodeAt(0)) return false;
+  receive(from: ReplicaId, body: Uint8Array): void {
     for (const [group, clusterId, address] of this.#waiting.size === 0 ? [] : parse(body)) {
       if (!this.#waiting.get(group)?.()) continue;
       // A join request from a member with data makes an empty replica give up its bootstrap and ask to join.
       const message = { kind: 'JoinRequest', address, metadata: {}, lastLogIndex: 1 } as const;
       this.#actions.deliver({ clusterId, group, from, to: { id: this.#id, incarnation: null }, message });
     }
-    return true;
   }
 
   stop(): void {

@@ -21,6 +21,7 @@ import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { platformKey } from '../raft/option-validation.ts';
 import type { TransportEvent } from '../transport/contract.ts';
 import { GroupStorage } from './group-storage.ts';
+import type { HostNotices } from './host-notices.ts';
 import { hostOperations } from './host-operations.ts';
 import {
   assertValidGroup,
@@ -55,6 +56,7 @@ export type HostedNode = RaftNode<never, unknown, never, unknown>;
 export interface HostControl {
   readonly groups: Pick<PlacedGroups, 'reopen'>;
   readonly storage: Pick<SharedStorage, 'holdsLastCopy'>;
+  readonly notices: Pick<HostNotices, 'send' | 'listen'>;
   readonly clock: Clock;
 }
 
@@ -100,7 +102,12 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   #closing: Promise<void> | null = null;
 
   static {
-    controlOf = (host) => ({ groups: host.#placed, storage: host.#storage, clock: host.#platform.clock });
+    controlOf = (host) => ({
+      groups: host.#placed,
+      storage: host.#storage,
+      notices: host.#endpoint.hostNotices,
+      clock: host.#platform.clock,
+    });
   }
 
   /**

@@ -10,6 +10,7 @@ import { TransportFailed } from '../transport/errors.ts';
 import type { NewCallers } from '../transport/new-callers.ts';
 import { GroupAnnouncer } from './group-announcer.ts';
 import { GroupClients } from './group-clients.ts';
+import { HostNotices, isNotice } from './host-notices.ts';
 import { QuiescenceCoordinator } from './quiescence-coordinator.ts';
 import { SharedPeers } from './shared-peers.ts';
 
@@ -20,6 +21,7 @@ import { SharedPeers } from './shared-peers.ts';
  */
 export class SharedEndpoint {
   readonly announcer: GroupAnnouncer;
+  readonly hostNotices: HostNotices;
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #groups = new Map<GroupId, LocalEndpoint>();
@@ -31,8 +33,11 @@ export class SharedEndpoint {
   #acceptsGroups = true;
 
   constructor(id: NodeId, transport: Transport, clock: Clock) {
+    const sendNotice = (to: NodeId, body: Uint8Array): void =>
+      this.#sendHeartbeat(to, { kind: 'HostWord', sequence: 0, body });
+    this.hostNotices = new HostNotices(sendNotice);
     this.announcer = new GroupAnnouncer(id, bindClockToAsyncContext(clock), {
-      send: (to, body) => this.#sendHeartbeat(to, { kind: 'HostWord', sequence: 0, body }),
+      send: sendNotice,
       peersChanged: () => this.#updatePeers(),
       deliver: (envelope) => this.#groups.get(envelope.group)?.receive(envelope),
     });
@@ -177,8 +182,10 @@ export class SharedEndpoint {
 
   #receive(envelope: Envelope): void {
     const { from, message } = envelope;
-    if (message.kind === 'HostWord' && !this.announcer.receive(from, message.body))
-      this.#quiescence.onHeartbeat(from, message);
+    if (message.kind === 'HostWord' && isNotice(message.body)) {
+      this.announcer.receive(from, message.body);
+      this.hostNotices.receive(from, message.body);
+    } else if (message.kind === 'HostWord') this.#quiescence.onHeartbeat(from, message);
     const { group } = envelope;
     const local = this.#groups.get(group);
     if (local !== undefined) local.receive(envelope);

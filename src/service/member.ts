@@ -7,7 +7,7 @@ import { ADMIN_CHANNEL } from '../common/admin/protocol.ts';
 import { coordination } from '../coordination/index.ts';
 import { type AnyGroupOptions, MEMBERS_OF_ALL_GROUPS } from '../host/host-options.ts';
 import { controlOf } from '../host/raft-host.ts';
-import { Closed, type EventMessage, InvalidOptions, RaftHost, Removed } from '../index.ts';
+import { Closed, type EventMessage, InvalidOptions, type NodeStatus, RaftHost, Removed } from '../index.ts';
 import { stoppedReplicasOf } from '../metrics/stopped-replicas.ts';
 import { channels } from '../node/base/channels.ts';
 import { hooks as machineHooks } from '../node/base/state-machine.ts';
@@ -176,7 +176,8 @@ export class Member {
       },
     });
     const isolates = this.#settings.onGroupFailure === 'isolate';
-    const stopped = new StoppedGroups(controlOf(host), { isolates, needsRestart }, (message) =>
+    const statusOf = (group: string): NodeStatus | undefined => host.nodes.get(group)?.status();
+    const stopped = new StoppedGroups(controlOf(host), { id, statusOf, isolates, needsRestart }, (message) =>
       this.#post(message),
     );
     this.#host = host;
@@ -271,7 +272,7 @@ export class Member {
   #whyNotReady(group: string): string | null {
     const status = this.#host?.nodes.get(group)?.status();
     // A command that stops one replica stops them all, so a failed probe would take every instance out of service.
-    if (this.#stopped?.isIsolated(group)) return null;
+    if (this.#stopped?.isStoppedByCommand(group)) return null;
     if (status === undefined) return whyNoReplica(this.#errors.get(group));
     const admit = (...ids: string[]): string => `\`kontiki member add ${ids.join(' ')} --service\``;
     if (this.#isAlone(group)) {

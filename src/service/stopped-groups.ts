@@ -1,11 +1,13 @@
 import { Retired, StateDamaged, StateMachineFailed } from '../common/errors.ts';
+import type { NodeStatus } from '../common/status/node-status.ts';
 import type { HostControl } from '../host/raft-host.ts';
-import { isBugInCommit } from '../node/state/persistence/persistent-state.ts';
+import { isFailedCommit } from '../node/state/persistence/persistent-state.ts';
 import { backoffMs } from '../platform/backoff.ts';
 import { codeOf, messageOf } from '../platform/thrown-value.ts';
 import { Timer } from '../platform/timer.ts';
 import { classifyError } from '../sqlite/driver.ts';
 import { StorageFailed, StorageRefused } from '../storage/errors.ts';
+import { FailedMembers } from './failed-members.ts';
 import type { FromMember } from './messages.ts';
 import type { ServiceGroup } from './options.ts';
 
@@ -15,6 +17,9 @@ const STABLE_MS = 4 * REOPEN_DELAYS.toMs;
 const HELD_CHECK_MS = 1000;
 
 interface Policy {
+  readonly id: string;
+  /** Returns the status of the group's local replica, or undefined if none is running. */
+  statusOf(group: string): NodeStatus | undefined;
   readonly isolates: boolean;
   /**
    * The groups that have run a state machine in the user's memory. It may keep its state in variables of its module,
@@ -34,6 +39,9 @@ export class StoppedGroups {
   readonly #policy: Policy;
   readonly #post: (message: FromMember) => void;
   readonly #isolated = new Set<string>();
+  /** The groups that are being reopened after a failed commit, which a command may have caused. */
+  readonly #suspect = new Set<string>();
+  readonly #members: FailedMembers;
   readonly #failures = new Map<string, Failure>();
   readonly #timers = new Map<string, Timer>();
   #isClosed = false;
@@ -42,11 +50,16 @@ export class StoppedGroups {
     this.#host = host;
     this.#policy = policy;
     this.#post = post;
+    this.#members = new FailedMembers(host, {
+      id: policy.id,
+      configuration: () => policy.statusOf('default')?.configuration,
+      failedGroups: () => this.#failedGroups(),
+    });
   }
 
-  /** Whether the group stays stopped until the member restarts. */
-  isIsolated(group: string): boolean {
-    return this.#isolated.has(group);
+  /** Whether a command has probably stopped the group on all members, so that no other member serves it either. */
+  isStoppedByCommand(group: string): boolean {
+    return this.#isolated.has(group) || (this.#policy.isolates && this.#members.haveStopped(group));
   }
 
   /** Whether the member has ever had to reopen the group. */
@@ -69,17 +82,28 @@ export class StoppedGroups {
     const isOfCommand = needsRestart.has(group) && Object(error).reason === 'apply-failed';
     if (!isOfCommand && isStorageFailure(error)) {
       if (needsRestart.has(group)) return false;
+      if (isFailedCommit(error) && !isOfFiles(error.cause)) this.#suspect.add(group);
+      else this.#suspect.delete(group);
       this.#reopenLater(group, error);
     } else if (!this.#isolated.has(group)) {
       this.#isolated.add(group);
       this.#post({ kind: 'isolated', group: group as ServiceGroup, error });
     }
+    if (!this.#isClosed) this.#members.announce();
     return true;
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#members.close();
     for (const timer of this.#timers.values()) timer.stop();
+  }
+
+  #failedGroups(): string[] {
+    // A replica that is ready has applied the entry at which it failed.
+    for (const group of this.#suspect)
+      if (this.#policy.statusOf(group)?.notReady === null) this.#suspect.delete(group);
+    return [...this.#isolated, ...this.#suspect];
   }
 
   #reopenLater(group: string, error: unknown): void {
@@ -104,15 +128,22 @@ export class StoppedGroups {
 const STORAGE_REASONS = ['persistence-failed', 'snapshot-lost', 'state-mismatch', 'quarantine-full'];
 const STORAGE_CODES = /^(EIO|ENOSPC|EDQUOT|EROFS|LEVEL_IO_ERROR|LEVEL_CORRUPTION)$/;
 const CAUSES_MAX = 8;
+const BUGS = [TypeError, RangeError, ReferenceError];
 
-/** Whether an error comes from this member's own files. Any other may come from a command that stops every member. */
+/** Whether an error may come from this member's own files, so that reopening can help. Any other comes from a command. */
 export function isStorageFailure(error: unknown, depth = 0): boolean {
   if ([StorageRefused, StorageFailed, StateDamaged, Retired].some((type) => error instanceof type))
     return true;
-  if (error instanceof StateMachineFailed && STORAGE_REASONS.includes(error.reason))
-    return !isBugInCommit(error);
+  // A programming error in `commit` is usually about a value that it cannot encode.
+  if (isFailedCommit(error) && BUGS.some((type) => error.cause instanceof type)) return false;
+  if (error instanceof StateMachineFailed && STORAGE_REASONS.includes(error.reason)) return true;
   const code = codeOf(error) ?? '';
   if (STORAGE_CODES.test(code) || (code.includes('SQLITE_') && classifyError(error) !== 'statement'))
     return true;
   return depth < CAUSES_MAX && error instanceof Error && isStorageFailure(error.cause, depth + 1);
+}
+
+/** Whether the cause of a failed commit is known to be the member's files or its connection to a database. */
+function isOfFiles(cause: unknown): boolean {
+  return isStorageFailure(cause) || typeof Object(cause).syscall === 'string';
 }

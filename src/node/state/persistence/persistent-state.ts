@@ -365,10 +365,9 @@ export class PersistentState {
   }
 }
 
-/** Whether the hook `commit` has thrown a programming error, such as for a value that it cannot encode. */
-export function isBugInCommit({ message, cause }: StateMachineFailed): boolean {
-  const isBug = [TypeError, RangeError, ReferenceError].some((type) => cause instanceof type);
-  return isBug && message.startsWith(nameOfHook('commit'));
+/** Whether the hook `commit` has thrown. It is the only hook whose failure a command can cause. */
+export function isFailedCommit(error: unknown): error is StateMachineFailed {
+  return isInstance(error, StateMachineFailed) && error.message.startsWith(nameOfHook('commit'));
 }
 
 const nameOfHook = (name: keyof Persistence): string => `the state machine's persistence.${name}()`;
