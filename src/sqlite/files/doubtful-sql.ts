@@ -51,7 +51,8 @@ function undoSectionIn(sql: string): string | null {
   const beginsSection = ({ at }: { readonly at: number }): boolean => {
     const [next] = statementsOf(sql.slice(at));
     // A comment above a ROLLBACK only describes that statement.
-    return next !== undefined && !isWord(next.tokens[0], 'rollback') && hasStatements(sql.slice(0, at));
+    if (next === undefined || isWord(next.tokens[0], 'rollback')) return false;
+    return !isSelfContained(sql.slice(at, at + next.start)) && hasStatements(sql.slice(0, at));
   };
   const heading = headings.find((one) => !inner.has(one) && beginsSection(one));
   if (heading === undefined || onlyAdds(sql)) return null;
@@ -62,10 +63,35 @@ function undoSectionIn(sql: string): string | null {
 function isUndoHeading(piece: string): boolean {
   if (!/^(--|\/\*)/.test(piece)) return false;
   const line = /\p{L}.*/u.exec(piece.slice(0, 500))?.[0].replace(/\(.*\)|\S*\d\S*/g, '') ?? '';
-  const [title = '', remark = ''] = line.split(/:| - /);
-  // Such a comment holds the statement that undoes the step, so what follows is not that statement.
-  if (/^\s*(DROP|DELETE|ALTER|UPDATE) |;\s*$/.test(remark)) return false;
+  const [title = ''] = line.split(/:| - /);
   return [line, title].some((text) => UNDO_HEADING.test(text.match(/\p{L}+/gu)?.join(' ') ?? ''));
+}
+
+/** Capitals or a semicolon distinguish a statement from a sentence such as "Drop the table". */
+const COMMENTED_STATEMENT = /^(DROP|DELETE|ALTER|UPDATE|CREATE|INSERT) /;
+const ENDED_STATEMENT = /^(drop|delete|alter|update|create|insert) .*;/i;
+const NO_UNDO = new RegExp(
+  [
+    /^(none|nothing|no|n\/?a|impossible|irreversible|unnecessary|unsupported)( *([.,;!)(–—-]|$)| (to|needed|required)\b)/,
+    /^(\w+ ){0,3}(not|no rollback) (possible|needed|required|necessary|supported|available|applicable|reversible)\b/,
+    /^(\w+ ){0,3}can(not|.t) be (undone|rolled back|reverted|reversed)/,
+    /^restore .*\bbackup/,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+  'i',
+);
+
+/**
+ * Returns whether the comments from a heading to the next statement hold the undo themselves, or say that there is none. The
+ * statements that follow then still belong to the step.
+ */
+function isSelfContained(comments: string): boolean {
+  const remarks = comments.split(/\n|:| - |\(/).map((text) => text.replace(/^[-/*\s]+|[*/\s]+$/g, ''));
+  // The first part is the title.
+  const [, remark = ''] = remarks.filter((text) => /\p{L}/u.test(text));
+  if (NO_UNDO.test(remark)) return true;
+  return remarks.some((text) => COMMENTED_STATEMENT.test(text) || ENDED_STATEMENT.test(text));
 }
 
 /** Of a statement and its opposite, at least one removes or changes something. */

@@ -1,7 +1,8 @@
-import { isWord, statementsOf } from '../../rules/sql-text.ts';
+import { isWord, statementsOf, visitTokens } from '../../rules/sql-text.ts';
 import type { WireStatement } from '../protocol.ts';
 
 const READS_SCHEMA = /sqlite_(master|schema)/i;
+const SCHEMA_NAME = /^["`[]?(sqlite_master|sqlite_schema)["`\]]?$/i;
 const USER_SCHEMA = ['sqlite_master', 'sqlite_schema']
   .map(
     (name) =>
@@ -19,5 +20,28 @@ export function withUserSchema(query: WireStatement): WireStatement {
   if (!READS_SCHEMA.test(sql) || /\b(rowid|_rowid_|oid)\b|\bkontiki_|\bmain\W+sqlite_/i.test(sql))
     return query;
   const [{ tokens = [], start = 0 } = {}] = statementsOf(sql);
-  return isWord(tokens[0], 'select') ? [`WITH ${USER_SCHEMA} ${sql.slice(start)}`, args] : query;
+  const select = isWord(tokens[0], 'select') ? withOneName(sql.slice(start)) : null;
+  return select === null ? query : [`WITH ${USER_SCHEMA} ${select}`, args];
+}
+
+/**
+ * SQLite accepts either name of the schema table before a column, whichever name the FROM clause has. A common table
+ * expression has only one name, so the table is renamed to the one that its columns use. Returns null if they use both.
+ */
+function withOneName(sql: string): string | null {
+  const uses: { readonly name: string; readonly from: number; readonly to: number; isQualifier: boolean }[] =
+    [];
+  let previous = { source: '', at: 0 };
+  visitTokens(sql, (source, at) => {
+    const [last, name] = [uses.at(-1), SCHEMA_NAME.exec(source)?.[1]?.toLowerCase()];
+    if (source === '.' && last?.from === previous.at) last.isQualifier = true;
+    if (name !== undefined && previous.source.toLowerCase() !== 'as')
+      uses.push({ name, from: at, to: at + source.length, isQualifier: false });
+    previous = { source, at };
+  });
+  const name = uses.find(({ isQualifier }) => isQualifier)?.name;
+  const others = uses.filter((use) => use.name !== name);
+  if (name === undefined || others.length === 0) return sql;
+  if (uses.some((use) => use.isQualifier !== (use.name === name))) return null;
+  return others.reduceRight((text, { from, to }) => text.slice(0, from) + name + text.slice(to), sql);
 }
