@@ -1,6 +1,7 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { runCli } from '../support/cli.ts';
@@ -37,6 +38,15 @@ it("a query of the schema shows only the user's objects, unless it asks for the 
     'posts',
     'links',
   ]);
+  for (const query of [
+    'SELECT sqlite_master.name FROM sqlite_schema',
+    'SELECT "sqlite_schema".name FROM [sqlite_master] WHERE SQLITE_SCHEMA . type = \'table\'',
+    'SELECT sqlite_master.name FROM sqlite_schema AS sqlite_master',
+  ])
+    expect(await column(query), query).toEqual(['posts', 'links']);
+  expect(await column('SELECT sqlite_master.name FROM sqlite_schema ORDER BY sqlite_schema.name')).toContain(
+    'posts',
+  );
   for (const source of ['main.sqlite_master', 'sqlite_master ORDER BY rowid'])
     expect(await column(`SELECT name FROM ${source}`)).toContain('kontiki_position');
 });
@@ -147,6 +157,20 @@ it('`migrations --wait` ends with the deploy, at its timeout, or at a failed tri
   expect(waited).toMatchObject({ code: 0, out: expect.stringMatching(/^2 .* applied/m) });
   await Promise.all([deploy('a', good, bad), deploy('b', good, bad)]);
   expect(await wait('1m')).toMatchObject({ code: 1, err: expect.stringContaining('upgrade 3 --group sql') });
+}, 180_000);
+
+it('`kontiki migrations --wait` waits for an SQL group that a deploy is adding', async () => {
+  const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a', 'b')];
+  const deploy = (id: string, more = {}) =>
+    started({ id, endpoints, directory: join(folder, id), thread: 'main', ...more });
+  const [a, b] = await Promise.all([deploy('a'), deploy('b')]);
+  await a.close();
+  await deploy('a', { sql });
+  const waited = commandsFor(endpoints)('migrations', '--wait', '--timeout', '1m');
+  await Promise.race([waited, sleep(3000)]);
+  await b.close();
+  await deploy('b', { sql });
+  expect(await waited).toMatchObject({ code: 0, out: expect.stringMatching(/^1 .* applied/m) });
 }, 180_000);
 
 it('a member waits for its predecessor, up to a limit or an abort', async () => {

@@ -23,6 +23,9 @@ export interface ClusterContext extends Scoped {
   readonly signal: AbortSignal;
 }
 
+/** The default timeout of `kontiki migrations --wait`. */
+export const DEPLOY_WAIT_MS = 300_000;
+
 /** Every other command counts as one that changes something, so a new command is guarded by default. */
 const READING_COMMANDS = [
   'status',
@@ -44,7 +47,8 @@ const READING_COMMANDS = [
  */
 export function clusterCommand(
   name: string,
-  args: ConnectionArguments & ScopeArguments & { readonly replicas?: boolean | undefined },
+  args: ConnectionArguments &
+    ScopeArguments & { readonly replicas?: boolean | undefined; readonly wait?: unknown },
   env: CliEnvironment,
   work: (context: ClusterContext) => Promise<ExitCode>,
   options: { readonly api?: Api; readonly problems?: readonly string[] } = {},
@@ -61,12 +65,15 @@ export function clusterCommand(
       const { api = name.startsWith('hosts ') ? 'hosts' : 'client' } = options;
       const changes = !READING_COMMANDS.includes(name);
       const isForOneHost = name === 'hosts release' || (name === 'hosts drain' && !args.replicas);
-      const waitMs = name.startsWith('member ') ? MEMBERSHIP_TIMEOUT_MS : undefined;
+      const outlastsRestarts = name === 'migrations' && args.wait === true;
+      const deployMs = outlastsRestarts ? DEPLOY_WAIT_MS : undefined;
+      const waitMs = name.startsWith('member ') ? MEMBERSHIP_TIMEOUT_MS : deployMs;
       const target = await checkTarget(resolved, {
         api,
         changes,
         isForOneHost,
         waitMs,
+        outlastsRestarts,
         scope: scopeOf(name, args),
         wantsService,
         output,

@@ -3,7 +3,7 @@ import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { adminCommand } from './admin-command.ts';
-import { type ClusterContext, pause } from './cluster-command.ts';
+import { type ClusterContext, DEPLOY_WAIT_MS, pause } from './cluster-command.ts';
 import { clusterViewOf } from './cluster-view.ts';
 import type { migrations } from './commands.ts';
 import { withGroup } from './diagnosis.ts';
@@ -33,7 +33,6 @@ interface Survey {
   readonly failed: number | undefined;
 }
 
-const WAIT_MS = 300_000;
 const POLL_MS = 500;
 
 /** `kontiki migrations`: lists the applied and the pending migrations. */
@@ -62,7 +61,7 @@ export function migrationsCommand(
 /** Returns the survey that shows success or a failure, or else the last one before the timeout. */
 async function waitForMigrations(admin: Admin, context: ClusterContext): Promise<Survey | null> {
   const { clock, connection, output } = context;
-  const deadline = clock.now() + (connection.requestTimeoutMs ?? WAIT_MS);
+  const deadline = clock.now() + (connection.requestTimeoutMs ?? DEPLOY_WAIT_MS);
   for (let shown: string | null = null; ; await pause(POLL_MS, context)) {
     const found = await survey(admin, context, STATUS_TIMEOUT_MS);
     const awaited = found === null ? 'an answer' : awaitedIn(found);

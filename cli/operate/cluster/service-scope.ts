@@ -11,6 +11,8 @@ export interface FoundService {
   readonly members: readonly string[];
   /** False if the members lack the metadata of a service, as after a restore of single groups. Only `--service` finds it then. */
   readonly isMarked: boolean;
+  /** Whether a member runs a group `sql` that is not among `groups` yet. It is set only for the scope `sql`. */
+  readonly isAddingSql?: boolean;
 }
 
 /** The groups that a command covers when it is given a service, and neither `--group` nor `--service`. */
@@ -60,7 +62,9 @@ export function applyScope(
   const others = groups.slice(1);
   if (wantsService || (scope === 'all' && others.length > 0))
     return { connection: { ...connection, members }, service, isWhole: true };
-  const sql = others.find(({ group }) => group === 'sql');
+  const sql = service.isAddingSql
+    ? { group: 'sql', clusterId: undefined }
+    : others.find(({ group }) => group === 'sql');
   if (scope === 'sql' && sql !== undefined) {
     output.note('Using the group sql of these members.');
     return { connection: { ...connection, members, ...sql }, service, isWhole: false };

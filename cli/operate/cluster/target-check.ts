@@ -31,6 +31,8 @@ interface Check {
   readonly isForOneHost: boolean;
   /** The command's default timeout, if it is not that of a request. */
   readonly waitMs: number | undefined;
+  /** Whether the command waits for a deploy, during which a member can listen before it has opened its groups. */
+  readonly outlastsRestarts: boolean;
   readonly scope: Scope;
   /** Whether `--service` was given. */
   readonly wantsService: boolean;
@@ -105,7 +107,9 @@ export async function checkTarget(
     throw new InvalidInput('--service: the endpoints do not lead to a service that start() runs');
   // No endpoint has accepted the caller. A change must not fall back to one group if one does so a moment later.
   const refusal = failures.find(({ error }) => error instanceof AdminRefused)?.error;
-  if (service === null && check.wantsService && changes && refusal) throw refusal;
+  const mayCoverOthers =
+    check.wantsService || (api === 'admin' && shared.group === undefined && target === undefined);
+  if (service === null && mayCoverOthers && changes && refusal) throw refusal;
   const scoped =
     service === null ? { connection, service, isWhole: false } : applyScope(connection, service, check);
   const findAgain = async (): Promise<FoundService | null> => {
@@ -167,7 +171,11 @@ async function findService(
     [...(hosts?.clusters ?? []), ...target.clusters].map(([id, group]) => [group, id]),
   );
   const groups = Array.from(clusters, ([group, clusterId]) => ({ group, clusterId }));
-  return { isMarked, members, groups: groups.sort((a, b) => a.group.localeCompare(b.group, 'en')) };
+  groups.sort((a, b) => a.group.localeCompare(b.group, 'en'));
+  if (check.scope !== 'sql' || clusters.has('sql')) return { isMarked, members, groups };
+  // The hosts list no group that a deploy is still adding, because it has no cluster yet.
+  const { failures } = await askOnce({ ...options, members, group: 'sql' }, check);
+  return { isMarked, members, groups, isAddingSql: failures.length < members.length };
 }
 
 /** Asks until an endpoint has answered, or all have refused the caller. The command itself reports a refusal. */
@@ -188,7 +196,7 @@ async function waitForTargets(options: ConnectionOptions, check: Check): Promise
       const refusals = failures.flatMap(({ error }) => (error instanceof AdminRefused ? [error] : []));
       // A host that lacks the group says nothing about the hosts that are down.
       const isRefused =
-        refusals.length === options.members.length ||
+        (refusals.length === options.members.length && !check.outlastsRestarts) ||
         refusals.some(({ reason }) => reason !== 'unknown-group');
       if (isRefused || (check.api === 'hosts' && failures.length < options.members.length)) return found;
       if (scope.failure === null || why === undefined)
