@@ -6,7 +6,7 @@ import { validityProblem } from '../../../src/transport/tcp/tls/tls-expiry.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
 import { describeLostCluster, describeLostDirectories, describeQuarantined } from './copy-findings.ts';
 import { describeProgress, formatBytes } from './formats.ts';
-import { describeLostQuorum } from './lost-quorum.ts';
+import { describeLostQuorum, describeRollback } from './lost-quorum.ts';
 import { describeDifferences, migrationWarnings, pendingMigrations } from './migration-findings.ts';
 
 /** Something that an operator should know about a cluster, and what to do about it. */
@@ -119,6 +119,8 @@ function outageOf({ reference, leader }: ClusterView, members: readonly MemberVi
     );
   }
   if (leader !== null) return null;
+  const rollback = describeRollback(reference.configuration, members);
+  if (rollback !== null) return outage('no-quorum', rollback.message, rollback.advice);
   const health = healthOf(reference, members);
   if (health.canElect) {
     return outage(

@@ -2,6 +2,7 @@ import type { GroupHealth } from '../../../src/common/group-health.ts';
 import { type MemberId, sameMember } from '../../../src/raft/identity.ts';
 import { type Configuration, isVoter, members } from '../../../src/raft/membership/configuration.ts';
 import { isQuorum } from '../../../src/raft/membership/quorum.ts';
+import type { MemberView } from './cluster-view.ts';
 
 /**
  * Explains why the voters form no quorum, and gives the next step. A voter that has lost its data votes again only
@@ -25,14 +26,38 @@ export function describeLostQuorum(
     };
   }
   const survivors = idsOf(members(configuration).filter((one) => !isEmpty(one)));
-  const directories = survivors.map((id) => `DIRECTORY_OF_${id}`).join(' ');
-  const newMembers = configuration.voters.map(({ id, address }) => `--member ${id}=${address}`).join(' ');
   return {
     message: `There is no quorum: the data is missing on ${empty}, so ${survivors.join(', ')} may hold the last copy.`,
-    advice:
-      'Delete nothing. Unless the missing directories can be put back, stop all members, and run ' +
-      `\`kontiki recover ${directories} --out recovered ${newMembers}\`.`,
+    advice: `Delete nothing. Unless the missing directories can be put back, stop all members, and run ${recoverCommand(configuration, survivors)}.`,
   };
+}
+
+/** Explains an outage in which members ignore others whose storages were rolled back, or returns null if none does. */
+export function describeRollback(
+  configuration: Configuration,
+  views: readonly MemberView[],
+): { readonly message: string; readonly advice: string } | null {
+  const rolledBack = [...new Set(views.flatMap(({ status }) => status?.rolledBack ?? []))].sort();
+  if (rolledBack.length === 0) return null;
+  const all = idsOf(members(configuration));
+  const intact = all.filter((id) => !rolledBack.includes(id));
+  const cause = `the storage of ${rolledBack.join(', ')} was rolled back to an older copy`;
+  if (isQuorum(configuration, ({ id }) => intact.includes(id))) {
+    const advice = `Keep ${intact.join(', ')} running and connected, and start those that are down. Their leader has that storage replaced.`;
+    return { message: `There is no leader, and ${cause}, which has no vote.`, advice };
+  }
+  return {
+    message: `There is no quorum: ${cause}, and may lack acknowledged writes.`,
+    advice:
+      'Do not restart the members, or they forget the rollback and lose those writes. Unless the current disks can be put back, ' +
+      `stop all members, and run ${recoverCommand(configuration, intact.length > 0 ? intact : all)}.`,
+  };
+}
+
+function recoverCommand({ voters }: Configuration, survivors: readonly string[]): string {
+  const directories = survivors.map((id) => `DIRECTORY_OF_${id}`).join(' ');
+  const newMembers = voters.map(({ id, address }) => `--member ${id}=${address}`).join(' ');
+  return `\`kontiki recover ${directories} --out recovered ${newMembers}\``;
 }
 
 const idsOf = (some: readonly MemberId[]): string[] => [...new Set(some.map(({ id }) => id))];

@@ -80,6 +80,8 @@ export interface NodeStatus {
   readonly bootstrap?: BootstrapWaiting;
   /** Present once the storage's files were deleted. `state` then stays `reopening`, and a restart may lose the last copy. */
   readonly directoryLost?: true;
+  /** The members that this replica knows to be running from older copies of their storages. Absent if there are none. */
+  readonly rolledBack?: readonly NodeId[];
   /** Present while the replica has an empty log in place of a lost or quarantined one, and waits for its former cluster. */
   readonly awaitsReadmission?: true;
   /** The storages, logs and states that the replica keeps in quarantine. Absent if there are none. */

@@ -112,6 +112,8 @@ export interface RaftNodeEvents {
   'no-transfer-target': [CoreEventPayload<'no-transfer-target'>];
   /** The storage's files were deleted. The replica serves only backups, until an intact majority has its data. */
   'directory-lost': [event: { readonly directory: string; readonly report: string }];
+  /** The storages of so many `members` were restored from older copies that the others can elect no leader. Emitted once per boot. */
+  'majority-rolled-back': [event: { readonly members: readonly NodeId[]; readonly report: string }];
   /** A write, sync or read failed; the storage is being reopened. */
   'storage-failed': [{ readonly error: unknown }];
   /** An attempt to reopen the storage failed. The next attempt follows after `retryInMs`. */

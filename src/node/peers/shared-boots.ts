@@ -10,6 +10,7 @@ import type { RaftState } from '../../raft/state.ts';
 import type { BootActions } from '../base/boot.ts';
 import type { BootService } from '../base/service.ts';
 import type { Negotiation } from './negotiation/negotiation.ts';
+import { RollbackWatch } from './rollback-watch.ts';
 
 /** The body has one line of UTF-8 for each member: its boot number, incarnation and id, separated by spaces. */
 const REPORT = 'boots';
@@ -39,20 +40,30 @@ interface Delivery {
  */
 export class SharedBoots implements BootService {
   readonly receives = ['Heartbeat', 'HeartbeatResponse', 'RequestPreVote', 'RequestVote'] as const;
+  readonly rollbacks: RollbackWatch;
   readonly #state: RaftState;
   readonly #clock: Clock;
   readonly #negotiation: Negotiation;
   readonly #deliveries = new Map<NodeId, Delivery>();
   #broadcastAt = Number.NEGATIVE_INFINITY;
 
-  constructor(state: RaftState, clock: Clock, negotiation: Negotiation, input: BootActions['input']) {
+  constructor(
+    state: RaftState,
+    clock: Clock,
+    negotiation: Negotiation,
+    { input, emit }: Pick<BootActions, 'input' | 'emit'>,
+  ) {
+    this.rollbacks = new RollbackWatch(state, clock, emit);
     this.#state = state;
     this.#clock = clock;
     this.#negotiation = negotiation;
     negotiation.handle(REPORT, (from, body) => {
       if (!isMember(currentConfiguration(state), from)) return;
-      for (const [, boot, incarnation = '', id = ''] of bufferOf(body).toString().matchAll(LINE))
-        input((now, core) => core.bootReported(now, { id, incarnation, boot: Number(boot) }));
+      for (const [, boot, incarnation = '', id = ''] of bufferOf(body).toString().matchAll(LINE)) {
+        const replica = { id, incarnation, boot: Number(boot) };
+        if (sameMember(replica, state.self)) this.rollbacks.saw(state.self, replica.boot);
+        else input((now, core) => core.bootReported(now, replica));
+      }
       negotiation.send(from, RECEIPT, body);
     });
     negotiation.handle(RECEIPT, (from, body) => {
@@ -67,19 +78,23 @@ export class SharedBoots implements BootService {
   receive({ clusterId, from }: Envelope): boolean {
     const state = this.#state;
     if (clusterId !== state.clusterId || !isMember(currentConfiguration(state), from)) return false;
-    if (from.boot < (bootOf(state, from) ?? 0)) this.#broadcast(from);
+    if (from.boot < (bootOf(state, from) ?? 0)) this.#broadcast();
     else this.#deliver(this.#deliveryTo(from));
+    // This comes last, because a listener of its event may close the node.
+    this.rollbacks.saw(from);
     return false;
   }
 
-  /** The stale member may itself be the leader. Its other followers must then learn the number from this one. */
-  #broadcast(stale: MemberId): void {
+  /**
+   * The stale member may itself be the leader. Its other followers must then learn the number from this one. It gets the
+   * report too, so that it can tell its operator which members are intact.
+   */
+  #broadcast(): void {
     const { self, options } = this.#state;
     if (this.#clock.now() - this.#broadcastAt < options.electionTimeoutMinMs) return;
     this.#broadcastAt = this.#clock.now();
     for (const peer of members(currentConfiguration(this.#state))) {
-      if (!sameMember(peer, self) && !sameMember(peer, stale))
-        this.#negotiation.send(peer, REPORT, Buffer.from(this.#reportFor(peer)));
+      if (!sameMember(peer, self)) this.#negotiation.send(peer, REPORT, Buffer.from(this.#reportFor(null)));
     }
   }
 
@@ -104,11 +119,14 @@ export class SharedBoots implements BootService {
     return delivery;
   }
 
-  /** A first boot is left out, because no number is lower. */
-  #reportFor(peer: MemberId): string {
+  /** A first boot is left out, because no number is lower. So is the number of `peer`, which it knows. */
+  #reportFor(peer: MemberId | null): string {
     const configuration = currentConfiguration(this.#state);
     return this.#state.boots
-      .filter(({ member, boot }) => boot > 1 && !sameMember(member, peer) && isMember(configuration, member))
+      .filter(
+        ({ member, boot }) =>
+          boot > 1 && !(peer && sameMember(member, peer)) && isMember(configuration, member),
+      )
       .map(({ member, boot }) => `${boot} ${member.incarnation} ${member.id}\n`)
       .join('');
   }

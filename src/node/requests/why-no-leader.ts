@@ -60,6 +60,8 @@ export function whyNoLeader({ running, lost }: WaitingReplica): string {
   const { state } = running;
   const { diagnostics, retirement } = running.startup;
   if (retirement?.report) return retirement.report;
+  const rollback = running.boots?.rollbacks.report ?? null;
+  if (rollback !== null) return rollback;
   const listed = members(currentConfiguration(state));
   if (listed.length === 0) return diagnostics.whyNotAdmitted();
   const { missing, reachable } = quorumOf(state);

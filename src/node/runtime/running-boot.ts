@@ -64,6 +64,7 @@ export class RunningBoot {
   readonly time: TimeKeeper;
   readonly reserves: LogReserves;
   readonly gate: ProposalGate;
+  readonly boots: SharedBoots;
   readonly startup: ClusterStartup;
   readonly repair: LogRepair;
   readonly quarantines: QuarantineList;
@@ -94,6 +95,7 @@ export class RunningBoot {
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
     this.quarantines = new QuarantineList(boot, persistent, clock);
     this.reserves = new LogReserves(this.time);
+    this.boots = new SharedBoots(state, clock, negotiation, actions);
     this.gate = new ProposalGate(state, clock, parts, actions);
     this.trials =
       writer &&
@@ -123,7 +125,7 @@ export class RunningBoot {
       agreement.notices,
       this.startup,
       negotiation,
-      new SharedBoots(state, clock, negotiation, actions.input),
+      this.boots,
       new ReadWindow(state, negotiation, actions.input),
       new FitnessReports(state, clock, { negotiation, pace: this.gate.pace, input: actions.input }),
       this.gate,

@@ -129,6 +129,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
   );
   node.on('storage-reopened', (event) => logger.info(event, 'the storage is open again'));
   node.on('directory-lost', ({ report, ...event }) => logger.error(event, report));
+  node.on('majority-rolled-back', ({ report, ...event }) => logger.error(event, report));
   node.on('disk-nearly-full', (event) => logger.error(event, event.report));
   node.on('disk-has-space', (event) =>
     logger.info(event, `${event.directory} has enough space again: ${event.freeBytes} bytes are free`),

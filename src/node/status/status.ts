@@ -30,6 +30,7 @@ export function statusOf({
   const bootstrap = running?.startup.waiting ?? null;
   const { environment } = versions;
   const quarantined = running?.quarantines.copies ?? [];
+  const rolledBack = running?.boots.rollbacks.members ?? [];
   const { certificates } = settings.transport.stats();
   return {
     id: settings.id,
@@ -68,6 +69,7 @@ export function statusOf({
       consistency.isolation ?? applier.unfinishedReplay ?? versions.whyWaiting,
     ),
     ...(replica.lost !== null && { directoryLost: true }),
+    ...(rolledBack.length > 0 && { rolledBack }),
     ...(running?.startup.diagnostics.isQuarantined() && { awaitsReadmission: true }),
     ...(quarantined.length > 0 && { quarantined }),
     ...(environment === undefined ? {} : { environment }),

@@ -35,7 +35,7 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
     );
   } else if (name === 'state-orphaned') {
     warn('waits to be readmitted', event.report);
-  } else if (name === 'directory-lost') {
+  } else if (name === 'directory-lost' || name === 'majority-rolled-back') {
     warn('has stopped serving', event.report);
   } else if (name === 'state-rebuilt') {
     warn('rebuilds its state machine', describeRebuild(event));

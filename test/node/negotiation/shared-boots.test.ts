@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { describeRollback } from '../../../cli/operate/cluster/lost-quorum.ts';
 import { extensionIn } from '../../../src/node/peers/negotiation/extension-message.ts';
 import type { Message } from '../../../src/raft/message.ts';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';
@@ -77,4 +78,47 @@ it('late and repeated reports harm no intact member, and reports end once they a
       length,
       false,
     ]);
+  }));
+
+it('every member names a majority that was rolled back, and the member to recover from', () =>
+  VirtualCluster.play(async (cluster) => {
+    const storages = { n1: memoryStorage(), n2: memoryStorage(), n3: memoryStorage() };
+    await cluster.bootstrap(cluster.ids, (id) => ({ storage: storages[id] }));
+    await lead(cluster, 'n3');
+    for (const id of ['n1', 'n2']) await cluster.start(id, { storage: inLaterBoot(storages[id]) });
+    await cluster.sleep(2_000);
+    for (const id of ['n1', 'n2']) await cluster.stop(id);
+    await cluster.sleep(2_000);
+    for (const id of ['n1', 'n2']) await cluster.start(id, { storage: storages[id] });
+    const events = [];
+    for (const node of cluster.nodes) node.on('majority-rolled-back', (event) => events.push(event));
+    await cluster.sleep(6_000);
+    const report = expect.stringMatching(
+      /storage of n1, n2 was rolled back.*Do not restart.*directory of n3$/,
+    );
+    expect(events).toEqual(Array(3).fill({ members: ['n1', 'n2'], report }));
+    const statuses = cluster.nodes.map((node) => node.status());
+    expect(statuses).toMatchObject(Array(3).fill({ rolledBack: ['n1', 'n2'], notReady: report }));
+    const views = statuses.map((status) => ({ status }));
+    expect(describeRollback(statuses[0].configuration, views).advice).toContain(
+      'recover DIRECTORY_OF_n3 --out',
+    );
+  }));
+
+it('delayed messages of a member that has restarted are not taken for a rollback', () =>
+  VirtualCluster.play(async (cluster) => {
+    await cluster.bootstrap(cluster.ids);
+    await lead(cluster, 'n3');
+    cluster.fate = ({ kind }) => (kind === 'Heartbeat' ? cluster.sleep(2_500) : 1);
+    await cluster.sleep(400);
+    cluster.fate = () => 1;
+    await cluster.start('n3');
+    for (let check = 0; check < 50; check += 1) {
+      await cluster.sleep(100);
+      expect(cluster.nodes.map((node) => node.status().rolledBack)).toEqual([
+        undefined,
+        undefined,
+        undefined,
+      ]);
+    }
   }));
