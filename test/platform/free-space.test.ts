@@ -1,5 +1,11 @@
+import { constants } from 'node:os';
 import { describe, expect, test } from 'vitest';
-import { type FileSystemCounts, spaceOf } from '../../src/platform/files/free-space.ts';
+import {
+  type FileSystemCounts,
+  isOutOfSpaceError,
+  isQuotaError,
+  spaceOf,
+} from '../../src/platform/files/free-space.ts';
 
 const [EXT4, FUSE] = [0xef53, 0x65735546];
 const [KIB, MIB] = [1024, 1024 ** 2];
@@ -37,3 +43,17 @@ describe('the free and total space of a file system', () => {
     expect(spaceOf({ type: FUSE, bsize: 4096, blocks: 0, bavail: 0 })).toEqual(unbounded);
   });
 });
+
+test.skipIf(process.platform === 'win32')(
+  'a quota is recognized by its number, for which Node has no name',
+  () => {
+    const errno = -constants.errno.EDQUOT;
+    const errors = [
+      { code: `Unknown system error ${errno}`, errno },
+      { code: 'ENOSPC', errno: -constants.errno.ENOSPC },
+      { code: 'EIO', errno: -constants.errno.EIO },
+    ];
+    expect(errors.map(isQuotaError)).toEqual([true, false, false]);
+    expect(errors.map(isOutOfSpaceError)).toEqual([true, true, false]);
+  },
+);

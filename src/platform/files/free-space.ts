@@ -1,3 +1,4 @@
+import { constants } from 'node:os';
 import type { DiskSpace } from '../disk.ts';
 import { codeOf } from '../thrown-value.ts';
 
@@ -30,8 +31,13 @@ export function spaceOf(counts: FileSystemCounts): DiskSpace {
   // The file system reports no block counts, so treat it as unlimited. Its backing store may still have a
   // limit.
   if (blocks === 0) return { freeBytes: Number.POSITIVE_INFINITY, totalBytes: Number.POSITIVE_INFINITY };
-  const blockBytes = counts.frsize ?? likelyBlockBytes(counts);
+  const blockBytes = blockBytesOf(counts);
   return { freeBytes: bavail * blockBytes, totalBytes: blocks * blockBytes };
+}
+
+/** Returns the size of the blocks that a file system counts. */
+export function blockBytesOf(counts: FileSystemCounts): number {
+  return counts.frsize ?? likelyBlockBytes(counts);
 }
 
 /**
@@ -48,6 +54,10 @@ function likelyBlockBytes({ type, bsize }: FileSystemCounts): number {
 
 /** Returns whether the error means that the disk is full or a quota is exceeded. */
 export function isOutOfSpaceError(error: unknown): boolean {
-  const code = codeOf(error);
-  return code === 'ENOSPC' || code === 'EDQUOT';
+  return codeOf(error) === 'ENOSPC' || isQuotaError(error);
+}
+
+/** Node has no name for this error, and reports it as an unknown one with the system's number. */
+export function isQuotaError(error: unknown): boolean {
+  return codeOf(error) === 'EDQUOT' || Object(error).errno === -Number(constants.errno.EDQUOT);
 }

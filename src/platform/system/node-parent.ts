@@ -1,5 +1,8 @@
+import { statfsSync } from 'node:fs';
 import { Socket } from 'node:net';
+import { dirname } from 'node:path';
 import { Worker } from 'node:worker_threads';
+import { blockBytesOf } from '../files/free-space.ts';
 import { encodeMessage, MessageReader } from '../message-stream.ts';
 import type { Parent } from '../processes.ts';
 import { acceptDirect } from './node-direct.ts';
@@ -23,7 +26,7 @@ const INT32_MAX = 2 ** 31 - 1;
  * The watchdog counts its own samples instead of the clock, so that a paused machine exceeds no limit.
  */
 const WATCHDOG = `
-  const { shared, directory } = require('node:worker_threads').workerData;
+  const { shared, directory, blockBytes } = require('node:worker_threads').workerData;
   const lifeline = new (require('node:net').Socket)({ fd: ${PIPES.lifeline}, readable: true, writable: true });
   const die = () => process.kill(process.pid, 'SIGKILL');
   lifeline.on('error', die).on('end', die).resume();
@@ -36,8 +39,8 @@ const WATCHDOG = `
   }, 500);
   const freeBytes = () => {
     try {
-      const { bavail, bsize } = require('node:fs').statfsSync(directory);
-      return bavail * bsize;
+      const { bavail, blocks } = require('node:fs').statfsSync(directory);
+      return blocks === 0 || blockBytes === null ? Infinity : bavail * blockBytes;
     } catch {
       return Infinity;
     }
@@ -64,7 +67,8 @@ const WATCHDOG = `
 export function nodeParent(): Parent {
   const shared = new Int32Array(new SharedArrayBuffer(16));
   const directory = process.env[TEMPORARY_DIRECTORY];
-  new Worker(WATCHDOG, { eval: true, workerData: { shared, directory }, env: {}, execArgv: [] }).unref();
+  const workerData = { shared, directory, blockBytes: blockBytesIn(directory ?? '') };
+  new Worker(WATCHDOG, { eval: true, workerData, env: {}, execArgv: [] }).unref();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
   const die = (): void => void process.kill(process.pid, 'SIGKILL');
   const input = new Socket({ fd: PIPES.toChild, readable: true, writable: false })
@@ -88,4 +92,13 @@ export function nodeParent(): Parent {
       }
     },
   };
+}
+
+/** The writer creates its directory only after it has started, so this asks the nearest folder that exists. */
+function blockBytesIn(directory: string): number | null {
+  try {
+    return blockBytesOf(statfsSync(directory));
+  } catch {
+    return dirname(directory) === directory ? null : blockBytesIn(dirname(directory));
+  }
 }

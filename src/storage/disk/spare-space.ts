@@ -1,5 +1,6 @@
 // A quarantined log can be deleted only by opening its storage and writing to it, and a full disk allows neither. While a
 // storage has such a log, it therefore keeps a file without meaning, which `kontiki quarantine` deletes first.
+import { incompressible } from '../../platform/bytes/incompressible.ts';
 import { type Disk, nullWhenMissing } from '../../platform/disk.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 
@@ -26,14 +27,4 @@ export async function keepSpareSpace({ directory, backend, platform }: FileStora
 /** Returns whether there was any. */
 export async function releaseSpareSpace(disk: Disk, directory: string): Promise<boolean> {
   return (await disk.remove(`${directory}/${SPARE_SPACE}`).catch(nullWhenMissing)) !== null;
-}
-
-/** Zeros would take no space on a file system that compresses. These bytes come from a linear congruential generator. */
-function incompressible(length: number): Uint8Array {
-  const words = new Int32Array(Math.ceil(length / 4));
-  for (let at = 0, state = 0; at < words.length; at += 1) {
-    state = (Math.imul(state, 1664525) + 1013904223) | 0;
-    words[at] = state ^ (state >>> 16);
-  }
-  return new Uint8Array(words.buffer, 0, length);
 }
