@@ -319,7 +319,7 @@ export interface WriteRequest {
  *
  * The storage retains the newest snapshot, the oldest one at or above the durable floor (compaction point),
  * the one read most recently, and any that are held. It deletes the others once a newer one is durable and
- * verified.
+ * verified. `fileStorage` retains the second and third kind only while its disk has ample room for them.
  */
 export interface SnapshotStorage {
   /**

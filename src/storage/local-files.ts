@@ -1,6 +1,7 @@
 // What a storage in a local directory offers beyond the contract. It is not public: only `fileStorage` has it.
 import type { GroupId } from '../raft/identity.ts';
-import type { StorageInstance } from './contract.ts';
+import type { SnapshotMeta } from '../raft/log/snapshot.ts';
+import type { SnapshotStorage, StorageInstance } from './contract.ts';
 
 export interface LocalFiles {
   /** Checks whether the storage's files still exist. A loss is permanent, and fails the storage. Never rejects. */
@@ -38,6 +39,22 @@ export interface QuarantinedCopy {
   /** A folder, or a log in a host's storage. */
   readonly place: string;
   readonly bytes: number;
+}
+
+/** One group's share of the storage's disk. */
+export interface GroupSpace {
+  /** The size of the group's snapshots, including older and unfinished ones. */
+  readonly snapshotBytes: number;
+  /** The size of those that cannot make way for anything: the latest one, and those that are being read. */
+  readonly neededSnapshotBytes: number;
+  /** The node sets this function. The snapshots that it returns are retained, unless they are below the compaction point. */
+  snapshotsInUse: () => readonly SnapshotMeta[];
+  /** Free space that the group's state machine is about to need. The storage does not count it as free. */
+  keptFreeBytes: number;
+}
+
+export function groupSpaceOf(snapshots: SnapshotStorage): GroupSpace | undefined {
+  return (snapshots as { readonly groupSpace?: GroupSpace }).groupSpace;
 }
 
 export function localFilesOf(instance: StorageInstance): LocalFiles | undefined {

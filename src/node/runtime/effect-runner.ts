@@ -3,9 +3,11 @@ import type { ApplyEffect, Effect, LoadEffect, LoadSnapshotEffect, WriteEffect }
 import { positionToSave } from '../../raft/log/committed-position.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
 import { type SnapshotMeta, sameSnapshot } from '../../raft/log/snapshot.ts';
+import { isSilent } from '../../raft/replication/presence.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { WriteRequest } from '../../storage/contract.ts';
 import { EntriesGone, SnapshotDamaged, SnapshotMismatch } from '../../storage/errors.ts';
+import { groupSpaceOf } from '../../storage/local-files.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { type BootService, Change } from '../base/service.ts';
 import type { WriterHooks } from '../base/writer.ts';
@@ -90,6 +92,7 @@ export class EffectRunner implements BootService {
   begin(): void {
     const { core, snapshots, restoredFrom, resumedAt = null, instance } = this.#boot;
     this.#writer?.watch((isAwaited) => this.#watch.writerProgressed(isAwaited));
+    this.#retainSnapshots(() => snapshotsInUse(core.state));
     instance.failed.then((error) => this.#actions.storageFailed(error));
     if (restoredFrom !== null) this.#onRestored(restoredFrom);
     if (resumedAt !== null) {
@@ -155,6 +158,7 @@ export class EffectRunner implements BootService {
     // The boot may end in the middle of a batch of effects, after some entries were applied.
     this.#saveApplied(this.#boot.core.state.durable.index);
     this.#taker.end();
+    this.#retainSnapshots(() => []);
     this.#writer?.watch(null);
     this.#watch.stop();
     this.#receiver.stop();
@@ -183,6 +187,11 @@ export class EffectRunner implements BootService {
       case 'restore':
         this.#restore(effect.snapshot);
     }
+  }
+
+  #retainSnapshots(inUse: () => SnapshotMeta[]): void {
+    const space = groupSpaceOf(this.#boot.snapshots);
+    if (space !== undefined) space.snapshotsInUse = inUse;
   }
 
   #write(effect: WriteEffect): void {
@@ -420,4 +429,12 @@ function requestOf(effect: WriteEffect): WriteRequest {
   if (hardState === undefined && cutFrom === undefined && floor === undefined) return { writeId, entries };
   const { kind: _, ...request } = effect;
   return request;
+}
+
+/** A transfer that stands still does not count, because its snapshot could keep the next one from fitting for good. */
+function snapshotsInUse(state: RaftState): SnapshotMeta[] {
+  const sent = state.progress.flatMap(({ member, transfer, nearlyFull }) =>
+    transfer === null || nearlyFull || isSilent(state, member) ? [] : [transfer.snapshot],
+  );
+  return state.restoring === null ? sent : [...sent, state.restoring];
 }

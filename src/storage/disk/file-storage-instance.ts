@@ -225,7 +225,13 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   watchDisk(onSpace: (space: StorageSpace) => void): void {
     const settings = this.#settings;
     const { checkIntervalMs } = settings.platform.disk;
-    if (settings.reserveBytes !== 0) this.#space = new SpaceWatch(settings, onSpace);
+    const groups = (): SnapshotFiles[] => [...this.#snapshots.values()];
+    const onMeasured = (space: StorageSpace): void => {
+      for (const snapshots of groups()) void snapshots.dropSpares();
+      onSpace(space);
+    };
+    const keptFreeBytes = (): number => groups().reduce((sum, group) => sum + group.keptFreeBytes, 0);
+    if (settings.reserveBytes !== 0) this.#space = new SpaceWatch(settings, onMeasured, keptFreeBytes);
     if (checkIntervalMs === undefined) return;
     const storage = {
       identity: () => this.#identity,
@@ -496,7 +502,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     if (known !== undefined) return known;
     const failure = (): StorageFailed | null =>
       this.#failure ?? (this.#snapshots.get(group) === snapshots ? null : deleted(group));
-    const options = { directory: this.#snapshotFolder(group), seed: this.seed, failure };
+    const freeBytes = (): number => this.#space?.freeBytes ?? Number.POSITIVE_INFINITY;
+    const options = { directory: this.#snapshotFolder(group), seed: this.seed, failure, freeBytes };
     const snapshots: SnapshotFiles = new SnapshotFiles(this.#settings.platform.disk, options);
     this.#snapshots.set(group, snapshots);
     return snapshots;

@@ -31,6 +31,8 @@ export class SpaceWatch {
   /** The disk space to keep free as configured by the user, in bytes, or null for the default. */
   readonly #reserveBytes: number | null;
   readonly #onSpace: (space: StorageSpace) => void;
+  readonly #keptFreeBytes: () => number;
+  #freeBytes = Number.POSITIVE_INFINITY;
   #nearlyFull = false;
   #isPolling = false;
   #isStopped = false;
@@ -40,10 +42,13 @@ export class SpaceWatch {
   #bytesSince = 0;
   #pollAfterBytes = Number.POSITIVE_INFINITY;
 
+  /** @param keptFreeBytes - Returns the part of the free space that others have claimed. */
   constructor(
     settings: Pick<FileStorageSettings, 'directory' | 'reserveBytes' | 'platform'>,
     onSpace: (space: StorageSpace) => void,
+    keptFreeBytes: () => number = () => 0,
   ) {
+    this.#keptFreeBytes = keptFreeBytes;
     this.#disk = settings.platform.disk;
     this.#clock = settings.platform.clock;
     this.#timer = new Timer(this.#clock);
@@ -52,6 +57,11 @@ export class SpaceWatch {
     this.#onSpace = onSpace;
     this.#polledAt = this.#clock.now();
     this.#poll();
+  }
+
+  /** The result of the latest check, or infinity before the first. */
+  get freeBytes(): number {
+    return this.#freeBytes;
   }
 
   /** Records that `bytes` were written to the disk, and starts a free-space check if one is due. */
@@ -75,7 +85,8 @@ export class SpaceWatch {
     // early.
     this.#bytesSince = 0;
     this.#disk.space(this.#directory).then(
-      ({ freeBytes, totalBytes }) => this.#onMeasured(freeBytes, totalBytes),
+      ({ freeBytes, totalBytes }) =>
+        this.#onMeasured(Math.max(0, freeBytes - this.#keptFreeBytes()), totalBytes),
       // If the disk cannot report its free space, `#nearlyFull` keeps its previous value.
       () => this.#finishPoll(),
     );
@@ -83,6 +94,7 @@ export class SpaceWatch {
 
   #onMeasured(freeBytes: number, totalBytes: number): void {
     if (this.#isStopped) return;
+    this.#freeBytes = freeBytes;
     const reserveBytes =
       this.#reserveBytes ?? Math.min(RESERVE_BYTES, Math.floor(totalBytes / RESERVE_DISK_DIVISOR));
     // A nearly full disk counts as such until 1.5 times the reserve is free. Without this hysteresis the

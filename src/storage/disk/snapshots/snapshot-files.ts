@@ -6,6 +6,7 @@ import type { Index } from '../../../raft/log/entry.ts';
 import { type SnapshotMeta, sameSnapshot } from '../../../raft/log/snapshot.ts';
 import type { LogPosition, SnapshotStorage } from '../../contract.ts';
 import { SnapshotDamaged, SnapshotMismatch, StorageFailed } from '../../errors.ts';
+import type { GroupSpace } from '../../local-files.ts';
 import {
   type ExpectedContent,
   rangeWithin,
@@ -26,6 +27,7 @@ import {
   type SnapshotPosition,
   snapshotName,
 } from './snapshot-format.ts';
+import { SnapshotSizes } from './snapshot-sizes.ts';
 
 /**
  * A snapshot is synced each time this many bytes are written, because one sync of gigabytes would delay the
@@ -34,8 +36,8 @@ import {
 const SYNC_EVERY_BYTES = 32 * 1024 * 1024;
 
 /**
- * Stores a group's snapshots, one file each. It retains the newest, the oldest at or above the compaction
- * point, the one read most recently (which may be in transfer to a follower), and any that are held.
+ * Stores a group's snapshots, one file each. It retains the newest, and any that are held or in use. While the disk has ample
+ * room, it also retains two *spares*: the oldest at or above the compaction point, and the one read most recently.
  *
  * A file has reserved space for the metadata record, followed by the content. The content is streamed to a
  * temporary file, then the record with size and digest is written, the file is synced and renamed, and the
@@ -45,11 +47,17 @@ const SYNC_EVERY_BYTES = 32 * 1024 * 1024;
  * latest one, and those written since. If `latest` was allowed to skip that, the first read does it. For the others, the receiver checks the digest of the assembled
  * content.
  */
-export class SnapshotFiles implements SnapshotStorage {
+export class SnapshotFiles implements SnapshotStorage, GroupSpace {
+  snapshotsInUse: GroupSpace['snapshotsInUse'] = () => [];
+  keptFreeBytes = 0;
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #seed: number;
   readonly #failure: () => StorageFailed | null;
+  readonly #freeBytes: () => number;
+  readonly #sizes = new SnapshotSizes();
+  /** The older snapshots that the latest deletion has left, or null before the first. */
+  #older: readonly string[] | null = null;
   /** The newest snapshot known to be intact. */
   #verified: SnapshotMeta | null = null;
   /**
@@ -97,12 +105,38 @@ export class SnapshotFiles implements SnapshotStorage {
       /** The initial value of this storage's record checksums. */
       readonly seed: number;
       readonly failure: () => StorageFailed | null;
+      /** Returns the free space of the disk as it was last measured. Default: unlimited. */
+      readonly freeBytes?: () => number;
     },
   ) {
     this.#disk = disk;
     this.#directory = options.directory;
     this.#seed = options.seed;
     this.#failure = options.failure;
+    this.#freeBytes = options.freeBytes ?? (() => Number.POSITIVE_INFINITY);
+  }
+
+  get groupSpace(): GroupSpace {
+    return this;
+  }
+
+  get snapshotBytes(): number {
+    return this.#sizes.totalBytes;
+  }
+
+  get neededSnapshotBytes(): number {
+    const latest = this.#verified ?? this.#deferred?.meta;
+    const metas = [...this.snapshotsInUse(), ...(latest ? [latest] : [])];
+    return this.#sizes.bytesOf([...metas.map(snapshotName), ...[...this.#held].map(({ name }) => name)]);
+  }
+
+  /** Deletes the spare snapshots if the disk has no ample room for them. Never rejects. */
+  async dropSpares(): Promise<void> {
+    const freeBytes = this.#freeBytes();
+    if (this.#verified === null || freeBytes === Number.POSITIVE_INFINITY) return;
+    const newest = snapshotName(this.#verified);
+    if (!this.#older?.every((name) => this.#sizes.maySpare(name, newest, freeBytes)))
+      await this.#prune().catch(() => {});
   }
 
   async latest(options?: { readonly coveredIndex: Index }): Promise<SnapshotMeta | null> {
@@ -165,13 +199,16 @@ export class SnapshotFiles implements SnapshotStorage {
     if (this.#deferred !== deferred) return;
     this.#deferred = null;
     if (found !== 'missing') this.#verified ??= found;
+    void this.dropSpares();
   }
 
   /** Returns the metadata record of a snapshot file without reading the content, or null if it is not valid. */
   async #claimedBy(name: string): Promise<SnapshotMeta | null> {
     const file = await this.#openIfThere(name);
     const meta = file === null ? null : await withFile(file, () => this.#recordOf(file));
-    return meta !== null && snapshotName(meta) === name ? meta : null;
+    if (meta === null || snapshotName(meta) !== name) return null;
+    this.#sizes.set(name, meta.size);
+    return meta;
   }
 
   async #readContent(file: DiskFile, meta: SnapshotMeta, range: SnapshotRange): Promise<Uint8Array> {
@@ -289,6 +326,7 @@ export class SnapshotFiles implements SnapshotStorage {
   async #write(name: string, content: NewContent): Promise<SnapshotMeta> {
     await this.#makeFolder();
     await this.#prepare();
+    await this.dropSpares();
     this.#tempCount += 1;
     const tempName = `${name}.${this.#tempCount}.new`;
     let meta: SnapshotMeta;
@@ -296,8 +334,9 @@ export class SnapshotFiles implements SnapshotStorage {
       const file = await this.#step(`opening ${tempName}`, () =>
         this.#disk.open(this.#path(tempName), { create: true }),
       );
-      meta = await withFile(file, () => this.#stream(file, content));
+      meta = await withFile(file, () => this.#stream(file, tempName, content));
       await this.#rename(tempName, name);
+      this.#sizes.rename(tempName, name);
     } catch (error) {
       // Delete the temporary file of the failed write. If that fails too, it is deleted at the next open.
       await this.#remove(tempName).catch(() => {});
@@ -318,7 +357,7 @@ export class SnapshotFiles implements SnapshotStorage {
   }
 
   /**
-   * Deletes the older snapshots that are not held. They are otherwise deleted after the next snapshot, which they may keep
+   * Deletes the spare snapshots. They are otherwise deleted after the next snapshot, which they may keep
    * from fitting. The newest one is verified first, and covers all that they do.
    */
   async #makeRoom(): Promise<void> {
@@ -347,16 +386,26 @@ export class SnapshotFiles implements SnapshotStorage {
     const newest = snapshotName(good);
     const floor = snapshotName({ index: this.#floor, term: 0 });
     const older = (await this.#names()).filter((name) => name < newest);
-    const kept = isFull ? [] : [older.find((name) => name >= floor), this.#lastRead];
+    const spares = isFull ? [] : [older.find((name) => name >= floor), this.#lastRead];
+    const left: string[] = [];
     for (const name of older) {
-      if (name >= floor && kept.includes(name)) continue;
-      const isNamed = (one: { readonly name: string }): boolean => one.name === name;
-      if ([...this.#held, ...this.#writes].some(isNamed)) continue;
-      await this.#remove(name);
+      const isSpare = name >= floor && spares.includes(name) && (await this.#maySpare(name, newest));
+      const isInUse = name >= floor && this.snapshotsInUse().some((meta) => snapshotName(meta) === name);
+      const isHeld = [...this.#held, ...this.#writes].some((one) => one.name === name);
+      if (isSpare || isInUse || isHeld) left.push(name);
+      else await this.#remove(name);
     }
+    this.#older = left;
   }
 
-  async #stream(file: DiskFile, { at, chunks, expected }: NewContent): Promise<SnapshotMeta> {
+  async #maySpare(name: string, newest: string): Promise<boolean> {
+    const freeBytes = this.#freeBytes();
+    // A spare that cannot be read counts as being as large as the newest snapshot.
+    if (Number.isFinite(freeBytes) && !this.#sizes.has(name)) await this.#claimedBy(name).catch(() => {});
+    return this.#sizes.maySpare(name, newest, freeBytes);
+  }
+
+  async #stream(file: DiskFile, name: string, { at, chunks, expected }: NewContent): Promise<SnapshotMeta> {
     const contentAt = contentOffset(at);
     const digest = sha256();
     let size = 0;
@@ -366,6 +415,7 @@ export class SnapshotFiles implements SnapshotStorage {
       await this.#step('writing a snapshot', () => file.write(contentAt + size, chunk));
       digest.update(chunk);
       size += chunk.length;
+      this.#sizes.set(name, size);
       unsynced += chunk.length;
       if (unsynced < SYNC_EVERY_BYTES) continue;
       await this.#step('syncing a snapshot', () => file.sync());
@@ -401,6 +451,7 @@ export class SnapshotFiles implements SnapshotStorage {
     );
     if (!checked.isIntact) return 'changed';
     this.#sums.set(name, checked);
+    this.#sizes.set(name, checked.meta.size);
     return checked.meta;
   }
 
@@ -427,6 +478,7 @@ export class SnapshotFiles implements SnapshotStorage {
   async #remove(name: string): Promise<void> {
     this.#sums.delete(name);
     await this.#step(`removing ${name}`, () => this.#disk.remove(this.#path(name)).catch(nullWhenMissing));
+    this.#sizes.delete(name);
   }
 
   /** Returns the names of the snapshot files in index order. */
