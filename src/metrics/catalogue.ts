@@ -212,6 +212,18 @@ export const metricCatalogue = {
     sometimes: true,
     help: 'How much one write may enlarge the SQL database, beyond its free pages, on the disks of this replica and a quorum.',
   },
+  raft_sql_database_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    sometimes: true,
+    help: 'Size of the SQL database, including its free pages.',
+  },
+  raft_sql_used_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    sometimes: true,
+    help: 'Size of the pages of the SQL database that are in use.',
+  },
 
   // ---- versions
   raft_state_machine_version: {

@@ -175,6 +175,7 @@ export class NodeParts<Command, Result, Query, Answer> {
       upcoming: () => this.applier.upcoming(),
       announceCommit: () => this.replica.input((_now, core) => core.announceCommit()),
       room: () => this.replica.running?.budget?.room() ?? null,
+      storageSpace: () => this.disk.last,
       admitsUntried: (bytes) => this.replica.running?.budget?.admitsUntried(bytes) ?? true,
       lackingFunctions: () => this.replica.running?.functions?.lacking() ?? new Map(),
     });
@@ -182,7 +183,8 @@ export class NodeParts<Command, Result, Query, Answer> {
 
   #snapshotToStore(stateMachine: StateMachine<Command, Result, Query, Answer>): AsyncIterable<Uint8Array> {
     this.consistency.onSnapshotBegun();
-    const whole = this.snapshotOf(stateMachine);
+    const chunks = this.snapshotOf(stateMachine);
+    const whole = this.writer?.space.whileFitting(chunks) ?? chunks;
     return this.applier.persistent?.syncAfter(whole, (error) => this.lifecycle.stop(error)) ?? whole;
   }
 

@@ -82,6 +82,14 @@ export function isOutOfSpace(error: unknown, depth = 0): boolean {
   return cause !== undefined && depth < 4 && isOutOfSpace(cause, depth + 1);
 }
 
+/** Whether SQLite may have failed to write a file, as it does on a broken disk and at a quota. The error may be a cause of this one. */
+export function isWriteError(error: unknown, depth = 0): boolean {
+  const { errcode, cause } = Object(error);
+  if (lacksCode(error)) return messageOf(error) === 'disk I/O error';
+  if (errcode === 778 || codeOf(error) === 'SQLITE_IOERR_WRITE') return true;
+  return cause !== undefined && depth < 4 && isWriteError(cause, depth + 1);
+}
+
 /** Returns the extended result code of a `statement` error, as a name and a number, whichever the driver reports. */
 export function extendedCodeOf(
   error: unknown,

@@ -116,6 +116,15 @@ export class OpenState {
     return this.#areKeysOff;
   }
 
+  get isInTransaction(): boolean {
+    return this.#isInTransaction;
+  }
+
+  /** Whether the open transaction may have changed the schema. */
+  get isSchemaChanged(): boolean {
+    return this.#isSchemaChanged;
+  }
+
   /** Whether the next commit will be followed by a `VACUUM`. */
   get wantsVacuum(): boolean {
     return this.#wantsVacuum;
@@ -227,7 +236,7 @@ export class OpenState {
     try {
       body();
       this.#drops?.check();
-      if (!keeps) this.database.size.notePeak();
+      if (!keeps) this.database.size.undone = this.database.size.footprint;
     } catch (error) {
       this.#rollBack(version);
       throw error;
@@ -313,11 +322,19 @@ export class OpenState {
     return this.#own(() => {
       if (state !== null) this.stage(state);
       this.#commitStaged();
-      return this.#wantsVacuum ? this.#vacuum() : this.database.checkpointIfDue();
+      return this.#wantsVacuum ? this.vacuum() : this.database.checkpointIfDue();
     });
   }
 
-  async #vacuum(): Promise<void> {
+  /** Attempts the checkpoint of a long WAL again: now, or after the commit of the open transaction. */
+  async retryCheckpoint(): Promise<void> {
+    if (!this.database.expediteCheckpoint() || this.#isInTransaction) return;
+    await this.#own(() => this.database.checkpointIfDue())?.catch((error: unknown) => this.#fail(error));
+    this.assertSound();
+  }
+
+  /** Call it only when no transaction is open. */
+  async vacuum(): Promise<void> {
     this.#wantsVacuum = false;
     await this.database.vacuum().catch((error: unknown) => this.#fail(error));
     await this.#own(() => this.database.checkpointIfDue());

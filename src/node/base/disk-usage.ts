@@ -1,21 +1,30 @@
 // The part of the contract with a writer that concerns disk space. See `DiskBudget`.
+import type { StorageSpace } from '../../storage/contract.ts';
 
 export interface SpaceHooks {
   /** Whether the writer applies nothing until its disk has more space. */
   readonly isPaused: boolean;
-  /** Measures between two statements, when none has temporary files. Resolves with null if it cannot. */
+  /**
+   * Frees the space that the database no longer needs, and measures between two statements, when none has temporary files.
+   * Resolves with null if it cannot.
+   */
   measure(): Promise<DiskUsage | null>;
-  /** Begins a checkpoint, which frees the space of a long WAL unless a snapshot or another program still reads it. */
-  checkpoint(): void;
+  /** Passes on the chunks of a snapshot that is being stored, and fails as soon as the rest would not fit. */
+  whileFitting(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
 }
 
 export interface DiskUsage {
   readonly freeBytes: number;
+  readonly totalBytes: number;
   /** The size of the database file, which includes its free pages. */
   readonly fileBytes: number;
   readonly walBytes: number;
+  /** The part of the WAL that the member cannot free, because a reader or a lack of space prevents its checkpoint. */
+  readonly blockedWalBytes: number;
   /** The size that the file will have after the next checkpoint. */
   readonly databaseBytes: number;
+  /** The size of the pages that are in use. */
+  readonly usedBytes: number;
   /** The space that the WAL needs for ordinary writes. */
   readonly headroomBytes: number;
 }
@@ -25,19 +34,27 @@ export interface DiskRoom {
   readonly databaseBytesMax: number;
   /** The most that the database, its WAL and its temporary files may take at any moment. */
   readonly filesBytesMax: number;
+  /** The size that the database may have until the member has removed its free pages. */
+  readonly unvacuumedBytesMax: number;
+  /** The size of the whole disk, or 0 if it is unknown. */
+  readonly diskBytes: number;
 }
 
 /** The room that this member and a quorum all have. */
 export interface SharedRoom extends DiskRoom {
-  /** The member whose disk sets `databaseBytesMax`. */
+  /** The member whose disk sets `databaseBytesMax`, and has `diskBytes`. */
   readonly member: string;
   /** The free space that a trial must leave on this member's disk. */
   readonly freeBytesMin: number;
+  /** The size of the pages that were in use at this member's latest measurement. */
+  readonly usedBytes: number;
 }
 
 export interface RoomSource {
   /** Returns null if no limit is known. */
   room(): SharedRoom | null;
+  /** Returns the latest report of the log's storage on its disk, or null if it makes none. */
+  storageSpace(): StorageSpace | null;
   /** Returns whether there is ample room for a command of this encoded size that skips its trial, and sets it aside. */
   admitsUntried(bytes: number): boolean;
 }

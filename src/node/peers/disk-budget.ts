@@ -1,4 +1,3 @@
-import { backoffMs } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { MemberId, NodeId } from '../../raft/identity.ts';
@@ -9,10 +8,11 @@ import { isQuorum, quorumValue } from '../../raft/membership/quorum.ts';
 import { isSilent } from '../../raft/replication/presence.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { StorageSpace } from '../../storage/contract.ts';
+import type { GroupSpace } from '../../storage/local-files.ts';
 import type { BootActions } from '../base/boot.ts';
 import type { DiskRoom, DiskUsage, RoomSource, SharedRoom, SpaceHooks } from '../base/disk-usage.ts';
 import { type BootService, Change } from '../base/service.ts';
-import { encodeRoom, isCramped, parseRoom, roomOf } from './disk-room.ts';
+import { encodeRoom, isCramped, parseRoom, roomOf, type StorageUsage } from './disk-room.ts';
 import type { Negotiation } from './negotiation/negotiation.ts';
 
 export interface DiskBudgetParts {
@@ -30,9 +30,7 @@ const CHANGE_MIN = 1 / 32;
 const UNTRIED_GROWTH = 16;
 /** SQLite's limit on the size of a row. */
 const ROW_BYTES_MAX = 1e9;
-/** A checkpoint that a reader blocks adds a page to the WAL, so it is repeated less and less often. */
-const CHECKPOINT_DELAYS = { fromMs: 1000, toMs: 60_000 };
-const NO_ROOM: DiskRoom = { databaseBytesMax: 0, filesBytesMax: 0 };
+const NO_ROOM: DiskRoom = { databaseBytesMax: 0, filesBytesMax: 0, unvacuumedBytesMax: 0, diskBytes: 0 };
 
 /**
  * Knows how far the database may grow, so that this member and a quorum can still apply, checkpoint and snapshot it. Disks
@@ -44,13 +42,14 @@ const NO_ROOM: DiskRoom = { databaseBytesMax: 0, filesBytesMax: 0 };
  *
  * A member of release 0.4.0 reports nothing, and counts as having the same room as this one.
  */
-export class DiskBudget implements BootService, RoomSource {
+export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admitsUntried'> {
   readonly watches = Change.cluster;
   readonly #state: RaftState;
   readonly #negotiation: Negotiation;
   readonly #writer: SpaceHooks;
   readonly #parts: DiskBudgetParts;
-  readonly #clock: Clock;
+  /** Absent unless the snapshots are files of Kontiki's own storage. */
+  readonly #groupSpace: GroupSpace | undefined;
   readonly #timer: Timer;
   readonly #input: BootActions['input'];
   readonly #reports = new Map<NodeId, DiskRoom>();
@@ -59,7 +58,6 @@ export class DiskBudget implements BootService, RoomSource {
   #sent = { room: NO_ROOM, lastIndex: 0, repeats: REPEATS };
   #isMeasuring = false;
   #isCramped = false;
-  #checkpoints = { attempts: 0, nextAt: 0 };
   /** The growth that was set aside for untried commands so far, and the part of it that a measurement has included. */
   #untriedBytes = 0;
   #measuredBytes = 0;
@@ -73,13 +71,14 @@ export class DiskBudget implements BootService, RoomSource {
     writer: SpaceHooks,
     parts: DiskBudgetParts,
     input: BootActions['input'],
+    groupSpace: GroupSpace | undefined,
   ) {
     this.#input = input;
     this.#state = state;
     this.#negotiation = negotiation;
     this.#writer = writer;
     this.#parts = parts;
-    this.#clock = clock;
+    this.#groupSpace = groupSpace;
     this.#timer = new Timer(clock);
     negotiation.handle(REPORT, ({ id }, body) => {
       const room = parseRoom(body);
@@ -92,6 +91,11 @@ export class DiskBudget implements BootService, RoomSource {
   get growthBytesMax(): number | null {
     const [own, shared] = [this.#own, this.#shared];
     return own && shared && Math.max(0, shared.databaseBytesMax - own.usage.databaseBytes);
+  }
+
+  /** The latest measurement of this member's database, or null if there is none. */
+  get usage(): DiskUsage | null {
+    return this.#own?.usage ?? null;
   }
 
   get isPaused(): boolean {
@@ -139,46 +143,39 @@ export class DiskBudget implements BootService, RoomSource {
   async #measure(): Promise<void> {
     const state = this.#state;
     const includesUntried = state.appliedIndex >= Math.min(this.#untriedUpTo.index, state.log.lastIndex);
-    const wasWriting = this.#parts.taker.isWriting;
+    const before = this.#storageUsage;
     this.#isMeasuring = true;
     const usage = await this.#writer.measure();
     this.#isMeasuring = false;
     if (usage === null || !this.#timer.isRunning) return;
+    // The log must not take the space of a checkpoint that has to wait, or the WAL could never be freed.
+    if (this.#groupSpace !== undefined)
+      this.#groupSpace.keptFreeBytes =
+        usage.blockedWalBytes && Math.max(0, usage.databaseBytes - usage.fileBytes);
+    const storage = this.#storageUsage;
+    // The free space may or may not include a snapshot that was deleted meanwhile.
+    if (storage === null || before === null || storage.snapshotBytes < before.snapshotBytes) return;
     if (includesUntried) {
       this.#measuredBytes = this.#untriedUpTo.bytes;
       this.#untriedUpTo = { bytes: this.#untriedBytes, index: state.log.lastIndex };
     }
-    this.#own = { usage, room: this.#roomFor(usage, wasWriting || this.#parts.taker.isWriting) };
+    this.#own = { usage, room: roomOf(usage, storage) };
     this.#update();
     this.#report(this.#own.room);
-    this.#reclaimWal(usage);
-  }
-
-  /**
-   * A WAL grows behind a digest or a long reader, and normally shrinks at the next commit. But once it has taken the
-   * reserve, the replica accepts no entries, so that commit would never come.
-   */
-  #reclaimWal({ freeBytes, walBytes, headroomBytes }: DiskUsage): void {
-    const [{ attempts, nextAt }, now] = [this.#checkpoints, this.#clock.now()];
-    if (freeBytes >= this.#reserveBytes || walBytes <= headroomBytes) this.#checkpoints.attempts = 0;
-    else if (attempts === 0 || now >= nextAt) {
-      this.#checkpoints = { attempts: attempts + 1, nextAt: now + backoffMs(CHECKPOINT_DELAYS, attempts) };
-      this.#writer.checkpoint();
-    }
   }
 
   stop(): void {
     this.#timer.stop();
+    if (this.#groupSpace !== undefined) this.#groupSpace.keptFreeBytes = 0;
   }
 
-  /** An unfinished snapshot has taken an unknown part of the space that was kept for it, which must not count twice. */
-  #roomFor(usage: DiskUsage, hasUnfinishedSnapshot: boolean): DiskRoom {
-    const storage = { reserveBytes: this.#reserveBytes, snapshotBytes: this.#state.snapshot?.size ?? 0 };
-    const room = roomOf(usage, storage);
-    if (!hasUnfinishedSnapshot || this.#own === null) return room;
-    const highest = roomOf({ ...usage, freeBytes: usage.freeBytes + usage.databaseBytes }, storage);
-    const earlier = Math.min(this.#own.room.databaseBytesMax, highest.databaseBytesMax);
-    return { ...room, databaseBytesMax: Math.max(room.databaseBytesMax, earlier) };
+  /** Null while a storage of another kind writes a snapshot, which has then taken an unknown part of its space. */
+  get #storageUsage(): StorageUsage | null {
+    if (this.#groupSpace === undefined && this.#parts.taker.isWriting) return null;
+    const latestSnapshotBytes = this.#state.snapshot?.size ?? 0;
+    const { snapshotBytes = latestSnapshotBytes, neededSnapshotBytes = latestSnapshotBytes } =
+      this.#groupSpace ?? {};
+    return { reserveBytes: this.#reserveBytes, snapshotBytes, neededSnapshotBytes, latestSnapshotBytes };
   }
 
   get #reserveBytes(): number {
@@ -216,10 +213,26 @@ export class DiskBudget implements BootService, RoomSource {
     const [databaseBytesMax, filesBytesMax] = [limit('databaseBytesMax'), limit('filesBytesMax')];
     const member =
       ids.find((id) => this.#reports.get(id)?.databaseBytesMax === databaseBytesMax) ?? state.self.id;
-    // A write that needs next to no space must be able to run on a disk that is already below the reserve.
-    const freeBytesMin = Math.min(this.#reserveBytes, usage.freeBytes / 2);
     this.#shared = Number.isFinite(databaseBytesMax)
-      ? { databaseBytesMax, filesBytesMax, member, freeBytesMin }
+      ? {
+          databaseBytesMax,
+          filesBytesMax,
+          unvacuumedBytesMax: limit('unvacuumedBytesMax'),
+          diskBytes: this.#reports.get(member)?.diskBytes || own.diskBytes,
+          member,
+          freeBytesMin: this.#freeBytesMin(usage, filesBytesMax),
+          usedBytes: usage.usedBytes,
+        }
       : null;
+  }
+
+  #freeBytesMin(
+    { freeBytes, fileBytes, walBytes, blockedWalBytes, headroomBytes }: DiskUsage,
+    filesBytesMax: number,
+  ): number {
+    // Only the free space shows the temporary files of a trial, so a large disk lends it no more than the quorum has.
+    const lentBytes = Math.max(headroomBytes, filesBytesMax + blockedWalBytes - fileBytes - walBytes);
+    // A write that needs next to no space must be able to run on a disk that is already below the reserve.
+    return Math.max(freeBytes - lentBytes, Math.min(this.#reserveBytes, freeBytes / 2));
   }
 }

@@ -5,24 +5,44 @@ import type { DiskRoom, DiskUsage } from '../base/disk-usage.ts';
 export interface StorageUsage {
   /** The free space below which the replica may stop accepting entries. */
   readonly reserveBytes: number;
+  /** The size of all the group's snapshots, including older and unfinished ones. */
   readonly snapshotBytes: number;
+  /** The size of those that cannot make way for a write: the latest one, and those that a transfer or a backup reads. */
+  readonly neededSnapshotBytes: number;
+  readonly latestSnapshotBytes: number;
 }
+
+/** On a small disk, the WAL's headroom takes at most this share. A disk of four times the database then still suffices. */
+const HEADROOM_SHARE_MAX = 1 / 8;
 
 /**
  * Works out how large a member's database may become. The disk must hold it three times: as the file, as the latest
- * snapshot, and as the next snapshot or a restored copy. New pages need a fourth place in the WAL, until the checkpoint.
+ * snapshot, and as the next snapshot or a restored copy. All space that the member can free by itself counts as free.
  *
- * **Why deletes still fit.** The WAL of a delete is bounded only by `filesBytesMax`. It can therefore use the headroom
+ * **Why deletes still fit.** A write in progress is bounded only by `filesBytesMax`. It can therefore use the headroom
  * and the space of the next snapshot, which growth has left free.
  */
-export function roomOf(usage: DiskUsage, { reserveBytes, snapshotBytes }: StorageUsage): DiskRoom {
-  const { freeBytes, fileBytes, walBytes, headroomBytes } = usage;
-  const filesBytesMax = Math.max(0, freeBytes + fileBytes + walBytes - reserveBytes);
-  // After a `VACUUM`, the snapshot takes more than its share until it is replaced.
-  const capacity = filesBytesMax + Math.min(snapshotBytes, fileBytes + walBytes);
-  const usable = capacity - Math.min(headroomBytes, capacity / 4);
-  // This solves 3 * size + (size - fileBytes) <= usable.
-  return { filesBytesMax, databaseBytesMax: Math.floor((usable + fileBytes) / 4) };
+export function roomOf(usage: DiskUsage, storage: StorageUsage): DiskRoom {
+  const { freeBytes, totalBytes, fileBytes, walBytes, blockedWalBytes, databaseBytes, headroomBytes } = usage;
+  const capacity = Math.max(
+    0,
+    freeBytes + fileBytes + walBytes + storage.snapshotBytes - storage.reserveBytes,
+  );
+  const usable = capacity - Math.min(headroomBytes, HEADROOM_SHARE_MAX * capacity);
+  const filesBytesMax = Math.max(0, capacity - storage.neededSnapshotBytes - blockedWalBytes);
+  const databaseBytesMax = Math.min(
+    usable / 3,
+    // After a `VACUUM`, the latest snapshot takes more than its share until it is replaced.
+    Math.max(0, usable - storage.latestSnapshotBytes) / 2,
+    // A new page needs its space twice until the checkpoint.
+    (filesBytesMax + databaseBytes) / 2,
+  );
+  return {
+    databaseBytesMax: Math.floor(databaseBytesMax),
+    filesBytesMax,
+    unvacuumedBytesMax: filesBytesMax,
+    diskBytes: totalBytes,
+  };
 }
 
 /**
@@ -42,16 +62,19 @@ export function isCramped(
   return isLow && quorumBytesMax - databaseBytes > 2 * growthBytes + databaseBytes / 16;
 }
 
-/** A report is two big-endian doubles. A later release may append more. */
-export function encodeRoom({ databaseBytesMax, filesBytesMax }: DiskRoom): Uint8Array {
-  const body = Buffer.alloc(16);
-  body.writeDoubleBE(databaseBytesMax);
-  body.writeDoubleBE(filesBytesMax, 8);
+const FIELDS = ['databaseBytesMax', 'filesBytesMax', 'unvacuumedBytesMax', 'diskBytes'] as const;
+
+/** A report is four big-endian doubles. Release 0.5.0 sends and reads only two, and a later release may append more. */
+export function encodeRoom(room: DiskRoom): Uint8Array {
+  const body = Buffer.alloc(8 * FIELDS.length);
+  for (const [at, name] of FIELDS.entries()) body.writeDoubleBE(room[name], 8 * at);
   return body;
 }
 
 export function parseRoom(body: Uint8Array): DiskRoom | null {
-  if (body.length < 16) return null;
-  const [databaseBytesMax, filesBytesMax] = [bufferOf(body).readDoubleBE(), bufferOf(body).readDoubleBE(8)];
-  return databaseBytesMax >= 0 && filesBytesMax >= 0 ? { databaseBytesMax, filesBytesMax } : null;
+  // A member of release 0.5.0 removes no free pages by itself.
+  const [databaseBytesMax = -1, filesBytesMax = -1, unvacuumedBytesMax = databaseBytesMax, diskBytes = 0] =
+    FIELDS.slice(0, body.length >> 3).map((_, at) => bufferOf(body).readDoubleBE(8 * at));
+  const room = { databaseBytesMax, filesBytesMax, unvacuumedBytesMax, diskBytes };
+  return FIELDS.every((name) => room[name] >= 0) ? room : null;
 }

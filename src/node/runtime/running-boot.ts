@@ -1,5 +1,6 @@
 import type { MemoryHooks } from '../../common/memory-hooks.ts';
 import type { RaftState } from '../../raft/state.ts';
+import { groupSpaceOf } from '../../storage/local-files.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { BootClock } from '../base/boot-clock.ts';
 import type { Instruments } from '../base/instruments.ts';
@@ -102,7 +103,17 @@ export class RunningBoot {
       stampKeeper &&
       new CommandTrials(state, parts, { writer, agreement, stamps: stampKeeper, actions });
     this.functions = writer && new SharedFunctions(state, clock, negotiation, writer.functions);
-    this.budget = writer && new DiskBudget(state, clock, negotiation, writer.space, parts, actions.input);
+    this.budget =
+      writer &&
+      new DiskBudget(
+        state,
+        clock,
+        negotiation,
+        writer.space,
+        parts,
+        actions.input,
+        groupSpaceOf(boot.snapshots),
+      );
     this.memory = memory && new MemoryGuard(state, clock, negotiation, memory, actions.emit);
     const forwardingParts = {
       trials: this.trials,

@@ -142,6 +142,8 @@ export function metricsOf(
     raft_sql_writer_restarts_total: counters.writerRestarts,
     raft_sql_writer_paused: Number(running && parts.writer?.space.isPaused === true),
     raft_sql_room_bytes: replica.running?.budget?.growthBytesMax ?? null,
+    raft_sql_database_bytes: replica.running?.budget?.usage?.databaseBytes ?? null,
+    raft_sql_used_bytes: replica.running?.budget?.usage?.usedBytes ?? null,
     raft_state_machine_version: parts.versions.active.stateMachine,
     raft_state_machine_version_max: parts.versions.support.stateMachine.max,
     raft_sessions: sessions.table.size,

@@ -130,10 +130,10 @@ function writerHooksOf(state: ReplicaState, options: SqlDatabaseOptions): Writer
     isSubstitute,
     space: {
       get isPaused() {
-        return state.space.isPaused;
+        return state.space.isPaused || state.wal.isPaused;
       },
-      measure: () => link.ask('measure').catch(() => null),
-      checkpoint: () => state.forceCheckpoint(),
+      measure: () => state.measure(),
+      whileFitting: (chunks) => state.wal.whileFitting(chunks),
     },
     functions,
   };

@@ -1,6 +1,8 @@
 // The refusals of trials and of limits. Those that a query throws travel as text, as all did before command format 3.
+import type { SharedRoom } from '../../node/base/disk-usage.ts';
 import type { ChildExit, WorkLimits } from '../../platform/processes.ts';
 import type { Failure, WireResult } from './protocol.ts';
+import { withRebuildAdvice } from './space/write-fit.ts';
 
 const RAW_CODES = { ERROR: 1, BUSY: 5, INTERRUPT: 9, IOERR: 10, FULL: 13, TOOBIG: 18 } as const;
 export const PREFIX = 'refused before its commit';
@@ -23,7 +25,7 @@ export function refusal(code: keyof typeof RAW_CODES, message: string): Failure 
 export function refusalAfter(
   { cause, exceeded }: ChildExit,
   subject: 'query' | 'write' | 'statement',
-  limits: WorkLimits,
+  limits: WorkLimits & { readonly room?: SharedRoom | undefined },
 ): Failure {
   const option = subject === 'query' ? 'queryTimeoutMs' : 'raise timeoutMs or writeTimeoutMs, or split it up';
   if (exceeded === 'timeMs')
@@ -31,7 +33,10 @@ export function refusalAfter(
   if (exceeded === 'freeBytes')
     return refusal(
       'FULL',
-      `the ${subject} was about to fill the disk: change fewer rows at a time, or enlarge the disks`,
+      withRebuildAdvice(
+        `the ${subject} was about to fill the disk: change fewer rows at a time, or enlarge the disks`,
+        limits.room,
+      ),
     );
   if (exceeded === undefined) return refusal('INTERRUPT', `the ${subject}'s process has ended (${cause})`);
   return refusal(

@@ -23,8 +23,11 @@ import { queryLimits, type SqlDatabaseOptions, writeLimits } from './options.ts'
 import type { CommandFormat, Ticket } from './protocol.ts';
 import { QueryPool } from './queries/query-pool.ts';
 import { refusalAfter } from './refusals.ts';
+import { NoRoom } from './space/no-room.ts';
+import type { SpaceSettings, WriterUsage } from './space/own-space.ts';
 import { SpaceWait } from './space/space-wait.ts';
-import { NoRoom, type WriteLimits, withRoom } from './space/writer-space.ts';
+import { type WriteLimits, withRoom } from './space/trial-space.ts';
+import { WalSpace } from './space/wal-space.ts';
 import { WriteLock } from './write-lock.ts';
 import { ConfirmedFunctions } from './writer/confirmed-functions.ts';
 import { EntryStream } from './writer/entry-stream.ts';
@@ -54,6 +57,7 @@ export class ReplicaState {
   readonly pool: QueryPool;
   readonly trials: WriteTrials;
   readonly space: SpaceWait;
+  readonly wal: WalSpace;
   readonly functions: ConfirmedFunctions;
   /** The checks of the queries that wait. They are called after each commit and restore. */
   readonly waits = new Set<() => void>();
@@ -84,7 +88,13 @@ export class ReplicaState {
       connect = loadDriver(driver),
     } = platform;
     const directory = resolve(options.directory);
-    const settings = { driver, directory, steps: migrations ? stepsOf(migrations) : null, isAttached: false };
+    const settings = {
+      driver,
+      directory,
+      steps: migrations ? stepsOf(migrations) : null,
+      isAttached: false,
+      space: this.#spaceSettings,
+    };
     const inThread = spawnInThread((parent) => serveWriter(parent, () => connect, { clock, disk }));
     this.#options = options;
     this.#directory = new StateDirectory(disk, directory);
@@ -110,26 +120,44 @@ export class ReplicaState {
       clock,
       spawn,
     });
-    this.space = new SpaceWait(disk, directory, clock, (message) =>
-      this.host?.emit('writer-paused', { message }),
-    );
+    const onPaused = (message: string): void => this.host?.emit('writer-paused', { message });
+    this.space = new SpaceWait(disk, directory, clock, onPaused);
+    this.wal = new WalSpace({
+      disk,
+      clock,
+      storageSpace: () => this.host?.storageSpace() ?? null,
+      review: () => this.stream.commit().then(() => this.measure()),
+      onPaused,
+    });
+    const pauseWatch = (): void => this.#watch.pauseUntil(() => this.link.insist('functions'));
     this.link = new WriterLink({
       clock,
       space: this.space,
-      writer: () => ({ ...settings, link: this.#pin?.link, isAttached: this.stopReplica !== null }),
-      spawn: (program, owner) => (this.#hasProcess ? spawn : inThread)(program, owner),
+      writer: () => ({
+        ...settings,
+        link: this.#pin?.link,
+        isAttached: this.stopReplica !== null,
+        space: this.#spaceSettings,
+      }),
+      spawn: (program, owner) =>
+        (this.#hasProcess ? spawn : inThread)(program, {
+          ...owner,
+          onExit: (exit) => owner.onExit(this.wal.excuse(exit)),
+        }),
+      onClosing: pauseWatch,
       onDied: (cause) => {
         this.stream.onWriterDied();
-        this.#watch.pauseUntil(() => this.link.insist('functions'));
+        pauseWatch();
         this.host?.emit('writer-restarted', { cause });
       },
       onFailed: (error) => this.stopReplica?.(error),
     });
     this.stream = new EntryStream(this.link, clock, {
+      wal: this.wal,
       upcoming: () => this.#upcoming(),
       isServingTransaction: () => this.lock.stampOf(this.servedTicket) !== undefined,
       onSchemaChanged: () => this.trials.small.clear(),
-      onCheckpointBlocked: () => this.forceCheckpoint(),
+      onCheckpointBlocked: () => this.#forceCheckpoint(),
     });
     this.trials = new WriteTrials(this, clock);
   }
@@ -210,9 +238,11 @@ export class ReplicaState {
     }
   }
 
-  /** Queries make way for it. The pool is stopped while the database is replaced or closed, and then nothing happens. */
-  forceCheckpoint(): void {
-    void this.pool.makeWayFor(() => this.stream.commit(true));
+  /** See `SpaceHooks.measure`. */
+  async measure(): Promise<WriterUsage | null> {
+    const usage = await this.link.ask('measure', this.#spaceSettings).catch(() => null);
+    if (usage !== null) this.wal.onMeasured(usage);
+    return usage;
   }
 
   /** A generator would not release the snapshot if it were closed before its first chunk. */
@@ -221,9 +251,14 @@ export class ReplicaState {
     this.stream.settle();
     // Only a commit resumes a checkpoint that did not fit, and an idle database makes none. Its error stops the replica.
     this.stream.commit().catch(() => {});
-    const begun = this.link.ask('beginSnapshot', id);
+    const progress = { remainingBytes: 0 };
+    this.wal.snapshots.add(progress);
+    const begun = this.link.ask('beginSnapshot', id).then((bytes) => {
+      progress.remainingBytes = bytes;
+    });
     begun.catch(() => {});
     const end = async (): Promise<IteratorResult<Uint8Array>> => {
+      this.wal.snapshots.delete(progress);
       this.link.ask('endSnapshot', id).catch(() => {});
       return { done: true, value: undefined };
     };
@@ -234,7 +269,11 @@ export class ReplicaState {
         begun
           .then(() => this.link.ask('nextChunk', id))
           .then(
-            (step) => (step.done ? end() : step),
+            (step) => {
+              if (step.done) return end();
+              progress.remainingBytes = Math.max(0, progress.remainingBytes - step.value.length);
+              return step;
+            },
             (error: unknown) => end().then(() => Promise.reject(error)),
           ),
     };
@@ -265,6 +304,7 @@ export class ReplicaState {
 
   interrupt(): void {
     this.space.close(closed());
+    this.wal.close(closed());
     if (this.#hasProcess) this.#closeTimer.start(CLOSE_GRACE_MS, () => void this.link.end(closed()));
   }
 
@@ -274,6 +314,7 @@ export class ReplicaState {
     this.#watch.stop();
     this.stream.close(closed());
     this.space.close(closed());
+    this.wal.close(closed());
     await Promise.all([this.pool.stop(), this.functions.saved]);
     if (hasWriter) await this.link.ask('close').catch(() => {});
     this.#closeTimer.stop();
@@ -285,6 +326,15 @@ export class ReplicaState {
     return (
       this.host !== null && ![this.#options.migrations].flat().some((step) => typeof step === 'function')
     );
+  }
+
+  get #spaceSettings(): SpaceSettings {
+    return { room: this.host?.room() ?? null, reserveBytes: this.host?.storageSpace()?.enoughBytes ?? 0 };
+  }
+
+  /** Queries make way for it. The pool is stopped while the database is replaced or closed, and then nothing happens. */
+  #forceCheckpoint(): void {
+    void this.pool.makeWayFor(() => this.stream.commit(true));
   }
 
   async #runKeptCommit(work: Work): Promise<unknown> {

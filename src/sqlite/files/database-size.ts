@@ -1,19 +1,33 @@
 import { fileSizeOf } from '../../platform/files/node-file-probes.ts';
-import { type DriverConnection, prepare } from '../driver.ts';
+import { type DriverConnection, type DriverStatement, prepare } from '../driver.ts';
 
 /** SQLite's highest limit on the number of pages. */
 const PAGES_MAX = 0xfffffffe;
 
+export interface Pages {
+  /** The size of all pages, including those of the open transaction. */
+  readonly databaseBytes: number;
+  /** The size of the pages that are not free. */
+  readonly usedBytes: number;
+}
+
+export interface Footprint extends Pages {
+  /** An upper estimate of the WAL that the open transaction takes at its commit. It is 0 unless that has spilled. */
+  readonly writtenBytes: number;
+}
+
 /** Measures and limits the disk space of a database in WAL mode. */
-export class DatabaseSize {
+export class DatabaseSize implements Pages {
   /** The size of the WAL at which it is copied into the database file. */
   readonly checkpointBytes: number;
   /** The size of the WAL's file after the latest commit or checkpoint. */
   committedWalBytes = 0;
+  /** The footprint of a trial that has rolled itself back. */
+  undone: Footprint | null = null;
   readonly #path: string;
   readonly #writer: DriverConnection;
   readonly #pageBytes: number;
-  #undonePeakBytes = 0;
+  readonly #pragmas = new Map<string, DriverStatement>();
 
   constructor(path: string, writer: DriverConnection, checkpointBytes: number) {
     this.#path = path;
@@ -30,9 +44,25 @@ export class DatabaseSize {
     return fileSizeOf(`${this.#path}-wal`);
   }
 
-  /** The size of all pages, including those of the open transaction. */
   get databaseBytes(): number {
     return this.#pragma('page_count') * this.#pageBytes;
+  }
+
+  get usedBytes(): number {
+    return this.databaseBytes - this.#pragma('freelist_count') * this.#pageBytes;
+  }
+
+  /** Whether the committed WAL is larger than a checkpoint leaves it. */
+  get isWalLong(): boolean {
+    return this.committedWalBytes > 1.5 * this.checkpointBytes;
+  }
+
+  get footprint(): Footprint {
+    const { databaseBytes, usedBytes } = this;
+    // A WAL of the usual size may have been restarted, so all of it can belong to this transaction.
+    const earlierBytes = this.isWalLong ? this.committedWalBytes : 0;
+    const writtenBytes = this.hasSpilled ? this.walBytes - earlierBytes + this.checkpointBytes / 2 : 0;
+    return { databaseBytes, usedBytes, writtenBytes };
   }
 
   /** Whether the open transaction has outgrown the page cache, and has enlarged the WAL beyond its usual size. */
@@ -42,13 +72,10 @@ export class DatabaseSize {
 
   /** The most space that the files take during a `VACUUM`, which copies the pages in use to a temporary file and the WAL. */
   get vacuumPeakBytes(): number {
-    const { databaseBytes } = this;
-    return (
-      databaseBytes + this.walBytes + 2 * (databaseBytes - this.#pragma('freelist_count') * this.#pageBytes)
-    );
+    return this.databaseBytes + this.walBytes + 2 * this.usedBytes;
   }
 
-  /** `takePeakBytes` cannot see the pages in the cache, and assumes that they take at most half of `checkpointBytes`. */
+  /** `footprint` cannot see the pages in the cache, and assumes that they take at most half of `checkpointBytes`. */
   limitCache(): void {
     this.#writer.exec(`PRAGMA main.cache_size = -${Math.ceil(this.checkpointBytes / 2048)}`);
   }
@@ -59,21 +86,9 @@ export class DatabaseSize {
     this.#writer.exec(`PRAGMA main.max_page_count = ${pages}`);
   }
 
-  /** Call it before a trial rolls itself back, so that `takePeakBytes` includes it. */
-  notePeak(): void {
-    this.#undonePeakBytes = this.takePeakBytes(0);
-  }
-
-  /** Estimates the most space that the files take if the open transaction is committed. It is 0 unless that has spilled further. */
-  takePeakBytes(earlierWalBytes: number): number {
-    const undone = this.#undonePeakBytes;
-    this.#undonePeakBytes = 0;
-    if (!this.hasSpilled || this.walBytes <= earlierWalBytes) return undone;
-    // A page in the WAL needs its space again: in the file if it is new, and otherwise in the journal of its savepoint.
-    return this.fileBytes + 2 * (this.walBytes + this.checkpointBytes / 2);
-  }
-
   #pragma(name: string): number {
-    return Number(prepare(this.#writer, `PRAGMA main.${name}`).get()?.[name]);
+    const statement = this.#pragmas.get(name) ?? prepare(this.#writer, `PRAGMA main.${name}`);
+    this.#pragmas.set(name, statement);
+    return Number(statement.all()[0]?.[name]);
   }
 }

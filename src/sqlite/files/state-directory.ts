@@ -1,14 +1,16 @@
 import { dirname, join } from 'node:path';
 import { quarantineFiles } from '../../node/state/persistence/quarantine.ts';
 import { type DirectoryLock, type Disk, type DiskFile, nullWhenMissing } from '../../platform/disk.ts';
+import { isOutOfSpaceError } from '../../platform/files/free-space.ts';
 import { createMarkerFile, fileNamesIn, fileSizeOf } from '../../platform/files/node-file-probes.ts';
-import { codeOf, messageOf } from '../../platform/thrown-value.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
 import {
   isQuarantineName,
   quarantinedFolders,
   STATE_QUARANTINE,
 } from '../../storage/disk/quarantined-folders.ts';
 import type { QuarantinedCopy } from '../../storage/local-files.ts';
+import { QUOTA_PROBE } from './quota.ts';
 import { decodeSnapshot } from './snapshot-format.ts';
 import { APPLICATION_ID, foreignDatabase } from './wal-database.ts';
 
@@ -60,6 +62,7 @@ export class StateDirectory {
     const names = await this.#disk.list(this.path);
     for (const name of [STAGED, READY]) if (names.includes(name)) await this.#refuseForeign(name);
     if (!keepsStaged) await this.removeStaged();
+    if (names.includes(QUOTA_PROBE)) await this.#remove(QUOTA_PROBE);
     if (names.includes(READY)) await this.#installReady();
     else if (names.includes(DAMAGED)) return `an earlier run found ${this.currentPath} unusable`;
     // SQLite would delete such a WAL.
@@ -176,7 +179,7 @@ function retrying(file: DiskFile, space: SpaceWaiter): Pick<DiskFile, 'append'> 
       await file.write(offset, data);
       offset += data.length;
     } catch (error) {
-      if (codeOf(error) !== 'ENOSPC') throw error;
+      if (!isOutOfSpaceError(error)) throw error;
       await space.beforeRetry();
       await append(data);
     }

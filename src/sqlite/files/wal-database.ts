@@ -7,11 +7,14 @@ import {
   classifyError,
   type DriverConnection,
   isOutOfSpace,
+  isWriteError,
   prepare,
   quoteName,
 } from '../driver.ts';
 import { DatabaseSize } from './database-size.ts';
+import { probeQuota } from './quota.ts';
 import { encodeSnapshot, type SnapshotPart } from './snapshot-format.ts';
+import { cutWalTail, FRAME_HEADER_BYTES, WAL_HEADER_BYTES } from './wal-tail.ts';
 
 /** The size of the WAL at which it is copied into the database file. SQLite's default is about the same. */
 const CHECKPOINT_BYTES = 4 * 1024 * 1024;
@@ -19,7 +22,6 @@ const CHECKPOINT_BYTES = 4 * 1024 * 1024;
 const ABANDONED_BYTES = 16 * CHECKPOINT_BYTES;
 /** Readers have to make way once the WAL has grown by this many checkpoints that they have blocked. */
 const BLOCKED_CHECKPOINTS = 4;
-const WAL_HEADER_BYTES = 32;
 const BUSY_TIMEOUT_MS = 5_000;
 /** Marks a database file as Kontiki's: "Knti". */
 export const APPLICATION_ID = 0x4b6e7469;
@@ -55,6 +57,8 @@ interface Hold {
  * commands continue.
  */
 export class WalDatabase {
+  /** The size of the WAL before it was last trimmed. */
+  trimmedBytes = 0;
   readonly #path: string;
   readonly #connect: Connect;
   readonly #disk: Disk;
@@ -145,11 +149,35 @@ export class WalDatabase {
     const size = this.#size;
     if (!size.hasSpilled || this.#isCheckpointPostponed) return;
     try {
+      this.trimmedBytes = size.walBytes;
       const keptBytes = Math.max(this.#committedWal().bytes, size.committedWalBytes, WAL_HEADER_BYTES);
       truncateFile(`${this.#path}-wal`, keptBytes);
     } catch {
       // The size of the file then makes a checkpoint due, which shortens it too.
     }
+  }
+
+  /** Whether a snapshot or a digest is in progress, and so delays the checkpoints. */
+  get isHeld(): boolean {
+    return this.#holds.size > 0;
+  }
+
+  /** The part of a long WAL whose checkpoint has been attempted in vain. */
+  get blockedWalBytes(): number {
+    const { isWalLong, committedWalBytes } = this.#size;
+    if (!isWalLong) return 0;
+    if (this.#isCheckpointPostponed) return committedWalBytes;
+    return this.isHeld || this.#remainingBytes === 0 ? this.#remainingBytes : committedWalBytes;
+  }
+
+  /**
+   * Makes the checkpoint of a long WAL due, although the WAL has not grown since the last attempt. Its readers may have ended.
+   * Returns whether `checkpointIfDue` would now attempt it.
+   */
+  expediteCheckpoint(): boolean {
+    if (!this.#size.isWalLong && !this.#isCheckpointPostponed) return false;
+    this.#checkpointAtBytes = 0;
+    return !this.isHeld;
   }
 
   /** Whether the readers of other processes have kept the WAL from being reused for too long. */
@@ -316,8 +344,10 @@ export class WalDatabase {
     await Promise.allSettled(this.#pending);
     // A driver may keep a closed connection, and its transaction, until its statements are garbage-collected.
     for (const connection of this.#connections) attempt(connection, 'ROLLBACK');
-    if (this.#files.length > 0)
+    if (this.#files.length > 0) {
+      await this.#cutWalTail();
       attempt(this.#writer, 'PRAGMA busy_timeout = 0; PRAGMA wal_checkpoint(TRUNCATE)');
+    }
     // Closing any descriptor of a file releases the process's POSIX locks on it, so the connections go first.
     const closed = [...[...this.#connections].reverse(), ...this.#files.splice(0)].map(async (each) =>
       each.close(),
@@ -348,12 +378,19 @@ export class WalDatabase {
     this.#pin.exec(BEGIN_READ);
     for (const path of [this.#path, `${this.#path}-wal`]) this.#files.push(await disk.open(path));
     await this.sync();
-    if (walBytes !== undefined && walBytes !== this.#committedWal().bytes)
+    if (walBytes === undefined) await this.#cutWalTail();
+    else if (walBytes !== this.#committedWal().bytes)
       throw new Error('the write-ahead log in the snapshot of the SQLite database is damaged');
     // A new file must have its mark before it has a table, even if the checkpoint is postponed.
     if (id !== BigInt(APPLICATION_ID)) writer.exec(WRITE_ONE_FRAME);
     await this.#checkpoint();
     await disk.syncDirectory(dirname(this.#path));
+  }
+
+  /** A reader or a full disk can prevent the checkpoint that would free these frames. A failure only leaves them in place. */
+  async #cutWalTail(): Promise<void> {
+    const wal = this.#files[1];
+    if (wal !== undefined && this.#size.hasSpilled) await cutWalTail(wal).catch(() => {});
   }
 
   /**
@@ -362,6 +399,8 @@ export class WalDatabase {
    */
   async #checkpoint(): Promise<void> {
     const size = this.#size;
+    // `trimWal` does nothing while a checkpoint is postponed.
+    if (this.#isCheckpointPostponed) await this.#onFile('wal', cutWalTail);
     this.#isCheckpointPostponed = true;
     try {
       if (!(await this.#hasSpaceFor(size.databaseBytes - size.fileBytes))) return;
@@ -371,10 +410,15 @@ export class WalDatabase {
       if (this.#remainingBytes === 0 && size.walBytes > 1.5 * size.checkpointBytes)
         this.#writer.exec(WRITE_ONE_FRAME);
     } catch (error) {
-      if (!isOutOfSpace(error)) throw error;
+      if (!(await this.#isOutOfSpace(error))) throw error;
     } finally {
       size.committedWalBytes = size.walBytes;
     }
+  }
+
+  async #isOutOfSpace(error: unknown): Promise<boolean> {
+    if (!isWriteError(error)) return isOutOfSpace(error);
+    return (await this.#tracked(() => probeQuota(this.#disk, dirname(this.#path), 0))) !== null;
   }
 
   async #hasSpaceFor(bytes: number): Promise<boolean> {
@@ -390,8 +434,13 @@ export class WalDatabase {
   async #copyWal(): Promise<void> {
     this.#pin.exec(`COMMIT; ${BEGIN_READ}`);
     // One frame beyond the pin keeps the first pass incomplete, and SQLite syncs the database file only after a
-    // complete pass.
-    this.#writer.exec(WRITE_ONE_FRAME);
+    // complete pass. A repeated attempt and one on a full disk do without it.
+    try {
+      if (this.#remainingBytes === 0 || this.#size.walBytes > this.#remainingBytes)
+        this.#writer.exec(WRITE_ONE_FRAME);
+    } catch (error) {
+      if (!(await this.#isOutOfSpace(error))) throw error;
+    }
     await this.sync();
     this.#passiveCheckpoint();
     await this.#onFile('database', (file) => file.sync());
@@ -419,9 +468,8 @@ export class WalDatabase {
     const { log, checkpointed } = prepare(this.#writer, 'PRAGMA main.wal_checkpoint(PASSIVE)').get() ?? {};
     if (Number(log) < 0) throw new Error(`another process is running a checkpoint of ${this.#path}`);
     const pageBytes = Number(prepare(this.#writer, 'PRAGMA page_size').get()?.page_size);
-    // Each frame has a header of 24 bytes.
     return {
-      bytes: log === 0n ? 0 : WAL_HEADER_BYTES + Number(log) * (24 + pageBytes),
+      bytes: log === 0n ? 0 : WAL_HEADER_BYTES + Number(log) * (FRAME_HEADER_BYTES + pageBytes),
       isCopied: log === checkpointed,
     };
   }

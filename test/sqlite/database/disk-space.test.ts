@@ -1,9 +1,4 @@
-import { join } from 'node:path';
-import { fileStorage } from 'kontiki/storage';
 import { expect, it } from 'vitest';
-import { connectSqlite } from '../../../bench/support/sqlite-driver.ts';
-import { SimulatedDisk } from '../../../lab/world/simulated/disk/disk.ts';
-import { SqlFiles } from '../../../lab/world/simulated/service/sql-files.ts';
 import { encodeRoom, parseRoom } from '../../../src/node/peers/disk-room.ts';
 import { Deployments, FIRST } from '../migrations/deployments.ts';
 import { valuesOf } from './sql-cluster.ts';
@@ -72,8 +67,8 @@ it('the statements of a transaction share the budget, also on a follower', () =>
   onDisks([2, 2, 2], async (cluster) => {
     const db = cluster.client(cluster.nodes.get('n2'));
     const transaction = await db.transaction();
-    await transaction.execute(grow(70));
-    await expect(transaction.execute(grow(70))).rejects.toMatchObject(FULL);
+    await transaction.execute(grow(80));
+    await expect(transaction.execute(grow(80))).rejects.toMatchObject(FULL);
     await expect(transaction.commit()).rejects.toThrow();
     await db.execute(grow(1));
     expect(await valuesOf(db, 'SELECT count(*) FROM bulk')).toEqual([[1]]);
@@ -117,44 +112,19 @@ it('a refused write that ends the writer does not fail a snapshot', () =>
     expect(await snapshot).not.toBeNull();
   }));
 
-it('a member whose WAL has nearly filled its disk behind a reader resumes when the reader ends', () =>
-  Deployments.play(async (cluster) => {
-    cluster.limitDisk('n3', 20 * MIB);
-    const { thread, devices } = cluster;
-    const disk = new SimulatedDisk(devices.get('n3')).forProcess(thread);
-    const platform = { disk, clock: thread.clock, random: thread.random };
-    const files = new SqlFiles();
-    cluster.disks.set('n3', {
-      files,
-      storage: fileStorage({ directory: '/n3', platform, reserveBytes: 8 * MIB }),
-    });
-    await cluster.deploy(SCHEMA);
-    await cluster.lead('n1');
-    const isNearlyFull = () => cluster.nodes.get('n3').status().disk.nearlyFull;
-    const [db, reader] = [cluster.client(), connectSqlite(join(files.directory, 'state.db'))];
-    reader.exec('BEGIN; PRAGMA user_version');
-    for (let round = 0; round < 20; round += 1) {
-      await db.execute(grow(100));
-      await cluster.sleep(1000);
-      await db.execute('DELETE FROM bulk');
-    }
-    const walBytes = files.sizeOf('state.db-wal');
-    await cluster.sleep(60_000);
-    expect(isNearlyFull()).toBe(true);
-    expect(files.sizeOf('state.db-wal') - walBytes).toBeLessThan(50_000);
-    reader.exec('ROLLBACK');
-    reader.close();
-    await cluster.sleep(65_000);
-    expect(isNearlyFull()).toBe(false);
-    expect(await cluster.runs()).toEqual([]);
-  }));
-
 it('a report of room keeps its format, and an invalid one is ignored', () => {
-  const room = { databaseBytesMax: MIB, filesBytesMax: Number.POSITIVE_INFINITY };
-  const golden = Buffer.from('41300000000000007ff0000000000000', 'hex');
+  const room = {
+    databaseBytesMax: MIB,
+    filesBytesMax: Infinity,
+    unvacuumedBytesMax: 2 * MIB,
+    diskBytes: 4 * MIB,
+  };
+  const golden = Buffer.from('41300000000000007ff000000000000041400000000000004150000000000000', 'hex');
   expect(encodeRoom(room)).toEqual(golden);
   expect(parseRoom(golden)).toEqual(room);
-  expect([parseRoom(golden.subarray(1)), parseRoom(Buffer.alloc(16, 0xff))]).toEqual([null, null]);
+  // Release 0.5.0 sends the first two numbers.
+  expect(parseRoom(golden.subarray(0, 16))).toEqual({ ...room, unvacuumedBytesMax: MIB, diskBytes: 0 });
+  expect([parseRoom(golden.subarray(0, 15)), parseRoom(Buffer.alloc(16, 0xff))]).toEqual([null, null]);
 });
 
 it('the trigger of a delete cannot take the space of the next snapshot', () =>

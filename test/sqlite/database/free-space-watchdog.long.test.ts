@@ -8,7 +8,15 @@ it('a trial is stopped while it runs once the disk has too little free space', a
   await db.execute('INSERT INTO t VALUES (1)');
   // A floor above any free space takes the place of temporary files that fill a real disk.
   const bytes = 2 ** 50;
-  const room = { databaseBytesMax: bytes, filesBytesMax: bytes, freeBytesMin: bytes, member: 'n1' };
+  const room = {
+    databaseBytesMax: bytes,
+    filesBytesMax: bytes,
+    freeBytesMin: bytes,
+    member: 'n1',
+    unvacuumedBytesMax: bytes,
+    diskBytes: bytes,
+    usedBytes: 0,
+  };
   const spy = vi.spyOn(DiskBudget.prototype, 'room').mockReturnValue(room);
   onTestFinished(() => spy.mockRestore());
   const endless = 'WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n FROM s) SELECT count(*) FROM s';

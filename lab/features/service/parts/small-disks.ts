@@ -30,7 +30,7 @@ export const smallDisks: ServicePart = {
       ),
   },
   situations: {
-    'src/sqlite/database/space/writer-space.js': {
+    'src/sqlite/database/space/no-room.js': {
       'a write is refused for lack of disk space': 'this.failure = failure;',
     },
     'src/sqlite/database/space/space-wait.js': {

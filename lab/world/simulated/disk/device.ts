@@ -310,6 +310,7 @@ export function deviceError(code: string, what: string): NodeJS.ErrnoException {
 const MEANINGS: Readonly<Record<string, string>> = {
   EBADF: 'bad file descriptor',
   EBUSY: 'resource busy or locked',
+  EDQUOT: 'disk quota exceeded',
   EEXIST: 'file already exists',
   EINVAL: 'invalid argument',
   EIO: 'i/o error',

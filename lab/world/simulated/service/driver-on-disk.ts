@@ -18,6 +18,17 @@ export interface SqlDisk {
   onViolation(message: string): void;
 }
 
+/** The system's error for a write that does not fit. */
+type Shortage = 'ENOSPC' | 'EDQUOT';
+
+/** Returns why this many more bytes do not fit, or null. The caller must then fail its operation. */
+export function shortageOf({ device, volume }: SqlDisk, bytes: number): Shortage | null {
+  if (device?.fits(bytes) === false) return 'ENOSPC';
+  return isLimited(volume) && bytes > 0 && volume.usedBytes + bytes > volume.quotaBytes ? 'EDQUOT' : null;
+}
+
+const isLimited = ({ quotaBytes }: SqlVolume): boolean => Number.isFinite(quotaBytes);
+
 const MAY_WRITE =
   /^(?!\s*(SELECT|EXPLAIN|PRAGMA|SAVEPOINT|RELEASE|ROLLBACK|BEGIN IMMEDIATE|(COMMIT; )?BEGIN; PRAGMA)\b)/i;
 
@@ -42,8 +53,8 @@ class ConnectionModel {
   #syncs = true;
   /** Whether a write has failed, and the product has not rolled back since. */
   #hasFailed = false;
-  /** Whether the next checkpoint has pages to copy. At other times, the pin lets it only measure the WAL. */
-  #isCheckpointing = false;
+  /** Whether the latest checkpoint was complete, and nothing has been committed since. */
+  #isWalCopied = false;
 
   constructor(connection: DriverConnection, path: string, disk: SqlDisk) {
     this.#connection = connection;
@@ -54,10 +65,11 @@ class ConnectionModel {
   exec(sql: string): unknown {
     const run = (): unknown => this.#connection.exec(sql);
     this.#isReader ||= sql.includes('query_only');
+    if (sql.startsWith('COMMIT; BEGIN')) this.#disk.volume.isPinAtEnd = true;
     if (this.#isReader) return run();
     if (sql.includes('synchronous = OFF')) this.#syncs = false;
     if (sql.endsWith('ROLLBACK')) this.#hasFailed = false;
-    if (sql.startsWith('PRAGMA application_id =')) this.#isCheckpointing = true;
+    if (sql.startsWith('PRAGMA application_id =')) return this.#writeOneFrame(run);
     this.#disk.volume.onChanged();
     if (sql.includes('wal_checkpoint')) return this.#emptying(run);
     return MAY_WRITE.test(sql) && !sql.includes('COMMIT') ? this.#write(run) : run();
@@ -107,29 +119,40 @@ class ConnectionModel {
   #write(run: () => unknown): unknown {
     const { device, volume } = this.#disk;
     volume.onChanged();
-    if (!device?.isLimited) return run();
+    if (!device?.isLimited && !isLimited(volume)) return run();
     const before = this.#walBytes;
     const result = run();
-    if (this.#walBytes > before && !device.fits(1)) this.#failTransaction();
+    if (this.#walBytes > before) this.#requireSpace(1);
     return result;
   }
 
   /** A commit cannot be undone, so it fails only if not even one page fits. */
   #commit(run: () => unknown): unknown {
-    const { device, volume, onViolation } = this.#disk;
+    const { volume, onViolation } = this.#disk;
     if (this.#hasFailed)
       onViolation('a transaction was committed after one of its writes had failed for lack of space');
-    if (device?.fits(PAGE_BYTES) === false) this.#failTransaction();
-    this.#isCheckpointing = false;
+    this.#requireSpace(PAGE_BYTES);
+    volume.isPinAtEnd = false;
+    this.#isWalCopied = false;
     volume.onChanged();
+    return run();
+  }
+
+  /** The frame needs space unless the WAL is complete in the database file, and so starts again. */
+  #writeOneFrame(run: () => unknown): unknown {
+    const shortage = this.#isWalCopied ? null : shortageOf(this.#disk, PAGE_BYTES);
+    if (shortage !== null) throw sqliteErrorOf(shortage);
+    this.#isWalCopied = false;
+    this.#disk.volume.onChanged();
     return run();
   }
 
   /** SQLite syncs the WAL before it copies pages, and the database file after it has copied the last one. */
   #checkpoint(run: () => unknown): unknown {
     const { device, volume } = this.#disk;
-    if (this.#isCheckpointing && device?.isLimited) this.#growFile(device);
+    if (volume.isPinAtEnd && (device?.isLimited || isLimited(volume))) this.#growFile();
     const row = run() as DriverRow;
+    this.#isWalCopied = row.checkpointed === row.log;
     volume.onChanged();
     if (this.#syncs && Number(row.checkpointed) > 0) {
       volume.sync(`${this.#path}-wal`);
@@ -139,19 +162,28 @@ class ConnectionModel {
   }
 
   /** A checkpoint that does not fit keeps the space that it has taken. */
-  #growFile(device: SimulatedDevice): void {
+  #growFile(): void {
+    const { device, volume } = this.#disk;
     const pages = (this.#connection.prepare('PRAGMA page_count') as DriverStatement).get()?.page_count;
     const fileBytes = fileSizeOf(this.#path);
-    if (device.fits(Number(pages) * PAGE_BYTES - fileBytes)) return;
-    fs.truncateSync(this.#path, fileBytes + device.freeBytes - (device.freeBytes % PAGE_BYTES));
-    this.#disk.volume.onChanged();
-    throw diskFull();
+    const shortage = shortageOf(this.#disk, Number(pages) * PAGE_BYTES - fileBytes);
+    if (shortage === null) return;
+    const leftBytes = Math.max(
+      0,
+      Math.min(device?.freeBytes ?? Number.POSITIVE_INFINITY, volume.quotaBytes - volume.usedBytes),
+    );
+    fs.truncateSync(this.#path, fileBytes + leftBytes - (leftBytes % PAGE_BYTES));
+    volume.onChanged();
+    throw sqliteErrorOf(shortage);
   }
 
-  #failTransaction(): never {
+  /** Fails the transaction unless this many more bytes fit. */
+  #requireSpace(bytes: number): void {
+    const shortage = shortageOf(this.#disk, bytes);
+    if (shortage === null) return;
     this.#hasFailed = true;
     this.#connection.exec('SAVEPOINT simulated; ROLLBACK');
-    throw diskFull();
+    throw sqliteErrorOf(shortage);
   }
 }
 
@@ -165,5 +197,9 @@ function intercept(statement: DriverStatement, around: (run: () => unknown) => u
   return statement;
 }
 
-const diskFull = (): Error =>
-  Object.assign(new Error('database or disk is full'), { code: 'ERR_SQLITE_ERROR', errcode: 13 });
+/** SQLite reports a quota as `SQLITE_IOERR_WRITE`, as it does a broken disk. */
+function sqliteErrorOf(shortage: Shortage): Error {
+  const [message, errcode] =
+    shortage === 'ENOSPC' ? ['database or disk is full', 13] : ['disk I/O error', 778];
+  return Object.assign(new Error(message), { code: 'ERR_SQLITE_ERROR', errcode });
+}

@@ -3,7 +3,7 @@ import type { Disk, DiskFile } from '../../../../src/platform/disk.ts';
 import type { Connect, DriverConnection } from '../../../../src/sqlite/driver.ts';
 import { deviceError } from '../disk/device.ts';
 import type { SimulatedRandom } from '../engine/random.ts';
-import { onDisk, type SqlDisk } from './driver-on-disk.ts';
+import { onDisk, type SqlDisk, shortageOf } from './driver-on-disk.ts';
 import type { NativeReferences } from './native-references.ts';
 import { checkRename } from './sql-premises.ts';
 import type { SimulatedThread } from './thread.ts';
@@ -88,8 +88,8 @@ export class FileAccess {
     const close = this.#held(() => fs.closeSync(fd));
     const write: DiskFile['write'] = (offset, data) =>
       this.#later(() => {
-        if (this.#shared.device?.fits(offset + data.length - fs.fstatSync(fd).size) === false)
-          throw deviceError('ENOSPC', 'write');
+        const shortage = shortageOf(this.#shared, offset + data.length - fs.fstatSync(fd).size);
+        if (shortage !== null) throw deviceError(shortage, 'write');
         fs.writeSync(fd, data, 0, data.length, offset);
       });
     return {

@@ -35,6 +35,8 @@ export class SqlFiles {
   readonly #readers = new Map<string, SimulatedChild>();
   /** See `WalPlatform.checkpointBytes`. */
   checkpointBytes: number | undefined;
+  /** See `Disk.checkIntervalMs`. Drivers differ in when they delete a WAL, so a run that sets it is not reproducible. */
+  checkIntervalMs: number | undefined;
   /** If set, the premises of the product's safety arguments are checked. */
   onViolation: ((message: string) => void) | null = null;
   /** The number of connections and files that were open when the instance last ended. */
@@ -55,6 +57,15 @@ export class SqlFiles {
     return this.#volume === null ? 0 : fileSizeOf(join(this.#volume.directory, name));
   }
 
+  /** Lets the files take only this many more bytes, until the returned function is called. */
+  setQuota(bytesLeft: number): () => void {
+    const volume = this.#ensureVolume();
+    volume.quotaBytes = volume.usedBytes + bytesLeft;
+    return () => {
+      volume.quotaBytes = Number.POSITIVE_INFINITY;
+    };
+  }
+
   /** Puts the files on a machine's disk. Without one, their space is unlimited and a power cut loses nothing. */
   storeOn(device: SimulatedDevice): void {
     if (device !== this.#device) device.registerUsage(() => this.#volume?.usedBytes ?? 0);
@@ -63,7 +74,7 @@ export class SqlFiles {
 
   open(thread: SimulatedThread, options: SqlDatabaseOptions): SqlDatabase {
     const driver = loadDriver(options.driver ?? DEFAULT_DRIVER);
-    const { checkpointBytes } = this;
+    const { checkpointBytes, checkIntervalMs } = this;
     const shared: SqlDisk = {
       volume: this.#ensureVolume(),
       device: this.#device,
@@ -97,7 +108,10 @@ export class SqlFiles {
       return child;
     };
     const { directory } = shared.volume;
-    const database = sqlDatabaseOn({ clock: thread.clock, disk, connect, spawn }, { ...options, directory });
+    const database = sqlDatabaseOn(
+      { clock: thread.clock, disk: { ...disk, checkIntervalMs }, connect, spawn },
+      { ...options, directory },
+    );
     return this.onViolation === null ? database : this.#premises.watch(database, shared, driver);
   }
 

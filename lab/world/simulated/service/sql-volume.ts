@@ -12,6 +12,10 @@ const EMPTY: Buffer = Buffer.alloc(0);
 /** The real files of a simulated database: how much space they take, and which of their bytes are durable. */
 export class SqlVolume {
   readonly directory: string;
+  /** Whether the product has moved its pin past the last commit. At other times, a checkpoint can only measure the WAL. */
+  isPinAtEnd = false;
+  /** The most that the files may take. As with a user's quota, the free space of the disk does not show it. */
+  quotaBytes = Number.POSITIVE_INFINITY;
   /** The content of each file at its latest sync, and the number of that sync. */
   #durable = new Map<string, { readonly content: Buffer; readonly sync: number }>();
   #syncs = 0;

@@ -9,11 +9,8 @@ export const sqlDiskMutants: readonly Mutant[] = [
     description: 'A write is accepted if its trial fits, although its checkpoint and the snapshots do not.',
     source: 'Kontiki 0.4.0',
     testOnly: true,
-    file: 'src/sqlite/files/database-size.js',
-    edits: [
-      { find: 'limit(bytesMax) {', plant: 'limit(bytesMax) { return;' },
-      { find: 'if (!this.hasSpilled', plant: 'if (true' },
-    ],
+    file: 'src/sqlite/database/space/trial-space.js',
+    edits: [{ find: 'if (room === undefined)\n            return work();', plant: 'return work();' }],
   },
   {
     name: 'sql-full-member-stops',

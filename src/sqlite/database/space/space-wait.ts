@@ -30,18 +30,23 @@ export class SpaceWait {
     return this.#failures > 0;
   }
 
-  /** Call it when work has failed for lack of space. Resolves when another attempt is due, and rejects after `close`. */
-  async beforeRetry(): Promise<void> {
+  /**
+   * Call it when work has failed for lack of space. Resolves when another attempt is due, and rejects after `close`.
+   *
+   * @param makeRoom - Called before each look at the free space.
+   */
+  async beforeRetry(makeRoom?: () => void): Promise<void> {
     const { signal } = this.#closed;
     const retryAt = this.#clock.now() + backoffMs(RETRY_DELAYS, this.#failures);
     const freeBytes = await this.#freeBytes();
     this.#failures += 1;
     if (this.#failures === 1)
       this.#onPaused(
-        `the disk of ${this.#directory} has ${freeBytes} bytes free, which is too little for the SQL database. This member ` +
-          'applies no SQL until you free some space or enlarge the disk. No data is lost',
+        `the disk of ${this.#directory} has ${freeBytes} bytes free, which is too little for the SQL database, or its quota is used up. ` +
+          'This member applies no SQL until you free some space or enlarge the disk. No data is lost',
       );
     do {
+      makeRoom?.();
       await sleep(this.#clock, POLL_MS, signal);
       signal.throwIfAborted();
     } while (this.#clock.now() < retryAt && (await this.#freeBytes()) <= GROWTH_MIN * freeBytes);

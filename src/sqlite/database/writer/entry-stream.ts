@@ -3,11 +3,13 @@ import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { Work } from '../commands.ts';
+import type { WalSpace } from '../space/wal-space.ts';
 import { unpackError } from './messages.ts';
 import type { Outcome } from './run-work.ts';
 import type { Method, ParametersOf, WriterLink } from './writer-link.ts';
 
 export interface StreamOwner {
+  readonly wal: Pick<WalSpace, 'isFull' | 'untilRoom' | 'onMeasured'>;
   /** The work of the commands that probably follow the current one. */
   upcoming(): (Work & { readonly bytes: number })[];
   /** Whether the writer holds the speculation of a transaction, which a commit would roll back. */
@@ -79,11 +81,14 @@ export class EntryStream {
       this.#link.record(index, 'run', [work, []], true);
       return resultsOf(next.outcome);
     }
+    if (this.#mustWait) return this.#untilRoom().then(() => this.run(work));
     this.#beginEntry();
     const upcoming = this.#owner.upcoming();
     return this.#link
       .call('run', [work, upcoming], { index, repeatWith: [work, []] })
-      .then(({ outcomes, isSchemaChanged }) => {
+      .then(({ outcomes, isSchemaChanged, isLarge }) => {
+        // Its trial has found room for one large write, and not for two in one transaction.
+        this.#isCommitDue ||= isLarge;
         if (isSchemaChanged) this.#owner.onSchemaChanged();
         if (upcoming.length > 0) this.upcomingMax = Math.min(4 * outcomes.length - 3, UPCOMING_MAX);
         this.#ahead = outcomes.slice(1).map((outcome, at) => ({ work: upcoming[at] as Work, outcome }));
@@ -93,6 +98,7 @@ export class EntryStream {
 
   /** Makes a call of an activation. Its entry is committed at once, because a rewind cannot undo it. */
   async migrate<Name extends Method>(method: Name, ...parameters: ParametersOf<Name>): Promise<void> {
+    if (this.#mustWait) await this.#untilRoom();
     this.#beginEntry();
     this.#isCommitDue = true;
     await this.#link.call(method, parameters, { index: this.#index + 1, repeatWith: parameters });
@@ -151,6 +157,16 @@ export class EntryStream {
     if (this.#isDirty || !this.#owner.isServingTransaction()) this.#commitSoon();
   };
 
+  get #mustWait(): boolean {
+    return !this.#isInEntry && this.#owner.wal.isFull;
+  }
+
+  /** The entry has not begun, so the earlier ones can be committed and checkpointed meanwhile. */
+  #untilRoom(): Promise<void> {
+    this.#rewind();
+    return this.#owner.wal.untilRoom();
+  }
+
   #beginEntry(): void {
     this.#rewind();
     this.#sendStaged();
@@ -177,9 +193,10 @@ export class EntryStream {
     const index = this.#index;
     this.#timer.stop();
     this.#sendStaged();
-    const commit = this.#link.insist('commit', this.#forcesCheckpoint).then((isBlocked) => {
+    const commit = this.#link.insist('commit', this.#forcesCheckpoint).then(({ isBlocked, usage }) => {
       if (this.#committing === commit) this.#committing = undefined;
       this.#link.onStored(index);
+      this.#owner.wal.onMeasured(usage);
       if (isBlocked) this.#owner.onCheckpointBlocked();
     });
     commit.catch((error: unknown) => this.#link.fail(error));

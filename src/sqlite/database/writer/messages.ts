@@ -2,6 +2,7 @@
 import { CommandRefused, StateDamaged, StateMachineFailed } from '../../../common/errors.ts';
 import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';
+import { isDiskFull } from '../../../storage/disk/refusals.ts';
 import { isOutOfSpace } from '../../driver.ts';
 
 /** A call of a method of `Writer`. A message to the writer is a list of them, and the first of all is `start`. */
@@ -35,7 +36,8 @@ export function packError(error: unknown): PackedError {
   return {
     name,
     message: messageOf(error),
-    code: isOutOfSpace(error) ? 'SQLITE_FULL' : codeOf(error),
+    // The lock of the directory and the files beside the database need space too.
+    code: isOutOfSpace(error) || isDiskFull(error) ? 'SQLITE_FULL' : codeOf(error),
     reason,
     details,
   };

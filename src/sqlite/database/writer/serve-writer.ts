@@ -30,6 +30,13 @@ export function serveWriter(
   let failure: { readonly error: unknown } | null = null;
   let turn: Promise<unknown> = Promise.resolve();
   const reply = (...message: Reply): Promise<void> => parent.send(message);
+  const explain = async (error: unknown, method: string): Promise<unknown> => {
+    const isFirstFailure = failure === null && ESSENTIAL.has(method);
+    if (isFirstFailure) failure = { error };
+    const cause = (await writer.quotaBehind(error)) ?? error;
+    if (isFirstFailure) failure = { error: cause };
+    return cause;
+  };
   const serve = async ([id, method, parameters, repeatedIndex]: Request): Promise<void> => {
     try {
       if (failure !== null && method !== 'close') throw failure.error;
@@ -37,8 +44,7 @@ export function serveWriter(
       const result = isStored ? undefined : await Reflect.get(writer, method).apply(writer, parameters);
       if (id !== 0) await reply('result', id, result);
     } catch (error) {
-      if (ESSENTIAL.has(method)) failure ??= { error };
-      await reply('error', id, packError(error));
+      await reply('error', id, packError(await explain(error, method)));
     }
   };
   parent.listen((requests: readonly Request[]) => {

@@ -23,6 +23,8 @@ export interface LinkSettings {
   readonly space: SpaceWait;
   /** Called when a writer has died. The calls of the next one will not include upcoming commands. */
   onDied(cause: string): void;
+  /** Called before a writer that will be replaced closes the database. If no reader has it open, SQLite then deletes the WAL. */
+  onClosing(): void;
   onFailed(error: Error): void;
 }
 
@@ -245,6 +247,7 @@ export class WriterLink {
     if (this.#outbox === null) return;
     this.#needsSpace = true;
     this.#outbox = null;
+    this.#settings.onClosing();
     this.#closeChild();
   }
 
@@ -255,7 +258,9 @@ export class WriterLink {
 
   #resumeLater(resume: () => void): void {
     const child = this.#child;
-    this.#settings.space.beforeRetry().then(
+    // A reader may have kept the WAL from its checkpoint, which the measurement repeats.
+    const review = (): void => child?.send([[0, 'measure', []]] satisfies Request[]);
+    this.#settings.space.beforeRetry(review).then(
       () => this.#child === child && this.#failure === null && resume(),
       // The database is being closed, and must not wait for space.
       (closed: Error) => {

@@ -1,4 +1,3 @@
-import type { DiskUsage } from '../../../node/base/disk-usage.ts';
 import type { MigrationView, StepActivation } from '../../../node/base/migrations.ts';
 import type { Persistence, StateCommit, StoredState } from '../../../node/base/persistence.ts';
 import { hooks, type Stamp, type StampHooks } from '../../../node/base/state-machine.ts';
@@ -19,7 +18,9 @@ import { keepsLock, statementsIn, type TransactionStep, type Work } from '../com
 import type { Answer, Failure } from '../protocol.ts';
 import { refusal, refusalOfMissingFunction, refusalOfSize, sizeOf } from '../refusals.ts';
 import { failureOf } from '../run-statements.ts';
-import { NoRoom, type WriteLimits, WriterSpace } from '../space/writer-space.ts';
+import { NoRoom } from '../space/no-room.ts';
+import { OwnSpace, type SpaceSettings, type WriterUsage } from '../space/own-space.ts';
+import { TrialSpace, type WriteLimits } from '../space/trial-space.ts';
 import { type FunctionNames, functionsCalledBy, functionsOf, weightOf } from './bytecode.ts';
 import { unpackError } from './messages.ts';
 import { type Engine, type Outcome, runWork } from './run-work.ts';
@@ -34,6 +35,7 @@ export interface WriterSettings {
   readonly steps: StepList | null;
   /** Whether a node uses the hooks of migrations. */
   readonly isAttached: boolean;
+  readonly space: SpaceSettings;
 }
 
 export interface WriterPlatform extends SqlitePlatform {
@@ -67,6 +69,13 @@ export interface TrialSummary {
   readonly weights: ReadonlyMap<string, number> | null;
 }
 
+export interface CommitReport {
+  /** Whether queries must make way for a checkpoint. */
+  readonly isBlocked: boolean;
+  /** Null unless the WAL is still long. */
+  readonly usage: WriterUsage | null;
+}
+
 /** The only code that writes the database of a `sqlDatabase`. Its methods take and return plain data. */
 export class Writer {
   readonly #engine: Engine;
@@ -74,7 +83,8 @@ export class Writer {
   readonly #platform: WriterPlatform;
   readonly #steps: StepList | null;
   readonly #transaction: ServedTransaction;
-  readonly #space: WriterSpace;
+  readonly #space: OwnSpace;
+  readonly #trialSpace: TrialSpace;
   readonly #snapshots = new Map<number, AsyncIterator<Uint8Array>>();
   readonly #small = new SmallWrites();
   /** The database and the schema to which `#small` belongs. */
@@ -89,7 +99,7 @@ export class Writer {
     weights: Map<string, number>;
   } | null = null;
 
-  constructor({ directory, link, steps, isAttached }: WriterSettings, platform: WriterPlatform) {
+  constructor({ directory, link, steps, isAttached, space }: WriterSettings, platform: WriterPlatform) {
     this.#engine = new Sqlite(
       {
         directory,
@@ -106,12 +116,13 @@ export class Writer {
     this.#persistence = this.#engine[hooks].persistence as Required<Persistence>;
     this.#platform = platform;
     this.#steps = steps;
-    this.#space = new WriterSpace(this.#engine, platform.disk ?? nodeDisk());
+    this.#space = new OwnSpace(this.#engine, { ...platform, disk: platform.disk ?? nodeDisk() }, space);
+    this.#trialSpace = new TrialSpace(this.#engine, this.#space);
     this.#transaction = new ServedTransaction(this.#engine);
   }
 
   open(isRestart: boolean): Promise<StoredState | null> {
-    return this.#engine.open(isRestart).finally(() => this.measure());
+    return this.#engine.open(isRestart).finally(() => this.#space.measure());
   }
 
   /** @param isOpen - False if the database is damaged, or has not been opened. */
@@ -146,10 +157,10 @@ export class Writer {
   run(
     work: Work,
     upcoming: readonly (Work & { readonly bytes: number })[],
-  ): { outcomes: Outcome[]; isSchemaChanged: boolean } {
+  ): { outcomes: Outcome[]; isSchemaChanged: boolean; isLarge: boolean } {
     const { state } = this.#engine;
     const { schemaChanges } = state;
-    const outcomes = [runWork(this.#engine, work)];
+    const outcomes = [this.#entry(() => runWork(this.#engine, work))];
     const mayContinue = upcoming.length > 0 && isSmall(work.sql, 1, this.#weigh);
     for (const next of mayContinue ? upcoming : []) {
       const last = outcomes.at(-1);
@@ -157,11 +168,16 @@ export class Writer {
       if (!isSmall(next.sql, next.bytes, this.#weigh)) break;
       outcomes.push(runWork(this.#engine, next));
     }
-    return { outcomes, isSchemaChanged: state.schemaChanges !== schemaChanges };
+    return {
+      outcomes,
+      isSchemaChanged: state.schemaChanges !== schemaChanges,
+      isLarge: state.database.size.hasSpilled,
+    };
   }
 
   /** Marks the end of an entry. @param lock - The queue of the write lock, if it has changed. */
   stage(commit: StateCommit, lock: string | undefined): void {
+    this.#space.assertCheckpointFits();
     if (lock !== undefined) {
       this.#engine.state.writeOwn((writer) => {
         if (this.#storeLock === null)
@@ -175,12 +191,17 @@ export class Writer {
     this.#engine.state.stage(commit);
   }
 
-  /** Commits the staged entries. Returns true if queries must make way for a checkpoint. */
-  async commit(forcesCheckpoint: boolean): Promise<boolean> {
+  /** Commits the staged entries. */
+  async commit(forcesCheckpoint: boolean): Promise<CommitReport> {
     const { state } = this.#engine;
+    const { database } = state;
     await state.commit(null);
-    if (forcesCheckpoint) await state.database.forceCheckpoint();
-    return state.database.isBlocked;
+    if (forcesCheckpoint) await database.forceCheckpoint();
+    await this.#space.vacuumIfNeeded();
+    return {
+      isBlocked: database.isBlocked,
+      usage: database.size.isWalLong ? await this.#space.measure() : null,
+    };
   }
 
   /** Undoes all that is not committed. */
@@ -198,15 +219,15 @@ export class Writer {
   }
 
   activate(activation: StepActivation): Promise<void> {
-    return this.#engine.migrator.activate(activation);
+    return this.#entry(() => this.#engine.migrator.activate(activation));
   }
 
   onActivated(activation: Pick<StepActivation, 'from' | 'to' | 'stamp'>): Promise<void> {
-    return this.#engine.migrator.onActivated(activation);
+    return this.#entry(() => this.#engine.migrator.onActivated(activation));
   }
 
   migrateTo(version: number, stamp: Stamp | undefined): void {
-    this.#engine.migrator.migrateTo(version, stamp);
+    this.#entry(() => this.#engine.migrator.migrateTo(version, stamp));
   }
 
   tryMigrate(version: number, stamp: Stamp | undefined, settings: TrialSettings): void {
@@ -224,7 +245,11 @@ export class Writer {
    *
    * @param startBeforeMs - If the trial has run for this long, it ends before this command, and 'late' is returned.
    */
-  try(work: Work, { limits, lacking }: TrialSettings, startBeforeMs: number): Failure | 'late' | null {
+  try(
+    work: Work,
+    { limits, lacking }: TrialSettings,
+    startBeforeMs: number,
+  ): Failure | 'late' | null | Promise<Failure> {
     const now = this.#platform.clock.now();
     const { state } = this.#engine;
     if (this.#trial === null) state.committed();
@@ -239,8 +264,13 @@ export class Writer {
     trial.hasEnded ||= now - trial.begunAt >= startBeforeMs;
     if (trial.hasEnded) return 'late';
     const texts = [...new Set(statementsIn(work.sql).map(([text]) => text))];
+    let error: unknown;
     const failure = this.#platform.limited(limits, () => {
-      const found = this.#whyLacking(texts, lacking) ?? this.#whyHarmful(work, texts, limits);
+      const found =
+        this.#whyLacking(texts, lacking) ??
+        this.#whyHarmful(work, texts, limits, (thrown) => {
+          error = thrown;
+        });
       for (const text of found === null ? texts.slice(0, WEIGHED_MAX) : []) {
         const weight = returnsStoredValues(text) ? null : this.#weigh(text);
         if (weight !== null) trial.weights.set(text, weight);
@@ -249,8 +279,9 @@ export class Writer {
     });
     trial.hasEnded = failure !== null;
     // A snapshot that ends before `endTrial` must not find the local error of this command.
-    if (failure !== null) state.abandon();
-    return failure;
+    if (failure === null) return null;
+    state.abandon();
+    return this.quotaBehind(error).then((quota) => quota?.failure ?? failure);
   }
 
   endTrial(): TrialSummary {
@@ -266,18 +297,26 @@ export class Writer {
   step(step: TransactionStep, granted: Grant, limits: WriteLimits): Answer | 'unknown' {
     const texts = step.statement === null ? [] : [step.statement[0]];
     return this.#platform.limited(limits, () =>
-      this.#space.within(limits.room, texts, () => this.#transaction.step(step, granted)),
+      this.#trialSpace.within(limits.room, { kind: 'statement', texts }, () =>
+        this.#transaction.step(step, granted),
+      ),
     );
   }
 
   // ---- the database as a whole
 
-  measure(): Promise<DiskUsage | null> {
-    return this.#space.measure();
+  measure(settings?: SpaceSettings): Promise<WriterUsage | null> {
+    return this.#space.review(settings);
   }
 
-  beginSnapshot(id: number): void {
+  quotaBehind(error: unknown): Promise<NoRoom | null> {
+    return this.#space.quotaBehind(error);
+  }
+
+  /** Returns about how large the snapshot will be. */
+  beginSnapshot(id: number): number {
     this.#snapshots.set(id, this.#engine.snapshot()[Symbol.asyncIterator]());
+    return this.#engine.state.database.size.databaseBytes;
   }
 
   nextChunk(id: number): Promise<IteratorResult<Uint8Array>> {
@@ -309,7 +348,7 @@ export class Writer {
 
   install(state: StateCommit, walBytes: number | undefined): Promise<void> {
     this.#storeLock = null;
-    return this.#engine.install(state, walBytes).finally(() => this.measure());
+    return this.#engine.install(state, walBytes).finally(() => this.#space.measure());
   }
 
   async empty(how: 'discard' | 'quarantine'): Promise<unknown> {
@@ -319,6 +358,10 @@ export class Writer {
 
   async close(): Promise<void> {
     await this.#persistence.close();
+  }
+
+  #entry<T>(work: () => T): T {
+    return this.#snapshots.size === 0 ? work() : this.#space.besideSnapshot(work);
   }
 
   readonly #weigh = (sql: string): number | null => {
@@ -333,10 +376,15 @@ export class Writer {
     return this.#small.get(sql) ?? null;
   };
 
-  #whyHarmful(work: Work, texts: readonly string[], { room }: WriteLimits): Failure | null {
+  #whyHarmful(
+    work: Work,
+    texts: readonly string[],
+    { room }: WriteLimits,
+    onError: (error: unknown) => void,
+  ): Failure | null {
     try {
       let missing: Failure | null = null;
-      const outcome = this.#space.within(room, texts, () =>
+      const outcome = this.#trialSpace.within(room, { kind: 'command', texts }, () =>
         runWork(this.#engine, work, (failure) => {
           missing ??= refusalOfMissingFunction(failure);
         }),
@@ -346,6 +394,7 @@ export class Writer {
       return missing ?? (Array.isArray(outcome) ? refusalOfSize(outcome) : null);
     } catch (error) {
       if (error instanceof NoRoom) return error.failure;
+      onError(error);
       return refusal('ERROR', `the write would stop the replicas: ${messageOf(error)}`);
     }
   }
@@ -374,7 +423,10 @@ export class Writer {
       lacking,
     );
     if (failure !== null) throw new Error(failure.message);
-    return this.#platform.limited(limits, () => this.#space.within(limits.room, [], trial));
+    this.#platform.limited(limits, () => this.#trialSpace.estimate(limits.room, trial));
+    return this.#platform.limited(limits, () =>
+      this.#trialSpace.within(limits.room, { kind: 'migration' }, trial),
+    );
   }
 
   #storedLock(): string | undefined {

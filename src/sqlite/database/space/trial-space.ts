@@ -1,0 +1,146 @@
+import type { SharedRoom } from '../../../node/base/disk-usage.ts';
+import type { WorkLimits } from '../../../platform/processes.ts';
+import { isOutOfSpace } from '../../driver.ts';
+import type { Footprint, Pages } from '../../files/database-size.ts';
+import { isQuery } from '../statements.ts';
+import { NoRoom } from './no-room.ts';
+import type { OpenDatabase, OwnSpace } from './own-space.ts';
+import { beyondBudget, type Demand, inKiB, whyNotFitting, withRebuildAdvice } from './write-fit.ts';
+
+export interface WriteLimits extends WorkLimits {
+  readonly room?: SharedRoom | undefined;
+}
+
+export function withRoom(limits: WorkLimits, room: SharedRoom | null | undefined): WriteLimits {
+  return room ? { ...limits, room, freeBytes: room.freeBytesMin } : limits;
+}
+
+/** The kinds of work that is undone. A statement belongs to a transaction, whose commit is tried as a command. */
+export type Trial =
+  | { readonly kind: 'command' | 'statement'; readonly texts: readonly string[] }
+  | { readonly kind: 'migration' | 'estimate' };
+
+/** One statement that deletes. It can add a few pages, for example to a full-text index. */
+const DELETION = /^\s*(delete|drop)\b[^;]*(;\s*)?$/i;
+
+/** Keeps the work that a writer undoes within the room of the cluster. */
+export class TrialSpace {
+  readonly #database: OpenDatabase;
+  readonly #own: OwnSpace;
+  /** The database before the open transaction outgrew the cache. */
+  #start: Pages = { databaseBytes: 0, usedBytes: 0 };
+
+  constructor(database: OpenDatabase, own: OwnSpace) {
+    this.#database = database;
+    this.#own = own;
+  }
+
+  /**
+   * Runs work that will be undone. SQLite uses free pages before it adds any, so they count as room.
+   *
+   * @throws NoRoom, which ends a speculation. The caller must roll any other work back.
+   */
+  within<T>(room: SharedRoom | undefined, trial: Trial, work: () => T): T {
+    if (room === undefined) return work();
+    const { state } = this.#database;
+    const { size } = state.database;
+    // This work is not to blame for what the earlier work of its trial has asked for.
+    const [before, wantedVacuum] = [size.footprint, state.wantsVacuum];
+    if (before.writtenBytes === 0) this.#start = before;
+    const budgetBytes = this.#budgetFor(trial, room);
+    const spareBytes = Math.min(room.filesBytesMax, this.#own.filesBytesMax) - before.databaseBytes;
+    size.undone = null;
+    // A rebuild exceeds the budget until it drops the old table. No write fits whose new pages do not fit twice.
+    size.limit(Math.max(budgetBytes, before.databaseBytes + spareBytes / 2));
+    try {
+      const result = work();
+      const demand = this.#demandOf(trial, { before, after: size.undone ?? size.footprint, budgetBytes });
+      const vacuumBytes = state.wantsVacuum && !wantedVacuum ? size.vacuumPeakBytes : 0;
+      const why =
+        this.#whyBlocked(trial) ??
+        whyNotFitting(
+          {
+            ...demand,
+            peakBytes: Math.max(demand.peakBytes, vacuumBytes),
+            worstPeakBytes: Math.max(demand.worstPeakBytes, vacuumBytes),
+          },
+          room,
+        );
+      if (why === null) return result;
+      state.endSpeculation();
+      throw new NoRoom(why);
+    } catch (error) {
+      if (error instanceof NoRoom || !isOutOfSpace(error)) throw error;
+      throw new NoRoom(this.#whyBlocked(trial) ?? withRebuildAdvice(beyondBudget(room), room));
+    } finally {
+      size.limit(this.#own.databaseBytesMax);
+    }
+  }
+
+  /**
+   * Runs the trial of a migration without overwriting the pages that it frees, and only counts those. A rebuild that cannot
+   * fit is then refused with its true needs, and without filling the disk at each of its attempts.
+   *
+   * @throws NoRoom
+   */
+  estimate(room: SharedRoom | undefined, migration: () => unknown): void {
+    const { writer, size } = this.#database.state.database;
+    // On such disks, a rebuild of every table fits.
+    if (room === undefined || 5 * size.databaseBytes + 3 * size.checkpointBytes <= room.filesBytesMax) return;
+    writer.exec('PRAGMA secure_delete = OFF');
+    try {
+      this.within(room, { kind: 'estimate' }, migration);
+    } finally {
+      writer.exec('PRAGMA secure_delete = ON');
+    }
+  }
+
+  /** The size up to which the work may enlarge the database. */
+  #budgetFor(trial: Trial, room: SharedRoom): number {
+    const texts = 'texts' in trial ? trial.texts : [];
+    if (texts.length === 0 || !texts.every((text) => DELETION.test(text))) return room.databaseBytesMax;
+    // The triggers of deletes can add any number of rows, and the file must still fit beside its next snapshot.
+    const { checkpointBytes } = this.#database.state.database.size;
+    const bytesMax = Math.max(room.databaseBytesMax + checkpointBytes, room.filesBytesMax / 2);
+    return Math.min(this.#own.databaseBytesMax, bytesMax);
+  }
+
+  #demandOf(
+    { kind }: Trial,
+    { before, after, budgetBytes }: { before: Footprint; after: Footprint; budgetBytes: number },
+  ): Demand {
+    const { state } = this.#database;
+    const { fileBytes, checkpointBytes } = state.database.size;
+    const { databaseBytes, usedBytes } = after;
+    const addedBytes = Math.max(0, databaseBytes - this.#start.databaseBytes);
+    const spilledBytes = after.writtenBytes === before.writtenBytes ? 0 : after.writtenBytes;
+    const freedBytes = kind === 'estimate' ? Math.max(0, addedBytes + before.usedBytes - usedBytes) : 0;
+    // An estimate has written an unknown part of the pages that it has freed.
+    const walBytes = Math.max(spilledBytes, freedBytes > checkpointBytes ? addedBytes + freedBytes : 0);
+    // The WAL first shares the disk with the journal of the savepoint, which holds the pages that were in use and have
+    // changed. That is gone before the checkpoint copies the new pages.
+    const journalBytes = Math.min(walBytes - addedBytes, this.#start.usedBytes);
+    // A transaction that has created a table may yet drop another, so only its commit can be judged.
+    const isUnfinished = kind === 'statement' && state.isSchemaChanged;
+    return {
+      databaseBytes,
+      usedBytes,
+      mustFitBudget: databaseBytes > Math.max(budgetBytes, before.databaseBytes) && !isUnfinished,
+      peakBytes: walBytes && fileBytes + walBytes + Math.max(journalBytes, databaseBytes - fileBytes),
+      worstPeakBytes: fileBytes + 2 * (spilledBytes + freedBytes),
+      vacuumPeakBytes: databaseBytes + checkpointBytes + 2 * usedBytes,
+    };
+  }
+
+  /** Refuses writes a little before the member would have to pause for its WAL, so that it goes on answering queries. */
+  #whyBlocked(trial: Trial): string | null {
+    const { blockedWalBytes, size } = this.#database.state.database;
+    if (blockedWalBytes === 0 || (trial.kind === 'statement' && trial.texts.every(isQuery))) return null;
+    if (size.databaseBytes + blockedWalBytes + 2 * size.checkpointBytes <= this.#own.filesBytesMax)
+      return null;
+    return (
+      `the write-ahead log of ${this.#database.path} has taken ${inKiB(blockedWalBytes)}, and the disk has no room for ` +
+      'more: end the long reader that keeps it from its checkpoint, or enlarge the disk'
+    );
+  }
+}

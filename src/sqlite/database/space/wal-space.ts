@@ -1,0 +1,137 @@
+import { WRITER_RESTARTED } from '../../../node/base/writer.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import type { Disk } from '../../../platform/disk.ts';
+import type { ChildExit } from '../../../platform/processes.ts';
+import { sleep } from '../../../platform/timer.ts';
+import type { StorageSpace } from '../../../storage/contract.ts';
+import type { WriterUsage } from './own-space.ts';
+
+export interface WalSpaceParts {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  storageSpace(): StorageSpace | null;
+  /** Commits, attempts a checkpoint, and calls `onMeasured`. */
+  review(): Promise<unknown>;
+  onPaused(message: string): void;
+}
+
+/** A snapshot that is being read from the writer. */
+export interface SnapshotProgress {
+  remainingBytes: number;
+}
+
+const POLL_MS = 100;
+
+/**
+ * Shares the disk between the WAL, its checkpoint and the snapshot in progress, on the replica's thread.
+ *
+ * A WAL grows while a reader, a snapshot or a digest delays its checkpoint. Entries wait before it takes the space that
+ * the checkpoint or the rest of the snapshot will need, or the reserve of the log. Unlike a writer that is replaced for lack
+ * of space, this wait ends no snapshot, so a snapshot completes under any load.
+ */
+export class WalSpace {
+  /** Whether an entry waits for something other than this member's own snapshot or digest. */
+  isPaused = false;
+  readonly snapshots = new Set<SnapshotProgress>();
+  readonly #parts: WalSpaceParts;
+  readonly #closed = new AbortController();
+  /** The latest measurement, while the WAL is long. */
+  #usage: WriterUsage | null = null;
+  /** Whether a snapshot has made way for a write, and none has completed since. */
+  #hasMadeWay = false;
+
+  constructor(parts: WalSpaceParts) {
+    this.#parts = parts;
+  }
+
+  get isFull(): boolean {
+    if (this.#usage === null) return false;
+    const reserveBytes = this.#parts.storageSpace()?.enoughBytes ?? 0;
+    // One more transaction may be on its way to the writer.
+    return this.#usage.freeBytes - this.#owedBytes < reserveBytes + this.#usage.headroomBytes / 3;
+  }
+
+  /** @param usage - Null if the WAL is known to be short. */
+  onMeasured(usage: WriterUsage | null): void {
+    this.#usage = usage?.isWalLong ? usage : null;
+  }
+
+  /** Resolves once the WAL may grow again, and rejects after `close`. */
+  async untilRoom(): Promise<void> {
+    try {
+      await this.#pollWhile(() => {
+        const usage = this.isFull ? this.#usage : null;
+        const isPaused = usage !== null && !usage.isWalHeld;
+        if (isPaused && !this.isPaused) this.#parts.onPaused(describePause(usage));
+        this.isPaused = isPaused;
+        return usage !== null;
+      });
+    } finally {
+      this.isPaused = false;
+    }
+  }
+
+  /** See `SpaceHooks.whileFitting`. */
+  async *whileFitting(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    let lackingBytes = 0;
+    for await (const chunk of chunks) {
+      lackingBytes = await this.#lackingBytes(chunk);
+      // A trial or a transaction may have the space only for a moment.
+      if (lackingBytes > 0) lackingBytes = await this.#parts.review().then(() => this.#lackingBytes(chunk));
+      if (lackingBytes > 0) break;
+      yield chunk;
+    }
+    if (lackingBytes <= 0) {
+      this.#hasMadeWay = false;
+      return;
+    }
+    const error = new Error(
+      `there is not enough space for a snapshot of the SQL database: ${lackingBytes} more bytes must be free`,
+    );
+    if (!this.#usage?.isWalHeld) throw error;
+    // A large write has taken the space. The next attempt has it again, once the snapshot's digest has let go of the WAL.
+    await this.#pollWhile(() => this.#usage?.isWalHeld === true);
+    throw Object.assign(error, { code: WRITER_RESTARTED });
+  }
+
+  /** Work that was stopped for lack of space during a snapshot may fit without it, so it is not to blame the first time. */
+  excuse(exit: ChildExit): ChildExit {
+    if (exit.exceeded !== 'freeBytes' || this.snapshots.size === 0 || this.#hasMadeWay) return exit;
+    this.#hasMadeWay = true;
+    return { cause: 'a write needed the space of a snapshot in progress' };
+  }
+
+  close(error: Error): void {
+    this.#closed.abort(error);
+  }
+
+  /** The free space that the checkpoint and the snapshots in progress will take. */
+  get #owedBytes(): number {
+    const { databaseBytes = 0, fileBytes = 0 } = this.#usage ?? {};
+    const checkpointBytes = Math.max(0, databaseBytes - fileBytes);
+    return [...this.snapshots].reduce((sum, { remainingBytes }) => sum + remainingBytes, checkpointBytes);
+  }
+
+  /** How much space the storage's disk lacks for this chunk and all that is owed. */
+  async #lackingBytes(chunk: Uint8Array): Promise<number> {
+    const directory = this.#parts.storageSpace()?.directory;
+    const space = directory === undefined ? null : await this.#parts.disk.space(directory).catch(() => null);
+    return space === null ? 0 : chunk.length + this.#owedBytes - space.freeBytes;
+  }
+
+  async #pollWhile(condition: () => boolean): Promise<void> {
+    const { signal } = this.#closed;
+    for (await this.#parts.review(); condition(); await this.#parts.review()) {
+      await sleep(this.#parts.clock, POLL_MS, signal);
+      signal.throwIfAborted();
+    }
+  }
+}
+
+function describePause({ walBytes, freeBytes, databaseBytes, fileBytes }: WriterUsage): string {
+  return (
+    `the write-ahead log of the SQL database has ${walBytes} bytes. Its disk has ${freeBytes} bytes free, of which the ` +
+    `checkpoint needs ${Math.max(0, databaseBytes - fileBytes)}. This member applies no SQL until the long reader that ` +
+    'delays the checkpoint ends, or until you free some space. No data is lost'
+  );
+}

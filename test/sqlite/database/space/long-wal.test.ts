@@ -1,0 +1,152 @@
+import { describe, expect, it } from 'vitest';
+import { valuesOf } from '../sql-cluster.ts';
+import { FULL, grow, KIB, MIB, onSharedDisks, PAGE, rewrite, SCHEMA } from './shared-disks.ts';
+
+describe('behind a long reader', () => {
+  /** Adds rows that only the WAL has, and then updates them until it would have taken 4 MiB. */
+  async function churn(cluster): Promise<void> {
+    const db = cluster.client();
+    await db.execute(grow(150));
+    for (let round = 0; round < 28; round += 1) {
+      await db.execute(rewrite(30));
+      await cluster.sleep(50);
+    }
+  }
+
+  it('a follower pauses while its checkpoint still fits, opens again, and resumes when the reader ends', () =>
+    onSharedDisks([40, 40, 4], async (cluster, _n1, _n2, n3) => {
+      const endReader = n3.read();
+      await churn(cluster);
+      expect(n3.events).toEqual(['writer-paused']);
+      expect(n3.device.freeBytes).toBeGreaterThan(150 * PAGE + 0.2 * MIB);
+      await cluster.restart('n3', SCHEMA);
+      await cluster.sleep(1000);
+      const walBytes = n3.files.sizeOf('state.db-wal');
+      await cluster.sleep(20_000);
+      expect([n3.isPaused, n3.files.sizeOf('state.db-wal')]).toEqual([true, walBytes]);
+      endReader();
+      await cluster.sleep(1000);
+      expect([n3.isPaused, n3.device.failedOperations]).toEqual([false, 0]);
+      expect(await cluster.runs()).toEqual([]);
+    }));
+
+  it('a follower with room does not pause, and frees its WAL although no write follows', () =>
+    onSharedDisks([40, 40, 8], async (cluster, _n1, _n2, n3) => {
+      const endReader = n3.read();
+      await churn(cluster);
+      expect(n3.files.sizeOf('state.db-wal')).toBeGreaterThan(4 * MIB);
+      endReader();
+      await cluster.sleep(1000);
+      expect(n3.events).toEqual([]);
+      expect(n3.files.sizeOf('state.db-wal')).toBeLessThan(100 * KIB);
+    }));
+
+  it('the log of a paused follower leaves the space of the checkpoint', () =>
+    onSharedDisks([40, 40, 4], async (cluster, _n1, _n2, n3) => {
+      const endReader = n3.read();
+      await churn(cluster);
+      for (let round = 0; round < 30; round += 1) {
+        await cluster.client().execute('UPDATE bulk SET body = ? WHERE id = 1', ['x'.repeat(30_000)]);
+        await cluster.sleep(300);
+      }
+      expect(n3.node.status().disk.nearlyFull).toBe(true);
+      endReader();
+      await cluster.sleep(5000);
+      expect(n3.isPaused).toBe(false);
+      expect(await cluster.runs()).toEqual([]);
+    }));
+
+  it('a follower does not commit a large write that would take the space of the checkpoint', () =>
+    onSharedDisks([40, 40, 4], async (cluster, _n1, _n2, n3) => {
+      const [db, endReader] = [cluster.client(), n3.read()];
+      for (const sql of [grow(280), rewrite(280), rewrite(280)]) await db.execute(sql);
+      await cluster.sleep(40_000);
+      expect(n3.isPaused).toBe(true);
+      expect(n3.device.freeBytes).toBeGreaterThan(280 * PAGE);
+      endReader();
+      await cluster.sleep(2000);
+      expect(n3.isPaused).toBe(false);
+      expect(await cluster.runs()).toEqual([]);
+    }));
+
+  it.each([
+    { name: 'its disk has space', fills: false },
+    { name: 'another program has taken all free space', fills: true },
+  ])('a sole member refuses writes, answers queries, and resumes if $name', ({ fills }) =>
+    onSharedDisks([4], async (cluster, n1) => {
+      const db = cluster.client();
+      await db.execute(grow(30));
+      await cluster.sleep(100);
+      const endReader = n1.read();
+      const updates = async () => {
+        for (let round = 0; round < 40; round += 1) await db.execute(rewrite(30));
+      };
+      await expect(updates()).rejects.toMatchObject({
+        ...FULL,
+        message: expect.stringMatching(/long reader/),
+      });
+      expect(await valuesOf(db, 'SELECT count(*) FROM bulk')).toEqual([[30]]);
+      await cluster.sleep(100);
+      if (fills) n1.device.fill(0);
+      endReader();
+      await cluster.sleep(1000);
+      await db.execute(rewrite(30));
+      expect(n1.events).toEqual([]);
+    }),
+  );
+});
+
+describe('during a slow snapshot', () => {
+  it.each([
+    { name: 'wait for it on a tight disk', mib: 4.5, waits: true },
+    { name: 'go on beside it on a large disk', mib: 12, waits: false },
+  ])('heavy writes $name', ({ mib, waits }) =>
+    onSharedDisks([40, 40, mib], async (cluster, n1, _n2, n3) => {
+      const db = cluster.client();
+      await db.execute(grow(250));
+      await cluster.sleep(500);
+      await n3.node.snapshot();
+      await db.execute(grow(1));
+      await cluster.sleep(500);
+      const finishSnapshot = n3.beginSnapshot();
+      for (let round = 0; round < 25; round += 1) {
+        await db.execute(rewrite(30));
+        await cluster.sleep(50);
+      }
+      await cluster.sleep(500);
+      expect(n3.node.status().appliedIndex < n1.node.status().appliedIndex).toBe(waits);
+      await finishSnapshot();
+      expect(await cluster.runs()).toEqual([]);
+      expect([n3.events, n3.device.failedOperations]).toEqual([[], 0]);
+    }),
+  );
+
+  it('a large write takes its space, and it is taken again afterwards', () =>
+    onSharedDisks([4.7], async (cluster, n1) => {
+      const db = cluster.client();
+      await db.execute(grow(250));
+      await n1.node.snapshot();
+      await db.execute(grow(1));
+      const finishSnapshot = n1.beginSnapshot();
+      await cluster.sleep(600);
+      const { appliedIndex } = n1.node.status();
+      await db.execute(rewrite(250));
+      await db.execute(rewrite(150));
+      await cluster.sleep(100);
+      expect((await finishSnapshot()).index).toBeGreaterThan(appliedIndex);
+      expect([n1.events, n1.device.failedOperations]).toEqual([[], 0]);
+    }));
+
+  it('a trial that has met the floor of free space is repeated without the snapshot', () =>
+    onSharedDisks([20], async (cluster, n1) => {
+      const db = cluster.client();
+      await db.execute(grow(250));
+      const finishSnapshot = n1.beginSnapshot();
+      await cluster.sleep(100);
+      n1.files.writer.exceedsNext = 'freeBytes';
+      await db.execute(rewrite(250));
+      await finishSnapshot();
+      n1.files.writer.exceedsNext = 'freeBytes';
+      await expect(db.execute(rewrite(250))).rejects.toMatchObject(FULL);
+    }));
+});

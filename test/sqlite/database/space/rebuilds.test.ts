@@ -1,0 +1,106 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Negotiation } from '../../../../src/node/peers/negotiation/negotiation.ts';
+import { WalDatabase } from '../../../../src/sqlite/files/wal-database.ts';
+import type { Deployments } from '../../migrations/deployments.ts';
+import { valuesOf } from '../sql-cluster.ts';
+import { FULL, grow, MIB, onSharedDisks, SCHEMA } from './shared-disks.ts';
+
+/** What an ORM writes for a changed column. */
+const REBUILD = [
+  'CREATE TABLE new_bulk (id INTEGER PRIMARY KEY, body NOT NULL)',
+  'INSERT INTO new_bulk SELECT * FROM bulk',
+  'DROP TABLE bulk',
+  'ALTER TABLE new_bulk RENAME TO bulk',
+];
+
+/** Each way rejects with the refusal. */
+const WAYS: Record<string, (cluster: Deployments) => Promise<unknown>> = {
+  async 'a migration'(cluster) {
+    await cluster.deploy([...SCHEMA, REBUILD.join(';')]);
+    if (cluster.status.applied.length < 2) throw new Error(cluster.messages.at(-1));
+  },
+  'a batch': (cluster) => cluster.client().migrate(REBUILD),
+  async 'a transaction'(cluster) {
+    const transaction = await cluster.client().transaction();
+    for (const statement of REBUILD) await transaction.execute(statement);
+    await transaction.commit();
+  },
+};
+
+/** Runs a script on a database of 1 MiB that has a snapshot. */
+const onDatabase: typeof onSharedDisks = (sizes, script) =>
+  onSharedDisks(sizes, async (cluster, ...members) => {
+    await cluster.client().execute(grow(240));
+    await cluster.sleep(100);
+    for (const { node } of members) await node.snapshot();
+    await cluster.sleep(1000);
+    await script(cluster, ...members);
+  });
+
+it.each(Object.keys(WAYS))(
+  '%s rebuilds a table whose peak fits, and the members remove the free pages',
+  (way) =>
+    onDatabase([5.8, 5.8, 5.8], async (cluster, ...members) => {
+      await WAYS[way](cluster);
+      for (let round = 0; round < 2; round += 1) {
+        await cluster.client().execute(grow(50));
+        await cluster.sleep(100);
+        for (const { node } of members) await node.snapshot();
+      }
+      expect(await valuesOf(cluster.client(), 'SELECT count(*), max(id) FROM bulk')).toEqual([[340, 340]]);
+      expect(await cluster.runs()).toEqual([]);
+      for (const { files, events, device } of members) {
+        expect(files.sizeOf('state.db')).toBeLessThan(1.5 * MIB);
+        expect([events, device.failedOperations]).toEqual([[], 0]);
+      }
+    }),
+);
+
+it('a member keeps the free pages of a rebuild that are within its budget', () =>
+  onDatabase([9], async (cluster, n1) => {
+    await WAYS['a batch'](cluster);
+    await cluster.sleep(2000);
+    const { raft_sql_database_bytes: bytes, raft_sql_used_bytes: used } = n1.node.metrics();
+    expect([bytes, n1.files.sizeOf('state.db'), used].map((one) => Math.round(one / MIB))).toEqual([2, 2, 1]);
+  }));
+
+it.each(Object.keys(WAYS))('the refusal of %s names a size of disk on which it runs', (way) =>
+  onDatabase([4.6], async (cluster, n1) => {
+    const { message } = await WAYS[way](cluster).catch((error) => error);
+    const mib = Number(/needs disks of up to (\d+) MiB/.exec(message)?.[1]);
+    expect(mib).toBeLessThanOrEqual(8);
+    expect(n1.device.failedOperations).toBe(0);
+    n1.device.resize(mib * MIB);
+    await cluster.sleep(1000);
+    await WAYS[way](cluster);
+  }),
+);
+
+it('a migration that cannot fit is refused before it overwrites the old table', () =>
+  onDatabase([4.6], async (cluster, n1) => {
+    await expect(WAYS['a migration'](cluster)).rejects.toThrow('FULL');
+    let walBytes = 0;
+    const { trimWal } = WalDatabase.prototype;
+    const spy = vi.spyOn(WalDatabase.prototype, 'trimWal').mockImplementation(function () {
+      walBytes = Math.max(walBytes, n1.files.sizeOf('state.db-wal'));
+      trimWal.call(this);
+    });
+    onTestFinished(() => spy.mockRestore());
+    await cluster.sleep(60_000);
+    expect(Math.round(walBytes / MIB)).toBe(1);
+    expect(await valuesOf(cluster.client(), 'SELECT count(*) FROM bulk')).toEqual([[240]]);
+  }));
+
+it('a rebuild must fit with its free pages on members of release 0.5.0', () => {
+  const { send } = Negotiation.prototype;
+  const spy = vi.spyOn(Negotiation.prototype, 'send').mockImplementation(function (peer, topic, body) {
+    return send.call(this, peer, topic, topic === 'disk-room' ? body.subarray(0, 16) : body);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return onDatabase([5.8, 5.8, 5.8], async (cluster, ...members) => {
+    await expect(WAYS['a batch'](cluster)).rejects.toMatchObject(FULL);
+    for (const { device } of members) device.resize(7.5 * MIB);
+    await cluster.sleep(1000);
+    await WAYS['a batch'](cluster);
+  });
+});
