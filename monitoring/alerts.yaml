@@ -83,6 +83,18 @@ groups:
           summary: The disk of replica {{ $labels.replica }} is nearly full.
           description: The replica accepts no entries. Free some space, and see docs/reference/disk-space.md.
 
+      - alert: KontikiSqlRoomLow
+        # Inserts use the free pages of the database before they enlarge it.
+        expr: (raft_sql_room_bytes + raft_sql_database_bytes - raft_sql_used_bytes) * 10 < raft_sql_used_bytes
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The SQL database of replica {{ $labels.replica }} has room to grow by less than a tenth.
+          description: >-
+            Inserts will soon fail with SQLITE_FULL. Enlarge the disks, delete rows, or end a long reader, and see
+            docs/reference/disk-space.md.
+
       - alert: KontikiShortOfMemory
         expr: raft_short_of_memory == 1
         labels:

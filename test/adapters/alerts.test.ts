@@ -6,6 +6,7 @@ import { collectMetrics, type MetricsSources } from '../../src/adapters/prom-cli
 import { memoryHooks } from '../../src/common/memory-hooks.ts';
 import { hooks, type RaftHost } from '../../src/index.ts';
 import { ServedCluster } from '../client/served-cluster.ts';
+import { grow, onSharedDisks } from '../sqlite/database/space/shared-disks.ts';
 import { SimulatedHosts } from '../support/simulated-hosts.ts';
 import { certificateOf } from '../transport/certificates.ts';
 import { evaluate, type Scrape, type Series, secondsOf } from './promql.ts';
@@ -153,6 +154,21 @@ it.each(Object.entries(causes))(
   },
 );
 
+it('KontikiSqlRoomLow is silent on a disk of four times the database, and fires before an insert fails', () =>
+  onSharedDisks([8], async (cluster, { node }) => {
+    const isFiringAfter = async (sql: string) => {
+      await cluster.client().execute(sql);
+      await cluster.sleep(1000);
+      return (
+        evaluate(ruleOf('KontikiSqlRoomLow').expr, [{ atS: 0, series: await seriesOf([node]) }]).length > 0
+      );
+    };
+    expect(await isFiringAfter(grow(500))).toBe(false);
+    expect(await isFiringAfter(grow(60))).toBe(true);
+    expect(await isFiringAfter(grow(20))).toBe(true);
+    expect(await isFiringAfter('DELETE FROM bulk WHERE id <= 80')).toBe(false);
+  }));
+
 it('KontikiCertificateExpiring fires 14 days before the certificate expires', async () => {
   const served = new ServedCluster();
   try {
@@ -169,5 +185,6 @@ it('KontikiCertificateExpiring fires 14 days before the certificate expires', as
 });
 
 it('every alert on replicas is tested', () => {
-  expect([...Object.keys(causes), 'KontikiCertificateExpiring']).toEqual(rules.map(({ alert }) => alert));
+  const tested = [...Object.keys(causes), 'KontikiSqlRoomLow', 'KontikiCertificateExpiring'];
+  expect(tested.sort()).toEqual(rules.map(({ alert }) => alert).sort());
 });

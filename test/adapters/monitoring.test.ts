@@ -8,6 +8,7 @@ import { fileStorage } from '../../src/storage/index.ts';
 import { ServedCluster } from '../client/served-cluster.ts';
 import { Cluster } from '../coordination/cluster.ts';
 import type { Node } from '../node/nodes.ts';
+import { onSharedDisks } from '../sqlite/database/space/shared-disks.ts';
 import { temporaryFolderForFile } from '../support/folders.ts';
 import { VirtualCluster } from '../support/virtual-cluster.ts';
 import { certificateOf } from '../transport/certificates.ts';
@@ -91,8 +92,9 @@ async function serviceSources() {
 
 const directory = temporaryFolderForFile();
 
-// Some series exist only on a leader with peers, after a failure, with TLS, or on a real disk.
+// Some series exist only on a leader with peers, after a failure, with TLS, with SQL, or on a real disk.
 beforeAll(async () => {
+  await onSharedDisks([8], async (_, { node }) => capture(node));
   await VirtualCluster.play(async (cluster) => {
     const { followers } = await cluster.bootstrap(['a', 'b']);
     cluster.partition(followers);

@@ -35,6 +35,12 @@ const cases: Case[] = [
     [1],
     [0],
   ],
+  [
+    'KontikiSqlRoomLow',
+    { raft_sql_room_bytes: '11 9x9', raft_sql_database_bytes: '100x7 102x2', raft_sql_used_bytes: '100x10' },
+    [6],
+    [5, 9],
+  ],
   ['KontikiShortOfMemory', { raft_short_of_memory: '0 1' }, [1], [0]],
   ['KontikiReplicasDiverged', { 'raft_consistency_verdict{verdict="diverged"}': '0 1' }, [1], [0]],
   [
