@@ -204,6 +204,7 @@ describe('the metrics of a cluster', () => {
       raft_snapshot_receiving_size_bytes: null,
     });
     expect(leader.metrics().raft_peer_snapshot_size_bytes).toEqual([]);
+    await until(() => restarted.metrics().raft_applied_index >= restarted.metrics().raft_snapshot_index);
     // Entries that arrived in the snapshot were not applied on this replica, and are not counted as applied.
     const {
       raft_apply_latency_seconds: applied,
