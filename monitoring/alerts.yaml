@@ -75,6 +75,15 @@ groups:
             The disk lost data, and the other members have not repaired the log. Make sure that they are running,
             and see docs/reference/damage.md.
 
+      - alert: KontikiSnapshotsFailing
+        expr: raft_snapshots_failing > 2
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Replica {{ $labels.replica }} of group {{ $labels.group }} cannot take snapshots.
+          description: Its log grows, and it can make no backup. `kontiki status` and its log give the error.
+
       - alert: KontikiDiskNearlyFull
         expr: max without (group) (storage_nearly_full) == 1
         labels:

@@ -32,6 +32,7 @@ export {
   TransferFailed,
   ValueRefused,
 } from './common/errors.ts';
+export { decodeItems, encodeItems, type ItemOptions } from './common/items/items.ts';
 export type { MembershipOptions, RequestedChange, RequestedMember } from './common/requests/membership.ts';
 export type { ReadConsistency, ReadOptions } from './common/requests/read-options.ts';
 export type { ProposeOptions, RequestOptions } from './common/requests/request.ts';

@@ -1,9 +1,10 @@
 // The limits of a replica with any state machine, from docs/reference/bounds.md, docs/reference/state-machines.md#timers-and-events and docs/reference/state-machines.md#subscriptions.
-import { hooks, type StateMachineHooks, type TimedMeta } from '../../src/index.ts';
+import { decodeItems, encodeItems, hooks, type StateMachineHooks, type TimedMeta } from '../../src/index.ts';
 import { HOUR_MS, type LimitCases, repeat, Solo, spin, startAll, until } from './set-up.ts';
 import { phase } from './turns.ts';
 
 const TIMERS = 500_000;
+const ITEMS = 1_000_000;
 const PENDING = 65_536;
 const SESSIONS = 10_000;
 const SESSION_WINDOW = 128;
@@ -49,7 +50,35 @@ class Machine {
   }
 }
 
+/** The guide's state machine, except that one command sells a thousand seats. */
+class Seats {
+  sold = new Map<string, string>();
+
+  apply(from: number): void {
+    for (let n = from; n < from + 1000; n += 1)
+      this.sold.set(`seat/${n}`.padEnd(20), Buffer.alloc(80, `${n} `).toString());
+  }
+
+  query(): void {}
+
+  snapshot(): Iterable<Uint8Array> {
+    return encodeItems(this.sold);
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    this.sold = await decodeItems(chunks, { into: new Map<string, string>() });
+  }
+}
+
 export const NODE_CASES: LimitCases = {
+  items: {
+    description: 'a Map of 1,000,000 entries of 100 bytes, with encodeItems and decodeItems',
+    async run() {
+      const solo = await Solo.open(() => ({ stateMachine: new Seats() }));
+      await repeat(ITEMS / 1000, 1, (n) => solo.node.propose(1000 * n));
+      await solo.measureState();
+    },
+  },
   'slow-machine': {
     description:
       'a synchronous state machine whose commands, queries, timers and 1,000 chunks take 1 ms each',

@@ -1,4 +1,4 @@
-import { CommandRefused } from 'kontiki';
+import { CommandRefused, decodeItems, encodeItems } from 'kontiki';
 
 /**
  * The replicated state machine: named counters that never go below zero.
@@ -26,15 +26,14 @@ export class Counters {
 
   /**
    * Serializes the complete state. Older log entries can then be discarded, and a new replica starts from the
-   * snapshot.
+   * snapshot. The entries are encoded a few at a time while commands continue, so `apply` must replace a value
+   * instead of changing it.
    */
   snapshot() {
-    return [Buffer.from(JSON.stringify([...this.values]))];
+    return encodeItems(this.values);
   }
 
   async restore(chunks) {
-    const parts = [];
-    for await (const chunk of chunks) parts.push(chunk);
-    this.values = new Map(JSON.parse(Buffer.concat(parts).toString()));
+    this.values = await decodeItems(chunks, { into: new Map() });
   }
 }

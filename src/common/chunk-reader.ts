@@ -1,6 +1,8 @@
 import { bufferOf } from '../platform/bytes/buffer-of.ts';
 import type { Slices } from '../platform/slices.ts';
 
+const PIECE_BYTES_MAX = 1024 * 1024;
+
 /**
  * Reads byte ranges of known length from the start of a stream of chunks, and lets another consumer read the
  * rest.
@@ -45,14 +47,24 @@ export class ChunkReader {
   async *rest(): AsyncGenerator<Buffer> {
     const chunks = this.#chunks;
     try {
-      if (this.#held.length > 0) yield bufferOf(this.#held);
-      for (let step = await chunks.next(); step.done !== true; step = await chunks.next()) {
-        if (this.slices?.isOver() === true) await this.slices.next();
-        yield bufferOf(step.value);
-      }
+      if (this.#held.length > 0) yield* this.#inPieces(this.#held);
+      for (let step = await chunks.next(); step.done !== true; step = await chunks.next())
+        yield* this.#inPieces(step.value);
     } finally {
       // If the consumer stops early, stop the underlying stream too.
       await chunks.return?.();
     }
+  }
+
+  /** A consumer handles each chunk in one go, so a large one is divided if the reader yields to the event loop. */
+  async *#inPieces(chunk: Uint8Array): AsyncGenerator<Buffer> {
+    const { slices } = this;
+    const length = slices === undefined ? chunk.length : PIECE_BYTES_MAX;
+    let from = 0;
+    do {
+      if (slices?.isOver() === true) await slices.next();
+      yield bufferOf(chunk.subarray(from, from + length));
+      from += length;
+    } while (from < chunk.length);
   }
 }

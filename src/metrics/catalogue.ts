@@ -416,6 +416,11 @@ export const metricCatalogue = {
     unit: 'count',
     help: 'Snapshots that failed while being taken or received.',
   },
+  raft_snapshots_failing: {
+    kind: 'gauge',
+    unit: 'count',
+    help: "This replica's attempts to take a snapshot that have failed in a row. The log is not compacted meanwhile.",
+  },
   raft_snapshot_transfers: {
     kind: 'gauge',
     unit: 'count',

@@ -5,6 +5,7 @@ import type { Clock } from '../platform/clock.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { Slices } from '../platform/slices.ts';
 import { nodeRandom } from '../platform/system/node-random.ts';
+import { selfIsSoleVoter } from '../raft/membership/membership.ts';
 import { platformKey } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import type { Emit } from './base/events.ts';
@@ -32,6 +33,7 @@ import { AppliedVersions } from './state/applied-versions.ts';
 import { Applier } from './state/applier.ts';
 import { PendingRequests } from './state/pending-requests.ts';
 import { PersistentState } from './state/persistence/persistent-state.ts';
+import { BlockingWatch } from './state/snapshots/blocking-watch.ts';
 import { scalingSnapshotPolicy } from './state/snapshots/scaling-policy.ts';
 import { snapshotPolicy } from './state/snapshots/snapshot-policy.ts';
 import { inSlices } from './state/snapshots/snapshot-source.ts';
@@ -74,6 +76,7 @@ export class NodeParts<Command, Result, Query, Answer> {
   readonly consistency: Consistency;
   readonly subscriptions: SubscriptionHub;
   readonly leaderTasks: LeaderTasks;
+  readonly #blocking: BlockingWatch;
 
   constructor(options: RaftNodeOptions<Command, Result, Query, Answer>, raft: RaftOptions, emit: Emit) {
     const { id, group = 'default', transport, stateMachine, observer = null } = options;
@@ -150,6 +153,16 @@ export class NodeParts<Command, Result, Query, Answer> {
         this.taker.isWantedAfter(applied),
       );
     }
+    this.#blocking = new BlockingWatch(clock, {
+      // A sole voter cannot be replaced.
+      limitMs: () => {
+        const state = this.replica.lastState;
+        return state !== null && selfIsSoleVoter(state)
+          ? Number.POSITIVE_INFINITY
+          : raft.electionTimeoutMinMs / 2;
+      },
+      blocked: (forMs) => emit('snapshot-blocked', { forMs }),
+    });
     this.taker = new SnapshotTaker(
       stateMachine.snapshot === undefined ? null : () => this.#snapshotToStore(stateMachine),
       options.snapshots ?? (persistence === undefined ? snapshotPolicy() : scalingSnapshotPolicy()),
@@ -190,7 +203,7 @@ export class NodeParts<Command, Result, Query, Answer> {
 
   /** Starts a snapshot of the session table and the state machine. */
   snapshotOf(stateMachine: StateMachine<Command, Result, Query, Answer>): AsyncIterable<Uint8Array> {
-    const chunks = stateMachine.snapshot?.();
+    const chunks = this.#blocking.watch(() => stateMachine.snapshot?.());
     // The types do not allow the user's `snapshot()` to return a promise, but untyped code may do so anyway.
     // An async `snapshot()` can read the state at any time before it settles, so applying is paused until
     // then.

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -45,9 +46,14 @@ async function monitored() {
       apply(command: string) {
         if (id === 'c' && command === 'throw') throw new Error('a bug');
         if (command === 'grow') size += 1e7;
+        if (command === 'break snapshots') Object.assign(this, { snapshot: () => null });
         total += id === 'c' && command === 'diverge' ? 2 : 1;
       },
       query: () => total,
+      snapshot: () => [Buffer.from(String(total))],
+      async restore(chunks) {
+        total = Number(await text(chunks));
+      },
       [hooks]: { digest: () => String(total), [memoryHooks]: memory },
     };
     const options = { groups: () => ({ stateMachine, raft }), initialGroups: [{ name: 'g', members }] };
@@ -112,6 +118,16 @@ const causes: Record<string, (cluster: Monitored) => unknown> = {
     const [{ disk }, path] = [world.machine('c'), '/data/shard-0/000000000001.blocks'];
     disk.damage(path, Buffer.from(disk.inspect(path)).indexOf('damaged'), 0xff);
     await start('c');
+  },
+  async KontikiSnapshotsFailing({ world, write, node }) {
+    await write('break snapshots');
+    node('a').on('snapshot-failed', () => {});
+    for (let attempt = 0; attempt < 3; attempt += 1)
+      await world.settle(
+        node('a')
+          .snapshot()
+          .catch(() => {}),
+      );
   },
   async KontikiDiskNearlyFull({ world, write }) {
     const { device } = world.machine('b');

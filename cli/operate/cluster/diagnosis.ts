@@ -32,6 +32,9 @@ export interface Diagnosis {
 /** A server that waits to be added repeats its request every few seconds. After this time it is taken to be gone. */
 const NEWCOMER_MS_MAX = 10_000;
 
+/** The number of failed snapshots in a row that is a problem. The first retries follow within a few entries, and end a passing fault. */
+const FAILED_SNAPSHOTS_MIN = 3;
+
 /** The commands in an advice that act on one group. */
 const GROUP_COMMAND =
   /(?<=`kontiki (?:(?:member|repair|upgrade|recover(?! --help)) [^`]*|migrations|status|check))`/g;
@@ -148,8 +151,22 @@ function problemsOf(member: MemberView, view: ClusterView, nowMs: number): Findi
   const readiness = readinessProblemOf(member, status, view);
   return [
     ...(readiness === null ? [] : [readiness]),
+    ...snapshotProblemsOf(status),
     ...certificates.map(({ reason, message }) =>
       finding(`certificate-${reason}`, id, `On ${id}, ${message}.`, 'See docs/guide/tls.md.'),
+    ),
+  ];
+}
+
+function snapshotProblemsOf({ id, failedSnapshots }: NodeStatus): Finding[] {
+  if (failedSnapshots === undefined || failedSnapshots.count < FAILED_SNAPSHOTS_MIN) return [];
+  const message = `The last ${failedSnapshots.count} snapshots of ${id} have failed, so its log grows, and it can make no backup: ${failedSnapshots.message}.`;
+  return [
+    finding(
+      'snapshots-failing',
+      id,
+      message,
+      'Remove the cause, which may be in your snapshot(). The member keeps serving, and tries again by itself.',
     ),
   ];
 }

@@ -1,3 +1,4 @@
+import { isOfItems } from '../../../src/common/items/items.ts';
 import { FaultFound, fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import { Instance } from '../instance/instance.ts';
@@ -145,9 +146,12 @@ export class SnapshotTrial {
     await other.restore(late, this.#snapshotAfter);
     const mixed = await this.#findDifference(original, other);
     if (mixed === null) return;
+    const advice = isOfItems(content)
+      ? 'encodeItems() copies the list, but not the items in it. In apply(), copy the item and replace it, as in `map.set(key, { ...item, count })`'
+      : 'Copy the state in snapshot() itself, before any chunk is read';
     fail(
       'snapshot-late',
-      `${this.#snapshotLabel} includes changes from later commands if it is read late (${mixed}). Copy the state in snapshot() itself, before any chunk is read`,
+      `${this.#snapshotLabel} includes changes from later commands if it is read late (${mixed}). ${advice}`,
     );
   }
 

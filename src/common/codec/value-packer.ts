@@ -362,7 +362,7 @@ function twosComplement(value: bigint, words: number): Buffer {
 }
 
 /** Formats a key path in JavaScript syntax, such as `.items[3].at`. */
-function formatPath(keys: readonly (string | number)[]): string {
+export function formatPath(keys: readonly (string | number)[]): string {
   const steps = keys.slice(0, KEYS_SHOWN).map((key) => {
     if (typeof key === 'number') return `[${key}]`;
     return /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u.test(key) ? `.${key}` : `[${formatValue(key)}]`;

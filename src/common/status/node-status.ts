@@ -80,6 +80,8 @@ export interface NodeStatus {
   readonly bootstrap?: BootstrapWaiting;
   /** Present once the storage's files were deleted. `state` then stays `reopening`, and a restart may lose the last copy. */
   readonly directoryLost?: true;
+  /** Present if this replica's latest attempt to take a snapshot has failed. It has no effect on `notReady`. */
+  readonly failedSnapshots?: FailedSnapshots;
   /** The members that this replica knows to be running from older copies of their storages. Absent if there are none. */
   readonly rolledBack?: readonly NodeId[];
   /** Present while the replica has an empty log in place of a lost or quarantined one, and waits for its former cluster. */
@@ -92,6 +94,13 @@ export interface NodeStatus {
   readonly certificates?: readonly CertificateStatus[];
   /** Present if the transport listens on all interfaces, and advertises no other address. */
   readonly listensEverywhere?: true;
+}
+
+export interface FailedSnapshots {
+  /** The number of attempts that have failed in a row. */
+  readonly count: number;
+  /** The message of the latest error. */
+  readonly message: string;
 }
 
 export interface PeerStatus {

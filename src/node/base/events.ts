@@ -114,6 +114,8 @@ export interface RaftNodeEvents {
   'directory-lost': [event: { readonly directory: string; readonly report: string }];
   /** The storages of so many `members` were restored from older copies that the others can elect no leader. Emitted once per boot. */
   'majority-rolled-back': [event: { readonly members: readonly NodeId[]; readonly report: string }];
+  /** `snapshot()` or one of its chunks blocked the event loop for more than half of `electionTimeoutMinMs`. Emitted once. */
+  'snapshot-blocked': [{ readonly forMs: number }];
   /** A write, sync or read failed; the storage is being reopened. */
   'storage-failed': [{ readonly error: unknown }];
   /** An attempt to reopen the storage failed. The next attempt follows after `retryInMs`. */

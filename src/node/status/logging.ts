@@ -10,6 +10,7 @@ import { describeAdminCall, describeCaller } from '../base/admin-events.ts';
 import type { RaftNodeEvents } from '../base/events.ts';
 import { describeWaiting, needsAttention } from '../cluster/describe-waiting.ts';
 import { describeRebuild } from '../state/persistence/stored-state.ts';
+import { describeBlocking } from '../state/snapshots/blocking-watch.ts';
 
 /**
  * Writes a node's events to a pino logger. Events that need an operator's attention are logged at `warn` or
@@ -130,6 +131,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
   node.on('storage-reopened', (event) => logger.info(event, 'the storage is open again'));
   node.on('directory-lost', ({ report, ...event }) => logger.error(event, report));
   node.on('majority-rolled-back', ({ report, ...event }) => logger.error(event, report));
+  node.on('snapshot-blocked', (event) => logger.warn(event, describeBlocking(event.forMs)));
   node.on('disk-nearly-full', (event) => logger.error(event, event.report));
   node.on('disk-has-space', (event) =>
     logger.info(event, `${event.directory} has enough space again: ${event.freeBytes} bytes are free`),

@@ -185,6 +185,7 @@ export function metricsOf(
     raft_snapshots_taken_total: counters.snapshotsTaken,
     raft_snapshots_installed_total: counters.snapshotsInstalled,
     raft_snapshots_failed_total: counters.snapshotsFailed,
+    raft_snapshots_failing: parts.taker.failures?.count ?? 0,
     raft_snapshot_transfers: progress.filter(({ mode }) => mode === 'snapshot').length,
     raft_snapshot_receiving: bit(state.receiving !== null),
     raft_snapshot_received_bytes: state.receiving?.writtenOffset ?? null,

@@ -19,6 +19,7 @@ export function statusOf({
   versions,
   timed,
   disk,
+  taker,
   consistency,
   settings,
 }: AnyNodeParts): NodeStatus {
@@ -69,6 +70,7 @@ export function statusOf({
       consistency.isolation ?? applier.unfinishedReplay ?? versions.whyWaiting,
     ),
     ...(replica.lost !== null && { directoryLost: true }),
+    ...(taker.failures !== null && { failedSnapshots: taker.failures }),
     ...(rolledBack.length > 0 && { rolledBack }),
     ...(running?.startup.diagnostics.isQuarantined() && { awaitsReadmission: true }),
     ...(quarantined.length > 0 && { quarantined }),

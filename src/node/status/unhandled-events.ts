@@ -3,6 +3,7 @@ import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import type { EventName, RaftNodeEvents } from '../base/events.ts';
 import { describeRebuild } from '../state/persistence/stored-state.ts';
+import { describeBlocking } from '../state/snapshots/blocking-watch.ts';
 
 /** An event together with its name. */
 export type NamedEvent = {
@@ -33,6 +34,8 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
       `failed to take a snapshot at entry ${event.index}, and will not compact its log until a snapshot succeeds`,
       event.error,
     );
+  } else if (name === 'snapshot-blocked') {
+    warn('risks elections', describeBlocking(event.forMs));
   } else if (name === 'state-orphaned') {
     warn('waits to be readmitted', event.report);
   } else if (name === 'directory-lost' || name === 'majority-rolled-back') {

@@ -1,4 +1,5 @@
-import { codeOf } from '../../../platform/thrown-value.ts';
+import type { FailedSnapshots } from '../../../common/status/node-status.ts';
+import { codeOf, messageOf } from '../../../platform/thrown-value.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';
 import { entryBytes } from '../../../raft/log/entry-size.ts';
 import type { SnapshotMeta } from '../../../raft/log/snapshot.ts';
@@ -50,6 +51,8 @@ export class SnapshotTaker {
    * storage would repeat it at once, and keep the disk full.
    */
   postponesWhenFull = false;
+  /** The snapshots that have failed since the last one succeeded, or null if none has. */
+  failures: FailedSnapshots | null = null;
   readonly #snapshot: (() => Iterable<Uint8Array> | AsyncIterable<Uint8Array>) | null;
   readonly #policy: SnapshotPolicy;
   readonly #applied: () => { readonly index: Index; readonly midCommand: boolean };
@@ -102,7 +105,10 @@ export class SnapshotTaker {
     this.#snapshot = snapshot;
     this.#policy = policy;
     this.#applied = applied;
-    this.#failed = failed;
+    this.#failed = (index, error) => {
+      this.failures = { count: (this.failures?.count ?? 0) + 1, message: messageOf(error) };
+      failed(index, error);
+    };
   }
 
   get isWriting(): boolean {
@@ -366,6 +372,7 @@ export class SnapshotTaker {
   }
 
   #resetFailures(): void {
+    this.failures = null;
     this.#interruptions = 0;
     this.#retryAt = null;
     this.#retryAfterEntries = 1;

@@ -1,0 +1,49 @@
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { DIST } from '../service/support.ts';
+import { temporaryFolder } from '../support/folders.ts';
+
+const ENTRIES = 1_000_000;
+
+it("the guide's state machine with a million entries takes ten snapshots and sends one, with no election and no failed write", async () => {
+  // Inside the package, the guide's file can import the build as `kontiki`.
+  const folder = temporaryFolder(DIST);
+  const guide = readFileSync(new URL('../../docs/guide/state-machine.md', import.meta.url), 'utf8');
+  writeFileSync(join(folder, 'seats.mjs'), /```js\n(.*?)```/s.exec(guide)[1]);
+  const servers = (await freePorts(4)).map((port, at) => ({
+    id: `n${at + 1}`,
+    address: `127.0.0.1:${port}`,
+  }));
+  const launch = async (server) => {
+    const settings = JSON.stringify({ ...server, members: servers.slice(0, 3), folder });
+    const child = fork(new URL('large-state-member.mjs', import.meta.url), [settings], { execArgv: [] });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    const exited = once(child, 'exit').then(() => Promise.reject(new Error(`${server.id} has exited`)));
+    const answer = () => Promise.race([once(child, 'message').then(([{ value }]) => value), exited]);
+    await answer();
+    return (name: string, argument?: unknown) => child.send([name, argument]) && answer();
+  };
+  const members = await Promise.all(servers.slice(0, 3).map(launch));
+  const onAll = (name: string, argument?: unknown) =>
+    Promise.all(members.map((call) => call(name, argument)));
+  await onAll('ready');
+  const [{ term }] = await onAll('report');
+  await onAll('fill', ENTRIES / 3);
+  const filled = await onAll('report');
+  await onAll('startLoad');
+  for (let round = 0; round < 10; round += 1) await onAll('snapshot');
+  const newcomer = await launch(servers[3]);
+  await members[filled.findIndex(({ role }) => role === 'leader')]('add', servers[3]);
+  await onAll('stopLoad');
+  const reports = await onAll('report');
+  const size = reports.reduce((sum, { written }) => sum + written, 0);
+  console.log(reports);
+  expect(reports).toMatchObject(Array(3).fill({ term, size, failures: [], blocked: 0 }));
+  for (const [at, { taken }] of reports.entries())
+    expect(taken - filled[at].taken).toBeGreaterThanOrEqual(10);
+  expect(await newcomer('report')).toMatchObject({ term, size, installed: 1 });
+});
