@@ -31,6 +31,7 @@ import {
 import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../raft/options.ts';
 import type { Storage } from '../storage/contract.ts';
 import type { Transport } from '../transport/contract.ts';
+import { COMMAND_BYTES_MAX, MESSAGE_OVERHEAD_BYTES } from '../transport/message-sizes.ts';
 import type { Observer } from './base/observation.ts';
 import type { StateMachine } from './base/state-machine.ts';
 import { type ServeAdmin, validateServeAdmin } from './serving/admin/admin-option.ts';
@@ -181,8 +182,7 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
 
 export type { BootstrapMember } from '../raft/message.ts';
 
-/** The default maximum size of an encoded command, in bytes. */
-export const COMMAND_BYTES_MAX = 16 * 1024 * 1024;
+export { COMMAND_BYTES_MAX };
 
 type AnyOptions = RaftNodeOptions<unknown, unknown, unknown, unknown>;
 
@@ -276,9 +276,6 @@ function validateRaft(name: string, given: unknown): string[] {
     ...validateRaftOptions(raft).map((problem) => `${name}: ${problem}`),
   ];
 }
-
-/** Space reserved in each message for data other than entries: ids, and occasionally a configuration. */
-const MESSAGE_OVERHEAD_BYTES = 64 * 1024;
 
 /**
  * Checks that commands, batches and snapshot chunks fit into one transport message. A command that is too

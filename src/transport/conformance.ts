@@ -1,7 +1,7 @@
 import { addressingCases } from './conformance/addressing-cases.ts';
 import { deliveryCases } from './conformance/delivery-cases.ts';
 import { lifecycleCases } from './conformance/lifecycle-cases.ts';
-import { type ConformanceFixture, type TestCase, World } from './conformance/world.ts';
+import { type ConformanceFixture, type TestCase, WAIT_MAX_MS, World } from './conformance/world.ts';
 
 export type { ConformanceFixture } from './conformance/world.ts';
 
@@ -11,7 +11,8 @@ export type { ConformanceFixture } from './conformance/world.ts';
  */
 export interface ConformanceHooks {
   describe(name: string, body: () => void): void;
-  it(name: string, body: () => Promise<void>): void;
+  /** The suite passes a timeout, because it waits for longer than some runners do by default. */
+  it(name: string, body: () => Promise<void>, timeoutMs?: number): void;
 }
 
 /**
@@ -44,14 +45,21 @@ export function addressingConformance(
   hooks.describe(`the addressing of the ${name} transport`, () => addressingCases(testCase));
 }
 
+/** A case fails at its first wait that runs out, and its own message must come before the runner's. */
+const CASE_TIMEOUT_MS = 6 * WAIT_MAX_MS;
+
 function caseRunner(hooks: ConformanceHooks, makeFixture: () => ConformanceFixture): TestCase {
   return (title, body) =>
-    hooks.it(title, async () => {
-      const world = new World(makeFixture());
-      try {
-        await body(world);
-      } finally {
-        await world.close();
-      }
-    });
+    hooks.it(
+      title,
+      async () => {
+        const world = new World(makeFixture());
+        try {
+          await body(world);
+        } finally {
+          await world.close();
+        }
+      },
+      CASE_TIMEOUT_MS,
+    );
 }

@@ -15,7 +15,10 @@ export interface Transport {
   readonly address: string;
   /** True if `address` is a wildcard (all interfaces of this machine), which peers cannot connect to. */
   readonly listensEverywhere?: boolean | undefined;
-  /** The size in bytes of the largest message that the transport can send. Undefined means no limit. */
+  /**
+   * The size in bytes of the largest encoded message that the transport can deliver. Undefined means no limit. A node
+   * refuses to open with options that allow larger ones, because one undeliverable command would block all later ones.
+   */
   readonly messageBytesMax?: number | undefined;
   /**
    * Returns the peers that have an inbound connection to this endpoint, each with the identity from its

@@ -1,5 +1,8 @@
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
+import { isDeepStrictEqual } from 'node:util';
 import type { Envelope } from '../../raft/message.ts';
+import type { Transport } from '../contract.ts';
+import { COMMAND_BYTES_MAX, MESSAGE_OVERHEAD_BYTES } from '../message-sizes.ts';
 import { append, heartbeat, oneOfEachKind, pattern, query } from './messages.ts';
 import type { TestCase } from './world.ts';
 
@@ -57,12 +60,27 @@ export function deliveryCases(it: TestCase): void {
 
   it('delivers large messages intact, in both directions at once', async (world) => {
     const [a, b] = await world.openPair();
-    const large = append([pattern(1_000_000), pattern(1), pattern(300_000)]);
+    const bytes = Math.min(1_300_000, payloadBytesMaxOf(a.transport));
+    const large = append([pattern(Math.floor(0.75 * bytes)), pattern(1), pattern(Math.floor(0.25 * bytes))]);
     a.transport.send(a.envelope(b, large));
     b.transport.send(b.envelope(a, large));
     await world.until(() => a.received.length > 0 && b.received.length > 0, 'both appends to arrive');
     deepStrictEqual(a.received[0]?.message, large);
     deepStrictEqual(b.received[0]?.message, large);
+  });
+
+  it('delivers the largest message that a node would give it', async (world) => {
+    const [a, b] = await world.openPair();
+    const bytes = payloadBytesMaxOf(a.transport);
+    const largest = append([pattern(bytes)]);
+    const advice =
+      a.transport.messageBytesMax === undefined
+        ? 'If the transport has a size limit, declare it as `messageBytesMax`'
+        : 'If the transport cannot carry that much, lower its `messageBytesMax`';
+    a.transport.send(a.envelope(b, largest));
+    await world.until(() => b.received.length > 0, `a command of ${bytes} bytes to arrive. ${advice}`);
+    // A failed `deepStrictEqual` would print all of the bytes.
+    ok(isDeepStrictEqual(b.received[0]?.message, largest), `a command of ${bytes} bytes arrived changed`);
   });
 
   it('drops and counts a message to a peer that has closed', async (world) => {
@@ -83,4 +101,13 @@ export function deliveryCases(it: TestCase): void {
     strictEqual(a.transport.stats().badFrames, 1);
     ok(a.events.some((event) => event.kind === 'bad-frame' && event.reason.startsWith('not sent: ')));
   });
+}
+
+/** A test sends no more than this, whatever limit a transport declares. */
+const TESTED_BYTES_MAX = 64 * 1024 * 1024;
+
+/** Returns the size of the largest command that a node accepts with this transport: by default, or up to its declared limit. */
+function payloadBytesMaxOf({ messageBytesMax }: Transport): number {
+  if (messageBytesMax === undefined) return COMMAND_BYTES_MAX;
+  return Math.max(1, Math.min(messageBytesMax, TESTED_BYTES_MAX) - MESSAGE_OVERHEAD_BYTES);
 }

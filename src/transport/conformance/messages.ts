@@ -16,7 +16,8 @@ export function append(payloads: readonly Uint8Array[]): Message {
 }
 
 export function pattern(length: number): Uint8Array {
-  return Uint8Array.from({ length }, (_, i) => (i * 31) % 251);
+  const period = Uint8Array.from({ length: 251 }, (_, i) => (i * 31) % 251);
+  return new Uint8Array(Buffer.alloc(length, period).buffer, 0, length);
 }
 
 export const query: Message = { kind: 'BootstrapQuery', members: [{ id: 'a', address: 'a:1' }] };

@@ -146,4 +146,4 @@ export function endOfTurn(): Promise<void> {
 }
 
 const clock = nodeClock();
-const WAIT_MAX_MS = 10_000;
+export const WAIT_MAX_MS = 10_000;
