@@ -1,8 +1,8 @@
 // A complete custom storage, which keeps all state in one file and replaces that file with every write. This
 // is slow, but survives a crash at any point, because the rename leaves either the old file or the new one.
-// Unlike a production storage, it does not stop two processes from opening the same directory.
-import { createHash, randomBytes } from 'node:crypto';
-import { mkdir, open, readFile, rename } from 'node:fs/promises';
+// It reaches the disk only through its `platform`, so `certify` can test it on simulated disks.
+import { createHash } from 'node:crypto';
+import { dirname } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import {
   EntriesGone,
@@ -10,32 +10,41 @@ import {
   fileSnapshots,
   Histogram,
   mistakeIn,
+  nodeStoragePlatform,
   refuseBadName,
   StorageFailed,
   StorageRefused,
 } from 'kontiki/storage';
 
-const inUse = new Set();
 const emptyFloor = { index: 0, term: 0, configuration: null };
 const emptyGroup = { hardState: { term: 0, votedFor: null }, floor: emptyFloor, entries: [] };
 
-export const oneFileStorage = (directory) => ({
+export const oneFileStorage = (directory, platform = nodeStoragePlatform()) => ({
   async open(request) {
+    const { disk, random } = platform;
     refuseBadName('id', request.id);
-    if (inUse.has(directory)) throw new StorageRefused('in-use', `${directory} is open already`);
-    inUse.add(directory);
+    await disk.makeDirectory(directory);
+    await disk.syncDirectory(dirname(directory));
+    const lock = await disk.lock(directory).catch((cause) => {
+      throw cause.code === 'ELOCKED'
+        ? new StorageRefused('in-use', `${directory} is open already`, { cause })
+        : cause;
+    });
     try {
-      const state = stateFor(request, await load(directory));
-      await save(directory, state);
-      return new Instance(directory, state);
+      const state = stateFor(request, await load(disk, directory), random);
+      await save(disk, directory, state);
+      // Without this marker, a lost state would pass for a new storage, whose replica could vote a second time.
+      await writeFile(disk, `${directory}/created`, new Uint8Array(0));
+      await disk.syncDirectory(directory);
+      return new Instance({ directory, platform, lock, state });
     } catch (error) {
-      inUse.delete(directory);
+      await lock.release();
       throw error;
     }
   },
 });
 
-function stateFor({ id, clusterId, forget }, found) {
+function stateFor({ id, clusterId, forget }, found, random) {
   const known = found?.identity;
   if (known && known.id !== id) throw new StorageRefused('other-replica', `it belongs to ${known.id}`);
   if (known?.clusterId && clusterId && known.clusterId !== clusterId) {
@@ -43,33 +52,48 @@ function stateFor({ id, clusterId, forget }, found) {
   }
   if (known && known.incarnation !== forget)
     return { ...found, identity: { ...known, boot: known.boot + 1 } };
-  const incarnation = randomBytes(8).toString('hex');
+  const incarnation = Buffer.from(random.bytes(8)).toString('hex');
   return { identity: { id, incarnation, boot: 1, clusterId: null }, groups: new Map() };
 }
 
 const digestOf = (bytes) => createHash('sha256').update(bytes).digest();
 
-async function load(directory) {
-  await mkdir(directory, { recursive: true });
-  const missing = (error) => (error.code === 'ENOENT' ? null : Promise.reject(error));
-  const bytes = await readFile(`${directory}/state`).catch(missing);
-  if (bytes === null) return null;
+const damaged = (what) => new StorageRefused('damaged', `${what}. Replace this replica.`);
+
+async function load(disk, directory) {
+  const names = await disk.list(directory);
+  if (!names.includes('state')) {
+    if (names.includes('created')) throw damaged(`${directory}/state is missing`);
+    return null;
+  }
+  const file = await disk.open(`${directory}/state`);
+  const bytes = await file
+    .size()
+    .then((size) => file.read(0, size))
+    .finally(() => file.close());
   const body = bytes.subarray(32);
-  if (digestOf(body).equals(bytes.subarray(0, 32))) return deserialize(body);
-  throw new StorageRefused('damaged', `${directory}/state is corrupt. Replace this replica.`);
+  if (!digestOf(body).equals(bytes.subarray(0, 32))) throw damaged(`${directory}/state is corrupt`);
+  return deserialize(body);
 }
 
-async function save(directory, state) {
+/** The new file is synced before the rename, and the directory after it. */
+async function save(disk, directory, state) {
   const bytes = serialize(state);
-  const file = await open(`${directory}/state.new`, 'w');
-  await file
-    .writeFile(Buffer.concat([digestOf(bytes), bytes]))
-    .then(() => file.sync())
-    .finally(() => file.close());
-  await rename(`${directory}/state.new`, `${directory}/state`);
-  const folder = await open(directory, process.platform === 'win32' ? 'r+' : 'r'); // Windows syncs only with write access
-  await folder.sync().finally(() => folder.close());
+  await writeFile(disk, `${directory}/state.new`, Buffer.concat([digestOf(bytes), bytes]));
+  await disk.rename(`${directory}/state.new`, `${directory}/state`);
+  await disk.syncDirectory(directory);
   return bytes.length;
+}
+
+async function writeFile(disk, path, bytes) {
+  const file = await disk.open(path, { create: true });
+  try {
+    await file.truncate(0);
+    await file.append(bytes);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
 }
 
 class Instance {
@@ -81,8 +105,8 @@ class Instance {
   #logs = new Set();
   #snapshots = new Map();
 
-  constructor(directory, state) {
-    Object.assign(this, { directory, state }); // `state` always matches the file on disk
+  constructor({ directory, platform, lock, state }) {
+    Object.assign(this, { directory, platform, lock, state }); // `state` always matches the file on disk
   }
 
   get identity() {
@@ -111,16 +135,17 @@ class Instance {
 
   async #write(next) {
     if (this.failure !== null) throw this.failure;
-    const began = performance.now();
+    const { clock, disk } = this.platform;
+    const began = clock.now();
     try {
       const state = next(this.state);
-      this.#counts.bytesWritten += await save(this.directory, state);
+      this.#counts.bytesWritten += await save(disk, this.directory, state);
       this.state = state;
     } catch (cause) {
       throw this.fail(cause.message, cause);
     }
     for (const count of ['writes', 'blocks', 'syncs']) this.#counts[count] += 1;
-    this.#latency.observe(performance.now() - began);
+    this.#latency.observe(clock.now() - began);
   }
 
   // Lets a node avoid wiping (`forget`) another group's log, for example after a misspelled `group` option.
@@ -136,12 +161,15 @@ class Instance {
     });
   }
 
-  async openLog(name) {
+  async openLog(name, { snapshot } = {}) {
     refuseBadName('group', name);
     if (this.failure !== null) throw this.failure;
     if (this.#logs.has(name)) throw new Error(`the log of group ${name} is open already`);
+    const { floor } = this.group(name);
+    if (snapshot !== undefined && floor.index > (snapshot?.index ?? 0))
+      throw damaged(`${this.directory} has lost the snapshot of entry ${floor.index} of group ${name}`);
     this.#logs.add(name);
-    await this.snapshots(name).dropBelow(this.group(name).floor.index);
+    await this.snapshots(name).dropBelow(floor.index);
     return new Log(this, name);
   }
 
@@ -151,6 +179,7 @@ class Instance {
     const options = {
       directory: `${this.directory}/snapshots-${name}`,
       incarnation,
+      platform: this.platform,
       failure: () => this.failure,
     };
     if (!this.#snapshots.has(name)) this.#snapshots.set(name, fileSnapshots(options));
@@ -163,7 +192,7 @@ class Instance {
     this.closed = true;
     this.fail('it is closed');
     await Promise.all([...this.#snapshots.values()].map((snapshots) => snapshots.idle()));
-    inUse.delete(this.directory);
+    await this.lock.release();
   }
 }
 

@@ -20,8 +20,11 @@ export { type InPlace, Place, type StorageFixture } from './conformance/case-con
 /** The two test runner functions that the suite needs. Those of vitest and `node:test` both fit. */
 export interface StorageConformanceHooks {
   describe(name: string, body: () => void): void;
-  it(name: string, body: () => Promise<void>): void;
+  /** The suite passes a timeout, because some cases sync hundreds of writes. */
+  it(name: string, body: () => Promise<void>, timeoutMs?: number): void;
 }
+
+const CASE_TIMEOUT_MS = 180_000;
 
 /**
  * Registers the test cases that every storage must pass. Call it from the tests of a custom storage:
@@ -36,14 +39,18 @@ export function storageConformance(
 ): void {
   const { describe, it } = hooks;
   const defineCase: InPlace = (caseName, body) =>
-    it(caseName, async () => {
-      const context = new Place(await makeFixture());
-      try {
-        await body(context);
-      } finally {
-        await context.dispose();
-      }
-    });
+    it(
+      caseName,
+      async () => {
+        const context = new Place(await makeFixture());
+        try {
+          await body(context);
+        } finally {
+          await context.dispose();
+        }
+      },
+      CASE_TIMEOUT_MS,
+    );
   describe(`the ${name} storage`, () => {
     openingCases(defineCase);
     wipeCases(defineCase);

@@ -6,6 +6,9 @@
  */
 
 export { Histogram } from '../metrics/histogram.ts';
+export type { Disk } from '../platform/disk.ts';
+export type { HardState } from '../raft/effect.ts';
+export type { Entry } from '../raft/log/entry.ts';
 export { entryBytes } from '../raft/log/entry-size.ts';
 export type { BackupHeader } from './backup-format.ts';
 export { type StorageConformanceHooks, type StorageFixture, storageConformance } from './conformance.ts';
@@ -37,7 +40,7 @@ export {
   fileSnapshots,
 } from './disk/snapshots/file-snapshots.ts';
 export type { StorageDoors } from './disk/storage-doors.ts';
-export type { StoragePlatform } from './disk/storage-platform.ts';
+export { nodeStoragePlatform, type StoragePlatform } from './disk/storage-platform.ts';
 export {
   EntriesGone,
   type LostPromises,

@@ -21,7 +21,10 @@ export interface StoragePlatform {
   readonly openDatabase: OpenDatabase;
 }
 
-/** Returns the real Node.js implementations of the storage's platform interfaces. */
+/**
+ * Returns the real disk, clock and randomness. A custom storage that takes its platform as an argument runs on this one in
+ * production, and on simulated disks in `certify`.
+ */
 export function nodeStoragePlatform(): StoragePlatform {
   return {
     clock: nodeClock(),
