@@ -33,7 +33,7 @@ import {
 import { PlacedGroups } from './placed-groups.ts';
 import { SharedEndpoint } from './shared-endpoint.ts';
 import { SharedStorage } from './shared-storage.ts';
-import { sharedTurns } from './shared-turns.ts';
+import { SharedTurns } from './shared-turns.ts';
 import { StableIterationMap } from './stable-iteration-map.ts';
 
 /**
@@ -82,6 +82,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   readonly #platform: Required<NonNullable<RaftHostOptions['platform']>>;
   readonly #hasCustomPlatform: boolean;
   readonly #reporter: EventReporter;
+  readonly #turns: SharedTurns;
   readonly #endpoint: SharedEndpoint;
   readonly #storage: SharedStorage;
   readonly #placed: PlacedGroups;
@@ -150,7 +151,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       hasCustomPlatform: this.#hasCustomPlatform,
       sharesTransport: false,
     });
-    this.#platform = { clock: sharedTurns(clock), random };
+    this.#turns = new SharedTurns(clock);
+    this.#platform = { clock: this.#turns.clock, random };
     this.#endpoint = new SharedEndpoint(options.id, options.transport, clock);
     this.#storage = new SharedStorage(
       options.storage,
@@ -297,6 +299,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     const hosting: Hosting = {
       hasCustomPlatform: this.#hasCustomPlatform,
       zone: this.#options.zone,
+      backlog: this.#turns,
       admin: this.#admin,
       onClosing,
       onStopped: ({ error, leftBehind }) => {

@@ -1,39 +1,84 @@
+import type { TurnBacklog } from '../node/base/turn-backlog.ts';
 import type { Clock } from '../platform/clock.ts';
 import { Slices } from '../platform/slices.ts';
 
 /**
- * Wraps a clock so that the callbacks that all groups schedule for the end of the event-loop turn run
- * together. Their messages to one peer then go out in one write, and their storage writes share one sync.
- * A turn runs one slice of them, so that many busy groups do not block the event loop.
+ * Runs the callbacks that all groups schedule for the end of the event-loop turn together. Their messages to one peer
+ * then go out in one write, and their storage writes share one sync. A turn runs one slice of them, so that many busy
+ * groups do not block the event loop.
+ *
+ * With enough busy groups, a callback therefore waits for longer than an election timeout. A turn that begins with
+ * such a backlog first gives another slice to the replicas that are overdue (see `TurnBacklog`).
  */
-export function sharedTurns(clock: Clock): Clock {
-  let due: (() => void)[] = [];
-  const slices = new Slices(clock);
-  const run = (): void => {
-    const callbacks = due;
-    due = [];
+export class SharedTurns implements TurnBacklog {
+  /** The clock for the groups' nodes. */
+  readonly clock: Clock;
+  readonly #given: Clock;
+  readonly #slices: Slices;
+  #due: (() => void)[] = [];
+  /** Whether the previous turn left callbacks for this one. */
+  #hasBacklog = false;
+  /** The time since which each replica has been waiting, in that order. */
+  readonly #waiting = new Map<() => void, number>();
+
+  constructor(clock: Clock) {
+    this.#given = clock;
+    this.#slices = new Slices(clock);
+    this.clock = {
+      now: () => clock.now(),
+      wall: () => clock.wall(),
+      setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+      clearTimer: (handle) => clock.clearTimer(handle),
+      slices: clock.slices,
+      endOfTurn: (callback) => {
+        if (this.#due.length === 0) clock.endOfTurn(this.#run);
+        this.#due.push(callback);
+      },
+    };
+  }
+
+  watch(onOverdue: () => void): void {
+    if (!this.#waiting.has(onOverdue)) this.#waiting.set(onOverdue, this.#given.now());
+  }
+
+  unwatch(onOverdue: () => void): void {
+    this.#waiting.delete(onOverdue);
+  }
+
+  readonly #run = (): void => {
+    const callbacks = this.#due;
+    this.#due = [];
     let count = 0;
-    slices.begin();
     try {
+      if (this.#hasBacklog) this.#serveOverdue();
+      this.#slices.begin();
       do callbacks[count++]?.();
-      while (count < callbacks.length && !slices.isOver());
+      while (count < callbacks.length && !this.#slices.isOver());
     } finally {
       // The callbacks that are left when the slice is over, or one has thrown, run first in the next turn.
-      if (count < callbacks.length) {
-        if (due.length === 0) clock.endOfTurn(run);
-        due = callbacks.slice(count).concat(due);
+      this.#hasBacklog = count < callbacks.length;
+      if (this.#hasBacklog) {
+        if (this.#due.length === 0) this.#given.endOfTurn(this.#run);
+        this.#due = callbacks.slice(count).concat(this.#due);
       }
     }
   };
-  return {
-    now: () => clock.now(),
-    wall: () => clock.wall(),
-    setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
-    clearTimer: (handle) => clock.clearTimer(handle),
-    slices: clock.slices,
-    endOfTurn: (callback) => {
-      if (due.length === 0) clock.endOfTurn(run);
-      due.push(callback);
-    },
-  };
+
+  #serveOverdue(): void {
+    // A simulated clock does not advance while code runs, so there every backlog counts as a long one.
+    const before = this.#given.now() - (this.#given.slices?.stepsMax === undefined ? OVERDUE_MS : 0);
+    this.#slices.begin();
+    for (const [onOverdue, since] of this.#waiting) {
+      if (since > before) return;
+      onOverdue();
+      this.#waiting.delete(onOverdue);
+      if (this.#slices.isOver()) return;
+    }
+  }
 }
+
+/**
+ * A heartbeat round has two such waits and an election six, which fit well into the default election timeout. A shorter backlog
+ * costs nothing extra, and the writes of its groups stay in large batches.
+ */
+const OVERDUE_MS = 40;

@@ -1,4 +1,5 @@
 import type { RaftNodeEvents } from './base/events.ts';
+import type { TurnBacklog } from './base/turn-backlog.ts';
 import type { AdminService } from './serving/admin/admin-service.ts';
 
 /** The key of the internal node option that a `RaftHost` passes to its nodes. */
@@ -12,6 +13,7 @@ export interface Hosting {
    */
   readonly hasCustomPlatform: boolean;
   readonly zone: string | undefined;
+  readonly backlog: TurnBacklog;
   /** The host's admin API, or null if it serves none. */
   readonly admin: AdminService | null;
   /** Called each time the program closes the node. A leader then still has to transfer its leadership. */

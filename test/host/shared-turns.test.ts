@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { sharedTurns } from '../../src/host/shared-turns.ts';
+import { SharedTurns } from '../../src/host/shared-turns.ts';
 
 const clockOf = (turns: (() => void)[]) =>
-  sharedTurns({
+  new SharedTurns({
     now: () => 0,
     wall: () => 0,
     setTimer: () => ({ timer: null }),
     clearTimer: () => {},
     endOfTurn: (callback) => turns.push(callback),
-  });
+  }).clock;
 
 describe('callbacks that several groups schedule for the end of the event-loop turn', () => {
   it('run in order in one event-loop turn, and callbacks that they schedule run in the next', () => {

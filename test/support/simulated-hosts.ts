@@ -110,6 +110,7 @@ class Machine extends Hardware {
   scrubIntervalMs = 3_600_000;
   #process: SimulatedProcess | null = null;
   #starts = 0;
+  #busyUntilMs = 0;
 
   constructor(world: SimulatedHosts, id: string) {
     const { simulation } = world;
@@ -122,7 +123,12 @@ class Machine extends Hardware {
   open(options: Partial<RaftHostOptions>): Promise<RaftHost> {
     const process = this.#start();
     const platform = this.platformFor(process);
-    const { clock } = platform;
+    const aheadMs = (): number => Math.max(0, this.#busyUntilMs - this.#world.nowMs);
+    const clock = {
+      ...platform.clock,
+      now: () => platform.clock.now() + aheadMs(),
+      wall: () => platform.clock.wall() + aheadMs(),
+    };
     return RaftHost.open({
       id: this.#id,
       platform: { clock, random: this.#world.simulation.random.stream(process.name) },
@@ -147,6 +153,13 @@ class Machine extends Hardware {
   kill({ power = false } = {}): void {
     this.#process?.kill();
     this.crashDisk({ power });
+  }
+
+  /** Makes the running code take `ms`: the host's clock shows that time at once, and its event loop waits for it. */
+  block(ms: number): void {
+    const { nowMs, simulation } = this.#world;
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs) + ms;
+    simulation.schedule(Math.ceil((this.#busyUntilMs - nowMs) * 1000), 'a block ends', this.pause());
   }
 
   pause(): () => void {

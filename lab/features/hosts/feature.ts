@@ -26,6 +26,9 @@ export const hostsFeature: Feature = {
     'src/host/quiescence-coordinator.js': {
       'a quiescent leader is woken by a silent host': 'const missedTicks = Math.max(0,',
     },
+    'src/node/runtime/replica.js': {
+      'an overdue replica postpones its state machine': 'this.#postponed.push(effect);',
+    },
     'src/node/requests/read-queue.js': {
       'a bounded read wakes a quiescent group': 'if (this.#replica.wakeIfQuiescent())',
     },

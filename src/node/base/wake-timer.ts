@@ -9,12 +9,15 @@ export class WakeTimer {
   readonly #clock: Clock;
   readonly #wake: () => void;
   readonly #timer: Timer;
+  readonly #onFired: (() => void) | undefined;
   #firesAt = Number.POSITIVE_INFINITY;
 
-  constructor(clock: Clock, wake: () => void) {
+  /** @param onFired - Called as soon as the timer fires, before `wake` follows at the end of the turn. */
+  constructor(clock: Clock, wake: () => void, onFired?: () => void) {
     this.#timer = new Timer(clock);
     this.#clock = clock;
     this.#wake = wake;
+    this.#onFired = onFired;
   }
 
   /** Ensures that `wake` is called no later than `deadline`. Does nothing if `deadline` is null. */
@@ -26,6 +29,7 @@ export class WakeTimer {
       // Node runs timers before it polls sockets. Defer to the end of the event-loop turn, so that messages
       // that have already arrived, such as a leader's heartbeat, are handled before the timeout.
       this.#clock.endOfTurn(this.#wake);
+      this.#onFired?.();
     });
   }
 

@@ -1,6 +1,7 @@
+import { AsyncResource } from 'node:async_hooks';
 import { Closed, type LeaderAddress, NotLeader, Removed } from '../../common/errors.ts';
 import { ClockWatch } from '../../platform/clock-watch.ts';
-import type { ReadGrantedEffect } from '../../raft/effect.ts';
+import type { Effect, ReadGrantedEffect } from '../../raft/effect.ts';
 import type { RaftEvent } from '../../raft/event.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { Envelope } from '../../raft/message.ts';
@@ -16,6 +17,7 @@ import { leaderOf } from '../base/leader.ts';
 import type { Observer } from '../base/observation.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
 import { type BootService, Change } from '../base/service.ts';
+import type { TurnBacklog } from '../base/turn-backlog.ts';
 import { WakeTimer } from '../base/wake-timer.ts';
 import { AddressBook } from '../cluster/address-book.ts';
 import type { ClusterStartupSettings } from '../cluster/cluster-startup.ts';
@@ -39,8 +41,12 @@ export interface ReplicaSettings
   readonly transport: Transport;
   readonly observer: Observer | null;
   readonly isHosted: boolean;
+  readonly backlog: TurnBacklog | null;
   readonly versionActivation: 'explicit' | 'automatic';
 }
+
+/** The effects that call the state machine. */
+const STATE_MACHINE_EFFECTS: readonly Effect['kind'][] = ['apply', 'read-granted', 'restore'];
 
 /** The components that the replica's event loop drives. */
 export interface ReplicaParts extends RunningBootParts {
@@ -89,6 +95,12 @@ export class Replica implements ReplicaHandle {
   #lastState: RaftState | null = null;
   #drainScheduled = false;
   #isDraining = false;
+  /** True from the moment that the timer fires until the core has been ticked. */
+  #isTickDue = false;
+  /** Null unless the replica is hosted. */
+  readonly #onOverdue: (() => void) | null;
+  /** The effects that `#drainProtocol` took from the core, and left for the next drain. */
+  #postponed: Effect[] = [];
   /** The number of events that the state machine had emitted at the previous drain. */
   #emitted = 0;
 
@@ -96,7 +108,16 @@ export class Replica implements ReplicaHandle {
     const { clock, transport, ownAddress, bootstrap, join } = parts.settings;
     this.#settings = parts.settings;
     this.#parts = parts;
-    this.#timer = new WakeTimer(clock, () => this.#tick());
+    this.#timer = new WakeTimer(
+      clock,
+      () => this.#tick(),
+      () => {
+        this.#isTickDue = true;
+        this.#watchBacklog();
+      },
+    );
+    // Like the callbacks of the node's clock, this one runs in the async context in which the node was opened.
+    this.#onOverdue = parts.settings.backlog && AsyncResource.bind(() => this.#drainProtocol());
     this.#clocks = new ClockWatch(clock);
     this.#addresses = new AddressBook(transport, (state) => ownAddress.in(state), bootstrap ?? join ?? []);
   }
@@ -205,6 +226,8 @@ export class Replica implements ReplicaHandle {
     this.boot = null;
     this.notifyActivity?.();
     this.#timer.disarm();
+    this.#unwatchBacklog();
+    this.#postponed = [];
     running?.end();
   }
 
@@ -240,8 +263,14 @@ export class Replica implements ReplicaHandle {
    * event-loop turn, so the resulting effects are executed immediately instead of in another turn.
    */
   #tick(): void {
+    if (this.#tickIfDue() && !this.#drainScheduled) this.#drain();
+  }
+
+  #tickIfDue(): boolean {
+    if (!this.#isTickDue) return false;
+    this.#isTickDue = false;
     this.#running?.services.notify(Change.deadline);
-    if (this.#feedCore((now, core) => core.tick(now)) && !this.#drainScheduled) this.#drain();
+    return this.#feedCore((now, core) => core.tick(now));
   }
 
   /**
@@ -287,7 +316,9 @@ export class Replica implements ReplicaHandle {
    * turn.
    */
   wake(): void {
-    if (this.#drainScheduled || this.stopped !== undefined) return;
+    if (this.stopped !== undefined) return;
+    this.#watchBacklog();
+    if (this.#drainScheduled) return;
     this.#drainScheduled = true;
     if (!this.#isDraining) this.#settings.clock.endOfTurn(this.#drain);
   }
@@ -308,8 +339,42 @@ export class Replica implements ReplicaHandle {
     } finally {
       this.#isDraining = false;
       if (this.#drainScheduled) this.#settings.clock.endOfTurn(this.#drain);
+      else if (!this.#isTickDue) this.#unwatchBacklog();
     }
   };
+
+  #watchBacklog(): void {
+    if (this.#onOverdue !== null) this.#settings.backlog?.watch(this.#onOverdue);
+  }
+
+  #unwatchBacklog(): void {
+    if (this.#onOverdue !== null) this.#settings.backlog?.unwatch(this.#onOverdue);
+  }
+
+  /**
+   * Does the part of an overdue drain that keeps the leader in place, or elects one: timers, messages and writes. New
+   * proposals, reads and the state machine still wait for the drain, so every group gets its share of the host.
+   */
+  #drainProtocol(): void {
+    const running = this.#running;
+    if (running === null) return;
+    const { core } = running.boot;
+    // The services learn of the tick in the drain.
+    if (this.#tickIfDue()) this.wake();
+    if (running !== this.#running) return;
+    this.notifyActivity?.();
+    try {
+      if (core.state.rests) core.tick(this.#now(core));
+      for (const effect of this.#collectEffects(running)) {
+        if (running !== this.#running) return;
+        if (STATE_MACHINE_EFFECTS.includes(effect.kind)) this.#postponed.push(effect);
+        else this.#runEffect(running, effect);
+      }
+    } catch (error) {
+      this.#parts.lifecycle.stop(error);
+    }
+    if (running === this.#running) this.#timer.arm(core.deadline);
+  }
 
   #drainBoot(running: RunningBoot): void {
     const { core } = running.boot;
@@ -358,20 +423,29 @@ export class Replica implements ReplicaHandle {
     const { emitted } = this.#parts.timed.counts;
     if (emitted !== this.#emitted) core.announceCommit();
     this.#emitted = emitted;
+    const taken = this.#collectEffects(running);
+    const effects = this.#postponed.length === 0 ? taken : [...this.#postponed.splice(0), ...taken];
+    for (const effect of effects) this.#runEffect(running, effect);
+  }
+
+  #collectEffects(running: RunningBoot): Effect[] {
+    const { core } = running.boot;
     const effects = core.takeEffects();
     this.#parts.instruments.observe(core.state);
     // Update the transport's peer addresses before sending messages, so that the answer to a server that just
     // asked to join can be sent with this batch of effects.
     const configuration = this.#addresses.follow(core.state, running.startup.hints);
     if (configuration !== null) this.#parts.emit('configuration-changed', { configuration });
-    for (const effect of effects) {
-      if (effect.kind === 'send') {
-        // A listener for an earlier event of this batch may have closed the node.
-        if (running === this.#running) this.send(effect.envelope);
-      } else if (effect.kind === 'event') this.onRaftEvent(effect.event);
-      else if (effect.kind === 'read-granted') this.#onReadGranted(running.boot, effect);
-      else running.effects.run(effect);
-    }
+    return effects;
+  }
+
+  #runEffect(running: RunningBoot, effect: Effect): void {
+    if (effect.kind === 'send') {
+      // A listener for an earlier event of this batch may have closed the node.
+      if (running === this.#running) this.send(effect.envelope);
+    } else if (effect.kind === 'event') this.onRaftEvent(effect.event);
+    else if (effect.kind === 'read-granted') this.#onReadGranted(running.boot, effect);
+    else running.effects.run(effect);
   }
 
   #flushProposals(running: RunningBoot): void {
