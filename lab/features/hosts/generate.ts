@@ -52,6 +52,8 @@ function generateHostSettings(random: SimulatedRandom, { sessions, snapshots }: 
     ...(random.chance(150) ? { 'deletes-logs': false } : {}),
     ...(random.chance(200) ? { shards: 2 } : {}),
     ...(random.chance(300) ? { segment: pick(random.stream('segment'), ['1KiB', '1KiB', '64KiB']) } : {}),
+    // With one callback in each turn, the groups form a backlog, as they do on a busy host.
+    ...(random.stream('backlog').chance(300) ? { slices: { steps: 1 } } : {}),
     // With a short timeout, sessions expire while their group is quiescent.
     ...(random.chance(800) ? { sessions: { ...Object(sessions), timeout: pick(random, ['2s', '8s']) } } : {}),
   };

@@ -358,22 +358,16 @@ export class Replica implements ReplicaHandle {
   #drainProtocol(): void {
     const running = this.#running;
     if (running === null) return;
-    const { core } = running.boot;
     // The services learn of the tick in the drain.
     if (this.#tickIfDue()) this.wake();
     if (running !== this.#running) return;
     this.notifyActivity?.();
     try {
-      if (core.state.rests) core.tick(this.#now(core));
-      for (const effect of this.#collectEffects(running)) {
-        if (running !== this.#running) return;
-        if (STATE_MACHINE_EFFECTS.includes(effect.kind)) this.#postponed.push(effect);
-        else this.#runEffect(running, effect);
-      }
+      this.#takeEffects(running, true);
     } catch (error) {
       this.#parts.lifecycle.stop(error);
     }
-    if (running === this.#running) this.#timer.arm(core.deadline);
+    if (running === this.#running) this.#timer.arm(running.boot.core.deadline);
   }
 
   #drainBoot(running: RunningBoot): void {
@@ -413,30 +407,29 @@ export class Replica implements ReplicaHandle {
     if (cause !== null) this.#settings.clock.endOfTurn(() => this.#parts.lifecycle.stop(cause));
   }
 
-  #takeEffects(running: RunningBoot): void {
+  #takeEffects(running: RunningBoot, isProtocolOnly = false): void {
     const { core } = running.boot;
     // `takeEffects` can end quiescence, and the timers must then not start from the time of an old input.
     if (core.state.rests) core.tick(this.#now(core));
-    if (!this.#parts.queue.isEmpty && !running.agreement.holdsProposals) this.#flushProposals(running);
-    this.#parts.reads.flush();
+    if (!isProtocolOnly) {
+      if (!this.#parts.queue.isEmpty && !running.agreement.holdsProposals) this.#flushProposals(running);
+      this.#parts.reads.flush();
+    }
     // Subscribers on the followers wait for the events that the leader has just emitted.
     const { emitted } = this.#parts.timed.counts;
     if (emitted !== this.#emitted) core.announceCommit();
     this.#emitted = emitted;
-    const taken = this.#collectEffects(running);
-    const effects = this.#postponed.length === 0 ? taken : [...this.#postponed.splice(0), ...taken];
-    for (const effect of effects) this.#runEffect(running, effect);
-  }
-
-  #collectEffects(running: RunningBoot): Effect[] {
-    const { core } = running.boot;
     const effects = core.takeEffects();
     this.#parts.instruments.observe(core.state);
     // Update the transport's peer addresses before sending messages, so that the answer to a server that just
     // asked to join can be sent with this batch of effects.
     const configuration = this.#addresses.follow(core.state, running.startup.hints);
     if (configuration !== null) this.#parts.emit('configuration-changed', { configuration });
-    return effects;
+    if (this.#postponed.length > 0) effects.unshift(...this.#postponed.splice(0));
+    for (const effect of effects) {
+      if (!isProtocolOnly || !STATE_MACHINE_EFFECTS.includes(effect.kind)) this.#runEffect(running, effect);
+      else if (running === this.#running) this.#postponed.push(effect);
+    }
   }
 
   #runEffect(running: RunningBoot, effect: Effect): void {

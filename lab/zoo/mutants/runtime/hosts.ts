@@ -85,6 +85,14 @@ export const hostMutants: readonly Mutant[] = [
     edits: [{ find: 'if (!this.#defers || ', plant: 'if (true || ' }],
   },
   {
+    name: 'overdue-group-loses-its-work',
+    description:
+      'A replica on a busy host forgets the entries and reads that it has postponed for its heartbeats.',
+    source: 'docs/reference/groups.md',
+    file: 'src/node/runtime/replica.js',
+    edits: [{ find: 'this.#postponed.push(effect);', plant: ';' }],
+  },
+  {
     name: 'idle-leader-never-quiesces',
     description: 'The leader of an idle group keeps sending its own heartbeats.',
     source: 'docs/internals/decisions/0020',
