@@ -114,6 +114,8 @@ export interface TcpSpec {
   readonly stalledClients: number;
   /** How long the lookup of a replica that is down takes. If absent, host names are not looked up. */
   readonly dnsTimeoutMs?: number;
+  /** The idle time after which a firewall forgets a connection. If absent, there is no firewall. */
+  readonly forgetsIdleMs?: number;
   /** The options of each replica's `tcpTransport`. */
   readonly transport: {
     readonly frameBytesMax: number;

@@ -3,7 +3,7 @@ import { routeOf } from '../../src/client/client.ts';
 import { connect, connectAdmin } from '../../src/client/index.ts';
 import { Coordinator } from '../../src/coordination/index.ts';
 import type { Dial } from '../../src/transport/client-channel.ts';
-import { SilenceWatch } from '../../src/transport/tcp/silence-watch.ts';
+import { SilenceWatch } from '../../src/transport/tcp/liveness/silence-watch.ts';
 import { Cluster } from '../coordination/cluster.ts';
 import { ManualClock } from '../node/manual-clock.ts';
 import { bytesOf } from '../support/chunks.ts';

@@ -1,9 +1,17 @@
+import type { Scenario } from '../../scenario/scenario.ts';
 import type { Feature } from '../contract.ts';
 import { findExcessConnections } from './connection-bounds.ts';
+import { Firewall, IDLE_MS_MIN } from './firewall.ts';
 import { withTcp } from './generate.ts';
 import { tcp } from './settings.ts';
 import { startStalledClients } from './stalled-client.ts';
-import { connectionsBounded, framesIntact, namesIsolated, TcpNetwork } from './tcp-network.ts';
+import {
+  connectionsBounded,
+  connectionsReplaced,
+  framesIntact,
+  namesIsolated,
+  TcpNetwork,
+} from './tcp-network.ts';
 
 /** `network.tcp`: the production TCP transport over simulated byte streams. See docs/internals/simulated-tcp.md. */
 export const tcpFeature: Feature = {
@@ -15,11 +23,12 @@ export const tcpFeature: Feature = {
     'lab/features/tcp/frame-count.js': {
       'a message arrives': 'if (this.#hasHandshake)',
     },
-    'src/transport/tcp/keep-alive.js': {
+    'src/transport/tcp/liveness/keep-alive.js': {
       'a silent connection is closed': 'if (this.#unanswered >= SILENT_TICKS_MAX)',
     },
     'src/transport/tcp/link.js': {
       'a peer is reported lost': 'if (isLost)',
+      'a silent data connection is replaced': "data.close('it has stopped answering",
       'a connection ends with bytes queued': [
         '#onEnded({ reason, wasReady, refusal, malformed })',
         'wasReady && this.queuedBytes > 0',
@@ -29,15 +38,18 @@ export const tcpFeature: Feature = {
       'reads are held for a congested client': 'this.#held.push(read);',
     },
   },
-  properties: ({ network }) => ({
+  properties: (scenario) => ({
+    [connectionsReplaced]:
+      expectsReplacement(scenario) &&
+      'A connection that a firewall has forgotten is closed within 5.5 s of its next use.',
     [connectionsBounded]:
-      network.tcp !== undefined &&
+      scenario.network.tcp !== undefined &&
       'Once the faults and the load have ended, no client holds a slot, and no connection is left over.',
     [framesIntact]:
-      network.tcp !== undefined &&
+      scenario.network.tcp !== undefined &&
       'No replica rejects or skips a frame, however its bytes are split or joined.',
     [namesIsolated]:
-      network.tcp?.dnsTimeoutMs !== undefined &&
+      scenario.network.tcp?.dnsTimeoutMs !== undefined &&
       'A host name that is slow to resolve does not hold up the lookups of others.',
   }),
   notOnProcesses: ({ network }) => ({
@@ -45,7 +57,15 @@ export const tcpFeature: Feature = {
   }),
   simulate({ scenario, cluster, report, examined, runUntil }) {
     if (scenario.network.tcp === undefined) return undefined;
-    const network = new TcpNetwork(cluster.network, scenario.network.tcp, report);
+    const { forgetsIdleMs } = scenario.network.tcp;
+    const judge = (problem: string | null): void => {
+      if (!expectsReplacement(scenario)) return;
+      examined.add(connectionsReplaced);
+      report(connectionsReplaced, problem);
+    };
+    const firewall =
+      forgetsIdleMs === undefined ? undefined : new Firewall(cluster.network, forgetsIdleMs, judge);
+    const network = new TcpNetwork(cluster.network, scenario.network.tcp, report, firewall);
     startStalledClients(network, scenario, cluster.machineIds);
     return {
       wiring: network,
@@ -61,3 +81,9 @@ export const tcpFeature: Feature = {
     };
   },
 };
+
+/** A process that was paused, or whose clock is wrong, cannot tell how long a connection has been idle or silent. */
+function expectsReplacement({ network, timeline }: Scenario): boolean {
+  const keepsTime = timeline.every(({ fault }) => !['pause', 'suspend', 'clock'].includes(fault.kind));
+  return keepsTime && (network.tcp?.forgetsIdleMs ?? 0) >= IDLE_MS_MIN;
+}

@@ -36,7 +36,12 @@ export function withTcp(random: SimulatedRandom, document: ScenarioDocument): Sc
     workload: { ...clients, ...workload },
   };
   const framed = random.chance(300) ? withSmallFrames(chosen) : chosen;
-  return random.chance(300) ? withFewConnections(framed) : framed;
+  // A forgotten connection keeps its slot, so a firewall is not combined with few connections.
+  return random.chance(300) ? withFewConnections(framed) : withFirewall(random.stream('firewall'), framed);
+}
+
+function withFirewall(random: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
+  return random.chance(500) ? withTcpSettings(document, { 'forgets-idle': '4s' }) : document;
 }
 
 /**

@@ -6,7 +6,8 @@ import type { Net } from '../../../src/transport/tcp/open-socket.ts';
 import type { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { SimulatedNetwork } from '../../world/simulated/network/network.ts';
-import { Pipe } from './pipe.ts';
+import type { Firewall } from './firewall.ts';
+import { Pipe, type PipeReceiver } from './pipe.ts';
 import { type Listener, SimulatedSocket, type SocketOwner } from './socket.ts';
 
 export interface NetOptions {
@@ -30,6 +31,7 @@ export interface SimulatedNet extends Net, SocketOwner {
  */
 export class TcpStacks {
   readonly #network: SimulatedNetwork;
+  readonly #firewall: Firewall | undefined;
   readonly #random: SimulatedRandom;
   /** The latest listener at each `host:port`. */
   readonly #servers = new Map<string, { readonly server: SimulatedServer; readonly machine: NodeId }>();
@@ -37,7 +39,8 @@ export class TcpStacks {
   readonly #off = new Set<NodeId>();
   #lastPort = 32_767;
 
-  constructor(network: SimulatedNetwork) {
+  constructor(network: SimulatedNetwork, firewall?: Firewall) {
+    this.#firewall = firewall;
     this.#network = network;
     this.#random = network.simulation.random.stream('tcp');
   }
@@ -84,6 +87,20 @@ export class TcpStacks {
     const address = `${host}:${port}`;
     const to = this.#servers.get(address)?.machine ?? host;
     this.#lastPort += 1;
+    const filter = this.#firewall?.filterFor({
+      link: { from, to },
+      name: `the connection from ${owner.process.name} to ${address}`,
+      isOpen: () => owner.sockets.has(dialled),
+      couldBeReplaced: () => owner.isReading && this.isListening(address),
+    });
+    const receiverAt = (socket: () => SimulatedSocket, isOff: () => boolean): PipeReceiver => ({
+      isOff,
+      admits: (segment) => filter?.passes(segment, socket() === accepted) ?? true,
+      receive: (segments) => {
+        filter?.noteArrival();
+        socket().receive(segments);
+      },
+    });
     const accepted: SimulatedSocket = new SimulatedSocket({
       opener: () => {
         const server = this.#servers.get(address)?.server;
@@ -93,7 +110,10 @@ export class TcpStacks {
         this.#network,
         { from: to, to: from },
         // A client outlives the machine whose links it uses.
-        { isOff: () => !owner.process.alive && this.#off.has(from), receive: (all) => dialled.receive(all) },
+        receiverAt(
+          () => dialled,
+          () => !owner.process.alive && this.#off.has(from),
+        ),
       ),
       peer: () => dialled,
       remoteAddress: from,
@@ -104,7 +124,10 @@ export class TcpStacks {
       out: new Pipe(
         this.#network,
         { from, to },
-        { isOff: () => this.#off.has(to), receive: (all) => accepted.receive(all) },
+        receiverAt(
+          () => accepted,
+          () => this.#off.has(to),
+        ),
       ),
       peer: () => accepted,
       remoteAddress: host,

@@ -8,6 +8,8 @@ export type Segment = Uint8Array | 'syn' | 'syn-ack' | 'ack' | 'window' | 'fin' 
 export interface PipeReceiver {
   /** Whether the receiving machine has no power, so that its kernel acknowledges nothing. */
   isOff(): boolean;
+  /** Whether the segment gets past a firewall. One that does not is never retransmitted, since that would fail too. */
+  admits?(segment: Segment): boolean;
   receive(segments: readonly Segment[]): void;
 }
 
@@ -35,6 +37,7 @@ export class Pipe {
   }
 
   send(segment: Segment): void {
+    if (this.#receiver.admits?.(segment) === false) return;
     this.#inFlight.push({ segment, dueUs: this.#transmit(segment) });
     this.#awaitFirst();
   }

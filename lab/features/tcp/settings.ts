@@ -19,6 +19,9 @@ export const tcp = section({
     .describe(
       'Makes connections look up host names. The lookup of a replica that is down fails after this time.',
     ),
+  'forgets-idle': duration({ positive: true })
+    .optional()
+    .describe('Adds a firewall that silently forgets a connection once it has been idle for this long.'),
   frame: size('65KiB').prefault('64MiB').describe("The transport's `frameBytesMax`."),
   queue: size('1KiB').prefault('16MiB').describe("The transport's `queueBytesMax`."),
   'client-connections': integer(1, 100_000).default(896).describe("The transport's `clientConnectionsMax`."),
@@ -35,6 +38,7 @@ export const tcp = section({
       oldClientsPerMille: given['old-clients'],
       stalledClients: given['stalled-clients'],
       ...(given['dns-timeout'] === undefined ? {} : { dnsTimeoutMs: given['dns-timeout'] }),
+      ...(given['forgets-idle'] === undefined ? {} : { forgetsIdleMs: given['forgets-idle'] }),
       transport: {
         frameBytesMax: given.frame,
         queueBytesMax: given.queue,

@@ -16,12 +16,14 @@ import type { SimulatedRun } from '../../world/simulated/extension.ts';
 import type { SimulatedNetwork } from '../../world/simulated/network/network.ts';
 import { serviceAddress } from '../../world/simulated/service/service-process.ts';
 import type { ClientPlacement, ClientPlatform, Wiring } from '../../world/simulated/wiring.ts';
+import type { Firewall } from './firewall.ts';
 import { FrameCount } from './frame-count.ts';
 import { simulatedResolver } from './name-service.ts';
 import { type NetOptions, type SimulatedNet, TcpStacks } from './net.ts';
 import type { SimulatedSocket, SocketOwner } from './socket.ts';
 
 export const connectionsBounded = 'connections-bounded';
+export const connectionsReplaced = 'connections-replaced';
 export const framesIntact = 'frames-intact';
 export const namesIsolated = 'names-isolated';
 
@@ -50,8 +52,8 @@ export const tcpAddress = (host: string): string => `${host}:7001`;
 
 /** Runs the production TCP transport, and the production dial of clients, on a simulated network. */
 export class TcpNetwork implements Wiring {
-  /** A replica dials two connections to each peer, and each has a keep-alive timer. */
-  readonly timersPerPeer = 2;
+  /** A replica dials two connections to each peer. Each has a timer for its keep-alive, and one for silence. */
+  readonly timersPerPeer = 4;
   readonly addressOf = tcpAddress;
   readonly spec: TcpSpec;
   /** The properties that have had something to judge. */
@@ -62,11 +64,11 @@ export class TcpNetwork implements Wiring {
   readonly #clients = new Map<string, ClientProcess>();
   readonly #report: SimulatedRun['report'];
 
-  constructor(network: SimulatedNetwork, spec: TcpSpec, report: SimulatedRun['report']) {
+  constructor(network: SimulatedNetwork, spec: TcpSpec, report: SimulatedRun['report'], firewall?: Firewall) {
     this.#report = report;
     this.spec = spec;
     this.#network = network;
-    this.#stacks = new TcpStacks(network);
+    this.#stacks = new TcpStacks(network, firewall);
   }
 
   get servers(): ServingProcess[] {
@@ -148,19 +150,26 @@ export class TcpNetwork implements Wiring {
 
   /**
    * Checks that all clients of a process share one connection to each replica. A client that knows only the
-   * replica's address may get a second one.
+   * replica's address may get a second one. A connection that has been silent may have a probe beside it.
    */
   #checkSharing(net: SimulatedNet, dial: Dial): Dial {
     const expectedIds = new Map<string, Set<NodeId>>();
+    const silent = new Set<string>();
     return (target, hello, owner) => {
       const { id, address } = target;
       const ids = (expectedIds.get(address) ?? new Set()).add(id);
       expectedIds.set(address, ids);
-      const channel = dial(target, hello, owner);
+      const channel = dial(target, hello, {
+        ...owner,
+        silent: (isSilent) => {
+          if (isSilent) silent.add(address);
+          owner.silent?.(isSilent);
+        },
+      });
       const { length } = [...net.sockets].filter(
         ({ remoteAddress, isEnding }) => tcpAddress(remoteAddress) === address && !isEnding,
       );
-      if (length > ids.size)
+      if (length > ids.size * (silent.has(address) ? 2 : 1))
         this.#report(
           connectionsBounded,
           `${net.process.name} has ${length} connections to ${address}, although its clients can share them`,

@@ -8,7 +8,7 @@ import {
   type TcpDialSettings,
 } from './dialled-connection.ts';
 import { HandshakePacer } from './handshake-pacer.ts';
-import type { Activity } from './keep-alive.ts';
+import type { Activity } from './liveness/keep-alive.ts';
 import { credentialsKey } from './tls/credentials-key.ts';
 
 /**

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import { backoffMs } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
@@ -25,9 +26,10 @@ import { MalformedFrame } from '../errors.ts';
 import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
 import { keepAliveFrame } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
-import { type Activity, KeepAlive, Receipts } from './keep-alive.ts';
+import { type Activity, KeepAlive, Receipts } from './liveness/keep-alive.ts';
+import { SilenceProbe } from './liveness/silence-probe.ts';
+import { REDIAL_MS, SilenceWatch } from './liveness/silence-watch.ts';
 import { type Net, openSocket } from './open-socket.ts';
-import { SilenceWatch } from './silence-watch.ts';
 import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
 import { CertificateRefused, isPlaintextPeer, type TlsLinks } from './tls/tls.ts';
 import type { LoadedTls } from './tls/tls-options.ts';
@@ -71,15 +73,17 @@ abstract class DialledConnection {
   readonly #keepAlive: KeepAlive;
   readonly #silence: SilenceWatch;
   readonly #timer: Timer;
+  readonly #dialledAt: number;
+  #handshakeMs = 0;
+  #probe: SilenceProbe | null = null;
 
-  constructor(
-    { id, address, settings, credentials, activity, timeoutsInARow }: DialTarget,
-    hello: Uint8Array,
-  ) {
+  constructor(target: DialTarget, hello: Uint8Array) {
+    const { id, address, settings, credentials, activity, timeoutsInARow } = target;
     const { clock, handshakeTimeoutMs } = settings;
     this.id = id;
     this.#clock = clock;
     this.#timer = new Timer(clock);
+    this.#dialledAt = clock.now();
     const sendHello = (): void => this.socket.write(encodeFrame(hello));
     const { socket, explain } = openSocket(address, id, settings, sendHello, credentials);
     // Before the socket connects, a system that lacks this option would fail the connection, as Wine 8 does.
@@ -98,13 +102,18 @@ abstract class DialledConnection {
         this.#timer.stop();
         this.#keepAlive.stop();
         this.#silence.stop();
+        this.#probe?.stop();
         this.onClosed(explain(reason));
       },
     });
     this.#keepAlive = new KeepAlive(this.socket, settings, activity);
     this.#silence = new SilenceWatch(clock, {
       ping: () => this.socket.write(keepAliveFrame),
-      onChange: (isSilent) => this.onSilent(isSilent),
+      onChange: (isSilent) => {
+        this.#probe?.stop();
+        this.#probe = isSilent && this.isWelcomed ? this.#startProbe(target, hello) : null;
+        this.onSilent(isSilent);
+      },
     });
     this.#keepAlive.onPing = () => this.#silence.noteSent(0);
     // Node accepts one connection per event-loop turn, so at a busy replica a reconnect storm can wait in the
@@ -149,6 +158,21 @@ abstract class DialledConnection {
     else this.socket.destroy(reason);
   }
 
+  #startProbe({ address, settings, credentials }: DialTarget, hello: Uint8Array): SilenceProbe {
+    return new SilenceProbe(this.#clock, {
+      wasIdle: this.#silence.wasIdle,
+      redialMs: REDIAL_MS + this.#handshakeMs,
+      open: (greets): Socket => {
+        const greet = (): void => void (greets && socket.write(encodeFrame(hello)));
+        const via = greets ? settings : { ...settings, tls: null };
+        const { socket } = openSocket(address, this.id, via, greet, credentials);
+        return socket;
+      },
+      onDead: () =>
+        this.socket.destroy('it has stopped answering, although a new connection reaches the replica'),
+    });
+  }
+
   #onFrame(body: Uint8Array): void {
     if (this.isWelcomed) {
       this.onBody(body);
@@ -165,6 +189,7 @@ abstract class DialledConnection {
     } else {
       this.id = answer.id;
       this.isWelcomed = true;
+      this.#handshakeMs = Math.ceil(this.#clock.now() - this.#dialledAt);
       this.#timer.stop();
       this.#keepAlive.start();
       this.onWelcome(answer);

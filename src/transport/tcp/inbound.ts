@@ -25,7 +25,7 @@ import { type AcceptClientOrMember, BACKUP_CHANNEL } from '../member-channel.ts'
 import { decodeEnvelope } from '../wire.ts';
 import { keepAliveFrame, type TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
-import { Receipts } from './keep-alive.ts';
+import { Receipts } from './liveness/keep-alive.ts';
 import { ServedConnection } from './served-connection.ts';
 import { clientIdentifier } from './tls/client-identity.ts';
 

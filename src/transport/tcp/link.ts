@@ -5,7 +5,9 @@ import type { Message } from '../../raft/message.ts';
 import { parseAddress } from '../address.ts';
 import type { Lane } from '../lane.ts';
 import type { TcpContext } from './context.ts';
-import { type CloseInfo, TcpOutbound } from './outbound.ts';
+import { GRACE_MS, REDIAL_MS } from './liveness/silence-watch.ts';
+import { type CloseInfo, type OutboundRequest, TcpOutbound } from './outbound.ts';
+import { UrgentLane } from './urgent-lane.ts';
 
 /**
  * The destination of a link: a replica id at an address. The incarnation is ignored. Two peers that differ
@@ -44,12 +46,11 @@ export class TcpLink {
   readonly #context: TcpContext;
   readonly #owner: LinkOwner;
   #data: TcpOutbound | null = null;
-  #urgent: TcpOutbound | null = null;
+  #urgent: UrgentLane | null = null;
+  /** Whether a silent urgent connection was replaced since the data connection last answered. */
+  #hasUrgentDied = false;
   #closed = false;
-  /**
-   * The timer for the next attempt to open the peer's main (data) connection or, once that is ready, its
-   * second connection for urgent messages.
-   */
+  /** The timer for the next attempt to open the data connection, or for closing a silent one. */
   readonly #timer: Timer;
   /** The number of failed attempts since the last successful handshake. */
   #failures = 0;
@@ -90,7 +91,7 @@ export class TcpLink {
   }
 
   get queuedBytes(): number {
-    return (this.#data?.queuedBytes ?? 0) + (this.#urgent?.queuedBytes ?? 0);
+    return (this.#data?.queuedBytes ?? 0) + (this.#urgent?.connection?.queuedBytes ?? 0);
   }
 
   /**
@@ -107,15 +108,21 @@ export class TcpLink {
   }
 
   /**
-   * Dials the peer immediately, skipping any reconnect backoff, unless a connection is open or being opened.
-   * Called for the first attempt, and again when the peer has connected to this side, which shows that it is
-   * up.
+   * Dials the peer immediately, skipping any reconnect backoff. Called for the first attempt, and again when the peer
+   * has connected to this side, which shows that it is up. Whatever broke its connection may have broken these too, so
+   * open connections are checked, and an attempt that still waits for the kernel's next try is made again.
    */
   wake(): void {
     this.#isSuspected = false;
-    if (this.#closed || this.#data) return;
+    if (this.#closed) return;
     this.#failures = 0;
-    this.#dial();
+    if (this.#data === null) this.#dial();
+    else if (this.#data.isConnecting && this.#context.settings.clock.now() - this.#dialledAt > STUCK_MS)
+      this.#data.close('no connection yet, although the peer has connected');
+    else {
+      this.#data.check();
+      this.#urgent?.connection?.check();
+    }
   }
 
   /**
@@ -135,7 +142,7 @@ export class TcpLink {
   }
 
   #connectionFor(lane: Lane): TcpOutbound | null {
-    return lane === 'urgent' && this.#urgent?.ready ? this.#urgent : this.#data;
+    return (lane === 'urgent' && this.#urgent?.connection) || this.#data;
   }
 
   #dial(): void {
@@ -147,15 +154,17 @@ export class TcpLink {
       this.#onEnded({ reason: parsed, wasReady: false, refusal: null, malformed: null });
       return;
     }
-    this.#data = new TcpOutbound(
-      this.#context,
-      { receiver: id, address: parsed, lane: 'data' },
-      {
-        onReady: () => this.#onReady(),
-        onUrgentLaneSupported: () => this.#dialUrgent(),
-        onEnded: (ending) => this.#onEnded(ending),
+    const request = { receiver: id, address: parsed, lane: 'data' } as const;
+    const data: TcpOutbound = new TcpOutbound(this.#context, request, {
+      onReady: () => this.#onReady(),
+      onUrgentLaneSupported: () => this.#openUrgentLane(data, request),
+      onSilent: () => this.#urgent?.check(),
+      onAnswer: () => {
+        this.#hasUrgentDied = false;
       },
-    );
+      onEnded: (ending) => this.#onEnded(ending),
+    });
+    this.#data = data;
   }
 
   #onReady(): void {
@@ -167,31 +176,36 @@ export class TcpLink {
     this.#context.emit({ kind: 'connected', peer: this.peer.id });
   }
 
-  /**
-   * Opens the second connection to the peer, for urgent messages such as heartbeats. Its failures emit no
-   * events, because those messages then simply use the data connection.
-   */
-  #dialUrgent(): void {
-    this.#timer.stop();
-    const { id, address } = this.peer;
-    const parsed = parseAddress(address);
-    if (typeof parsed === 'string' || this.#urgent || !this.ready) return;
-    this.#urgent = new TcpOutbound(
+  #openUrgentLane(data: TcpOutbound, request: OutboundRequest): void {
+    this.#urgent = new UrgentLane(
       this.#context,
-      { receiver: id, address: parsed, lane: 'urgent' },
+      { ...request, lane: 'urgent' },
+      REDIAL_MS + data.handshakeMs,
       {
-        onEnded: () => {
-          this.#urgent = null;
-          if (!this.#closed && this.ready)
-            this.#timer.start(this.#context.settings.reconnectToMs, () => this.#dialUrgent());
-        },
+        onSilent: () => data.check(),
+        onAnswer: (replacesSilent) => this.#onUrgentAnswer(data, replacesSilent),
       },
     );
+  }
+
+  /**
+   * Closes a silent data connection, once the urgent one has shown that the peer is running and reachable. That loses
+   * the data in transit, so a connection that may be only slow is kept, unless the urgent one has died too.
+   */
+  #onUrgentAnswer(data: TcpOutbound, replacesSilent: boolean): void {
+    this.#hasUrgentDied ||= replacesSilent;
+    const isDead = (): boolean =>
+      data.silence?.isSilent === true && (this.#hasUrgentDied || !data.silence.mayBeSlow);
+    if (!isDead()) return;
+    this.#timer.startIfIdle(GRACE_MS, () => {
+      if (isDead()) data.close('it has stopped answering, although the peer answers on another connection');
+    });
   }
 
   #onEnded({ reason, wasReady, refusal, malformed }: CloseInfo): void {
     this.#data = null;
     this.#urgent?.close('the data connection closed');
+    this.#urgent = null;
     if (this.#closed) return;
     this.failure = `${this.peer.address}: ${reason}`;
     // Schedule the next connection attempt before notifying the link's owner. Its callbacks may close this
@@ -230,3 +244,6 @@ export class TcpLink {
     return !wasReady && clock.now() - this.#dialledAt >= handshakeTimeoutMs ? handshakeTimeoutMs : 0;
   }
 }
+
+/** A reachable peer accepts a TCP connection within this time, from anywhere in the world. */
+const STUCK_MS = 1000;

@@ -9,7 +9,8 @@ import { decodeWelcome, encodeHello, judgeAnswer } from '../handshake.ts';
 import type { Lane } from '../lane.ts';
 import type { TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
-import { KeepAlive } from './keep-alive.ts';
+import { KeepAlive } from './liveness/keep-alive.ts';
+import { SilenceWatch } from './liveness/silence-watch.ts';
 import { openSocket } from './open-socket.ts';
 
 export interface OutboundRequest {
@@ -40,6 +41,10 @@ export interface OutboundOwner {
   onReady?(): void;
   /** Called after `onReady` if the peer supports a separate connection for urgent messages. */
   onUrgentLaneSupported?(): void;
+  /** Called when the peer has stopped answering. The connection stays open. */
+  onSilent?(): void;
+  /** Called with each answer after the handshake. */
+  onAnswer?(): void;
   /** Called when the connection has ended, even if this side closed it. No other callback follows. */
   onEnded(ending: CloseInfo): void;
 }
@@ -49,10 +54,15 @@ export interface OutboundOwner {
  * or the peer stops answering keep-alive pings.
  */
 export class TcpOutbound {
+  /** How long the connection and its handshake took, which is at least two round trips. */
+  handshakeMs = 0;
+  /** Null until the handshake succeeds. */
+  silence: SilenceWatch | null = null;
   readonly #context: TcpContext;
   readonly #request: OutboundRequest;
   readonly #owner: OutboundOwner;
   readonly #socket: FramedSocket;
+  readonly #dialledAt: number;
   #sentHello = false;
   #unsolicitedFrames = 0;
   #answeredBy: TransportIdentity | null = null;
@@ -75,13 +85,20 @@ export class TcpOutbound {
       onClosed: (reason) => this.#onClosed(explain(reason)),
     });
     this.#keepAlive = new KeepAlive(this.#socket, context.settings);
+    this.#keepAlive.onPing = () => this.silence?.noteSent(0);
     const { clock, handshakeTimeoutMs } = context.settings;
+    this.#dialledAt = clock.now();
     this.#timer = new Timer(clock);
     this.#timer.start(handshakeTimeoutMs, () => this.#onTimeout());
   }
 
   get ready(): boolean {
     return this.#answeredBy !== null;
+  }
+
+  /** True until the connection is established, so that the peer knows nothing of this attempt. */
+  get isConnecting(): boolean {
+    return !this.#sentHello;
   }
 
   /** The identity that the peer reported in its handshake response. Null until the handshake succeeds. */
@@ -112,7 +129,17 @@ export class TcpOutbound {
   /** Sends a frame. Call it only when `ready` is true. */
   send(frame: Uint8Array): void {
     this.#keepAlive.noteSent();
+    // Urgent messages are too small to hold up a ping.
+    this.silence?.noteSent(this.#request.lane === 'data' ? frame.length : 0);
     this.#socket.write(frame);
+  }
+
+  /** Pings the peer now, because there is a reason to doubt the connection. */
+  check(): void {
+    if (this.silence === null) return;
+    this.silence.noteSent(0);
+    this.#keepAlive.noteSent();
+    this.#keepAlive.ping();
   }
 
   close(reason: string): void {
@@ -130,10 +157,13 @@ export class TcpOutbound {
       if (body.length > 0)
         throw new MalformedFrame(`expected a keep-alive frame, but received ${body.length} bytes`);
       this.#keepAlive.noteReceived();
-      // A keep-alive frame that arrives before any ping was sent is the peer's way of advertising that it
-      // accepts a second connection for urgent messages (see `TcpInbound`).
-      if (!this.#keepAlive.hasPinged) this.#owner.onUrgentLaneSupported?.();
-      this.#unsolicitedFrames = Math.max(this.#unsolicitedFrames, this.#keepAlive.unsolicited);
+      this.silence?.noteReceived();
+      // The first keep-alive frame that answers no ping is the peer's way of advertising that it accepts a second
+      // connection for urgent messages (see `TcpInbound`).
+      const known = this.#unsolicitedFrames;
+      this.#unsolicitedFrames = Math.max(known, this.#keepAlive.unsolicited);
+      if (known === 0 && this.#unsolicitedFrames > 0) this.#owner.onUrgentLaneSupported?.();
+      this.#owner.onAnswer?.();
       return;
     }
     const refusal = judgeAnswer(body, this.#request.receiver, this.#context.identity);
@@ -145,6 +175,18 @@ export class TcpOutbound {
     this.#answeredBy = identity;
     this.#timer.stop();
     this.#keepAlive.start();
+    const { clock, keepAliveMs } = this.#context.settings;
+    this.handshakeMs = Math.ceil(clock.now() - this.#dialledAt);
+    this.silence = new SilenceWatch(
+      clock,
+      {
+        ping: () => this.#keepAlive.ping(),
+        onChange: (isSilent) => {
+          if (isSilent) this.#owner.onSilent?.();
+        },
+      },
+      { patienceMs: Math.max(PATIENCE_MS, keepAliveMs / 2) + this.handshakeMs, expectsReceipt: true },
+    );
     this.#owner.onReady?.();
   }
 
@@ -176,6 +218,10 @@ export class TcpOutbound {
   #onClosed(reason: string): void {
     this.#timer.stop();
     this.#keepAlive.stop();
+    this.silence?.stop();
     this.#owner.onEnded({ reason, wasReady: this.ready, refusal: this.#refusal, malformed: this.#malformed });
   }
 }
+
+/** A wrong report of silence costs little here, because a connection is replaced only if another one answers. */
+const PATIENCE_MS = 1000;

@@ -90,7 +90,7 @@ describe('newer message kinds that an older peer may not support', () => {
     const a = await world.open('a', { keepAliveMs: 20 });
     let data: RawPeer | undefined;
     const b = await world.welcome('b', (raw) => {
-      data = raw;
+      data ??= raw;
       // The peer replies to each ping, and advertises no features.
       raw.onBody = (body) => {
         if (body.length === 0) raw.frame(EMPTY);

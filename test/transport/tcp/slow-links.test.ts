@@ -96,6 +96,8 @@ describe('while a large frame is in transit', () => {
     const payload = encodeClientWelcome({ id: 'a', clusterId: null, messageBytesMax: 1000, version: 1002 });
     let replica: RawPeer | undefined;
     const a = await newWorld().serve('a', (raw) => {
+      // Later connections are the client's probes.
+      if (replica !== undefined) return;
       replica = raw;
       raw.frame(payload);
       raw.write(recordOf(recordKinds.answer, 1, payload));

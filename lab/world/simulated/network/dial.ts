@@ -10,8 +10,8 @@ import type {
   DialledReplica,
   DialOwner,
 } from '../../../../src/transport/client-channel.ts';
-import { type Activity, KeepAlive } from '../../../../src/transport/tcp/keep-alive.ts';
-import { SilenceWatch } from '../../../../src/transport/tcp/silence-watch.ts';
+import { type Activity, KeepAlive } from '../../../../src/transport/tcp/liveness/keep-alive.ts';
+import { SilenceWatch } from '../../../../src/transport/tcp/liveness/silence-watch.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import type { SimulatedRandom } from '../engine/random.ts';
 import type { Endpoint, SimulatedNetwork } from './network.ts';

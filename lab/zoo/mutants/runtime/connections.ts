@@ -31,12 +31,20 @@ export const connectionMutants: readonly Mutant[] = [
     edits: [{ find: 'if (!this.#fill(frameHeadBytes))', plant: 'if (!this.#fill(1))' }],
   },
   {
+    name: 'forgotten-connection-kept',
+    description:
+      'A replica keeps a connection that a firewall has forgotten until its keep-alive check gives up.',
+    source: 'PySyncObj#172; Kontiki 0.5.0',
+    file: 'src/transport/tcp/link.js',
+    edits: [{ find: 'if (!isDead())', plant: 'if (true)' }],
+  },
+  {
     name: 'half-open-connection-kept',
     description:
       'A connection is kept forever after its peer has vanished without closing it, so all messages to that peer are lost.',
     source: 'a peer that loses power, which TCP takes about 15 minutes to detect',
     instrument: 'processes',
-    file: 'src/transport/tcp/keep-alive.js',
+    file: 'src/transport/tcp/liveness/keep-alive.js',
     edits: [{ find: '        if (this.#unanswered >= SILENT_TICKS_MAX) {', plant: '        if (false) {' }],
   },
 ];

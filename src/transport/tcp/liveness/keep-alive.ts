@@ -1,7 +1,7 @@
-import type { Clock } from '../../platform/clock.ts';
-import { Timer } from '../../platform/timer.ts';
-import { keepAliveFrame } from './context.ts';
-import type { FramedSocket } from './framed-socket.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { Timer } from '../../../platform/timer.ts';
+import { keepAliveFrame } from '../context.ts';
+import type { FramedSocket } from '../framed-socket.ts';
 
 /** The part of a `FramedSocket` that the keep-alive check uses. */
 export type WatchedSocket = Pick<FramedSocket, 'queuedBytes' | 'flushedBytes' | 'write' | 'destroy'>;
@@ -57,10 +57,6 @@ export class KeepAlive {
     this.#sends = activity.sends;
   }
 
-  get hasPinged(): boolean {
-    return this.#pings > 0;
-  }
-
   /**
    * A lower bound on the number of keep-alive frames that the peer sent without being pinged, which is how it
    * advertises optional features. It is only a lower bound because the reply to a ping may still be in
@@ -84,6 +80,12 @@ export class KeepAlive {
     this.#pongs += 1;
   }
 
+  /** Sends a ping that does not count toward the timeout. */
+  ping(): void {
+    this.#pings += 1;
+    this.#socket.write(keepAliveFrame);
+  }
+
   stop(): void {
     this.#timer.stop();
   }
@@ -100,9 +102,8 @@ export class KeepAlive {
       return;
     }
     if (this.#activity.sends !== this.#sends || this.#unanswered > 0) {
-      this.#pings += 1;
       this.#unanswered += 1;
-      socket.write(keepAliveFrame);
+      this.ping();
       this.onPing();
     }
     this.#sends = this.#activity.sends;

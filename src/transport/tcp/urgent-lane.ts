@@ -1,0 +1,107 @@
+import { Timer } from '../../platform/timer.ts';
+import type { TcpContext } from './context.ts';
+import { type OutboundRequest, TcpOutbound } from './outbound.ts';
+
+export interface UrgentLaneOwner {
+  /** Called when the connection has stopped answering. */
+  onSilent(): void;
+  /**
+   * Called when the peer has answered a ping or a handshake.
+   *
+   * @param replacesSilent - Whether a new connection got this answer, while the previous one got none.
+   */
+  onAnswer(replacesSilent: boolean): void;
+}
+
+/**
+ * The second connection to a peer, for urgent messages such as heartbeats. Its failures emit no events, because those
+ * messages then simply use the data connection.
+ *
+ * A connection can be silent although the peer is reachable. A firewall may have forgotten it, and after a partition
+ * TCP waits for about as long again before it retransmits. A new connection has neither problem, so this class dials
+ * one beside a silent one, and uses whichever answers first. A slow link delays both alike. For a paused peer the
+ * exchange is needless, but it can lose only small messages, which Raft repeats.
+ */
+export class UrgentLane {
+  /** The connection to send on. It is always ready. */
+  connection: TcpOutbound | null = null;
+  readonly #context: TcpContext;
+  readonly #request: OutboundRequest;
+  readonly #owner: UrgentLaneOwner;
+  readonly #redialMs: number;
+  readonly #timer: Timer;
+  #attempt: TcpOutbound | null = null;
+  /** True from the moment that a connection falls silent until the peer answers on any. */
+  #isSilent = false;
+  #isClosed = false;
+
+  /** @param redialMs - How long an attempt may wait for its TCP connection while the lane is silent. */
+  constructor(context: TcpContext, request: OutboundRequest, redialMs: number, owner: UrgentLaneOwner) {
+    this.#context = context;
+    this.#request = request;
+    this.#redialMs = redialMs;
+    this.#owner = owner;
+    this.#timer = new Timer(context.settings.clock);
+    this.#dial();
+  }
+
+  /** Asks the peer for an answer. */
+  check(): void {
+    if (this.connection !== null) this.connection.check();
+    else if (this.#attempt === null) this.#dial();
+  }
+
+  close(reason: string): void {
+    this.#isClosed = true;
+    this.#timer.stop();
+    this.#attempt?.close(reason);
+    this.connection?.close(reason);
+  }
+
+  #dial(): void {
+    this.#attempt?.close('a new attempt follows');
+    const attempt: TcpOutbound = new TcpOutbound(this.#context, this.#request, {
+      onReady: () => this.#onReady(attempt),
+      onSilent: () => this.#onSilent(),
+      onAnswer: () => this.#onAnswer(),
+      onEnded: () => this.#onEnded(attempt),
+    });
+    this.#attempt = attempt;
+    // The kernel doubles its pause between two attempts to connect, and would find the end of a partition late.
+    this.#timer.start(this.#redialMs, () => {
+      if (this.#isSilent && attempt.isConnecting) this.#dial();
+    });
+  }
+
+  #onReady(attempt: TcpOutbound): void {
+    const [previous, wasSilent] = [this.connection, this.#isSilent];
+    this.connection = attempt;
+    this.#attempt = null;
+    this.#isSilent = false;
+    this.#timer.stop();
+    previous?.close('replaced by a newer connection');
+    this.#owner.onAnswer(wasSilent);
+  }
+
+  #onSilent(): void {
+    this.#isSilent = true;
+    if (this.#attempt === null) this.#dial();
+    this.#owner.onSilent();
+  }
+
+  #onAnswer(): void {
+    this.#isSilent = false;
+    // An attempt that has sent its hello must go on, because the peer closes the previous connection when it reads that.
+    if (this.#attempt?.isConnecting) this.#attempt.close('the previous connection has answered');
+    this.#owner.onAnswer(false);
+  }
+
+  #onEnded(ended: TcpOutbound): void {
+    if (ended === this.connection) this.connection = null;
+    if (ended === this.#attempt) this.#attempt = null;
+    if (this.#isClosed || this.#attempt !== null) return;
+    if (this.#isSilent) this.#timer.start(this.#redialMs, () => this.#dial());
+    else if (this.connection === null)
+      this.#timer.start(this.#context.settings.reconnectToMs, () => this.#dial());
+  }
+}
